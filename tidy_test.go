@@ -69,6 +69,7 @@ var imports = map[string][]string{
 	"node/network/networktest": {"node/network"},
 	"node/network/proxy":       {"node/network", "node/network/datagram", "node/network/listen", "node/network/networktest"},
 	"node/network/route":       {},
+	"node/network/nft":         {"node/network"},
 	"node/network/listen":      {},
 	"node/acme":                {},
 	"node/network/datagram":    {},
@@ -229,6 +230,7 @@ var owners = []struct {
 	},
 	{[]string{"github.com/miekg/dns"}, []string{"node/names/dns", "testnet/clients"}, "everybody else asks node/names, but for a name server of tests"},
 	{[]string{"golang.org/x/crypto/acme"}, []string{"node/acme"}, "everybody else asks node/acme"},
+	{[]string{"github.com/google/nftables"}, []string{"node/network/nft"}, "one package programs the packet filter"},
 	{[]string{"github.com/vishvananda"}, []string{"node/network/route"}, "one package changes this host's routes"},
 	{
 		[]string{"k8s.io/client-go", "k8s.io/apimachinery/pkg/util/httpstream"},
