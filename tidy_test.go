@@ -73,7 +73,7 @@ var imports = map[string][]string{
 	"node/network/listen":      {},
 	"node/acme":                {},
 	"node/network/datagram":    {},
-	"node/network/trunk":       {},
+	"node/network/trunk":       {"node/network"},
 	"node/network/agent": {
 		"node/ingress", "node/network/datagram", "node/network/listen",
 		"node/network/trunk",

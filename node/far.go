@@ -5,10 +5,8 @@ import (
 	"errors"
 	"io/fs"
 	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"holon/node/network"
 	"holon/node/network/agent"
@@ -40,7 +38,7 @@ func (n *Node) serveTrunks() {
 	n.mesh.Handle(serviceProtocol, func(ctx context.Context, _ p2p.PeerID, s p2p.Stream) {
 		defer s.Close()
 		trunk.Serve(ctx, s, relay(func(ctx context.Context, ask trunk.Ask) (net.Conn, error) {
-			return n.carrier.connect(ctx, n.cfg.Identity.Name, ask)
+			return n.carrier.connect(ctx, n.cfg.Identity.Name, nil, ask)
 		}))
 	})
 }
@@ -63,32 +61,15 @@ func relay(dial func(context.Context, trunk.Ask) (net.Conn, error)) func(context
 	}
 }
 
-var errNoEndpoint = errors.New("no Service leads there")
-
-// connect reaches a port of one of this node's own pods, if a Service leads to it.
-func (c *carrier) connect(ctx context.Context, own string, ask trunk.Ask) (net.Conn, error) {
-	address, ok := c.endpoint(own, ask)
-	if !ok {
-		return nil, errNoEndpoint
-	}
-	to := network.Target{UDP: ask.UDP}
-	return (&net.Dialer{Timeout: agent.FarTimeout}).DialContext(ctx, to.Network(), netip.AddrPortFrom(address, uint16(ask.Port)).String())
-}
-
-func (c *carrier) endpoint(own string, ask trunk.Ask) (netip.Addr, bool) {
+// connect reaches a port of one of this node's own pods, if trunk.Admit lets it.
+func (c *carrier) connect(ctx context.Context, own string, judge *network.Judge, ask trunk.Ask) (net.Conn, error) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	for key, s := range c.known {
-		if key[0] != ask.Namespace {
-			continue
-		}
-		for i := range s.Endpoints {
-			if e := &s.Endpoints[i]; e.Node == own && e.Pod == ask.Pod && slices.Contains(e.Ports, ask.Port) && ask.Port != 0 {
-				return e.Address, true
-			}
-		}
+	to, err := trunk.Admit(ask, own, c.known, judge)
+	c.mu.Unlock()
+	if err != nil {
+		return nil, err
 	}
-	return netip.Addr{}, false
+	return (&net.Dialer{Timeout: agent.FarTimeout}).DialContext(ctx, to.Network(), to.String())
 }
 
 // reachFar connects this node's network agent with pods of other nodes.

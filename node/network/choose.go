@@ -31,6 +31,7 @@ type Target struct {
 	Far            string // the node that reaches it; empty: this one does
 	Namespace, Pod string
 	UDP            bool
+	From           Party // the client, see Judge.Filter
 }
 
 // Network is what a dialer calls the way there.

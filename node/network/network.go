@@ -23,7 +23,8 @@ type Update struct {
 	Place    Place
 	Whole    bool // Services that are not in it are gone
 	Services []Service
-	HTTP     *HTTP `json:",omitempty"` // nil: as it was told last
+	HTTP     *HTTP   `json:",omitempty"` // nil: as it was told last
+	Policy   *Policy `json:",omitempty"` // nil: as it was told last
 }
 
 // HTTP is what is answered at the web's own ports of a node.

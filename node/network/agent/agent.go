@@ -64,7 +64,7 @@ func (cfg *Config) dial(ctx context.Context, to network.Target) (net.Conn, error
 	if err != nil {
 		return nil, err
 	}
-	if err := trunk.Request(ctx, c, trunk.Ask{Node: to.Far, Namespace: to.Namespace, Pod: to.Pod, Port: int32(to.Port()), UDP: to.UDP}); err != nil {
+	if err := trunk.Request(ctx, c, trunk.AskFor(to)); err != nil {
 		return nil, err
 	}
 	if to.UDP {

@@ -77,7 +77,7 @@ func (p *Proxy) reach(client net.Addr, l *listener) net.Conn {
 	return pod
 }
 
-// Reach connects to the first pod behind a port of a Service that answers.
+// Reach connects an Ingress to the first pod behind a port of a Service that answers.
 func (p *Proxy) Reach(ctx context.Context, namespace, name string, port int32) (net.Conn, error) {
 	p.mu.Lock()
 	s, known := p.services[[2]string{namespace, name}]
@@ -110,10 +110,16 @@ func (p *Proxy) Port(namespace, name, port string) int32 {
 }
 
 func (p *Proxy) first(ctx context.Context, s *network.Service, port int, by network.Asker) (net.Conn, network.Target, error) {
+	judge := p.Judge()
+	from := judge.Ingress() // only Reach has no client
 	if by.Client.IsValid() {
+		from = judge.Identify(by.Client)
 		by.Last = p.sessions.Last(s, by.Client, time.Now())
 	}
-	pods := s.Choose(port, by)
+	pods, err := judge.Filter(from, s.Choose(port, by))
+	if err != nil {
+		return nil, network.Target{}, err
+	}
 	pod, at, err := p.race(ctx, pods[:min(len(pods), triesMax)])
 	if err == nil {
 		p.sessions.Went(s, by.Client, at, time.Now())

@@ -37,6 +37,7 @@ type Proxy struct {
 	log      *slog.Logger
 	conns    atomic.Int64
 	sessions network.Sessions
+	judge    atomic.Pointer[network.Judge]
 
 	mu       sync.Mutex
 	place    network.Place
@@ -109,6 +110,9 @@ func (l *listener) lead(to target) { l.target.set(to) }
 func (p *Proxy) Apply(_ context.Context, u network.Update) ([]network.Problem, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if u.Policy != nil {
+		p.judge.Store(network.NewJudge(u.Policy, u.Place))
+	}
 	if p.settled && !u.Whole && len(u.Services) == 0 && p.place.Equal(u.Place) {
 		return nil, nil
 	}
@@ -143,6 +147,9 @@ func (p *Proxy) Apply(_ context.Context, u network.Update) ([]network.Problem, e
 	})
 	return problems, nil
 }
+
+// Judge is that of the policies that the proxy was told last.
+func (p *Proxy) Judge() *network.Judge { return p.judge.Load() }
 
 // wanted lists where there are to be listeners, and for what.
 func (p *Proxy) wanted() map[entry]target {

@@ -16,6 +16,8 @@ import (
 
 	"github.com/libp2p/go-yamux/v5"
 	"golang.org/x/sync/singleflight"
+
+	"holon/node/network"
 )
 
 // Bounds.
@@ -38,6 +40,8 @@ type Ask struct {
 	Namespace, Pod string
 	Port           int32
 	UDP            bool `json:",omitempty"` // what follows are datagrams, see package datagram
+	// From is the client. An older node names none, which only rules for all peers allow.
+	From network.Party `json:",omitzero"`
 }
 
 // Trunks are those to other nodes, made when they are needed.
