@@ -34,15 +34,19 @@ type Address struct {
 // with the default route is a card all the same.
 var bridges = []string{"docker", "br-", "podman", "cni", "veth", "virbr", "vnet", "lxcbr", "lxdbr", "incusbr", "flannel", "cali", "cilium", "kube-"}
 
+// overlay are the bridge and the tunnel of holon's own pod network. Other hosts reach their
+// addresses, but only through the tunnel: used for the mesh, it would run through itself.
+var overlay = []string{"holon0", "holon-wg"}
+
 // inner reports whether a card is a network inside this host.
 func (c *Card) inner() bool {
 	return !c.Gateway && (c.Island || slices.ContainsFunc(bridges, func(b string) bool { return strings.HasPrefix(c.Name, b) }))
 }
 
 // Order lists the addresses of cards, the best known one first. Loopback and link-local
-// ones are left out: they mean nothing elsewhere.
+// ones are left out: they mean nothing elsewhere. So are those of the pod network.
 func Order(cards []Card) []Address {
-	cards = slices.Clone(cards)
+	cards = slices.DeleteFunc(slices.Clone(cards), func(c Card) bool { return slices.Contains(overlay, c.Name) })
 	slices.SortStableFunc(cards, func(a, b Card) int { return slices.Compare(a.rank(), b.rank()) })
 	var out []Address
 	for _, c := range cards {

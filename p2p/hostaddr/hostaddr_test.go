@@ -24,11 +24,14 @@ func TestOrder(t *testing.T) {
 		dockers = append(dockers, Card{Name: fmt.Sprintf("br-%012x", i), Addrs: addrs(fmt.Sprintf("172.%d.0.1", 18+i))})
 	}
 	eth := Card{Name: "eth0", Gateway: true, Addrs: addrs("192.0.2.7 fe80::1")}
+	pods := []Card{{Name: "holon0", Island: true, Addrs: addrs("10.244.1.1")}, {Name: "holon-wg", Addrs: addrs("10.244.1.0")}}
 	for name, c := range map[string]struct {
 		cards []Card
 		want  string // those in brackets are inner ones
 	}{
 		"nothing":              {nil, ""},
+		"the pod network":      {append(pods, eth), "192.0.2.7"},
+		"only the pod network": {pods, ""},
 		"only loopback":        {[]Card{lo}, ""},
 		"eight bridges":        {append(append([]Card{lo}, dockers...), eth), "192.0.2.7 (172.17.0.1) (172.18.0.1) (172.19.0.1) (172.20.0.1) (172.21.0.1) (172.22.0.1) (172.23.0.1) (172.24.0.1) (172.25.0.1)"},
 		"no default route":     {[]Card{dockers[0], {Name: "eth1", Addrs: addrs("198.51.100.1")}}, "198.51.100.1 (172.17.0.1)"},
