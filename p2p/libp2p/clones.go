@@ -68,7 +68,7 @@ func (m *Mesh) serveLife(s network.Stream) {
 // lookForClones compares the lives behind several connections to one member.
 func (m *Mesh) lookForClones() {
 	for _, id := range m.end.net.Peers() {
-		conns := m.end.net.ConnsToPeer(id)
+		conns := m.directConns(id) // a circuit does not show where its other end is
 		r := m.remote(id)
 		if len(conns) < 2 || r == nil {
 			continue

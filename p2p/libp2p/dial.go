@@ -1,6 +1,7 @@
 package libp2p
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -21,7 +22,7 @@ const (
 	headStart     = 250 * time.Millisecond // the lower peer ID dials first, so that rarely both do
 	backoffMin    = 200 * time.Millisecond
 	backoffSmall  = time.Second      // in clusters that are dialled whole, so that a healed partition is noticed at once
-	backoffLarge  = 10 * time.Second // in larger ones
+	backoffLarge  = 10 * time.Second // in larger ones, and while a relay serves
 	dialQuick     = 2 * time.Second
 	dialPatient   = 10 * time.Second // every patientEvery-th try, for links with a long round trip
 	patientEvery  = 4
@@ -151,7 +152,7 @@ func (m *Mesh) dialDue() time.Duration {
 		if !r.member || r.dialling || !(r.standing || r.wanted) || !m.gate.admits(r.id) {
 			continue
 		}
-		if r.isConnected() {
+		if r.isDirect() {
 			r.wanted = false
 			continue
 		}
@@ -185,7 +186,11 @@ func (r *remote) dialOnce() {
 	r.dialling = false
 	if r.tries == tries { // no news meanwhile
 		r.tries++
-		r.next = time.Now().Add(m.backoff(r.tries))
+		r.next = time.Now().Add(backoff(r.tries, r.backoffMax()))
+	}
+	if err != nil && !r.isDirect() {
+		r.detour.until = time.Now().Add(seekTime)
+		m.wakeRelays()
 	}
 	if err != nil && !r.standing && !r.out.waiting() {
 		r.wanted = false
@@ -194,12 +199,16 @@ func (r *remote) dialOnce() {
 	m.wake()
 }
 
-// backoff doubles from backoffMin, with a jitter of a quarter either way. Under m.mu.
-func (m *Mesh) backoff(tries int) time.Duration {
-	most := backoffLarge
-	if m.members <= p2p.PeersDialledMax {
-		most = backoffSmall
+// backoffMax is the longest pause between two direct dials. Under m.mu.
+func (r *remote) backoffMax() time.Duration {
+	if r.m.members > p2p.PeersDialledMax || r.isConnected() {
+		return backoffLarge
 	}
+	return backoffSmall
+}
+
+// backoff doubles from backoffMin, with a jitter of a quarter either way.
+func backoff(tries int, most time.Duration) time.Duration {
 	d := min(backoffMin<<min(tries-1, 10), most)
 	return d*3/4 + rand.N(d/2)
 }
@@ -211,7 +220,7 @@ func (r *remote) connect(ctx context.Context) error {
 	m.end.store.ClearAddrs(r.id)
 	m.end.store.AddAddrs(r.id, m.whereabouts(r.id), addrTTL)
 	m.end.net.Backoff().Clear(r.id)
-	_, err := m.end.net.DialPeer(ctx, r.id)
+	_, err := m.end.net.DialPeer(network.WithForceDirectDial(ctx, "a relay is second best"), r.id)
 	return err
 }
 
@@ -236,8 +245,8 @@ func (m *Mesh) lookAround() {
 }
 
 // pruneDuplicates closes all but one connection to a peer. Only the lower peer
-// ID does so, and it keeps its oldest own one; a connection that carries streams
-// of the owner stays until they end.
+// ID does so, and it keeps its oldest own one, a direct one before any circuit;
+// a connection that carries streams of the owner, or circuits, stays until they end.
 func (m *Mesh) pruneDuplicates() {
 	for _, id := range m.end.net.Peers() {
 		conns := m.end.net.ConnsToPeer(id)
@@ -245,10 +254,7 @@ func (m *Mesh) pruneDuplicates() {
 			continue
 		}
 		slices.SortStableFunc(conns, func(a, b network.Conn) int {
-			if a, b := a.Stat(), b.Stat(); a.Direction != b.Direction {
-				return int(b.Direction) - int(a.Direction) // outbound first
-			}
-			return a.Stat().Opened.Compare(b.Stat().Opened)
+			return cmp.Or(keepRank(a)-keepRank(b), a.Stat().Opened.Compare(b.Stat().Opened))
 		})
 		for _, c := range conns[1:] {
 			if time.Since(c.Stat().Opened) > duplicateAge && !carriesStreams(c) {
@@ -256,6 +262,17 @@ func (m *Mesh) pruneDuplicates() {
 			}
 		}
 	}
+}
+
+// keepRank is lower for the connection that is better to keep.
+func keepRank(c network.Conn) int {
+	switch {
+	case isRelayed(c):
+		return 2
+	case dialledHere(c):
+		return 0
+	}
+	return 1
 }
 
 // pruneExcess closes the oldest connections that this node dialled for an errand
@@ -268,7 +285,7 @@ func (m *Mesh) pruneExcess(most int) {
 	}
 	slices.SortFunc(conns, func(a, b network.Conn) int { return a.Stat().Opened.Compare(b.Stat().Opened) })
 	for _, c := range conns {
-		if excess > 0 && c.Stat().Direction == network.DirOutbound && m.isIdleErrand(c) {
+		if excess > 0 && dialledHere(c) && m.isIdleErrand(c) {
 			excess--
 			c.Close()
 		}
@@ -284,6 +301,6 @@ func (m *Mesh) isIdleErrand(c network.Conn) bool {
 
 func carriesStreams(c network.Conn) bool {
 	return slices.ContainsFunc(c.GetStreams(), func(s network.Stream) bool {
-		return strings.HasPrefix(string(s.Protocol()), streamPrefix)
+		return strings.HasPrefix(string(s.Protocol()), streamPrefix) || s.Protocol() == hopProtocol || s.Protocol() == stopProtocol
 	})
 }

@@ -22,9 +22,12 @@ func (m *Mesh) RemoteAddr(peer p2p.PeerID) netip.Addr {
 	return netip.Addr{}
 }
 
+// isDirect says whether a connection that no member relays stands with a peer that may speak.
+func (r *remote) isDirect() bool { return r.m.gate.admits(r.id) && len(r.m.directConns(r.id)) > 0 }
+
 // directConns are the open connections to a peer that no member relays, the oldest first.
 func (m *Mesh) directConns(id peer.ID) []network.Conn {
-	return slices.DeleteFunc(m.end.net.ConnsToPeer(id), func(c network.Conn) bool { return c.IsClosed() || !remoteIP(c).IsValid() })
+	return slices.DeleteFunc(m.end.net.ConnsToPeer(id), func(c network.Conn) bool { return c.IsClosed() || isRelayed(c) })
 }
 
 func remoteIP(c network.Conn) netip.Addr {

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"math/big"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/connmgr"
@@ -20,6 +21,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
 	"github.com/libp2p/go-libp2p/core/sec"
+	"github.com/libp2p/go-libp2p/core/transport"
 	blankhost "github.com/libp2p/go-libp2p/p2p/host/blank"
 	"github.com/libp2p/go-libp2p/p2p/host/eventbus"
 	"github.com/libp2p/go-libp2p/p2p/host/peerstore/pstoremem"
@@ -52,7 +54,7 @@ const (
 
 // endpoint is a libp2p host put together by hand: a swarm and a protocol switch,
 // and nothing that would speak to a stranger by itself (no identify, ping,
-// relay, AutoNAT, hole punching or DHT).
+// public relay, AutoNAT, hole punching or DHT).
 type endpoint struct {
 	host  *blankhost.BlankHost
 	net   *swarm.Swarm
@@ -60,6 +62,8 @@ type endpoint struct {
 	quic  *quicreuse.ConnManager // nil where only TCP is spoken
 	rcmgr network.ResourceManager
 	store peerstore.Peerstore
+	// upgrader secures and multiplexes TCP connections and circuits.
+	upgrader transport.Upgrader
 }
 
 type endpointConfig struct {
@@ -143,6 +147,7 @@ func (e *endpoint) addTCP(cfg endpointConfig, key crypto.PrivKey) error {
 	if err != nil {
 		return err
 	}
+	e.upgrader = up
 	transport, err := tcp.NewTCPTransport(up, e.rcmgr, nil)
 	if err != nil {
 		return err
@@ -226,6 +231,11 @@ func (e *endpoint) listen(addr string, wanted string) (ma.Multiaddr, error) {
 		return a, nil
 	}
 	return nil, errors.Join(errs...)
+}
+
+// sockets are the addresses that this endpoint listens on.
+func (e *endpoint) sockets() []ma.Multiaddr {
+	return slices.DeleteFunc(e.net.ListenAddresses(), circuitAddr.Equal)
 }
 
 // close ends every connection and what serves them.

@@ -132,7 +132,7 @@ func TestStrangerHearsNothing(t *testing.T) {
 	}()
 	stranger := newSnoop(t)
 	gossipOn(t, stranger.end, target.self)
-	for _, a := range target.end.net.ListenAddresses() {
+	for _, a := range target.end.sockets() {
 		stranger.try(t, target.self, a)
 	}
 	if stranger.streams.Load() != 0 || stranger.bytes.Load() != 0 {
@@ -147,7 +147,7 @@ func TestStrangerHearsNothing(t *testing.T) {
 
 	// The same snoop as a member is heard and hears: the test can see it.
 	fs[0].Mesh.SetMembers(append(p2ptest.Members(fs...), p2p.Member{ID: p2pID(stranger.end.net.LocalPeer())}))
-	stranger.try(t, target.self, target.end.net.ListenAddresses()[0])
+	stranger.try(t, target.self, target.end.sockets()[0])
 	eventually(t, "a member is granted streams and bytes", func() bool {
 		return stranger.streams.Load() > 0 && stranger.bytes.Load() > 0
 	})
@@ -214,7 +214,7 @@ func quicEcho(from, to *endpoint) error {
 		io.Copy(s, s)
 		s.Close()
 	})
-	for _, a := range to.net.ListenAddresses() {
+	for _, a := range to.sockets() {
 		if _, err := a.ValueForProtocol(ma.P_QUIC_V1); err == nil {
 			from.store.AddAddrs(to.net.LocalPeer(), []ma.Multiaddr{a}, addrTTL)
 		}

@@ -9,8 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"holon/p2p"
 	"holon/p2p/cert"
@@ -65,6 +68,17 @@ func TestGoldenFormats(t *testing.T) {
 				rs, err := decodeRecords(b)
 				said, err2 := sayRecords(rs)
 				return said, errors.Join(err, err2)
+			},
+		},
+		{
+			Name: "relaynote.v1",
+			Make: func(*testing.T) []byte {
+				ids := []peer.ID{must(record.verify(cluster))}
+				return must(recordEnc.Marshal(relayNote{Seeks: ids, Offers: ids}))
+			},
+			Read: func(b []byte) (string, error) {
+				note, err := decodeRelayNote(b)
+				return fmt.Sprintf("%+v", note), err
 			},
 		},
 		{
@@ -160,6 +174,17 @@ func FuzzBook(f *testing.F) {
 			if _, err := r.verify(testCluster); err == nil {
 				t.Fatal("a record out of nothing is signed")
 			}
+		}
+	})
+}
+
+func FuzzRelayNote(f *testing.F) {
+	f.Add(must(os.ReadFile("testdata/golden/relaynote.v1")))
+	id := must(peer.Decode(string(cert.PeerIDOf(make(ed25519.PublicKey, 32)))))
+	f.Add(must(recordEnc.Marshal(relayNote{Seeks: slices.Repeat([]peer.ID{id}, notePeersMax+1)})))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if note, err := decodeRelayNote(b); err == nil && max(len(note.Seeks), len(note.Offers)) > notePeersMax {
+			t.Fatalf("it seeks %d peers and offers %d", len(note.Seeks), len(note.Offers))
 		}
 	})
 }

@@ -6,7 +6,8 @@
 // Every known member is dialled, up to p2p.PeersDialledMax. Addresses come from
 // the members' certificates of address (addrRecord: signed by their peer,
 // ordered by boot and sequence), from hints, and from mDNS. A peer whose
-// addresses all changed finds the others and tells them.
+// addresses all changed finds the others and tells them. Two members that cannot
+// dial each other are connected through a third one (relay.go, circuit.go).
 //
 // # How peers speak
 //
@@ -94,18 +95,20 @@ type Mesh struct {
 	events p2p.Events
 	log    *slog.Logger
 
-	gate   *gate
-	end    *endpoint
-	book   *book
-	codec  *codec
-	places *allowance
-	gossip *gossip
+	gate     *gate
+	end      *endpoint
+	book     *book
+	codec    *codec
+	places   *allowance
+	gossip   *gossip
+	circuits *circuitTransport
 
-	ctx    context.Context
-	cancel context.CancelFunc
-	wg     sync.WaitGroup // every goroutine of the mesh, handlers included
-	kick   chan struct{}  // the dialler should look again; one waiting token
-	lan    chan struct{}  // what is announced on the LAN changed; one waiting token
+	ctx     context.Context
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup // every goroutine of the mesh, handlers included
+	kick    chan struct{}  // the dialler should look again; one waiting token
+	lan     chan struct{}  // what is announced on the LAN changed; one waiting token
+	reroute chan struct{}  // keepRelays should look again; one waiting token
 
 	doorway sync.Mutex // one opening or closing of the door at a time
 	door    *door      // nil while closed; guarded by mu
@@ -113,6 +116,7 @@ type Mesh struct {
 	mu      sync.Mutex // never held across a wait or a call out
 	peers   map[peer.ID]*remote
 	members int
+	spliced int                        // circuits that this node relays
 	seen    map[peer.ID][]ma.Multiaddr // on the LAN, members or not yet; up to seenMax
 	closed  bool
 }
@@ -142,7 +146,8 @@ func New(ctx context.Context, cfg Config, events p2p.Events) (*Mesh, error) {
 	}
 	m := &Mesh{
 		cfg: cfg, life: newLife(), events: events, log: cfg.Logger, gate: newGate(),
-		kick: make(chan struct{}, 1), lan: make(chan struct{}, 1), peers: map[peer.ID]*remote{}, seen: map[peer.ID][]ma.Multiaddr{},
+		kick: make(chan struct{}, 1), lan: make(chan struct{}, 1), reroute: make(chan struct{}, 1),
+		peers: map[peer.ID]*remote{}, seen: map[peer.ID][]ma.Multiaddr{},
 	}
 	m.gate.block(cfg.Blocked)
 	m.ctx, m.cancel = context.WithCancel(context.Background())
@@ -171,6 +176,11 @@ func (m *Mesh) start() (err error) {
 	})
 	m.end.host.SetStreamHandler(frameProtocol, m.serveFrames)
 	m.end.host.SetStreamHandler(lifeProtocol, m.serveLife)
+	if m.circuits, err = newCircuitTransport(m.end); err != nil {
+		return err
+	}
+	m.end.host.SetStreamHandler(hopProtocol, m.serveHop)
+	m.end.host.SetStreamHandler(stopProtocol, m.serveStop)
 	if m.gossip, err = newGossip(m); err != nil {
 		return err
 	}
@@ -182,6 +192,7 @@ func (m *Mesh) start() (err error) {
 	}
 	m.SetMembers(m.cfg.Members)
 	m.spawn(m.dialler)
+	m.spawn(m.keepRelays)
 	if m.cfg.MDNS {
 		m.spawn(m.keepOnLAN)
 	}
@@ -341,9 +352,9 @@ func (m *Mesh) remoteNamed(name p2p.PeerID) *remote {
 }
 
 // SetBlocked cuts the connections to some peers and keeps them cut, both ways:
-// no frame, dial or gossip passes directly between this node and a blocked peer.
-// What others relay still arrives. nil unblocks and redials at once. Only the
-// test network uses it.
+// no frame, dial or gossip passes between this node and a blocked peer, not
+// through a relay either. Broadcasts that others pass on still arrive. nil
+// unblocks and redials at once. Only the test network uses it.
 func (m *Mesh) SetBlocked(blocked func(p2p.PeerID) bool) {
 	m.gate.block(blocked)
 	m.mu.Lock()

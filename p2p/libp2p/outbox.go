@@ -21,6 +21,7 @@ type outbox struct {
 	first lane
 	rest  lane
 	about map[peer.ID]struct{} // peers whose address records to send; bounded by the book
+	note  *relayNote           // the newest one for the peer; never changed in place
 	news  chan struct{}        // one waiting token
 }
 
@@ -65,7 +66,7 @@ func (l *lane) pop() ([]byte, bool) {
 	return nil, false
 }
 
-func newOutbox() *outbox { return &outbox{news: make(chan struct{}, 1)} }
+func newOutbox() *outbox { return &outbox{note: &relayNote{}, news: make(chan struct{}, 1)} }
 
 func (o *outbox) push(frame []byte) { o.pushTo(&o.rest, frame) }
 
@@ -96,6 +97,22 @@ func (o *outbox) told() map[peer.ID]struct{} {
 	about := o.about
 	o.about = nil
 	return about
+}
+
+// setNote asks the writer to send a relay note, if it says anything new.
+func (o *outbox) setNote(note *relayNote) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.note.equal(note) {
+		o.note = note
+		o.poke()
+	}
+}
+
+func (o *outbox) lastNote() *relayNote {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.note
 }
 
 func (o *outbox) poke() {

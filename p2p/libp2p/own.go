@@ -18,7 +18,7 @@ func listenAddrs(e *endpoint) []string {
 	if err != nil {
 		return nil
 	}
-	return reachable(e.net.ListenAddresses(), host)
+	return reachable(e.sockets(), host)
 }
 
 // reachable spells listeners out for the addresses that the host has, the best known one

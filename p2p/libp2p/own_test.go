@@ -64,7 +64,7 @@ func TestDefaultListen(t *testing.T) {
 	inOwnNamespace(t, func() {
 		f := start(t, func(c *Config) { c.Listen = nil })
 		ports := map[string]map[string]bool{}
-		for _, a := range mesh(f).end.net.ListenAddresses() {
+		for _, a := range mesh(f).end.sockets() {
 			for _, protocol := range []int{ma.P_TCP, ma.P_UDP} {
 				if port, err := a.ValueForProtocol(protocol); err == nil {
 					name := ma.ProtocolWithCode(protocol).Name
@@ -75,7 +75,7 @@ func TestDefaultListen(t *testing.T) {
 				}
 			}
 		}
-		if all := len(mesh(f).end.net.ListenAddresses()); all != len(DefaultListen) {
+		if all := len(mesh(f).end.sockets()); all != len(DefaultListen) {
 			t.Errorf("%d listeners, want %d", all, len(DefaultListen))
 		}
 		if len(ports["tcp"]) != 1 || len(ports["udp"]) != 1 {

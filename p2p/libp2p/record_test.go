@@ -191,7 +191,7 @@ func TestSecondConnectionIsPruned(t *testing.T) {
 	fs := startMany(t, 2, nil)
 	introduce(t, fs...)
 	a, b := mesh(fs[0]), mesh(fs[1])
-	for _, addr := range b.end.net.ListenAddresses() { // one more over each transport
+	for _, addr := range b.end.sockets() { // one more over each transport
 		tr := a.end.net.TransportForDialing(addr)
 		c, err := tr.Dial(context.Background(), addr, b.self)
 		if err != nil {
@@ -264,7 +264,7 @@ func TestReplacedStreamKeepsTheOrder(t *testing.T) {
 	defer m.Close()
 	name := p2pID(peer.net.LocalPeer())
 	m.SetMembers([]p2p.Member{{ID: name}})
-	peer.store.AddAddrs(m.self, m.end.net.ListenAddresses(), addrTTL)
+	peer.store.AddAddrs(m.self, m.end.sockets(), addrTTL)
 	speak := func(from, to byte) {
 		s, err := peer.host.NewStream(context.Background(), m.self, frameProtocol)
 		if err != nil {

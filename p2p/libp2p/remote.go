@@ -44,9 +44,14 @@ type remote struct {
 	next     time.Time // not dialled before
 	writing  bool
 	reader   *frameReader
-	readers  int       // inbound frame streams; more than one only while they change
-	boot     uint64    // of the peer, as it last said itself
-	livesAt  time.Time // last look for a clone of it
+	readers  int        // inbound frame streams; more than one only while they change
+	boot     uint64     // of the peer, as it last said itself
+	livesAt  time.Time  // last look for a clone of it
+	note     *relayNote // its last one; nil from an older version
+	detour   detour
+	spliced  int             // circuits from or to it that this node relays
+	absence  context.Context // ends with the next connection
+	arrive   context.CancelFunc
 
 	// events orders Up, Frame and Down of this peer. It is held while the owner
 	// is called, so the owner must not call back into the mesh.
@@ -64,7 +69,9 @@ type frameReader struct {
 func p2pID(id peer.ID) p2p.PeerID { return p2p.PeerID(id.String()) }
 
 func newRemote(m *Mesh, id peer.ID) *remote {
-	return &remote{m: m, id: id, name: p2pID(id), out: newOutbox()}
+	r := &remote{m: m, id: id, name: p2pID(id), out: newOutbox()}
+	r.absence, r.arrive = context.WithCancel(context.Background())
+	return r
 }
 
 // isConnected says whether a connection stands with a peer that may speak.
@@ -84,6 +91,12 @@ func (m *Mesh) connected(id peer.ID) {
 		return
 	}
 	r.tries = 0
+	r.arrive()
+	r.absence, r.arrive = context.WithCancel(context.Background())
+	if r.isDirect() {
+		r.detour.until = time.Time{}
+	}
+	m.wakeRelays()
 	if !r.writing {
 		r.writing = m.spawnLocked(r.write)
 	}
@@ -121,7 +134,7 @@ func (r *remote) settle() {
 	r.events.Unlock()
 
 	r.m.mu.Lock()
-	if !r.isConnected() {
+	if !r.isDirect() {
 		r.soon()
 	}
 	if gone && !r.member && r.m.peers[r.id] == r {
@@ -129,6 +142,7 @@ func (r *remote) settle() {
 	}
 	r.m.mu.Unlock()
 	r.m.wake()
+	r.m.wakeRelays()
 }
 
 // heard reports a peer up, and then a frame if there is one. It is false for a
@@ -230,7 +244,17 @@ func (r *remote) writeStream() error {
 		return err
 	}
 	r.m.gossip.meet(r.id)
+	var sent *relayNote
 	for {
+		if isRelayed(s.Conn()) && r.isDirect() {
+			return errors.New("there is a direct connection now")
+		}
+		if note := r.out.lastNote(); note != sent {
+			if err := writeNote(s, w, note); err != nil {
+				return err
+			}
+			sent = note
+		}
 		if err := r.writeQueued(s, w); err != nil {
 			return err
 		}
@@ -238,6 +262,17 @@ func (r *remote) writeStream() error {
 			return err
 		}
 	}
+}
+
+func writeNote(s network.Stream, w *bufio.Writer, note *relayNote) error {
+	body, err := recordEnc.Marshal(note)
+	if err != nil {
+		return err
+	}
+	if err := s.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+		return err
+	}
+	return writeMessage(w, kindRelay, body)
 }
 
 func (r *remote) writeQueued(s network.Stream, w *bufio.Writer) error {
@@ -309,7 +344,7 @@ func (m *Mesh) serveFrames(s network.Stream) {
 	m.mu.Lock()
 	r.readers--
 	if r.reader == me {
-		r.reader = nil
+		r.reader, r.note = nil, nil
 	}
 	m.mu.Unlock()
 	if errors.Is(err, errMessage) {
@@ -357,6 +392,12 @@ func (r *remote) readFrames(s network.Stream) error {
 			}
 			r.m.learn(r.id, records)
 			r.metBoot(s.Conn(), records)
+		case kindRelay:
+			note, err := decodeRelayNote(body)
+			if err != nil {
+				return err
+			}
+			r.setNote(note)
 		case kindFrame:
 			if !r.heard(body, true) {
 				return p2p.ErrNotMember

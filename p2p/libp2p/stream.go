@@ -46,11 +46,31 @@ func (m *Mesh) open(ctx context.Context, name p2p.PeerID, proto string) (network
 		return nil, fmt.Errorf("%w: this mesh is closed", p2p.ErrUnreachable)
 	}
 	if !r.isConnected() {
-		if err := r.connect(ctx); err != nil {
+		if err := r.reach(ctx); err != nil {
 			return nil, unreachable(ctx, err)
 		}
 	}
 	return m.openStream(ctx, r.id, protocol.ID(streamPrefix+proto))
+}
+
+// reach dials the peer, but stops as soon as a connection comes about in another way:
+// a peer behind NAT dials this node, or is reached through a relay.
+func (r *remote) reach(ctx context.Context) error {
+	r.m.mu.Lock()
+	absence := r.absence
+	r.wanted = true // the dialler gives up sooner, and then seeks a relay
+	r.m.mu.Unlock()
+	r.m.wake()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(absence, cancel)()
+	if r.isConnected() {
+		return nil
+	}
+	if err := r.connect(ctx); err != nil && !r.isConnected() {
+		return err
+	}
+	return nil
 }
 
 // unreachable is the error of a dial or a stream that failed: the context's own

@@ -18,6 +18,7 @@ const (
 	kindFrame   = 0 // body is the frame
 	kindZstd    = 1 // body is the frame, compressed
 	kindRecords = 2 // body is address records; the first message of every stream
+	kindRelay   = 3 // body is a relayNote
 
 	compressFrom    = 1 << 10 // bytes; shorter frames are sent as they are
 	messageBytesMax = 1 + p2p.FrameBytesMax
