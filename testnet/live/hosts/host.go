@@ -19,9 +19,10 @@ type Host struct {
 	first  *process // nil: no power
 	podman *process
 	daemon *process
-	joined bool // its data directory belongs to a cluster
-	cut    bool // its cable is out
-	moves  int  // how often its address has changed
+	router *process // nil: it is not behind NAT
+	joined bool     // its data directory belongs to a cluster
+	cut    bool     // its cable is out
+	moves  int      // how often its address has changed
 }
 
 func (h *Host) at(path ...string) string {
@@ -117,6 +118,9 @@ func (h *Host) PowerCut(ctx context.Context) error {
 			return err
 		}
 	}
-	h.first, h.podman, h.daemon = nil, nil, nil
+	if err := h.router.kill(ctx); err != nil {
+		return err
+	}
+	h.first, h.podman, h.daemon, h.router = nil, nil, nil, nil
 	return h.removeCgroups(ctx)
 }

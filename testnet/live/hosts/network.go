@@ -101,9 +101,12 @@ func (f *Fabric) Loss(ctx context.Context, percent int, names ...string) error {
 	return f.apply(ctx, w)
 }
 
-// Heal lets everybody hear everybody, and plugs all cables in.
+// Heal lets everybody hear everybody, plugs all cables in, and takes routers away.
 func (f *Fabric) Heal(ctx context.Context) error {
 	for _, h := range f.Hosts {
+		if err := h.leaveNAT(ctx); err != nil {
+			return err
+		}
 		if h.cut {
 			if err := h.LinkUp(ctx); err != nil {
 				return err

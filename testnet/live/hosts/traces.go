@@ -37,7 +37,7 @@ func (f *Fabric) Traces() (Traces, error) {
 			return t, err
 		}
 		t.cgroups = append(t.cgroups, groups...)
-		firsts = append(firsts, h.first)
+		firsts = append(firsts, h.first, h.router)
 	}
 	for _, p := range firsts {
 		if p.running() {
