@@ -10,8 +10,11 @@ import (
 )
 
 // Beside lets a newer version listen where this one does, until it has taken over.
-var Beside = net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-	var err error
+var Beside = net.ListenConfig{Control: func(network, address string, c syscall.RawConn) error {
+	err := refuseStranger(network, address)
+	if err != nil {
+		return err
+	}
 	if failed := c.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1) }); failed != nil {
 		return failed
 	}
@@ -23,6 +26,9 @@ func Reason(err error) error {
 	var number syscall.Errno
 	if errors.As(err, &number) {
 		return number
+	}
+	if op := (*net.OpError)(nil); errors.As(err, &op) {
+		return op.Err
 	}
 	return err
 }

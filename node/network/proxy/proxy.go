@@ -26,6 +26,7 @@ const (
 	triesMax        = 8                      // pods that are asked for one connection
 	tryTimeout      = 700 * time.Millisecond // for a pod to answer before the next one is asked, too
 	answerTimeout   = 3 * time.Second        // for a pod to answer at all
+	warnEvery       = time.Minute            // of refused connections, for each port
 )
 
 // Dial connects to a port of a pod.
@@ -187,6 +188,7 @@ func (p *Proxy) listen(at netip.AddrPort, to target, turn uint32) (door, error) 
 }
 
 func (p *Proxy) accept(l *listener) {
+	var warned time.Time
 	for {
 		c, err := l.Accept()
 		if err != nil {
@@ -198,7 +200,11 @@ func (p *Proxy) accept(l *listener) {
 		}
 		client := c.(*net.TCPConn)
 		if all, here := p.conns.Add(1), l.conns.Add(1); all > connsMax || here > connsPerPortMax {
-			p.log.Warn("too many connections: one is refused", "service", l.target.Load().service.Name, "open", p.conns.Load())
+			if time.Since(warned) > warnEvery {
+				warned = time.Now()
+				p.log.Warn("too many connections: new ones are refused; check whether the pods answer",
+					"service", l.target.Load().service.Name, "open", here-1, "total", all-1)
+			}
 			p.done(l)
 			abort(client)
 			continue

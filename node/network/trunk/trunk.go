@@ -22,10 +22,12 @@ import (
 
 // Bounds.
 const (
-	connsMax   = 1024    // open at once from one node
-	windowMax  = 1 << 20 // bytes on their way in one connection
-	askMax     = 4 << 10
-	askTimeout = 5 * time.Second
+	connsMax       = 2048     // open at once from one node
+	connsPerPodMax = 1024     // of them to one pod
+	growthMax      = 32 << 20 // see windows
+	windowMax      = 1 << 20  // bytes on their way in one connection
+	askMax         = 4 << 10
+	askTimeout     = 5 * time.Second
 )
 
 // Stream is one of the mesh.
@@ -113,7 +115,7 @@ func (t *Trunks) open(ctx context.Context, node string) (*yamux.Session, error) 
 	if err != nil {
 		return nil, err
 	}
-	if s, err = yamux.Client(conn{stream}, config(), nil); err != nil {
+	if s, err = yamux.Client(conn{stream}, config(), new(windows).open); err != nil {
 		stream.Reset()
 		return nil, err
 	}
@@ -148,7 +150,7 @@ func (t *Trunks) Close() {
 // Serve takes connections out of a stream until that ends, or ctx does. Each is handed over with what it asks
 // for, in a goroutine that Serve waits for.
 func Serve(ctx context.Context, s Stream, handle func(context.Context, Ask, net.Conn)) {
-	session, err := yamux.Server(conn{s}, config(), nil)
+	session, err := yamux.Server(conn{s}, config(), new(windows).open)
 	if err != nil {
 		s.Reset()
 		return
@@ -158,12 +160,21 @@ func Serve(ctx context.Context, s Stream, handle func(context.Context, Ask, net.
 	defer open.Wait()
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = session.Close() })()
+	pods := shares{open: map[[2]string]int{}}
+	admit := func(ctx context.Context, ask Ask, c net.Conn) {
+		defer pods.add(ask, -1)
+		if pods.add(ask, +1) > connsPerPodMax {
+			_ = Answer(c, errPodFull)
+			return
+		}
+		handle(ctx, ask, c)
+	}
 	for {
 		c, err := session.AcceptStream()
 		if err != nil {
 			return
 		}
-		open.Go(func() { Receive(ctx, c, handle) })
+		open.Go(func() { Receive(ctx, c, admit) })
 	}
 }
 

@@ -36,7 +36,7 @@ func pair(t *testing.T) (here, there stream) {
 	return stream{a}, stream{b}
 }
 
-// trunks lead to nodes whose only pod answers once it has heard all.
+// trunks lead to nodes with two pods: echo, and web, which answers once it has heard all.
 func trunks(t *testing.T) (all *Trunks, opened *atomic.Int32) {
 	t.Helper()
 	opened = new(atomic.Int32)
@@ -48,10 +48,14 @@ func trunks(t *testing.T) (all *Trunks, opened *atomic.Int32) {
 		serving.Go(func() {
 			Serve(ctx, there, func(_ context.Context, ask Ask, c net.Conn) {
 				var err error
-				if ask.Pod != "web" {
+				if ask.Pod != "web" && ask.Pod != "echo" {
 					err = errors.New("there is no such pod")
 				}
 				if Answer(c, err) != nil {
+					return
+				}
+				if ask.Pod == "echo" {
+					_, _ = io.Copy(c, c)
 					return
 				}
 				text, _ := io.ReadAll(c)

@@ -1,0 +1,141 @@
+package proxy
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"holon/node/network"
+)
+
+// troubled is a proxy with two Services: one whose pod is what a test makes of it, and a healthy one.
+type troubled struct {
+	*Proxy
+	t      *testing.T
+	logged bytes.Buffer
+}
+
+const sickPort, healthyPort = 8080, 8081
+
+var troubledPlace = network.Place{Range: netip.MustParsePrefix("127.228.0.0/24"), Local: netip.MustParsePrefix("127.228.0.0/24")}
+
+var troubledAddress = netip.MustParseAddr("127.228.0.20")
+
+func newTroubled(t *testing.T, sick func(context.Context) (net.Conn, error)) *troubled {
+	p := &troubled{t: t}
+	p.Proxy = New(func(ctx context.Context, to network.Target) (net.Conn, error) {
+		if to.Port() == sickPort {
+			return sick(ctx)
+		}
+		return podThat(func(c net.Conn) { _, _ = io.WriteString(c, "well") }), nil
+	}, slog.New(slog.NewTextHandler(&p.logged, nil)))
+	t.Cleanup(p.Close)
+	u := network.Update{Place: troubledPlace, Whole: true}
+	for name, port := range map[string]int32{"sick": sickPort, "healthy": healthyPort} {
+		u.Services = append(u.Services, network.Service{
+			Name: name, Address: troubledAddress, Ports: []network.Port{{Protocol: "TCP", Port: port}},
+			Endpoints: []network.Endpoint{{Pod: name, Address: netip.MustParseAddr("127.0.0.1"), Ready: true, Ports: []int32{port}}},
+		})
+	}
+	if problems, err := p.Apply(t.Context(), u); err != nil || len(problems) > 0 {
+		t.Fatal(problems, err)
+	}
+	return p
+}
+
+func podThat(serve func(net.Conn)) net.Conn {
+	near, far := net.Pipe()
+	go func() { defer far.Close(); serve(far) }()
+	return near
+}
+
+// clients connects some times; those that are reset at once are left out.
+func (p *troubled) clients(port uint16, count int) (all []net.Conn) {
+	for range count {
+		if c, err := net.Dial("tcp", netip.AddrPortFrom(troubledAddress, port).String()); err == nil {
+			p.t.Cleanup(func() { _ = c.Close() })
+			_ = c.SetDeadline(time.Now().Add(time.Minute))
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+func (p *troubled) othersAreServed() {
+	p.t.Helper()
+	c := p.clients(healthyPort, 1)[0]
+	defer c.Close()
+	if text, err := io.ReadAll(c); string(text) != "well" {
+		p.t.Errorf("the healthy Service says %q: %v", text, err)
+	}
+}
+
+func (p *troubled) awaitOpen(want int64) {
+	p.t.Helper()
+	for began := time.Now(); p.conns.Load() != want; time.Sleep(time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			p.t.Fatalf("%d connections are open, want %d", p.conns.Load(), want)
+		}
+	}
+}
+
+func TestAThousandConnectionsToAPodThatDoesNotAccept(t *testing.T) {
+	p := newTroubled(t, func(ctx context.Context) (net.Conn, error) { <-ctx.Done(); return nil, ctx.Err() })
+	waiting := p.clients(sickPort, 1000)
+	p.othersAreServed()
+	for _, c := range waiting {
+		if _, err := io.ReadAll(c); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatalf("a client is not reset: %v", err)
+		}
+	}
+	p.awaitOpen(0)
+}
+
+func TestTooManyConnectionsToAPodThatHangs(t *testing.T) {
+	p := newTroubled(t, func(context.Context) (net.Conn, error) { return podThat(func(net.Conn) { <-t.Context().Done() }), nil })
+	p.clients(sickPort, connsPerPortMax)
+	p.awaitOpen(connsPerPortMax)
+	const excess = 100
+	for _, c := range p.clients(sickPort, excess) {
+		_, _ = io.ReadAll(c) // until it is refused
+	}
+	p.othersAreServed()
+	p.awaitOpen(connsPerPortMax)
+	p.Close()
+	if n := strings.Count(p.logged.String(), "too many connections"); n == 0 || n > excess/10 {
+		t.Errorf("%d refusals are logged in %d lines", excess, n)
+	}
+}
+
+func TestAClientThatNeverReads(t *testing.T) {
+	const heldMax = 64 << 20 // above what any kernel buffers for two sockets
+	var sent atomic.Int64
+	stalled := make(chan struct{})
+	p := newTroubled(t, func(context.Context) (net.Conn, error) {
+		return podThat(func(c net.Conn) {
+			defer close(stalled)
+			for chunk := make([]byte, 64<<10); sent.Add(int64(len(chunk))) < heldMax; {
+				_ = c.SetWriteDeadline(time.Now().Add(300 * time.Millisecond))
+				if _, err := c.Write(chunk); err != nil {
+					return
+				}
+			}
+		}), nil
+	})
+	deaf := p.clients(sickPort, 1)[0]
+	if <-stalled; sent.Load() >= heldMax {
+		t.Errorf("the proxy took %d bytes that nobody reads", sent.Load())
+	}
+	p.othersAreServed()
+	_ = deaf.Close()
+	p.awaitOpen(0)
+}
