@@ -69,14 +69,14 @@ var imports = map[string][]string{
 	"node/network/networktest": {"node/network"},
 	"node/network/proxy":       {"node/network", "node/network/datagram", "node/network/listen", "node/network/networktest"},
 	"node/network/route":       {},
-	"node/network/nft":         {"node/network"},
+	"node/network/nft":         {"node/network", "node/network/networktest", "node/network/proxy"}, // in its tests: what is behind it
 	"node/network/listen":      {},
 	"node/acme":                {},
 	"node/network/datagram":    {},
 	"node/network/trunk":       {"node/network"},
 	"node/network/agent": {
 		"node/ingress", "node/network/datagram", "node/network/listen",
-		"node/network/trunk",
+		"node/network/nft", "node/network/trunk",
 		"node/names", "node/names/dns", "node/network", "node/network/networktest", "node/network/proxy", "node/network/route",
 	},
 	"node/ingress":   {"node/acme", "node/network"},
@@ -107,7 +107,7 @@ var imports = map[string][]string{
 	"cmd/holon/client": {"cmd/holon/local", "cmd/holon/term", "crdt/state", "node/api", "node/api/kinds"}, // of the last two the kinds
 	"cmd/holon/testnet": {
 		"cmd/holon/client", "cmd/holon/local", "cmd/holon/term", "node/api", "runtime", "runtime/podman", "runtime/process",
-		"node/names", "node/network", "node/network/agent", "node/network/route",
+		"node/names", "node/network", "node/network/agent", "node/network/nft", "node/network/route",
 	},
 	"cmd/holon/daemon": {
 		"cmd/holon/local", "cmd/holon/term", "crdt/badger", "crdt/state", "node", "node/api", "node/api/cache", "node/api/access", "node/core", "p2p", "p2p/cert", "p2p/hostaddr",

@@ -26,6 +26,7 @@ type carrier struct {
 	begun chan struct{} // closed once the first Services are known
 	// problems are those that the data path had last.
 	problems []network.Problem
+	path     string // what carries connections, and why
 }
 
 // later puts two updates together, either of which may be nil.
@@ -111,6 +112,9 @@ func (n *Node) carryServices(ctx context.Context) {
 		}
 		n.carrier.mu.Lock()
 		n.carrier.problems = problems
+		if chooser, ok := n.cfg.Network.(interface{ Path() string }); ok {
+			n.carrier.path = chooser.Path()
+		}
 		n.carrier.mu.Unlock()
 		now := map[network.Problem]bool{}
 		for _, p := range problems {
@@ -132,6 +136,12 @@ func problemFact(node string, p network.Problem) core.Fact {
 		f.About, f.Message = state.MakeKey(resource, p.Namespace, p.Name), "on "+node+": "+p.Text
 	}
 	return f
+}
+
+func (c *carrier) servicePath() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.path
 }
 
 // troublesMax bounds how many problems `holon status` lists.

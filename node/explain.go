@@ -127,6 +127,7 @@ func (n *Node) Status(context.Context) (api.ClusterStatus, error) {
 	s.Runtime = strings.TrimSpace(n.host.current.Runtime.Name + " " + n.host.current.Runtime.Version)
 	notes := slices.Clone(n.host.current.Runtime.Notes)
 	n.host.mu.Unlock()
+	s.ServicePath = n.carrier.servicePath()
 	lost := []string{}
 	for _, m := range v.Members {
 		info := api.MemberInfo{Name: m.Name, Peer: string(m.Peer), State: m.State, Since: (n.now() - m.Since).Round(time.Second).String(), Addrs: m.Addrs}

@@ -58,6 +58,9 @@ func printClusterStatus(w io.Writer, s api.ClusterStatus) {
 	term.Fprintf(w, "Cluster %s, as seen by %s: %s (%d of %d counted members)\n",
 		s.Cluster, s.Node, viewWords(s.Majority), s.Reached, s.Counted)
 	term.Fprintf(w, "%d objects; container runtime of this node: %s\n", s.Records, cmp.Or(s.Runtime, "none"))
+	if s.ServicePath != "" {
+		term.Fprintf(w, "Path to Services: %s\n", s.ServicePath)
+	}
 	for _, line := range s.Sentences {
 		term.Fprintf(w, "- %s\n", line)
 	}

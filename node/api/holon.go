@@ -281,6 +281,8 @@ type ClusterStatus struct {
 	Sentences []string     `json:"sentences"` // what an operator should know, in words
 	Members   []MemberInfo `json:"members"`
 	Records   int          `json:"records"`
+	// ServicePath says in words what carries connections to Services on this node, and why.
+	ServicePath string `json:"servicePath,omitempty"`
 }
 
 // MemberEviction says how a membership ends. Gone: only if the node is out of reach. Force: it

@@ -2,6 +2,7 @@ package network
 
 import (
 	"cmp"
+	"iter"
 	"math"
 	"net/netip"
 	"slices"
@@ -58,7 +59,7 @@ func (s *Service) Choose(port int, by Asker) []Target {
 	local := s.InternalLocal && !by.NodePort || s.ExternalLocal && by.NodePort
 	for i := range s.Endpoints {
 		e := &s.Endpoints[i]
-		if port >= len(e.Ports) || e.Ports[port] == 0 || local && e.Near != SameNode {
+		if !e.serves(port, local) {
 			continue
 		}
 		to := Target{AddrPort: netip.AddrPortFrom(e.Address, uint16(e.Ports[port])), Namespace: s.Namespace, Pod: e.Pod}
@@ -78,6 +79,28 @@ func (s *Service) Choose(port int, by Asker) []Target {
 		all = append(all, s.order(group, &by)...)
 	}
 	return all
+}
+
+// FirstChoice yields the ready endpoints that Choose puts first, in turn, for connections to the Service's address.
+func (s *Service) FirstChoice(port int) iter.Seq[*Endpoint] {
+	return func(yield func(*Endpoint) bool) {
+		nearest := Elsewhere
+		for i := range s.Endpoints {
+			if e := &s.Endpoints[i]; e.Ready && e.serves(port, s.InternalLocal) {
+				nearest = max(nearest, min(e.Near, s.Prefer))
+			}
+		}
+		for i := range s.Endpoints {
+			if e := &s.Endpoints[i]; e.Ready && e.serves(port, s.InternalLocal) && e.Near >= nearest && !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// serves reports whether the endpoint has the i-th port, and is on this node if it has to be.
+func (e *Endpoint) serves(port int, local bool) bool {
+	return port < len(e.Ports) && e.Ports[port] != 0 && (!local || e.Near == SameNode)
 }
 
 // order begins with the pod that is to get the connection.

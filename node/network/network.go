@@ -70,6 +70,8 @@ type Place struct {
 	Range, Local netip.Prefix
 	// NodePorts are the addresses on which node ports listen; none: all that the host has.
 	NodePorts []netip.Addr
+	// ProxyOnly turns the fast path through nftables off.
+	ProxyOnly bool `json:",omitempty"`
 }
 
 // Outside are the addresses at which others reach the node's own ports.
@@ -82,7 +84,7 @@ func (p *Place) Outside() []netip.Addr {
 
 // Equal reports whether two places are the same.
 func (p Place) Equal(o Place) bool {
-	return p.Range == o.Range && p.Local == o.Local && slices.Equal(p.NodePorts, o.NodePorts)
+	return p.Range == o.Range && p.Local == o.Local && slices.Equal(p.NodePorts, o.NodePorts) && p.ProxyOnly == o.ProxyOnly
 }
 
 // The addresses of the API and the DNS server in a range, as in clusters made by kubeadm.

@@ -21,6 +21,7 @@ type traces struct {
 	bridge  string
 	subnet  string
 	sockets []string // bound to addresses of its nodes and pods
+	tables  []string // of nftables
 	netns   []string
 	cgroups []string
 	memory  []string // files of Secrets, outside its directory
@@ -34,6 +35,7 @@ func (n *network) traces() traces {
 			tr.pids[pid] = startTime(pid)
 			tr.cgroups = append(tr.cgroups, podCgroups(pid)...)
 			tr.netns = append(tr.netns, namedNetns(pid)...)
+			tr.tables = append(tr.tables, serviceTables(pid)...)
 		}
 	}
 	var service struct{ Bridge, Subnet string }
@@ -53,6 +55,17 @@ func (n *network) traces() traces {
 		}
 	}
 	return tr
+}
+
+// serviceTables names the table of the fast path, if the process is a daemon.
+func serviceTables(pid int) []string {
+	cmdline, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	_, rest, found := strings.Cut(string(cmdline), "--service-listen\x00")
+	if !found {
+		return nil
+	}
+	address, _, _ := strings.Cut(rest, "/")
+	return []string{"holon-services-" + address}
 }
 
 // owns reports whether a process belongs to the testnet: its arguments, its
@@ -105,6 +118,11 @@ func (tr *traces) left() []string {
 	for _, s := range tr.sockets {
 		if slices.Contains(now, s) {
 			left = append(left, s)
+		}
+	}
+	for _, table := range tr.tables {
+		if exec.Command("nft", "list", "table", table).Run() == nil {
+			left = append(left, "nftables table "+table)
 		}
 	}
 	if tr.bridge != "" {

@@ -47,6 +47,13 @@ func RunNetwork(ctx context.Context, args []string) int {
 
 // place is where this node listens for Services.
 func (o *options) place() (p network.Place, err error) {
+	switch o.servicePath {
+	case "", "auto":
+	case "proxy":
+		p.ProxyOnly = true
+	default:
+		return p, term.Usagef("--service-path %q: use auto or proxy", o.servicePath)
+	}
 	p.Range = state.ServiceRange
 	if o.serviceRange != "" {
 		if p.Range, err = serviceRange(o.serviceRange); err != nil {

@@ -39,6 +39,7 @@ type options struct {
 	verbose     bool
 	// serviceRange is where Services have their addresses; empty: state.ServiceRange.
 	serviceRange string
+	servicePath  string
 
 	// For the test network.
 	podmanURL string
@@ -115,6 +116,8 @@ another one.`,
 	f.StringVar(&o.podSubnet, "pod-subnet", "", "loopback subnet for the pods of the process runtime")
 	f.StringVar(&o.serviceRange, "service-range", "", "IPv4 network from which Services get their addresses, the same on all nodes "+
 		"(default "+state.ServiceRange.String()+")")
+	f.StringVar(&o.servicePath, "service-path", "auto", "what carries connections to Services: proxy, or auto, which uses nftables "+
+		"where it can")
 	f.StringVar(&o.serviceListen, "service-listen", "", "network to listen on in place of --service-range; for test networks only")
 	f.BoolVar(&o.control, "testnet-control", false, "let the socket's owner play partition; for test networks only")
 	f.StringSliceVar(&o.blocked, "testnet-block", nil, "nodes not to see until the control says otherwise; for test networks only")
@@ -124,6 +127,7 @@ another one.`,
 	_ = f.MarkHidden("testnet-block")
 	_ = c.MarkFlagDirname("data-dir")
 	_ = c.RegisterFlagCompletionFunc("profile", cobra.FixedCompletions([]string{"edge", "lan"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = c.RegisterFlagCompletionFunc("service-path", cobra.FixedCompletions([]string{"auto", "proxy"}, cobra.ShellCompDirectiveNoFileComp))
 	runtimes := cobra.FixedCompletions([]string{"auto", "podman", "process"}, cobra.ShellCompDirectiveNoFileComp)
 	_ = c.RegisterFlagCompletionFunc("runtime", runtimes)
 	return c

@@ -28,6 +28,7 @@ import (
 	"holon/node/names/dns"
 	"holon/node/network"
 	"holon/node/network/datagram"
+	"holon/node/network/nft"
 	"holon/node/network/proxy"
 	"holon/node/network/route"
 	"holon/node/network/trunk"
@@ -83,6 +84,7 @@ type (
 	answer struct {
 		Problems []network.Problem `json:",omitempty"`
 		Error    string            `json:",omitempty"`
+		Path     string            `json:",omitempty"` // what carries connections, and why
 	}
 )
 
@@ -93,6 +95,7 @@ func Run(ctx context.Context, cfg Config) error {
 		return err
 	}
 	p := &path{cfg: cfg, proxy: proxy.New(cfg.dial, cfg.Log), table: &names.Table{}}
+	p.fast.Reaches = func(e *network.Endpoint) bool { return !e.Far }
 	p.pages.listeners = map[netip.AddrPort]net.Listener{}
 	p.pages.server = ingress.New(ingress.Config{Dial: p.proxy.Reach, Port: p.proxy.Port, Log: cfg.Log})
 	var conns sync.WaitGroup
@@ -171,6 +174,7 @@ type path struct {
 	table *names.Table
 	dns   *dns.Server
 	pages pages
+	fast  nft.Services
 	owned net.Listener // see own
 	ended bool
 }
@@ -191,7 +195,7 @@ func (p *path) serve(ctx context.Context, c net.Conn) {
 		if errors.Is(err, errEnds) {
 			return // who has something to say finds the next agent, or starts one
 		}
-		said := answer{Problems: problems}
+		said := answer{Problems: problems, Path: p.describe()}
 		if err != nil {
 			said.Error = err.Error()
 		}
@@ -207,6 +211,12 @@ func (p *path) greeting() hello {
 	return hello{p.cfg.Version, p.table.Services(), p.pages.told}
 }
 
+func (p *path) describe() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.fast.Path()
+}
+
 var errEnds = errors.New("this network agent ends")
 
 // Apply implements network.Network.
@@ -220,6 +230,7 @@ func (p *path) Apply(ctx context.Context, u network.Update) ([]network.Problem, 
 		return nil, err
 	}
 	problems, err := p.proxy.Apply(ctx, u)
+	p.fast.Apply(&u)
 	problems = append(problems, p.pages.apply(ctx, &u, &p.place)...)
 	p.table = p.table.Apply(u)
 	p.dns.Know(p.table)
@@ -272,6 +283,9 @@ func (p *path) end() {
 	done, cancel := context.WithCancel(context.Background())
 	cancel()
 	p.pages.end(done)
+	if err := p.fast.Close(); err != nil {
+		p.cfg.Log.Warn("the kernel goes on translating the addresses of Services", "error", err)
+	}
 	p.proxy.Close()
 	if p.dns != nil {
 		p.dns.Close()
@@ -289,6 +303,7 @@ func (p *path) drain() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.ended = true
+	p.fast.HandOver()
 	p.disown()
 	if p.dns != nil {
 		p.dns.Close()

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -20,12 +20,7 @@ import (
 	"holon/node/network/networktest"
 )
 
-func needsRoot(t *testing.T) {
-	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("names are answered at port 53, which only root may listen on")
-	}
-}
+func TestMain(m *testing.M) { networktest.Isolate(m) }
 
 // begin gives a client whose agents run in this process.
 func begin(t *testing.T, socket, version string) *Client {
@@ -46,7 +41,6 @@ func begin(t *testing.T, socket, version string) *Client {
 }
 
 func TestSuite(t *testing.T) {
-	needsRoot(t)
 	networktest.Run(t, func(t *testing.T) network.Network {
 		return begin(t, filepath.Join(t.TempDir(), "net.sock"), "1")
 	})
@@ -86,7 +80,6 @@ func says(t *testing.T, c net.Conn, words string) {
 
 // TestPages: the web's own ports answer while there is an Ingress, also through the agents that follow.
 func TestPages(t *testing.T) {
-	needsRoot(t)
 	socket := filepath.Join(t.TempDir(), "net.sock")
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprintf(w, "page of %s", r.Host) }))
 	defer page.Close()
@@ -135,9 +128,30 @@ func TestPages(t *testing.T) {
 	t.Error("it answers without an Ingress")
 }
 
+// The fast path is chosen by itself, and its table ends with the agent.
+func TestFastPath(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "net.sock")
+	place := network.Place{Range: netip.MustParsePrefix("10.96.0.0/16"), Local: netip.MustParsePrefix("127.235.0.0/16")}
+	web := network.Service{Name: "web", Address: netip.MustParseAddr("10.96.1.1"), Ports: []network.Port{{Protocol: "TCP", Port: 80}}}
+	web.Endpoints = []network.Endpoint{{Pod: "web-0", Address: netip.MustParseAddr("127.0.0.1"), Ready: true, Ports: []int32{8080}}}
+	c := begin(t, socket, "1")
+	for _, want := range []string{"nftables for 1 of 1", "proxy", "nftables for 1 of 1"} {
+		place.ProxyOnly = want == "proxy"
+		_, err := c.Apply(t.Context(), network.Update{Place: place, Services: []network.Service{web}})
+		if !strings.HasPrefix(c.Path(), want) {
+			t.Errorf("the path is %q, want %s: %v", c.Path(), want, err)
+		}
+	}
+	if err := End(t.Context(), socket); err != nil {
+		t.Fatal(err)
+	}
+	if tables, err := exec.Command("nft", "list", "tables").Output(); err != nil || strings.Contains(string(tables), "127.235") {
+		t.Errorf("left behind: %s %v", tables, err)
+	}
+}
+
 // An agent of another version takes over: nobody is refused meanwhile, and who is connected stays so.
 func TestANewerAgentTakesOver(t *testing.T) {
-	needsRoot(t)
 	socket := filepath.Join(t.TempDir(), "net.sock")
 	place := network.Place{Range: netip.MustParsePrefix("10.96.0.0/16"), Local: netip.MustParsePrefix("127.231.0.0/16")}
 	web := network.Service{Namespace: "default", Name: "web", Address: netip.MustParseAddr("10.96.1.1"), Ports: []network.Port{{Protocol: "TCP", Port: 8080}}, Endpoints: []network.Endpoint{echo(t)}}
@@ -178,7 +192,6 @@ func TestANewerAgentTakesOver(t *testing.T) {
 
 // A client whose agent has died starts another one, and tells it all.
 func TestAnAgentThatDiedIsReplaced(t *testing.T) {
-	needsRoot(t)
 	socket := filepath.Join(t.TempDir(), "net.sock")
 	place := network.Place{Range: netip.MustParsePrefix("10.96.0.0/16"), Local: netip.MustParsePrefix("127.232.0.0/16")}
 	service := func(name string, host byte) network.Service {
@@ -209,7 +222,6 @@ func TestAnAgentThatDiedIsReplaced(t *testing.T) {
 
 // Two nodes of one host that listen on the same addresses would get each other's connections.
 func TestARangeIsOneNodes(t *testing.T) {
-	needsRoot(t)
 	place := network.Place{Range: netip.MustParsePrefix("10.96.0.0/16"), Local: netip.MustParsePrefix("127.233.0.0/16")}
 	if _, err := begin(t, filepath.Join(t.TempDir(), "net.sock"), "1").Apply(t.Context(), network.Update{Place: place}); err != nil {
 		t.Fatal(err)

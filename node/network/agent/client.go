@@ -31,7 +31,11 @@ type Client struct {
 	in    *json.Decoder
 	known network.Services
 	http  *network.HTTP // as it was told last
+	path  string
 }
+
+// Path tells an operator what has carried connections since the last update, and why; empty: that update failed.
+func (c *Client) Path() string { return c.path }
 
 // Apply implements network.Network. An agent that is new is told everything, also what the one before it
 // knew: a daemon that has just begun does not know as much yet.
@@ -72,6 +76,7 @@ func (c *Client) tell(u network.Update) ([]network.Problem, error) {
 	if err == nil {
 		err = c.in.Decode(&said)
 	}
+	c.path = ""
 	if err != nil {
 		c.Close()
 		return nil, fmt.Errorf("the network agent does not answer: %w", err)
@@ -79,6 +84,7 @@ func (c *Client) tell(u network.Update) ([]network.Problem, error) {
 	if said.Error != "" {
 		return nil, refusal(said.Error)
 	}
+	c.path = said.Path
 	return said.Problems, nil
 }
 

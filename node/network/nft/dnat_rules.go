@@ -1,0 +1,136 @@
+package nft
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"github.com/google/nftables"
+	"github.com/google/nftables/expr"
+	"golang.org/x/sys/unix"
+)
+
+// DNAT cannot try a second pod, so the kernel gets only the first try, and the client's TCP makes the second:
+//
+//  1. A SYN is translated, and noted in the set tried until the pod accepts it.
+//  2. If the pod refuses, its RST ends the conntrack entry and is dropped. If it is silent, the entry expires in a second.
+//  3. The client repeats the SYN. It is found in tried and left as it is, so it reaches the proxy, which asks pod after pod.
+//
+// That costs the client a second. The set detours spares it the next ones: for a while it goes straight to the proxy.
+
+// podBridges are the prefixes of bridges with pods: a node's own, Podman's default, and that of a private Podman service.
+// What comes in by other devices is left to the proxy.
+var podBridges = []string{"holon0", "podman", "hln"}
+
+// Priorities of the chains, relative to the standard ones of NAT, -100 and 100.
+const (
+	beforeDNAT = -110 // a host port of Podman's claims all local addresses, and those of Services are local
+	beforeSNAT = 90   // and so before Podman's
+	afterSNAT  = 110  // replies come from the Service's address again
+)
+
+func (t *dnatTable) addRules(local netip.Prefix) {
+	t.addClients(local)
+	t.addFirstTry()
+	t.addReplies(local)
+	t.addMasquerade(local)
+}
+
+func (t *dnatTable) hook(name string, kind nftables.ChainType, at *nftables.ChainHook, priority nftables.ChainPriority) *nftables.Chain {
+	return t.conn.AddChain(&nftables.Chain{Table: t.Table, Name: name, Type: kind, Hooknum: at, Priority: &priority})
+}
+
+// addClients selects the connections that the kernel can complete.
+func (t *dnatTable) addClients(local netip.Prefix) {
+	// Conntrack also takes a connection for new that it first sees in midstream. That one has to stay with the proxy.
+	opens := slices.Concat(daddr.in(local), tcpFlags(flagSYN|flagACK, flagSYN))
+	service, enter := concat(daddr, dport), goTo(t.entry)
+
+	// Loopback addresses do not leave the host, as a source or as a destination.
+	host := t.hook("from-host", nftables.ChainTypeNAT, nftables.ChainHookOutput, beforeDNAT)
+	addRule(t.conn, host, opens, saddr.compare(expr.CmpOpNeq, netip.MustParsePrefix("127.0.0.0/8")), enter)
+	addRule(t.conn, host, opens, service, among(t.loopback), enter)
+
+	// A pod that calls its own Service may be picked itself, and a bridge sends nothing back to where it came from.
+	pods := t.hook("from-pods", nftables.ChainTypeNAT, nftables.ChainHookPrerouting, beforeDNAT)
+	for _, bridge := range podBridges {
+		addRule(t.conn, pods, devices(expr.MetaKeyIIFNAME, bridge), opens,
+			service, notAmong(t.loopback), concat(daddr, dport, saddr), notAmong(t.hairpins), enter)
+	}
+}
+
+// firstTry names the conntrack timeouts of translated connections.
+const firstTry = "first-try"
+
+// timeoutDefaults guards a global map that the library writes to when it encodes timeouts.
+var timeoutDefaults sync.Mutex
+
+func (t *dnatTable) addFirstTry() {
+	const fiveDays = 5 * 24 * 60 * 60 // the kernel's default, of which the library's is a tenth
+	timeoutDefaults.Lock()
+	defer timeoutDefaults.Unlock()
+	t.conn.AddObj(&nftables.NamedObj{Table: t.Table, Name: firstTry, Type: nftables.ObjTypeCtTimeout, Obj: &expr.CtTimeout{
+		L3Proto: unix.NFPROTO_IPV4, L4Proto: unix.IPPROTO_TCP,
+		Policy: expr.CtStatePolicyTimeout{expr.CtStateTCPSYNSENT: 1, expr.CtStateTCPESTABLISHED: fiveDays},
+	}})
+	client := concat(daddr, dport, saddr)
+	addRule(t.conn, t.entry, isTCP, thisSYN, among(t.tried), client, remember(t.detours))
+	addRule(t.conn, t.entry, isTCP, thisSYN, notAmong(t.tried), client, notAmong(t.detours),
+		concat(daddr, dport), mapped(t.services, unix.NFT_REG_VERDICT))
+}
+
+// thisSYN is the key of the set tried.
+var thisSYN = concat(daddr, dport, saddr, sport)
+
+// picker is the chain that picks one of so many pods. It picks at random: it serves many Services, and with a shared
+// counter two that are called in turn would each get the same pod every time.
+func (t *dnatTable) picker(pods int) *nftables.Chain {
+	if t.pickers[pods] == nil {
+		t.pickers[pods] = t.conn.AddChain(&nftables.Chain{Table: t.Table, Name: fmt.Sprint("one-of-", pods)})
+		addRule(t.conn, t.pickers[pods], isTCP, thisSYN, remember(t.tried),
+			clause{&expr.Objref{Type: unix.NFT_OBJECT_CT_TIMEOUT, Name: firstTry}},
+			concat(daddr, dport), clause{&expr.Numgen{Register: word(2), Type: unix.NFT_NG_RANDOM, Modulus: uint32(pods)}},
+			mapped(t.backends, word(0)),
+			clause{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: word(0), RegProtoMin: word(1)}})
+	}
+	return t.pickers[pods]
+}
+
+// addReplies follows what becomes of a first try, and hides a failure from the client.
+func (t *dnatTable) addReplies(local netip.Prefix) {
+	reply, drop := t.conn.AddChain(&nftables.Chain{Table: t.Table, Name: "reply"}), verdict(expr.VerdictDrop)
+	addRule(t.conn, reply, tcpFlags(flagSYN, flagSYN), concat(saddr, sport, daddr, dport), forget(t.tried))
+	// Conntrack ends an entry at once only if the first reply is a RST, so that of an open connection gets through.
+	addRule(t.conn, reply, tcpFlags(flagRST, flagRST), ctStatus(statusDying, statusDying), concat(saddr, sport, daddr), remember(t.detours))
+	addRule(t.conn, reply, tcpFlags(flagRST, flagRST), ctStatus(statusDying, statusDying), drop) // even if that set is full
+	for _, chain := range []*nftables.Chain{
+		t.hook("to-host", nftables.ChainTypeFilter, nftables.ChainHookInput, afterSNAT),
+		t.hook("to-pods", nftables.ChainTypeFilter, nftables.ChainHookPostrouting, afterSNAT),
+	} {
+		addRule(t.conn, chain, isICMP, translatedFrom(local), ctStatus(statusSeenReply, 0), drop) // "host unreachable"
+		addRule(t.conn, chain, saddr.in(local), translatedFrom(local), goTo(reply))
+	}
+}
+
+// translatedFrom matches the packets of connections that were made to a Service and sent to a pod.
+func translatedFrom(local netip.Prefix) clause {
+	original := daddr.in(local)
+	original[0] = &expr.Ct{Key: expr.CtKeyDST, Register: 1}
+	return slices.Concat(ctStatus(statusDNAT, statusDNAT), original)
+}
+
+// addMasquerade replaces the client's address where replies would not come back through conntrack otherwise. Filters in
+// the forward hook still see the real one.
+func (t *dnatTable) addMasquerade(local netip.Prefix) {
+	chain := t.hook("sources", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, beforeSNAT)
+	masquerade := slices.Concat(translatedFrom(local), clause{&expr.Masq{}})
+
+	// A process of the host calls from the Service's own address, which every other host takes for its own, too.
+	addRule(t.conn, chain, saddr.in(local), device(expr.MetaKeyOIFNAME, expr.CmpOpNeq, "lo"), masquerade)
+	// A pod answers its neighbour across the bridge, where conntrack sees it only with bridge-nf-call-iptables. With that
+	// setting the request is bridged as well, has no input device here, and keeps its source.
+	for _, bridge := range podBridges {
+		addRule(t.conn, chain, devices(expr.MetaKeyIIFNAME, bridge), devices(expr.MetaKeyOIFNAME, bridge), masquerade)
+	}
+}
