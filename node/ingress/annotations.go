@@ -32,6 +32,7 @@ type wishes struct {
 	network.HTTPOptions
 	https, forceHTTPS bool // for hosts with a certificate, for all
 	regexps           bool
+	accessLog         bool
 	canary            bool
 	permanent         string
 	permanentCode     int
@@ -53,7 +54,6 @@ var guards = regexp.MustCompile(`auth|jwt|oidc|snippet|modsecurity|owasp|middlew
 
 // idleValues are of annotations that ask for what is done anyway.
 var idleValues = map[string]string{
-	"enable-access-log":       "true",
 	"preserve-trailing-slash": "true",
 	"proxy-http-version":      "1.1",
 	"service-upstream":        "true",
@@ -64,7 +64,7 @@ func read(o *networkingv1.Ingress) wishes {
 	w := wishes{
 		HTTPOptions: network.HTTPOptions{Protocol: "HTTP", BodyMax: bodyMax, Connect: connectTimeout, Send: sendTimeout, Read: readTimeout},
 		https:       true, permanentCode: 301, burstFactor: burstFactor,
-		origins: defaultCORS,
+		origins: defaultCORS, accessLog: true,
 	}
 	for _, key := range slices.Sorted(maps.Keys(o.Annotations)) {
 		name, ours := strings.CutPrefix(key, nginx)
@@ -115,6 +115,7 @@ func (w *wishes) setting(name, value string) {
 
 // settle brings together what several annotations say of one thing.
 func (w *wishes) settle() {
+	w.NoAccessLog = !w.accessLog
 	w.regexps = w.regexps || w.Rewrite != ""
 	if w.Redirect == "" && w.permanent != "" {
 		w.Redirect, w.RedirectCode = w.permanent, w.permanentCode

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
@@ -128,24 +127,4 @@ func requestID(r *http.Request) string {
 	var id [16]byte
 	_, _ = rand.Read(id[:])
 	return hex.EncodeToString(id[:])
-}
-
-// log writes the access log, without queries: they may hold what nobody else is to read.
-func (e *exchange) log(to *slog.Logger, r *http.Request, began time.Time) {
-	ctx := context.Background()
-	if !to.Enabled(ctx, slog.LevelInfo) {
-		return
-	}
-	words := []slog.Attr{
-		slog.String("id", e.id), slog.String("client", e.from.String()), slog.String("method", r.Method), slog.String("host", r.Host),
-		slog.String("path", r.URL.Path), slog.Int("status", e.status), slog.Int64("bytes", e.bytes), slog.Duration("took", time.Since(began)),
-	}
-	if e.route != nil {
-		i := e.route.Ingress
-		words = append(words, slog.String("ingress", i.Namespace+"/"+i.Name), slog.String("service", e.route.Rule.Service))
-	}
-	if e.why != "" {
-		words = append(words, slog.String("error", e.why))
-	}
-	to.LogAttrs(ctx, slog.LevelInfo, "request", words...)
 }

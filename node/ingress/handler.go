@@ -47,7 +47,7 @@ func (s *Server) done(e *exchange, r *http.Request, began time.Time) {
 	} else {
 		e.end()
 	}
-	e.log(s.cfg.Log, r, began)
+	s.logAccess(e, r, began)
 }
 
 // answer goes through what the options of an Ingress want before a pod is asked.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -40,6 +41,8 @@ type Config struct {
 	Proxies []netip.Prefix
 	// HTTPSPort is where clients find HTTPS, such as ":8443"; empty: where everybody looks.
 	HTTPSPort string
+	// AccessLog gets a line for each request, from many goroutines at once; nil: there is none.
+	AccessLog io.Writer
 	Log       *slog.Logger
 }
 

@@ -68,7 +68,7 @@ func newWorld(t testing.TB, objects ...*networkingv1.Ingress) *world {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", at.(string))
 		},
 		Port: func(_, _, name string) int32 { return map[string]int32{"http": 80}[name] },
-		Log:  slog.New(slog.NewTextHandler(&w.log, nil)),
+		Log:  slog.New(slog.NewTextHandler(&w.log, nil)), AccessLog: &w.log,
 	})
 	w.know(objects...)
 	for at, serve := range map[*string]func(net.Listener) error{&w.plain: w.Serve, &w.secure: w.ServeTLS} {
@@ -634,7 +634,7 @@ func TestProxiesBefore(t *testing.T) {
 
 func BenchmarkSmallPage(b *testing.B) {
 	w := newWorld(b, object("x", 0, nil, "shop.example Prefix / web:80"))
-	w.cfg.Log = slog.New(slog.DiscardHandler)
+	w.cfg.AccessLog = io.Discard
 	page := bytes.Repeat([]byte("x"), 1<<10)
 	pod := w.pod("web:80", func(w http.ResponseWriter, r *http.Request) { _, _ = w.Write(page) })
 	for name, at := range map[string]string{"direct": pod.Listener.Addr().String(), "ingress": w.plain} {

@@ -23,6 +23,7 @@ var settings = map[string]setting{
 	"ssl-redirect":       truth(func(w *wishes) *bool { return &w.https }),
 	"force-ssl-redirect": truth(func(w *wishes) *bool { return &w.forceHTTPS }),
 	"use-regex":          truth(func(w *wishes) *bool { return &w.regexps }),
+	"enable-access-log":  truth(func(w *wishes) *bool { return &w.accessLog }),
 	"canary":             truth(func(w *wishes) *bool { return &w.canary }),
 
 	"rewrite-target": func(w *wishes, value string) error {

@@ -68,6 +68,8 @@ type HTTPOptions struct {
 	Deny  []netip.Prefix `json:",omitempty"`
 	Rate  *Rate          `json:",omitempty"`
 	CORS  *CORS          `json:",omitempty"`
+
+	NoAccessLog bool `json:",omitempty"`
 }
 
 // Rate bounds the requests of one client.

@@ -97,7 +97,8 @@ func Run(ctx context.Context, cfg Config) error {
 	p := &path{cfg: cfg, proxy: proxy.New(cfg.dial, cfg.Log), table: &names.Table{}}
 	p.fast.Reaches = func(e *network.Endpoint) bool { return !e.Far }
 	p.pages.listeners = map[netip.AddrPort]net.Listener{}
-	p.pages.server = ingress.New(ingress.Config{Dial: p.proxy.Reach, Port: p.proxy.Port, Log: cfg.Log})
+	p.pages.requests = ingress.NewLogFile(filepath.Join(filepath.Dir(cfg.Socket), accessLogName), cfg.Log)
+	p.pages.server = ingress.New(ingress.Config{Dial: p.proxy.Reach, Port: p.proxy.Port, AccessLog: p.pages.requests, Log: cfg.Log})
 	var conns sync.WaitGroup
 	ctx, stop := context.WithCancel(ctx)
 	conns.Go(func() {

@@ -13,9 +13,13 @@ import (
 	"holon/node/network/listen"
 )
 
+// accessLogName is that of the file beside the socket in which requests are logged.
+const accessLogName = "access.log"
+
 // pages answers HTTP for Ingresses, at ports 80 and 443 of the node, while there are any.
 type pages struct {
 	server    *ingress.Server
+	requests  *ingress.LogFile
 	listeners map[netip.AddrPort]net.Listener
 	running   sync.WaitGroup
 	told      *network.HTTP
@@ -67,6 +71,7 @@ func (p *pages) apply(ctx context.Context, u *network.Update, place *network.Pla
 func (p *pages) end(ctx context.Context) {
 	p.server.Shutdown(ctx)
 	p.running.Wait()
+	p.requests.Close()
 }
 
 // outside is a listener on all addresses of the host but those of Services: who asks one of them for a port that it
