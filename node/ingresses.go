@@ -31,6 +31,8 @@ func (n *Node) followIngresses(ctx context.Context) {
 		return
 	}
 	var told [len(ingressKinds)]cache.Mark
+	var served []network.Ingress
+	var shownAt []string // nil: their status is due
 	said := map[ingress.Problem]bool{}
 	for {
 		changed := n.cfg.Cache.Changed()
@@ -42,13 +44,17 @@ func (n *Node) followIngresses(ctx context.Context) {
 		if marks != told {
 			all, problems, err := n.ingressesIn(now)
 			if err == nil {
-				told = marks
+				told, served, shownAt = marks, all, nil
 				n.carrier.tell(&network.Update{HTTP: &network.HTTP{Ingresses: all}})
 				said = n.sayOfIngresses(problems, said)
 			} else {
 				n.log.Warn("Ingresses stay as they were told last", "error", err)
 				changed = nil // it may be a key that is on its way
 			}
+		}
+		if at := addressesInReach(n.view.Load()); !slices.Equal(at, shownAt) {
+			n.showIngresses(served, at)
+			shownAt = at
 		}
 		select {
 		case <-ctx.Done():
@@ -61,6 +67,33 @@ func (n *Node) followIngresses(ctx context.Context) {
 			return
 		case <-time.After(ingressPause):
 		}
+	}
+}
+
+// addressesInReach are those of the nodes that answer for Ingresses, as far as this one can tell.
+func addressesInReach(v *core.View) (addresses []string) {
+	for _, m := range v.Members {
+		if m.InReach() && m.Status != nil && m.Status.HostIP != "" {
+			addresses = append(addresses, m.Status.HostIP)
+		}
+	}
+	slices.Sort(addresses)
+	return slices.Compact(addresses)
+}
+
+// showIngresses puts the addresses at which Ingresses are served into their status.
+func (n *Node) showIngresses(served []network.Ingress, addresses []string) {
+	var points []any
+	for _, ip := range addresses {
+		points = append(points, map[string]any{"ip": ip})
+	}
+	status := map[string]any{"loadBalancer": map[string]any{"ingress": points}}
+	statuses := map[cache.Key]map[string]any{}
+	for i := range served {
+		statuses[cache.Key{Resource: state.Ingresses, Namespace: served[i].Namespace, Name: served[i].Name}] = status
+	}
+	if err := n.cfg.Cache.SetStatuses(statuses); err != nil {
+		n.log.Error("cannot reserve resourceVersions", "error", err)
 	}
 }
 

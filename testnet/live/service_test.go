@@ -92,6 +92,15 @@ func TestServicesByName(t *testing.T) {
 					return err
 				})
 			}
+			eventually(t, "the Ingress shows the addresses of all nodes", func() error {
+				if out := n.on("n2", "get", "ingress"); !strings.Contains(out, n.ip("n1")+","+n.ip("n2")+","+n.ip("n3")) {
+					return fmt.Errorf("it is shown as %s", out)
+				}
+				return nil
+			})
+			if out := n.on("n1", "status"); !strings.Contains(out, "Path to Services: nftables for 1 of") {
+				t.Errorf("the kernel does not carry the Service: %s", out)
+			}
 			pods, err := n.pods("n1", "app=web")
 			if err != nil {
 				t.Fatal(err)

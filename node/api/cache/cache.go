@@ -74,6 +74,7 @@ type Cache struct {
 	changed  chan struct{}                    // closed and replaced at every new snapshot
 	gives    bool                             // see Give
 	gifts    gifts
+	statuses map[Key]map[string]any // see SetStatuses
 }
 
 // State is one immutable state of everything.
@@ -263,12 +264,14 @@ func (w *writing) remove(k Key) {
 		return
 	}
 	w.tree(k.Resource).Delete(old)
+	delete(w.cache.statuses, k)
 	gone := *old
 	gone.RV = w.next()
 	w.changes = append(w.changes, Change{Type: Deleted, Object: gone, Prev: old})
 }
 
 func (w *writing) put(o Object) {
+	o.Source = w.cache.shown(&o)
 	old := w.find(o.Key)
 	var was, is map[string]any
 	if old != nil {
