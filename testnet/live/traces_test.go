@@ -65,7 +65,18 @@ func serviceTables(pid int) []string {
 		return nil
 	}
 	address, _, _ := strings.Cut(rest, "/")
-	return []string{"holon-services-" + address}
+	return tablesNamed("holon-services-" + address)
+}
+
+// tablesNamed lists tables with their handles: the next testnet may take the same range, and so the same name.
+func tablesNamed(prefix string) (tables []string) {
+	ruleset, _ := exec.Command("nft", "--handle", "--terse", "list", "ruleset", "ip").Output()
+	for line := range strings.Lines(string(ruleset)) {
+		if strings.HasPrefix(line, "table ip "+prefix) {
+			tables = append(tables, line)
+		}
+	}
+	return tables
 }
 
 // owns reports whether a process belongs to the testnet: its arguments, its
@@ -120,9 +131,9 @@ func (tr *traces) left() []string {
 			left = append(left, s)
 		}
 	}
-	for _, table := range tr.tables {
-		if exec.Command("nft", "list", "table", table).Run() == nil {
-			left = append(left, "nftables table "+table)
+	for _, table := range tablesNamed("holon-") {
+		if slices.Contains(tr.tables, table) {
+			left = append(left, table)
 		}
 	}
 	if tr.bridge != "" {

@@ -64,7 +64,7 @@ func newDNATTable(local netip.Prefix) (*dnatTable, error) {
 }
 
 func (t *dnatTable) addSets() {
-	address, port, number := nftables.TypeIPAddr, nftables.TypeInetService, nftables.TypeMark
+	address, port, number := nftables.TypeIPAddr, nftables.TypeInetService, nftables.TypeClassID
 	var id uint32 // the library's own counter is not safe for concurrent use
 	add := func(s nftables.Set, more ...nftables.SetDatatype) *nftables.Set {
 		id++

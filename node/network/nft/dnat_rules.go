@@ -90,11 +90,19 @@ func (t *dnatTable) picker(pods int) *nftables.Chain {
 		t.pickers[pods] = t.conn.AddChain(&nftables.Chain{Table: t.Table, Name: fmt.Sprint("one-of-", pods)})
 		addRule(t.conn, t.pickers[pods], isTCP, thisSYN, remember(t.tried),
 			clause{&expr.Objref{Type: unix.NFT_OBJECT_CT_TIMEOUT, Name: firstTry}},
-			concat(daddr, dport), clause{&expr.Numgen{Register: word(2), Type: unix.NFT_NG_RANDOM, Modulus: uint32(pods)}},
-			mapped(t.backends, word(0)),
+			randomBackend(pods), mapped(t.backends, word(0)),
 			clause{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: word(0), RegProtoMin: word(1)}})
 	}
 	return t.pickers[pods]
+}
+
+// randomBackend loads a key of the map backends. The index goes through the SYN's queueing priority to get a type: nft
+// would print a bare number in a key but not read it again, and an operator's saved firewall would fail to load.
+func randomBackend(pods int) clause {
+	return slices.Concat(clause{
+		&expr.Numgen{Register: 1, Type: unix.NFT_NG_RANDOM, Modulus: uint32(pods)},
+		&expr.Meta{Key: expr.MetaKeyPRIORITY, Register: 1, SourceRegister: true},
+	}, concat(daddr, dport), clause{&expr.Meta{Key: expr.MetaKeyPRIORITY, Register: word(2)}})
 }
 
 // addReplies follows what becomes of a first try, and hides a failure from the client.

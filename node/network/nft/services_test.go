@@ -155,8 +155,7 @@ func TestOthersChangeTheRuleset(t *testing.T) {
 // Operators save their firewall with nft. If it could not read this table again, it would load nothing at all.
 func TestASavedRulesetLoads(t *testing.T) {
 	l := newLab(t)
-	l.tell(webService(l.pod().Endpoint))
-	l.expect(onHost, "kernel", labGateway)
+	l.tell(webService(podsAt(20)...))
 	saved := shell(t, "nft list ruleset")
 	l.tell(webService(l.process()))
 	shell(t, "nft flush ruleset; nft -f - <<'END'\n"+saved+"END")
