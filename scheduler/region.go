@@ -26,9 +26,12 @@ func (r *Region) Has(n *Node) bool { return r == nil || r.terms.allows(n) }
 
 // elsewhere reports whether the volumes of a slot cannot be had on a node.
 func (v *View) elsewhere(pin *Pin, node string) bool {
-	if pin.Node != "" && pin.Node != node {
-		return true
+	if n := v.Node(node); n != nil {
+		return pin.excludes(n)
 	}
-	n := v.Node(node)
-	return n != nil && slices.ContainsFunc(pin.Regions, func(r *Region) bool { return !r.Has(n) })
+	return pin.Node != "" && pin.Node != node
+}
+
+func (pin *Pin) excludes(n *Node) bool {
+	return pin.Node != "" && pin.Node != n.Name || slices.ContainsFunc(pin.Regions, func(r *Region) bool { return !r.Has(n) })
 }

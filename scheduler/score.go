@@ -122,10 +122,10 @@ func (p *planner) best(s *state.Slot) int {
 		p.hard[i].renew()
 	}
 	p.weigh(nodes)
-	best := -1
+	best, tied := -1, pin.Node != "" || len(pin.Regions) > 0 // most are not, and this loop is where placing spends its time
 	for i := range nodes {
 		c := &nodes[i]
-		if p.v.elsewhere(&pin, c.node.Name) {
+		if tied && pin.excludes(c.node) {
 			continue
 		}
 		if c.unsuitable != "" || c.short != "" || best >= 0 && !c.better(&nodes[best], seed) {
@@ -162,7 +162,7 @@ func (p *planner) summary(s *state.Slot) string {
 	counts, pin := map[string]int{}, p.pin(s)
 	for i := range nodes {
 		why := p.obstacle(i)
-		if p.v.elsewhere(&pin, nodes[i].node.Name) {
+		if pin.excludes(nodes[i].node) {
 			why = volumeElsewhere
 		}
 		if why == "" {
