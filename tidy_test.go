@@ -51,32 +51,36 @@ var imports = map[string][]string{
 	"runtime/process":       {"runtime"},
 	"node/core/replica":     {"crdt", "crdt/state", "p2p"}, // of p2p the names of peers, and how much a frame carries
 	"node/core/pod":         {"crdt/state", "runtime"},     // of runtime the data types
+	"node/core/clone":       {"crdt/state"},
 	"node/core/clock":       {},
 	"node/core/rollout":     {"crdt/state"},
 	"node/core/allot":       {"crdt", "crdt/state", "node/network"}, // of the last which addresses are taken
 	"node/core/edits":       {"crdt", "crdt/state"},
 	"node/core/carried":     {"crdt/state", "node/network"},
+	"node/core/subnets":     {"crdt", "crdt/state", "node/network"},
 	"node/core/steady":      {"p2p"},                                                         // of it the ID of a peer
 	"node/core/pressure":    {"crdt/state", "runtime"},                                       // of runtime a data type
 	"node/core/podspec":     {"crdt", "crdt/state", "node/names", "node/network", "runtime"}, // of the last two the data types
 	"node/core/autoscale":   {"crdt/state", "crdt/state/valid"},                              // of state what is said of a look
 	"node/core": { // of runtime, p2p and node/network the data types
 		"node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/core/rollout", "node/core/steady", "node/network",
-		"crdt", "crdt/seal", "crdt/state", "scheduler", "p2p", "p2p/cert", "p2p/swim", "runtime",
+		"node/core/clone", "node/core/subnets", "crdt", "crdt/seal", "crdt/state", "scheduler", "p2p", "p2p/cert", "p2p/swim", "runtime",
 	},
 
 	"node/network":             {},
 	"node/network/networktest": {"node/network"},
-	"node/network/proxy":       {"node/network", "node/network/datagram", "node/network/listen", "node/network/networktest"},
+	"node/network/proxy":       {"node/network", "node/network/datagram", "node/network/listen", "node/network/networktest", "node/network/trunk"},
 	"node/network/route":       {},
 	"node/network/nft":         {"node/network", "node/network/networktest", "node/network/proxy"}, // in its tests: what is behind it
 	"node/network/listen":      {},
 	"node/acme":                {},
 	"node/network/datagram":    {},
 	"node/network/trunk":       {"node/network"},
+	"node/network/direct":      {"node/network", "node/network/listen"},
+	"node/network/wireguard":   {"node/network", "node/network/route"},
 	"node/network/agent": {
 		"node/ingress", "node/network/datagram", "node/network/listen",
-		"node/network/nft", "node/network/trunk",
+		"node/network/direct", "node/network/nft", "node/network/trunk", "node/network/wireguard",
 		"node/names", "node/names/dns", "node/network", "node/network/networktest", "node/network/proxy", "node/network/route",
 	},
 	"node/ingress":   {"node/acme", "node/network"},
@@ -151,7 +155,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument.
-var pure = []string{"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names"}
+var pure = []string{"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.
@@ -231,6 +235,7 @@ var owners = []struct {
 	{[]string{"github.com/miekg/dns"}, []string{"node/names/dns", "testnet/clients"}, "everybody else asks node/names, but for a name server of tests"},
 	{[]string{"golang.org/x/crypto/acme"}, []string{"node/acme"}, "everybody else asks node/acme"},
 	{[]string{"github.com/google/nftables"}, []string{"node/network/nft"}, "one package programs the packet filter"},
+	{[]string{"golang.zx2c4.com"}, []string{"node/network/wireguard", "testnet/bench"}, "one package has the tunnel, but for its yardstick"},
 	{[]string{"github.com/vishvananda"}, []string{"node/network/route"}, "one package changes this host's routes"},
 	{
 		[]string{"k8s.io/client-go", "k8s.io/apimachinery/pkg/util/httpstream"},

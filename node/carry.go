@@ -37,14 +37,16 @@ func later(first, second *network.Update) *network.Update {
 	case first == nil:
 		return second
 	}
-	http := cmp.Or(second.HTTP, first.HTTP)
+	both := *second
+	both.HTTP, both.Overlay = cmp.Or(second.HTTP, first.HTTP), cmp.Or(second.Overlay, first.Overlay)
 	if second.Whole {
-		return &network.Update{Whole: true, Services: second.Services, HTTP: http}
+		return &both
 	}
 	all := slices.DeleteFunc(slices.Clone(first.Services), func(s network.Service) bool {
 		return slices.ContainsFunc(second.Services, func(o network.Service) bool { return s.Namespace == o.Namespace && s.Name == o.Name })
 	})
-	return &network.Update{Whole: first.Whole, Services: append(all, second.Services...), HTTP: http}
+	both.Whole, both.Services = first.Whole, append(all, second.Services...)
+	return &both
 }
 
 // tell never waits for the data path.
@@ -95,6 +97,7 @@ func (n *Node) carryServices(ctx context.Context) {
 		return
 	}
 	said := map[network.Problem]bool{}
+	peers := locator{secret: n.cfg.Identity.tunnelSecret(), meets: n.meets}
 	for {
 		select {
 		case <-ctx.Done():
@@ -103,6 +106,7 @@ func (n *Node) carryServices(ctx context.Context) {
 		case <-time.After(carryEvery):
 		}
 		u := n.carrier.take()
+		u.Overlay = peers.locate(u.Overlay)
 		n.host.mu.Lock()
 		u.Place = n.host.current.Network
 		n.host.mu.Unlock()
@@ -110,6 +114,8 @@ func (n *Node) carryServices(ctx context.Context) {
 		if err != nil {
 			problems = []network.Problem{{Text: err.Error()}}
 		}
+		n.noteUnheard(problems)
+		problems = append(problems, n.cfg.NetworkProblems...)
 		n.carrier.mu.Lock()
 		n.carrier.problems = problems
 		if chooser, ok := n.cfg.Network.(interface{ Path() string }); ok {
@@ -131,6 +137,9 @@ func problemFact(node string, p network.Problem) core.Fact {
 	resource := state.Services
 	if p.Ingress {
 		resource, f.Reason, f.Message = state.Ingresses, "IngressNotServed", "Ingresses are not served on "+node+": "+p.Text
+	}
+	if p.Overlay {
+		f.Reason, f.Message = "PodNetworkDegraded", "the pod network on "+node+": "+p.Text
 	}
 	if p.Name != "" {
 		f.About, f.Message = state.MakeKey(resource, p.Namespace, p.Name), "on "+node+": "+p.Text
@@ -160,6 +169,8 @@ func (c *carrier) troubles() (say []string) {
 			about = "Service " + p.Namespace + "/" + p.Name
 		case p.Ingress:
 			about = "Ingresses"
+		case p.Overlay:
+			about = "The pod network"
 		}
 		say = append(say, about+" on this node: "+p.Text)
 	}

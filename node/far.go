@@ -10,8 +10,6 @@ import (
 
 	"holon/node/network"
 	"holon/node/network/agent"
-	"holon/node/network/datagram"
-	"holon/node/network/proxy"
 	"holon/node/network/trunk"
 	"holon/p2p"
 )
@@ -37,39 +35,16 @@ func (n *Node) openTrunk(ctx context.Context, node string) (trunk.Stream, error)
 func (n *Node) serveTrunks() {
 	n.mesh.Handle(serviceProtocol, func(ctx context.Context, _ p2p.PeerID, s p2p.Stream) {
 		defer s.Close()
-		trunk.Serve(ctx, s, relay(func(ctx context.Context, ask trunk.Ask) (net.Conn, error) {
-			return n.carrier.connect(ctx, n.cfg.Identity.Name, nil, ask)
-		}))
+		trunk.Serve(ctx, s, agent.Relay(agent.OwnPods(func(ask trunk.Ask) (network.Target, error) {
+			return n.carrier.admit(n.cfg.Identity.Name, nil, ask)
+		})))
 	})
 }
 
-// relay joins whoever asks with what dial gives.
-func relay(dial func(context.Context, trunk.Ask) (net.Conn, error)) func(context.Context, trunk.Ask, net.Conn) {
-	return func(ctx context.Context, ask trunk.Ask, c net.Conn) {
-		pod, err := dial(ctx, ask)
-		_, datagrams := pod.(*net.UDPConn)
-		switch {
-		case trunk.Answer(c, err) != nil:
-			if pod != nil {
-				_ = pod.Close()
-			}
-		case datagrams:
-			datagram.Join(datagram.Over(c), pod)
-		default:
-			proxy.Join(c, pod)
-		}
-	}
-}
-
-// connect reaches a port of one of this node's own pods, if trunk.Admit lets it.
-func (c *carrier) connect(ctx context.Context, own string, judge *network.Judge, ask trunk.Ask) (net.Conn, error) {
+func (c *carrier) admit(own string, judge *network.Judge, ask trunk.Ask) (network.Target, error) {
 	c.mu.Lock()
-	to, err := trunk.Admit(ask, own, c.known, judge)
-	c.mu.Unlock()
-	if err != nil {
-		return nil, err
-	}
-	return (&net.Dialer{Timeout: agent.FarTimeout}).DialContext(ctx, to.Network(), to.String())
+	defer c.mu.Unlock()
+	return trunk.Admit(ask, own, c.known, judge)
 }
 
 // reachFar connects this node's network agent with pods of other nodes.
@@ -96,7 +71,7 @@ func (n *Node) reachFar(ctx context.Context) {
 			return
 		}
 		n.spawn(func() {
-			trunk.Receive(ctx, c, relay(trunks.Dial))
+			trunk.Receive(ctx, c, agent.Relay(trunks.Dial))
 		})
 	}
 }

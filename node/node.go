@@ -63,6 +63,8 @@ type Config struct {
 	Runtime runtime.Runtime
 	// Network carries connections to Services, where Host.Network says; nil: nothing does.
 	Network network.Network
+	// NetworkProblems are shown beside those that it reports: what it was not asked for, as it cannot.
+	NetworkProblems []network.Problem
 	// NewMesh connects this node to all members but the blocked ones (nil: none);
 	// it is called once, when events can be taken.
 	NewMesh func(ctx context.Context, members []p2p.Member, blocked func(p2p.PeerID) bool, events p2p.Events) (Mesh, error)

@@ -40,7 +40,9 @@ func (n *Node) whyService(k cache.Key) (api.Why, error) {
 		why.Reasons = append(why.Reasons, "this node has no addresses and names for Services: only root can have them. 'kubectl port-forward' works")
 	}
 	for _, p := range n.carrier.problemsOf(k.Namespace, k.Name) {
-		why.Reasons = append(why.Reasons, "this node cannot serve all of it: "+p.Text)
+		if !p.Overlay || services[0].Spec.ClusterIP == corev1.ClusterIPNone { // only those need the addresses of pods
+			why.Reasons = append(why.Reasons, "this node cannot serve all of it: "+p.Text)
+		}
 	}
 	why.Reasons = append(why.Reasons, whereItLeads(services[0], behind)...)
 	why.Pods = podsBehind(services[0], behind, now.List(state.Pods, k.Namespace))

@@ -60,5 +60,9 @@ func (s *Spec) ownHosts(b *strings.Builder, ip string) {
 	if ip == "" {
 		ip = "127.0.1.1" // where others reach the pod by host ports only
 	}
-	fmt.Fprintf(b, "%s\t%s\n", ip, s.Hostname)
+	names := s.Hostname
+	if s.Domain != "" {
+		names = s.Hostname + "." + s.Domain + "\t" + names
+	}
+	fmt.Fprintf(b, "%s\t%s\n", ip, names)
 }

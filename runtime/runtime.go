@@ -13,6 +13,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"net/netip"
 	"strings"
 	"time"
 )
@@ -117,12 +118,22 @@ type Info struct {
 	HostPortsOnly bool
 	// OwnFiles says that pods see files of their own and not those of the host.
 	OwnFiles bool
+	// Routable says that pods get the Network that they ask for.
+	Routable bool
 	// Storage is where images and what containers write lie on this host; empty: beside the
 	// node's own data, or nobody knows.
 	Storage string
 	// Notes are sentences for the operator: which OCI runtime was chosen and
 	// why, limits that do not work here.
 	Notes []string
+}
+
+// Network is a bridge of the host whose pods have addresses that other hosts have routes to. A runtime that is not Routable passes it
+// over. There is one at a time: pods that are left in the one before are cut off.
+type Network struct {
+	Subnet netip.Prefix
+	Bridge string
+	MTU    int
 }
 
 // Spec is one pod to run. It is complete: ConfigMaps and Secrets are resolved, every
@@ -148,9 +159,11 @@ type Spec struct {
 	// writes. nil: nobody but root has more rights than others.
 	FSGroup *int64 `json:",omitempty"`
 	// Of a pod that has a network and processes of its own:
-	Hosts    []Host `json:",omitempty"` // more lines of /etc/hosts
-	DNS      *DNS   `json:",omitempty"` // nil: the node's resolver
-	ShareIDs bool   `json:",omitempty"` // its containers see each other's processes
+	Hosts    []Host  `json:",omitempty"` // more lines of /etc/hosts
+	DNS      *DNS    `json:",omitempty"` // nil: the node's resolver
+	Domain   string  `json:",omitempty"` // that Hostname is in, as `hostname -d` says it
+	Network  Network `json:",omitzero"`  // zero: the runtime's default
+	ShareIDs bool    `json:",omitempty"` // its containers see each other's processes
 	// What the pod has of the host instead of its own. In the host's network its address is
 	// HostIP, its ports are the host's, and so is its host name.
 	HostNetwork, HostPID, HostIPC bool `json:",omitempty"`
@@ -282,7 +295,8 @@ type Status struct {
 	UID       string
 	Slot      string
 	CreatedAt string
-	IP        string // the pod's address, once known
+	IP        string       // the pod's address, once known
+	Subnet    netip.Prefix // of the Network that it was made in
 	// HostIPs are addresses of the node that the pod was made for: it listens there, or its
 	// ports are published there, so nobody reaches it once the node has others.
 	HostIPs  []string

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"net/netip"
 	"slices"
 	"strconv"
 	"time"
@@ -14,6 +15,7 @@ type NodeView struct {
 	Status      *NodeStatus // nil: never heard of
 	Live        bool
 	Peer        string
+	Subnet      netip.Prefix // of its pods; zero: it has none
 	Labels      map[string]string
 	Unreachable string // why, if it is not live
 	LostAt      string // RFC 3339: since when, by this view; empty: nobody knows
@@ -42,7 +44,10 @@ func NodeFace(n NodeView) map[string]any {
 	if s.Server != "" {
 		notes["holon.dev/server"] = s.Server
 	}
-	object(v, "spec") // is there, even if it says nothing
+	spec := object(v, "spec") // is there, even if it says nothing
+	if n.Subnet.IsValid() {
+		spec["podCIDR"], spec["podCIDRs"] = n.Subnet.String(), []any{n.Subnet.String()}
+	}
 	switch {
 	case !n.Live:
 		taint(v, corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute)

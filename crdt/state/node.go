@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"net/netip"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -65,6 +66,9 @@ type Member struct {
 	Awaited, Counted, Uncounted bool
 	// Admitted and LeftBy are the writes that say that it belongs, and no more.
 	Admitted, LeftBy crdt.Dot
+	// Subnet is the part of the pod range that it claims, Tunnel how that is reached; zero: it takes no part.
+	Subnet netip.Prefix
+	Tunnel *Tunnel
 }
 
 // The registers of a member record.
@@ -79,6 +83,9 @@ const (
 	MemberAwaited   = "/awaited"
 	MemberCounted   = "/counted"
 	MemberUncounted = "/uncounted"
+	// The member itself writes these.
+	MemberSubnet = "/subnet"
+	MemberTunnel = "/tunnel"
 )
 
 // MemberUID is the UID of a member record, one per peer for ever.
@@ -100,6 +107,7 @@ func DecodeMember(key Key, rec *crdt.Record) (m Member, ok bool, err error) {
 		MemberName: &m.Name, MemberChain: &m.Chain, MemberLeft: &m.Left, MemberAddrs: &m.Addrs,
 		MemberEvictedBy: &m.EvictedBy, MemberForgotten: &m.Forgotten,
 		MemberAwaited: &m.Awaited, MemberCounted: &m.Counted, MemberUncounted: &m.Uncounted,
+		MemberSubnet: &m.Subnet, MemberTunnel: &m.Tunnel,
 	})
 	if err != nil {
 		return Member{}, false, err

@@ -39,6 +39,8 @@ type NodeStatus struct {
 	Lacks []string `cbor:"29,keyasint,omitempty"`
 	// Scaled are the HorizontalPodAutoscalers that it acts for, by UID.
 	Scaled []Scaled `cbor:"30,keyasint,omitempty"`
+	// Unheard are the nodes in its reach from which nothing arrives through the tunnel of the pod network.
+	Unheard []string `cbor:"31,keyasint,omitempty"`
 	// Replica is the ID under which the node writes records, so that its writes can
 	// be told by its name.
 	Replica crdt.ReplicaID `cbor:"24,keyasint,omitzero"`

@@ -12,6 +12,7 @@ const (
 	aMember         change = iota // the record of one
 	whoIsThere                    // who is in reach, counts, bears a name, or is steady
 	aNode                         // the record of one, or what it says of itself
+	aWay                          // where a node is, or to whom it has no tunnel
 	aPriority                     // the record of a class
 	aPodMark                      // what users wrote on a derived pod
 	aClaim                        // the record of one
@@ -51,12 +52,15 @@ const (
 	toShowAll                            // look at all that is shown
 	toShowSnapshots                      // look at all of them
 	toShowAutoscalers                    // look at all of them
+	toClaim                              // find who has which subnet
+	toRoute                              // tell the data path of the pod network
 	toTell                               // tell others of this node
 )
 
 var follows = [changes]stages{
-	aMember:         toAdmit | toCount | toPlan | toRun,
-	whoIsThere:      toPlan,
+	aMember:         toAdmit | toCount | toPlan | toRun | toClaim | toRoute,
+	whoIsThere:      toPlan | toRoute,
+	aWay:            toRoute,
 	aNode:           toPlan,
 	aPriority:       toPlan,
 	aPodMark:        toPlan,

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"holon/crdt/state"
+	"holon/node/core/clone"
 )
 
 // TestACloneIsNamed in the status that all members read, once as an Event, and until nobody
@@ -25,7 +26,7 @@ func TestACloneIsNamed(t *testing.T) {
 	}
 	told := 0
 	for range 3 {
-		x.now += clonedFor / 2
+		x.now += clone.Lasts / 2
 		facts := x.Step(x.now, Cloned{At: "10.1.2.3"}).Facts
 		if slices.ContainsFunc(facts, func(f Fact) bool { return f.Reason == "Cloned" }) {
 			told++
@@ -38,7 +39,7 @@ func TestACloneIsNamed(t *testing.T) {
 	if told != 1 {
 		t.Errorf("one clone made %d Events", told)
 	}
-	x.now += clonedFor
+	x.now += clone.Lasts
 	x.Step(x.now, Woke{})
 	x.rest()
 	if said() != "" {

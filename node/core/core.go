@@ -70,6 +70,9 @@ type Config struct {
 	FloorEvery time.Duration
 	// ServiceRange is where Services have their addresses, the same on all nodes. Zero: state.ServiceRange.
 	ServiceRange netip.Prefix
+	// PodRange is where pods have theirs, likewise, and Tunnel how others reach those of this node. Zero: it takes no part.
+	PodRange netip.Prefix
+	Tunnel   *state.Tunnel
 	// Level is what the node understands of workloads. 0: state.Level; a test plays an older one.
 	Level int
 	// Ablate switches one rule off, for tests that show that it is needed.
@@ -116,6 +119,9 @@ func (c *Config) validate() error {
 	if c.Node == "" || c.Peer == "" || c.Cluster == "" || c.Replica == (crdt.ReplicaID{}) {
 		return errors.New("core: node name, peer ID, cluster and replica ID are required")
 	}
+	if c.PodRange.IsValid() && (c.Tunnel == nil || !signedBy(c.Tunnel, c.Peer)) {
+		return errors.New("core: a pod range needs a tunnel that this node has signed")
+	}
 	profile, err := c.Swim.Complete()
 	if err != nil {
 		return err
@@ -157,6 +163,7 @@ type Core struct {
 	runner   runner
 	derived  derived
 	copies   copies
+	overlay  overlay
 	host     Host
 	pressure pressure.Pressure
 	clocks   clock.Clocks
@@ -263,11 +270,12 @@ func (c *Core) settle() {
 	c.tickMembers()
 	c.tickCounted()
 	c.tickNames()
-	c.tickDouble()
+	c.tickClone()
 	c.tickBrake()
 	c.tickFlaps()
 	c.tickLevels()
 	c.tickAllocations()
+	c.claimSubnet()
 	c.replicaOutput(c.replica.Tick(c.now))
 	c.keepTime()
 	c.sayParting()
@@ -280,6 +288,7 @@ func (c *Core) settle() {
 	c.derive()
 	c.tellServices()
 	c.publishStatus()
+	c.tellOverlay()
 	c.replicaOutput(c.replica.Save(c.now))
 	if c.todo.has(toPlan) || len(c.index.touched) > 0 || c.index.claims.stale {
 		c.wake(c.now) // what this Step wrote is planned with in the next one

@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 	"time"
@@ -64,6 +65,7 @@ type (
 		beat              int64  // its wall clock, in steps of beatShown
 		since             Instant
 		lostAt            string
+		subnet            netip.Prefix
 	}
 )
 
@@ -543,6 +545,8 @@ func (c *Core) deriveNode(name string) {
 		v.Peer, v.Unreachable = string(b.peer), "the node is "+b.state.String()
 	}
 	now := madeNode{token: c.replica.Stored(key).Token(), live: v.Live, peer: v.Peer, unreachable: v.Unreachable, status: withoutRuns(v.Status)}
+	v.Subnet = c.subnetOf(name)
+	now.subnet = v.Subnet
 	if v.Status != nil {
 		now.beat = v.Status.Wall / beatShown.Milliseconds()
 	}

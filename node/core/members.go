@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"holon/crdt/state"
+	"holon/node/core/clone"
 	"holon/node/core/steady"
 	"holon/p2p"
 	"holon/p2p/cert"
@@ -24,7 +25,7 @@ type members struct {
 	connected map[p2p.PeerID]bool
 	// complaints counts frames and records that did not decode, per peer.
 	complaints map[p2p.PeerID]int
-	double     double
+	clone      clone.Sighting
 	// incarnation of the failure detector that was saved last.
 	incarnation uint64
 	awake       Instant // since when words count after a sleep, see noticeSleep
@@ -93,6 +94,9 @@ func (c *Core) reindexMember(key state.Key) {
 		return
 	}
 	peer := p2p.PeerID(m.Peer)
+	if m.Tunnel != nil && !signedBy(m.Tunnel, peer) {
+		m.Tunnel = nil // the member writes its own again
+	}
 	b := c.members.byPeer[peer]
 	if b == nil {
 		b = &member{peer: peer, state: swim.Unreachable, since: c.now}
@@ -128,6 +132,11 @@ func (c *Core) verifyMember(m state.Member) error {
 		return fmt.Errorf("certificate is for the name %q, the record says %q", chain[0].Name, m.Name)
 	}
 	return nil
+}
+
+func signedBy(t *state.Tunnel, peer p2p.PeerID) bool {
+	key, err := cert.PublicKeyOf(peer)
+	return err == nil && t.SignedBy(key)
 }
 
 // renameMembers finds who bears each name: of several peers that were admitted

@@ -107,12 +107,16 @@ func (c *Core) makeAnew(r *run) bool {
 		return true
 	}
 	n.moves[uid] = move{r.id, c.now + r.grace() + turnMax}
+	c.recreate(r, "the pod was created with address %s, which %s no longer has; recreating it with %s", ip, c.cfg.Node, c.host.HostIP)
+	return true
+}
+
+// recreate stops a pod that is still wanted.
+func (c *Core) recreate(r *run, why string, args ...any) {
 	r.stopped = true
 	c.changed(ownWord)
-	c.fact(true, r.about(), AddressGone, "the pod was created with address %s, which %s no longer has; recreating it with "+
-		"%s", ip, c.cfg.Node, c.host.HostIP)
+	c.fact(true, r.about(), AddressGone, why, args...)
 	c.order(r, c.stopOf(r))
-	return true
 }
 
 // AddressGone is the reason of the Event of a pod that is made anew for another address.

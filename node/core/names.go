@@ -104,3 +104,18 @@ func (c *Core) doubles() (list []Double) {
 	}
 	return list
 }
+
+func (c *Core) cloned(ev Cloned) {
+	if c.members.clone.Hear(c.now, ev.At) {
+		c.fact(true, state.MakeKey(state.Nodes, "", c.cfg.Node), "Cloned", "%s", c.members.clone)
+	}
+	c.changed(ownWord)
+}
+
+func (c *Core) tickClone() {
+	if s := &c.members.clone; s.Expire(c.now) {
+		c.changed(ownWord)
+	} else if s.At != "" {
+		c.wake(s.Until)
+	}
+}

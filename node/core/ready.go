@@ -65,6 +65,13 @@ func (HostChanged) event() {}
 func (Asked) event()       {}
 func (Woke) event()        {}
 
+// Cloned says that another machine runs with this node's identity.
+type Cloned struct {
+	At string // its IP address
+}
+
+func (Cloned) event() {}
+
 // Host is what the shell knows of the machine and its runtime.
 type Host struct {
 	Runtime      runtime.Info
@@ -82,6 +89,7 @@ type Host struct {
 	Spare        Spare
 	// Network is where its data path listens for Services; zero: it has none.
 	Network network.Place
+	Unheard []string // see state.NodeStatus
 }
 
 func (h *Host) dns() string {

@@ -432,7 +432,7 @@ func (c *Core) drive(r *run) {
 		if !c.endLast(r) {
 			c.ended(r)
 		}
-	case here && c.makeAnew(r):
+	case here && (c.renumber(r) || c.makeAnew(r)):
 	case n.starting >= startsMax:
 		n.blocked[r.id] = true
 	case !here || c.incomplete(r):
@@ -479,6 +479,10 @@ func grace(template *corev1.PodTemplateSpec) time.Duration {
 }
 
 func (c *Core) ensure(r *run) {
+	if c.awaitsSubnet() {
+		r.retryAt = c.now + turnPause
+		return
+	}
 	if until := c.unpaired(r); until > c.now {
 		r.retryAt = until
 		return
@@ -548,7 +552,9 @@ func (c *Core) podOf(r *run) *podspec.Pod {
 	return &podspec.Pod{
 		Workload: r.workload, Template: c.madeFrom(r), Slot: r.slot.ID, Run: r.id, Created: r.created, Begun: c.runner.pod(r).Begun(),
 		Name: podName(r.workload, r.slot.ID, r.revision, r.id), UID: podUID(r.workload, r.slot.ID, r.id),
-		Node:    podspec.Node{Name: c.cfg.Node, HostIP: c.host.HostIP, Allocatable: c.host.Allocatable, RootCA: c.cfg.RootCA, DNS: c.host.dns()},
+		Node: podspec.Node{
+			Name: c.cfg.Node, HostIP: c.host.HostIP, Allocatable: c.host.Allocatable, RootCA: c.cfg.RootCA, DNS: c.host.dns(), Network: c.podNetwork(),
+		},
 		Sources: sources{c, r},
 	}
 }

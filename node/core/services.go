@@ -158,6 +158,7 @@ func (c *Core) deriveService(key state.Key) {
 		made, told = c.facesBehind(s.Service, endpoints), carried.Service(s.Service, endpoints)
 		for i := range told.Endpoints {
 			told.Endpoints[i].Far = c.far(&told.Endpoints[i])
+			told.Endpoints[i].Routed = c.routed(&told.Endpoints[i])
 			told.Endpoints[i].Near = c.near(told.Endpoints[i].Node, told.Prefer)
 		}
 	}
@@ -225,8 +226,8 @@ func (c *Core) servicesHere(namespace string) (here []network.Service) {
 	return here
 }
 
-// far reports whether only the node of a pod reaches it: with Podman each host has the same network
-// for its pods. Nodes that share this host share that, too. What is no pod is reached by any.
+// far reports whether connections to a pod go through its node: it is in a network of that
+// host. Nodes that share this host share that, too. What is no pod is reached by any.
 func (c *Core) far(e *network.Endpoint) bool {
 	if e.Pod == "" || e.Node == "" || e.Node == c.cfg.Node || c.host.Network.Local != c.host.Network.Range {
 		return false
@@ -369,6 +370,15 @@ func (x *services) rezone() {
 			if s.Service != nil && carried.Prefers(&s.Spec) != network.Elsewhere {
 				x.changed[s.Key] = true
 			}
+		}
+	}
+}
+
+// reroute has all Services looked at again: subnets may have other owners.
+func (x *services) reroute() {
+	for namespace, of := range x.byName {
+		for name := range of {
+			x.changed[state.MakeKey(state.Services, namespace, name)] = true
 		}
 	}
 }

@@ -134,6 +134,9 @@ func (c *Core) touchNode(node string, before, after *state.NodeStatus, all bool)
 	if before == nil {
 		before = &state.NodeStatus{}
 	}
+	if all || before.HostIP != after.HostIP || !slices.Equal(before.Unheard, after.Unheard) {
+		c.changed(aWay)
+	}
 	if !slices.Equal(before.Lacks, after.Lacks) {
 		c.touchLacked(node)
 	}
@@ -259,9 +262,9 @@ func (c *Core) describe() *state.NodeStatus {
 	case h.Runtime.Name == "":
 		ready = state.Condition{Type: "Ready", Reason: "Starting", Message: "the container runtime has not responded yet"}
 	}
-	s.Conditions = c.since(slices.Concat(c.pressure.Conditions(), c.members.double.condition(), []state.Condition{ready}))
+	s.Conditions = c.since(slices.Concat(c.pressure.Conditions(), c.members.clone.Conditions(), []state.Condition{ready}))
 	s.Runs, s.Copies, s.Lacks = c.reportRuns(), c.reportCopies(), c.reportLacks()
-	s.Scaled = c.reportScaled()
+	s.Scaled, s.Unheard = c.reportScaled(), h.Unheard
 	s.Abridge()
 	return s
 }

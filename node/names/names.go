@@ -19,6 +19,9 @@ const services = "svc." + Zone
 // Searches are the domains that pods of a namespace look a short name up in.
 func Searches(namespace string) []string { return []string{namespace + "." + services, services, Zone} }
 
+// Of is the full name of a Service.
+func Of(namespace, name string) string { return name + "." + namespace + "." + services }
+
 // Dots is the option of resolvers by which a name with fewer of them is looked up in the search
 // domains first, as kubelet has it.
 const Dots = "ndots:5"
@@ -74,6 +77,11 @@ func (t *Table) Look(name string) Answer {
 		return Answer{Ours: strings.EqualFold(name, Zone), Known: strings.EqualFold(name, Zone)}
 	}
 	labels := strings.Split(rest, ".")
+	if len(labels) == 3 && labels[2] == "pod" { // 10-244-1-2.shop.pod is that address, whoever has it
+		if a, err := netip.ParseAddr(strings.ReplaceAll(labels[0], "-", ".")); err == nil {
+			return Answer{Ours: true, Known: true, Addrs: []netip.Addr{a}}
+		}
+	}
 	if labels[len(labels)-1] != "svc" {
 		return Answer{Ours: true}
 	}
@@ -126,19 +134,27 @@ func (t *Table) service(s *network.Service) Answer {
 	default: // without a head: the pods themselves, and as with CoreDNS no such name where none is ready
 		a.Known = slices.ContainsFunc(s.Endpoints, func(e network.Endpoint) bool { return e.Ready })
 		for _, e := range s.Endpoints {
-			if e.Ready && !e.Far && !slices.Contains(a.Addrs, e.Address) {
+			if published(&e) && !slices.Contains(a.Addrs, e.Address) {
 				a.Addrs = append(a.Addrs, e.Address)
+			}
+			for _, port := range e.Ports { // peers of a database find each other so
+				if published(&e) && port != 0 {
+					a.Hosts = append(a.Hosts, Host{podName(s, &e), e.Address, uint16(port)})
+				}
 			}
 		}
 	}
 	return a
 }
 
+// published reports whether names lead to a pod: an address that only another host reaches may be that of another pod here.
+func published(e *network.Endpoint) bool { return e.Ready && (!e.Far || e.Routed) }
+
 // pod is the one that bears a name below that of a Service.
 func pod(s *network.Service, host string) Answer {
 	a := Answer{Ours: true}
 	for _, e := range s.Endpoints {
-		if (strings.EqualFold(e.Host, host) || dashed(e.Address) == host) && e.Ready && !e.Far {
+		if (strings.EqualFold(e.Host, host) || dashed(e.Address) == host) && published(&e) {
 			a.Known, a.Addrs = true, append(a.Addrs, e.Address)
 		}
 	}
@@ -146,11 +162,13 @@ func pod(s *network.Service, host string) Answer {
 }
 
 // dashed is the name that CoreDNS gives a pod which has none.
-func dashed(a netip.Addr) string { return strings.NewReplacer(".", "-", ":", "-").Replace(a.String()) }
+func dashed(a netip.Addr) string { return dashes.Replace(a.String()) }
+
+var dashes = strings.NewReplacer(".", "-", ":", "-")
 
 // port lists where a named port of a Service is served.
 func (t *Table) port(s *network.Service, name, protocol string) Answer {
-	own := s.Name + "." + s.Namespace + "." + services
+	own := Of(s.Namespace, s.Name)
 	for i, p := range s.Ports {
 		if !strings.EqualFold(p.Name, name) || !strings.EqualFold(p.Protocol, protocol) {
 			continue
@@ -161,12 +179,8 @@ func (t *Table) port(s *network.Service, name, protocol string) Answer {
 			return a
 		}
 		for _, e := range s.Endpoints {
-			if e.Ready && !e.Far && e.Ports[i] != 0 {
-				host := e.Host
-				if host == "" {
-					host = dashed(e.Address)
-				}
-				a.Hosts = append(a.Hosts, Host{host + "." + own, e.Address, uint16(e.Ports[i])})
+			if published(&e) && e.Ports[i] != 0 {
+				a.Hosts = append(a.Hosts, Host{podName(s, &e), e.Address, uint16(e.Ports[i])})
 			}
 		}
 		return a
@@ -174,10 +188,28 @@ func (t *Table) port(s *network.Service, name, protocol string) Answer {
 	return Answer{Ours: true}
 }
 
-// Name is that of the Service that has an address here; empty: none has it.
-func (t *Table) Name(of netip.Addr) string {
-	if key, ok := t.reverse[of]; ok {
-		return key[1] + "." + key[0] + "." + services
+func podName(s *network.Service, e *network.Endpoint) string {
+	host := e.Host
+	if host == "" {
+		host = dashed(e.Address)
 	}
-	return ""
+	return host + "." + Of(s.Namespace, s.Name)
+}
+
+// Name is that of the Service that has an address here, or of the pod of a headless one; empty: none has it.
+func (t *Table) Name(of netip.Addr) (name string) {
+	if key, ok := t.reverse[of]; ok {
+		return Of(key[0], key[1])
+	}
+	for _, s := range t.services {
+		if s.Address.IsValid() {
+			continue
+		}
+		for i := range s.Endpoints {
+			if e := &s.Endpoints[i]; e.Address == of && published(e) {
+				name = max(name, podName(s, e)) // of several always the same, and a host name before one of digits
+			}
+		}
+	}
+	return name
 }

@@ -24,6 +24,9 @@ func table() *Table {
 		{Namespace: "shop", Name: "new", Endpoints: []network.Endpoint{{Pod: "new-0", Host: "new-0", Address: address("10.88.0.5")}, {Pod: "new-1", Address: address("10.88.0.6"), Ending: true}}},
 		{Namespace: "shop", Name: "all", Endpoints: []network.Endpoint{{Pod: "all-0", Host: "all-0", Address: address("10.88.0.7"), Ready: true, Ending: true}}},
 		{Namespace: "shop", Name: "off", Endpoints: []network.Endpoint{{Pod: "off-0", Address: address("10.88.0.8"), Ready: true, Far: true}}},
+		{Namespace: "shop", Name: "on", Endpoints: []network.Endpoint{
+			{Host: "on-0", Address: address("10.244.1.2"), Ready: true, Far: true, Routed: true},
+		}},
 		db, {Namespace: "shop", Name: "far", External: "example.org"},
 	}})
 }
@@ -37,11 +40,16 @@ func TestLook(t *testing.T) {
 		}
 		return a
 	}
+	headless := with("10.88.0.2", "10.88.0.4")
+	headless.Hosts = []Host{{"db-0.db.shop.svc.cluster.local", address("10.88.0.2"), 3306}}
 	for name, want := range map[string]Answer{
 		"web.default.svc.cluster.local":             with("240.1.33.7"),
 		"WEB.Default.svc.Cluster.local":             with("240.1.33.7"),
 		"web.shop.svc.cluster.local":                unknown,
-		"db.shop.svc.cluster.local":                 with("10.88.0.2", "10.88.0.4"),
+		"db.shop.svc.cluster.local":                 headless,
+		"on-0.on.shop.svc.cluster.local":            with("10.244.1.2"), // on another host
+		"10-244-1-9.shop.pod.cluster.local":         with("10.244.1.9"),
+		"web.shop.pod.cluster.local":                unknown,
 		"db-0.db.shop.svc.cluster.local":            with("10.88.0.2"),
 		"db-1.db.shop.svc.cluster.local":            unknown, // it is not ready
 		"10-88-0-4.db.shop.svc.cluster.local":       with("10.88.0.4"),
@@ -87,5 +95,17 @@ func TestApplyLeavesTheTableBefore(t *testing.T) {
 	}
 	if after.Look(web).Known || after.Name(address("240.1.33.7")) != "" || !after.Look("db.shop.svc.cluster.local").Known {
 		t.Error("the table after is not the one before without the Service")
+	}
+}
+
+func TestNamesOfPodAddresses(t *testing.T) {
+	for of, want := range map[string]string{
+		"10.244.1.2": "on-0.on.shop.svc.cluster.local", "10.88.0.4": "10-88-0-4.db.shop.svc.cluster.local",
+		"10.88.0.3": "", // not ready
+		"10.88.0.8": "", // of another host's own network
+	} {
+		if got := table().Name(address(of)); got != want {
+			t.Errorf("%s is called %q, want %q", of, got, want)
+		}
 	}
 }

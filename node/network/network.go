@@ -23,8 +23,9 @@ type Update struct {
 	Place    Place
 	Whole    bool // Services that are not in it are gone
 	Services []Service
-	HTTP     *HTTP   `json:",omitempty"` // nil: as it was told last
-	Policy   *Policy `json:",omitempty"` // nil: as it was told last
+	HTTP     *HTTP    `json:",omitempty"` // nil: as it was told last
+	Overlay  *Overlay `json:",omitempty"` // likewise
+	Policy   *Policy  `json:",omitempty"` // likewise
 }
 
 // HTTP is what is answered at the web's own ports of a node.
@@ -59,7 +60,9 @@ func (known Services) List() []Service {
 // Problem is something that a data path cannot do for a Service, or for any if Name is empty.
 type Problem struct {
 	Namespace, Name string
-	Ingress         bool `json:",omitempty"` // it is about one, and not about a Service
+	Ingress         bool   `json:",omitempty"` // it is about one, and not about a Service
+	Overlay         bool   `json:",omitempty"` // it is about the pod network
+	Unheard         string `json:",omitempty"` // the peer to which there is no tunnel
 	Text            string
 }
 
@@ -72,6 +75,8 @@ type Place struct {
 	NodePorts []netip.Addr
 	// ProxyOnly turns the fast path through nftables off.
 	ProxyOnly bool `json:",omitempty"`
+	// Pods is where pods have their addresses; zero: this node takes no part in the pod network.
+	Pods netip.Prefix `json:",omitzero"`
 }
 
 // Outside are the addresses at which others reach the node's own ports.
@@ -84,7 +89,7 @@ func (p *Place) Outside() []netip.Addr {
 
 // Equal reports whether two places are the same.
 func (p Place) Equal(o Place) bool {
-	return p.Range == o.Range && p.Local == o.Local && slices.Equal(p.NodePorts, o.NodePorts) && p.ProxyOnly == o.ProxyOnly
+	return p.Range == o.Range && p.Local == o.Local && p.Pods == o.Pods && slices.Equal(p.NodePorts, o.NodePorts) && p.ProxyOnly == o.ProxyOnly
 }
 
 // The addresses of the API and the DNS server in a range, as in clusters made by kubeadm.
@@ -159,8 +164,9 @@ type Endpoint struct {
 	// Host is the name that it has below that of the Service; empty: it has none.
 	Host    string `json:",omitempty"`
 	Address netip.Addr
-	// Far: only its node reaches the address, and others that one.
+	// Far: it is on another host, whose node connects others with it. Routed: packets get there, too, by the pod network.
 	Far    bool `json:",omitempty"`
+	Routed bool `json:",omitempty"`
 	Near   Near `json:",omitempty"`
 	Ready  bool
 	Ending bool    `json:",omitempty"` // it takes no new connections if others are there
@@ -172,7 +178,7 @@ func (s *Service) Equal(o *Service) bool {
 	return s.Namespace == o.Namespace && s.Name == o.Name && s.Gone == o.Gone && s.Address == o.Address && s.External == o.External &&
 		s.Affinity == o.Affinity && s.InternalLocal == o.InternalLocal && s.ExternalLocal == o.ExternalLocal && s.Prefer == o.Prefer &&
 		slices.Equal(s.Ports, o.Ports) && slices.EqualFunc(s.Endpoints, o.Endpoints, func(a, b Endpoint) bool {
-		return a.Pod == b.Pod && a.Node == b.Node && a.Host == b.Host && a.Address == b.Address && a.Far == b.Far && a.Near == b.Near && a.Ready == b.Ready && a.Ending == b.Ending &&
-			slices.Equal(a.Ports, b.Ports)
+		return a.Pod == b.Pod && a.Node == b.Node && a.Host == b.Host && a.Address == b.Address && a.Far == b.Far && a.Routed == b.Routed &&
+			a.Near == b.Near && a.Ready == b.Ready && a.Ending == b.Ending && slices.Equal(a.Ports, b.Ports)
 	})
 }

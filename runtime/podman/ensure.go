@@ -95,6 +95,9 @@ func (r *Runtime) createPod(ctx context.Context, spec runtime.Spec) (*podView, e
 	if there && !own {
 		return nil, nameTaken(op, "pod", podName(spec.ID))
 	}
+	if spec.Network, err = r.ensureNetwork(ctx, spec.Network); err != nil {
+		return nil, err
+	}
 	err = r.change(ctx, op, func(ctx context.Context) error {
 		_, err := pods.CreatePodFromSpec(ctx, &types.PodSpec{PodSpecGen: r.cfg.podSpec(spec)})
 		return err

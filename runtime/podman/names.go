@@ -32,6 +32,8 @@ const (
 	labelIndex = "io.holon.index"
 	// labelFromLog is there if the end of a log is the message of a program that left none.
 	labelFromLog = "io.holon.message-from-log"
+	// labelSubnet is on holon's own network, and on the pods in it with their infra containers.
+	labelSubnet = "io.holon.subnet"
 )
 
 func podName(run runtime.RunID) string { return "holon-" + string(run) }

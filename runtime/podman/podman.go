@@ -42,6 +42,8 @@ type Runtime struct {
 
 	linger atomic.Int64 // see learnLinger; 0: not known yet
 
+	networkMu sync.Mutex // pods are made side by side, their network once
+
 	infoMu sync.Mutex
 	info   runtime.Info
 	infoOf context.Context // the connection that info was asked on
@@ -127,6 +129,7 @@ func (r *Runtime) Info(ctx context.Context) (runtime.Info, error) {
 		if err == nil {
 			if info = describe(host); isLocal(s) && host.Store != nil {
 				info.Storage = host.Store.GraphRoot
+				info.Routable = host.Host != nil && !host.Host.Security.Rootless
 			}
 		}
 		return err

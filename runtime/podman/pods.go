@@ -58,6 +58,9 @@ func (r *Runtime) status(ctx context.Context, v *podView) (runtime.Status, error
 		}
 	}
 	s.HostIPs = v.hostIPs()
+	if v.infra != nil {
+		s.Subnet, _ = netip.ParsePrefix(v.infra.Labels[labelSubnet])
+	}
 	for _, name := range v.names() {
 		c, err := r.containerStatus(ctx, name, v)
 		if err != nil {

@@ -61,6 +61,10 @@ func (c Config) podSpec(spec runtime.Spec) specgen.PodSpecGenerator {
 	} else {
 		p.PortMappings = c.portMappings(spec)
 	}
+	if subnet := spec.Network.Subnet; subnet.IsValid() {
+		p.NetNS, p.Networks = specgen.Namespace{NSMode: specgen.Bridge}, map[string]types.PerNetworkOptions{networkName: {}}
+		p.Labels[labelSubnet] = subnet.String()
+	}
 	for _, h := range spec.Hosts { // for a Podman that cannot show our file, see showOwn
 		for _, name := range h.Names {
 			p.HostAdd = append(p.HostAdd, name+":"+h.IP)

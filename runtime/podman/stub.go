@@ -51,3 +51,6 @@ func TrialContainer(context.Context, string) error { return absent("try a contai
 func LoadImage(context.Context, string, string, map[string]string, []string) error {
 	return absent("load an image")
 }
+
+// RemoveNetwork fails: this binary was built without Podman support.
+func (*Runtime) RemoveNetwork(context.Context) error { return absent("remove a network") }

@@ -41,6 +41,7 @@ func TestHosts(t *testing.T) {
 			}
 			play("addresses", p.addresses)
 			play("services", p.services)
+			play("pod network", p.podNetwork)
 			play("shop", p.shop)
 			play("lies", p.lies)
 			play("replacement", p.replacement)

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -50,6 +51,8 @@ type daemon struct {
 	profiled  bool // this process may be profiled, see profile.go
 	addresses atomic.Pointer[addresses]
 	owner     access.Credential // of the kubeconfig beside the data
+
+	networkProblems []network.Problem // found at the start
 }
 
 // printf tells the person at the terminal what is going on.
@@ -142,9 +145,14 @@ func (d *daemon) run(ctx context.Context) error {
 	if d.network != nil {
 		carrier = d.network
 	}
+	tunnel, err := d.identity.Tunnel(cmp.Or(d.options.tunnelPort, tunnelPort))
+	if err != nil {
+		return err
+	}
 	d.node, err = node.New(node.Config{
 		Identity: d.identity, Store: d.store, DataDir: d.options.dataDir, Runtime: d.runtime, Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
-		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.place.Range}, Host: d.hostFacts(),
+		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.place.Range, PodRange: d.place.Pods, Tunnel: tunnel},
+		Host: d.hostFacts(), NetworkProblems: d.networkProblems,
 		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked,
 		SaveDataKeys: func(keys [][]byte) error {
 			identity := d.identity

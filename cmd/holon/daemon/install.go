@@ -123,6 +123,15 @@ func commandLine(self string, o options) string {
 	if o.podmanURL != "" {
 		args = append(args, "--podman-url", o.podmanURL)
 	}
+	if o.serviceRange != "" {
+		args = append(args, "--service-range", o.serviceRange)
+	}
+	if o.podRange != "" {
+		args = append(args, "--pod-range", o.podRange)
+	}
+	if o.tunnelPort != 0 && o.tunnelPort != tunnelPort {
+		args = append(args, "--tunnel-port", fmt.Sprint(o.tunnelPort))
+	}
 	quoted := make([]string, len(args))
 	for i, a := range args {
 		quoted[i] = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%", "$", "$$").Replace(a) + `"`

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -16,6 +17,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/network"
 	"holon/node/network/agent"
+	"holon/runtime/podman"
 )
 
 // NetworkVerb is the first argument of a network agent: this program is also what carries
@@ -56,13 +58,13 @@ func (o *options) place() (p network.Place, err error) {
 	}
 	p.Range = state.ServiceRange
 	if o.serviceRange != "" {
-		if p.Range, err = serviceRange(o.serviceRange); err != nil {
+		if p.Range, err = parseRange(o.serviceRange); err != nil {
 			return p, term.Usagef("--service-range %q: %v", o.serviceRange, err)
 		}
 	}
 	p.Local = p.Range
 	if o.serviceListen != "" {
-		if p.Local, err = serviceRange(o.serviceListen); err != nil || p.Local.Bits() != p.Range.Bits() {
+		if p.Local, err = parseRange(o.serviceListen); err != nil || p.Local.Bits() != p.Range.Bits() {
 			return p, term.Usagef("--service-listen %q is not a network of the same size as %s", o.serviceListen, p.Range)
 		}
 		address, err := netip.ParseAddr(o.hostIP) // it shares the host with other nodes
@@ -71,19 +73,42 @@ func (o *options) place() (p network.Place, err error) {
 		}
 		p.NodePorts = []netip.Addr{address}
 	}
-	return p, nil
+	p.Pods, err = o.pods(p.Range)
+	return p, err
 }
 
-// serviceBitsMax leaves a range of Services room for more than what is reserved in it.
-const serviceBitsMax = 22
+const (
+	noPodRange = "none"
+	tunnelPort = 6473
+)
 
-func serviceRange(text string) (netip.Prefix, error) {
+// pods is the range of the pod network; zero: this node takes no part. Nodes that share a host need none.
+func (o *options) pods(services netip.Prefix) (none netip.Prefix, err error) {
+	if o.podRange == noPodRange {
+		return none, nil
+	}
+	within, err := parseRange(cmp.Or(o.podRange, state.PodRange.String()))
+	switch {
+	case err != nil:
+		return none, term.Usagef("--pod-range %q: %v", o.podRange, err)
+	case o.podRange != "" && within.Overlaps(services):
+		return none, term.Usagef("--pod-range %s overlaps with the range of Services, %s", within, services)
+	case o.runtime != "podman" || o.serviceListen != "":
+		return none, nil
+	}
+	return within, nil
+}
+
+// rangeBitsMax leaves a range room for more than what is reserved in it.
+const rangeBitsMax = 22
+
+func parseRange(text string) (netip.Prefix, error) {
 	p, err := netip.ParsePrefix(text)
 	switch {
 	case err != nil:
 		return p, err
-	case !p.Addr().Is4() || p.Bits() > serviceBitsMax:
-		return p, fmt.Errorf("an IPv4 network of /%d or larger is needed", serviceBitsMax)
+	case !p.Addr().Is4() || p.Bits() > rangeBitsMax:
+		return p, fmt.Errorf("an IPv4 network of /%d or larger is needed", rangeBitsMax)
 	}
 	return p.Masked(), nil
 }
@@ -100,7 +125,16 @@ func (d *daemon) openNetwork(ctx context.Context) error {
 		return nil
 	}
 	client := &agent.Client{Socket: filepath.Join(d.options.dataDir, local.NetworkSocketName), Version: d.options.version, Start: d.startNetwork}
-	if _, err := client.Apply(ctx, network.Update{Place: place}); err != nil {
+	_, err = client.Apply(ctx, network.Update{Place: place})
+	if refused := err; refused != nil && place.Pods.IsValid() {
+		place.Pods = netip.Prefix{}
+		if _, err = client.Apply(ctx, network.Update{Place: place}); err == nil {
+			text := fmt.Sprintf("other hosts reach its pods through Services only: %v", refused)
+			d.printf("This node is not in the pod network, so %s", text)
+			d.networkProblems = []network.Problem{{Overlay: true, Text: text}}
+		}
+	}
+	if err != nil {
 		client.Close()
 		d.printf("Services: their addresses and names do not work on this host: %v", err)
 		d.endNetwork() // it would have nothing to do
@@ -151,6 +185,13 @@ func (d *daemon) closeNetwork() {
 		return
 	}
 	d.endNetwork()
+	if r, ok := d.runtime.(*podman.Runtime); ok && d.place.Pods.IsValid() {
+		ctx, cancel := context.WithTimeout(context.Background(), networkEndTimeout)
+		defer cancel()
+		if err := r.RemoveNetwork(ctx); err != nil {
+			d.log.Warn("Podman keeps the network of this node's pods", "error", err)
+		}
+	}
 }
 
 func (d *daemon) endNetwork() {

@@ -40,6 +40,8 @@ type options struct {
 	// serviceRange is where Services have their addresses; empty: state.ServiceRange.
 	serviceRange string
 	servicePath  string
+	podRange     string // empty: state.PodRange
+	tunnelPort   uint16
 
 	// For the test network.
 	podmanURL string
@@ -118,6 +120,9 @@ another one.`,
 		"(default "+state.ServiceRange.String()+")")
 	f.StringVar(&o.servicePath, "service-path", "auto", "what carries connections to Services: proxy, or auto, which uses nftables "+
 		"where it can")
+	f.StringVar(&o.podRange, "pod-range", "", "IPv4 network from which each node takes a /24 for its pods, the same on all nodes; with "+
+		noPodRange+", other hosts reach this node's pods through Services only (default "+state.PodRange.String()+")")
+	f.Uint16Var(&o.tunnelPort, "tunnel-port", tunnelPort, "UDP and TCP port at which other nodes reach this node's pods")
 	f.StringVar(&o.serviceListen, "service-listen", "", "network to listen on in place of --service-range; for test networks only")
 	f.BoolVar(&o.control, "testnet-control", false, "let the socket's owner play partition; for test networks only")
 	f.StringSliceVar(&o.blocked, "testnet-block", nil, "nodes not to see until the control says otherwise; for test networks only")

@@ -40,6 +40,7 @@ type Node struct {
 	HostIP      string
 	Allocatable state.Resources
 	DNS         string // the address that answers for names of the cluster; empty: none does
+	Network     runtime.Network
 	RootCA      string // what the ConfigMap shows that each namespace is given; empty: there is none
 }
 

@@ -15,6 +15,16 @@ func (p *Pod) surround(spec *runtime.Spec, from *corev1.PodSpec) {
 	spec.HostNetwork, spec.HostPID, spec.HostIPC = from.HostNetwork, from.HostPID, from.HostIPC
 	spec.ShareIDs = from.ShareProcessNamespace != nil && *from.ShareProcessNamespace
 	spec.DNS = p.resolver(from)
+	if !from.HostNetwork {
+		spec.Network = p.Node.Network
+	}
+	subdomain := from.Subdomain
+	if p.Workload.Set() {
+		subdomain = p.Workload.Governor
+	}
+	if subdomain != "" {
+		spec.Domain = names.Of(p.Workload.Namespace, subdomain)
+	}
 }
 
 // resolver is what the pod looks names up with; nil: as its node does.

@@ -27,11 +27,9 @@ import (
 	"holon/node/names"
 	"holon/node/names/dns"
 	"holon/node/network"
-	"holon/node/network/datagram"
 	"holon/node/network/nft"
 	"holon/node/network/proxy"
 	"holon/node/network/route"
-	"holon/node/network/trunk"
 )
 
 // Bounds.
@@ -49,37 +47,13 @@ type Config struct {
 	Log        *slog.Logger
 }
 
-// FarSocketName is that of the socket beside an agent's at which its daemon connects it with pods of other
-// hosts.
-const FarSocketName = "far.sock"
-
-// FarTimeout bounds how long a pod may take to answer its own node.
-const FarTimeout = time.Second
-
-// dial reaches a pod, through the daemon if only another node does.
-func (cfg *Config) dial(ctx context.Context, to network.Target) (net.Conn, error) {
-	if to.Far == "" {
-		return proxy.Direct(ctx, to)
-	}
-	c, err := (&net.Dialer{}).DialContext(ctx, "unix", filepath.Join(filepath.Dir(cfg.Socket), FarSocketName))
-	if err != nil {
-		return nil, err
-	}
-	if err := trunk.Request(ctx, c, trunk.AskFor(to)); err != nil {
-		return nil, err
-	}
-	if to.UDP {
-		return datagram.Over(c), nil
-	}
-	return c, nil
-}
-
 // hello is what an agent says first on each connection, answer what became of an update.
 type (
 	hello struct {
 		Version string
 		Known   []network.Service `json:",omitempty"`
 		HTTP    *network.HTTP     `json:",omitempty"`
+		Overlay *network.Overlay  `json:",omitempty"`
 	}
 	answer struct {
 		Problems []network.Problem `json:",omitempty"`
@@ -94,7 +68,8 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	p := &path{cfg: cfg, proxy: proxy.New(cfg.dial, cfg.Log), table: &names.Table{}}
+	p := &path{cfg: cfg, table: &names.Table{}}
+	p.proxy = proxy.New(p.dial, cfg.Log)
 	p.fast.Reaches = func(e *network.Endpoint) bool { return !e.Far }
 	p.pages.listeners = map[netip.AddrPort]net.Listener{}
 	p.pages.requests = ingress.NewLogFile(filepath.Join(filepath.Dir(cfg.Socket), accessLogName), cfg.Log)
@@ -176,6 +151,7 @@ type path struct {
 	dns   *dns.Server
 	pages pages
 	fast  nft.Services
+	pods  pods
 	owned net.Listener // see own
 	ended bool
 }
@@ -209,7 +185,7 @@ func (p *path) serve(ctx context.Context, c net.Conn) {
 func (p *path) greeting() hello {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return hello{p.cfg.Version, p.table.Services(), p.pages.told}
+	return hello{p.cfg.Version, p.table.Services(), p.pages.told, p.pods.told()}
 }
 
 func (p *path) describe() string {
@@ -227,12 +203,16 @@ func (p *path) Apply(ctx context.Context, u network.Update) ([]network.Problem, 
 	if p.ended {
 		return nil, errEnds
 	}
+	if err := p.settlePods(u.Place); err != nil {
+		return nil, err
+	}
 	if err := p.settle(u.Place); err != nil {
 		return nil, err
 	}
 	problems, err := p.proxy.Apply(ctx, u)
 	p.fast.Apply(&u)
 	problems = append(problems, p.pages.apply(ctx, &u, &p.place)...)
+	problems = append(problems, p.applyPods(&u)...)
 	p.table = p.table.Apply(u)
 	p.dns.Know(p.table)
 	return problems, err
@@ -243,12 +223,12 @@ func (p *path) settle(place network.Place) (err error) {
 	if p.dns != nil && p.place.Local != place.Local {
 		p.dns.Close()
 		p.dns = nil
-		p.disown()
+		disown(&p.owned)
 		_ = route.Release(p.place.Local)
 	}
 	if p.owned == nil {
-		if p.owned, err = own(place.Local, p.cfg.Socket); err != nil {
-			return err
+		if p.owned, err = own(place.Local.String(), p.cfg.Socket); err != nil {
+			return fmt.Errorf("%w; give each cluster a --service-range", err)
 		}
 	}
 	if p.dns != nil {
@@ -268,19 +248,12 @@ func (p *path) settle(place network.Place) (err error) {
 	return nil
 }
 
-func (p *path) disown() {
-	if p.owned != nil {
-		_ = p.owned.Close()
-		p.owned = nil
-	}
-}
-
 // end gives everything back.
 func (p *path) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.ended = true
-	defer p.disown()
+	defer disown(&p.owned)
 	done, cancel := context.WithCancel(context.Background())
 	cancel()
 	p.pages.end(done)
@@ -288,6 +261,7 @@ func (p *path) end() {
 		p.cfg.Log.Warn("the kernel goes on translating the addresses of Services", "error", err)
 	}
 	p.proxy.Close()
+	p.endPods()
 	if p.dns != nil {
 		p.dns.Close()
 	}
@@ -305,7 +279,7 @@ func (p *path) drain() {
 	defer p.mu.Unlock()
 	p.ended = true
 	p.fast.HandOver()
-	p.disown()
+	disown(&p.owned)
 	if p.dns != nil {
 		p.dns.Close()
 	}
@@ -323,6 +297,7 @@ func (p *path) drain() {
 	})
 	var ends sync.WaitGroup
 	ends.Go(func() { p.pages.end(ctx) })
+	ends.Go(func() { p.pods.drain(ctx) })
 	p.proxy.Drain(ctx)
 	ends.Wait()
 	cancel()

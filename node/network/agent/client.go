@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,11 +28,12 @@ type Client struct {
 	// Start begins an agent that listens at the socket, and does not wait for it.
 	Start func() error
 
-	conn  net.Conn
-	in    *json.Decoder
-	known network.Services
-	http  *network.HTTP // as it was told last
-	path  string
+	conn    net.Conn
+	in      *json.Decoder
+	known   network.Services
+	http    *network.HTTP    // as it was told last
+	overlay *network.Overlay // likewise
+	path    string
 }
 
 // Path tells an operator what has carried connections since the last update, and why; empty: that update failed.
@@ -40,9 +42,7 @@ func (c *Client) Path() string { return c.path }
 // Apply implements network.Network. An agent that is new is told everything, also what the one before it
 // knew: a daemon that has just begun does not know as much yet.
 func (c *Client) Apply(ctx context.Context, u network.Update) ([]network.Problem, error) {
-	if u.HTTP != nil {
-		c.http = u.HTTP
-	}
+	c.http, c.overlay = cmp.Or(u.HTTP, c.http), cmp.Or(u.Overlay, c.overlay)
 	if c.conn != nil {
 		c.known.Learn(&u)
 		problems, err := c.tell(u)
@@ -55,7 +55,7 @@ func (c *Client) Apply(ctx context.Context, u network.Update) ([]network.Problem
 		return nil, err
 	}
 	c.known.Learn(&u)
-	u.HTTP = c.http
+	u.HTTP, u.Overlay = c.http, c.overlay
 	u.Whole, u.Services = true, c.known.List()
 	return c.tell(u)
 }
@@ -82,6 +82,7 @@ func (c *Client) tell(u network.Update) ([]network.Problem, error) {
 		return nil, fmt.Errorf("the network agent does not answer: %w", err)
 	}
 	if said.Error != "" {
+		c.Close() // it has missed this update, so it is told everything the next time
 		return nil, refusal(said.Error)
 	}
 	c.path = said.Path
@@ -127,8 +128,8 @@ func (c *Client) greet(ctx context.Context) error {
 	if err == nil && c.known == nil {
 		c.known.Learn(&network.Update{Services: first.Known})
 	}
-	if err == nil && c.http == nil {
-		c.http = first.HTTP
+	if err == nil {
+		c.http, c.overlay = cmp.Or(c.http, first.HTTP), cmp.Or(c.overlay, first.Overlay)
 	}
 	if err == nil && first.Version != c.Version {
 		err = fmt.Errorf("it is of version %s", first.Version)

@@ -5,19 +5,18 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/netip"
 	"syscall"
 	"time"
 )
 
 const askOwner = time.Second
 
-// own makes sure that no other node of this host answers in a range: agents may listen beside each other,
+// own makes sure that no other node of this host has a range, or the pod network: agents may listen beside each other,
 // so that one can take over from another, and the kernel would share connections out. Its
 // mark is a socket without a file, one for each range in each network. nil: the agent that this one
 // replaces still has it.
-func own(within netip.Prefix, socket string) (net.Listener, error) {
-	address := &net.UnixAddr{Name: "@holon/" + within.String(), Net: "unix"}
+func own(what string, socket string) (net.Listener, error) {
+	address := &net.UnixAddr{Name: "@holon/" + what, Net: "unix"}
 	l, err := net.ListenUnix("unix", address)
 	if err == nil {
 		go func() { // ends with the listener
@@ -38,7 +37,7 @@ func own(within netip.Prefix, socket string) (net.Listener, error) {
 	}
 	c, err := net.DialTimeout("unix", address.Name, askOwner)
 	if err != nil {
-		return nil, fmt.Errorf("another node of this host has %s: %w", within, err)
+		return nil, fmt.Errorf("another node of this host has %s: %w", what, err)
 	}
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(askOwner))
@@ -46,5 +45,12 @@ func own(within netip.Prefix, socket string) (net.Listener, error) {
 	if string(other) == socket {
 		return nil, nil
 	}
-	return nil, errors.Join(fmt.Errorf("another node of this host, with its socket at %s, has %s; give each cluster a --service-range", other, within), err)
+	return nil, errors.Join(fmt.Errorf("another node of this host, with its socket at %s, has %s", other, what), err)
+}
+
+func disown(mark *net.Listener) {
+	if *mark != nil {
+		_ = (*mark).Close()
+		*mark = nil
+	}
 }

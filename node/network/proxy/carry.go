@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"holon/node/network"
+	"holon/node/network/trunk"
 )
 
 // alive finds out within half a minute that a pod's or a client's machine is gone.
@@ -107,6 +108,13 @@ func (p *Proxy) Port(namespace, name, port string) int32 {
 		}
 	}
 	return 0
+}
+
+// Admit is trunk.Admit by the Services and policies that the proxy knows.
+func (p *Proxy) Admit(ask trunk.Ask, own string) (network.Target, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return trunk.Admit(ask, own, p.services, p.Judge())
 }
 
 func (p *Proxy) first(ctx context.Context, s *network.Service, port int, by network.Asker) (net.Conn, network.Target, error) {

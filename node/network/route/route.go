@@ -1,5 +1,5 @@
 // Package route makes a range of addresses this host's own, so that whoever listens on one of them is
-// reached from here and from containers. It is the only importer of its library.
+// reached from here and from containers, and leads that of pods into their tunnel. It is the only importer of its library.
 package route
 
 import (
@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"syscall"
 
 	"github.com/vishvananda/netlink"
@@ -15,6 +16,9 @@ import (
 
 // loopback is this host's own without any route.
 var loopback = netip.MustParsePrefix("127.0.0.0/8")
+
+// defaultBits is the longest prefix of a default route: VPNs replace it by two halves.
+const defaultBits = 1
 
 // mark tells holon's routes from those of others.
 const mark = 104
@@ -25,8 +29,8 @@ func Claim(within netip.Prefix) error {
 	if loopback.Overlaps(within) {
 		return nil
 	}
-	if err := refuse(within); err != nil {
-		return err
+	if err := Free(within); err != nil {
+		return fmt.Errorf("%w, which is in the range of Services, %s", err, within)
 	}
 	r, err := local(within)
 	if err != nil {
@@ -67,8 +71,8 @@ func network(p netip.Prefix) *net.IPNet {
 	return &net.IPNet{IP: p.Masked().Addr().AsSlice(), Mask: net.CIDRMask(p.Bits(), p.Addr().BitLen())}
 }
 
-// refuse names a network of this host that overlaps with a range.
-func refuse(within netip.Prefix) error {
+// Free names a network of this host that overlaps with a range, unless it is on one of some devices.
+func Free(within netip.Prefix, but ...string) error {
 	routes, err := netlink.RouteListFiltered(netlink.FAMILY_V4, &netlink.Route{Table: unix.RT_TABLE_UNSPEC}, netlink.RT_FILTER_TABLE)
 	if err != nil {
 		return fmt.Errorf("list routes: %w", err)
@@ -80,14 +84,17 @@ func refuse(within netip.Prefix) error {
 		address, _ := netip.AddrFromSlice(r.Dst.IP)
 		bits, _ := r.Dst.Mask.Size()
 		taken := netip.PrefixFrom(address.Unmap(), bits)
-		if bits == 0 || !taken.Overlaps(within) {
+		if bits <= defaultBits || !taken.Overlaps(within) {
 			continue
 		}
 		device := ""
 		if link, err := netlink.LinkByIndex(r.LinkIndex); err == nil {
+			if slices.Contains(but, link.Attrs().Name) {
+				continue
+			}
 			device = " on " + link.Attrs().Name
 		}
-		return fmt.Errorf("this host has %s%s, which is in the range of Services, %s", taken, device, within)
+		return fmt.Errorf("this host has %s%s", taken, device)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package node
+package agent
 
 import (
 	"context"
@@ -31,7 +31,7 @@ func TestDatagramsReachFarPods(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		trunk.Receive(t.Context(), there, relay(func(_ context.Context, ask trunk.Ask) (net.Conn, error) {
+		trunk.Receive(t.Context(), there, Relay(func(_ context.Context, ask trunk.Ask) (net.Conn, error) {
 			if !ask.UDP {
 				return nil, errors.New("it asks for a stream")
 			}

@@ -1,0 +1,86 @@
+package agent
+
+import (
+	"context"
+	"net"
+	"path/filepath"
+	"time"
+
+	"holon/node/network"
+	"holon/node/network/datagram"
+	"holon/node/network/proxy"
+	"holon/node/network/trunk"
+)
+
+// FarSocketName is that of the socket beside an agent's at which its daemon connects it with pods of other
+// hosts.
+const FarSocketName = "far.sock"
+
+// FarTimeout bounds how long a pod may take to answer its own node.
+const FarTimeout = time.Second
+
+// dial reaches a pod, through its node if that is on another host.
+func (p *path) dial(ctx context.Context, to network.Target) (net.Conn, error) {
+	if to.Far == "" {
+		return proxy.Direct(ctx, to)
+	}
+	c, err := p.toNode(ctx, to.Far)
+	if err != nil {
+		return nil, err
+	}
+	if err := trunk.Request(ctx, c, trunk.AskFor(to)); err != nil {
+		return nil, err
+	}
+	if to.UDP {
+		return datagram.Over(c), nil
+	}
+	return c, nil
+}
+
+// toNode connects with the agent of a node where it can, and else with the daemon here, whose mesh reaches every member.
+func (p *path) toNode(ctx context.Context, node string) (net.Conn, error) {
+	if o := p.pods.overlay.Load(); o != nil && o.host.Load() != nil {
+		if c, err := o.host.Load().Dial(ctx, node); err == nil {
+			return c, nil
+		}
+	}
+	return (&net.Dialer{}).DialContext(ctx, "unix", filepath.Join(filepath.Dir(p.cfg.Socket), FarSocketName))
+}
+
+// serveDirect connects the agents of other hosts with pods of this node.
+func (p *path) serveDirect(own string) func(context.Context, net.Conn) {
+	handle := Relay(OwnPods(func(ask trunk.Ask) (network.Target, error) { return p.proxy.Admit(ask, own) }))
+	return func(ctx context.Context, c net.Conn) { trunk.Receive(ctx, c, handle) }
+}
+
+// Connect gives the connection that somebody asks for.
+type Connect func(context.Context, trunk.Ask) (net.Conn, error)
+
+// OwnPods connects to pods of this node, where admit lets it.
+func OwnPods(admit func(trunk.Ask) (network.Target, error)) Connect {
+	return func(ctx context.Context, ask trunk.Ask) (net.Conn, error) {
+		to, err := admit(ask)
+		if err != nil {
+			return nil, err
+		}
+		return (&net.Dialer{Timeout: FarTimeout}).DialContext(ctx, to.Network(), to.String())
+	}
+}
+
+// Relay joins whoever asks with what connect gives.
+func Relay(connect Connect) func(context.Context, trunk.Ask, net.Conn) {
+	return func(ctx context.Context, ask trunk.Ask, c net.Conn) {
+		pod, err := connect(ctx, ask)
+		if err == nil {
+			defer pod.Close()
+			defer context.AfterFunc(ctx, func() { _ = pod.Close() })() // it may never end by itself
+		}
+		switch _, datagrams := pod.(*net.UDPConn); {
+		case trunk.Answer(c, err) != nil:
+		case datagrams:
+			datagram.Join(datagram.Over(c), pod)
+		default:
+			proxy.Join(c, pod)
+		}
+	}
+}

@@ -1,0 +1,95 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync/atomic"
+
+	"holon/node/network"
+	"holon/node/network/route"
+)
+
+// pods is an agent's part in the pod network, which one node of a host can have.
+type pods struct {
+	overlay atomic.Pointer[overlay] // nil: there is none; connections read it
+	owned   net.Listener
+	settled bool
+}
+
+// settlePods refuses a place whose pod range this host cannot have, and removes what a former agent has left if it has none.
+func (p *path) settlePods(place network.Place) (err error) {
+	wanted, x := place.Pods.IsValid(), &p.pods
+	if place.Local != place.Range || x.settled && place.Pods == p.place.Pods && wanted == (x.owned != nil) {
+		return nil
+	}
+	if x.owned == nil {
+		x.owned, err = own("the pod network", p.cfg.Socket)
+	}
+	switch {
+	case !wanted:
+		x.settled = err != nil || x.owned != nil // else the agent before this one still has it
+		p.endPods()
+		return nil
+	case err != nil:
+		return err
+	case place.Pods.Overlaps(place.Range):
+		return fmt.Errorf("the range of Services overlaps with that of pods, %s; give all nodes another --pod-range", place.Pods)
+	}
+	if err := route.Free(place.Pods, network.Bridge); err != nil {
+		return fmt.Errorf("%w, which is in the range of pods, %s; give all nodes another --pod-range", err, place.Pods)
+	}
+	x.settled = true
+	return nil
+}
+
+func (p *path) applyPods(u *network.Update) []network.Problem {
+	o := p.pods.overlay.Load()
+	if u.Overlay != nil && (o == nil || !o.follow(u.Place, *u.Overlay)) {
+		if o != nil {
+			p.removePods()
+		}
+		if o = nil; u.Place.Pods.Overlaps(u.Overlay.Subnet) {
+			o = startOverlay(u.Place, u.Overlay, p.serveDirect(u.Overlay.Node))
+			p.pods.overlay.Store(o)
+		}
+	}
+	if o == nil {
+		return nil
+	}
+	return o.state.Load().problems
+}
+
+// told is what the next agent is to go on with.
+func (x *pods) told() *network.Overlay {
+	if o := x.overlay.Load(); o != nil {
+		return o.told.Load()
+	}
+	return nil
+}
+
+func (p *path) removePods() {
+	if o := p.pods.overlay.Swap(nil); o != nil {
+		now, cancel := context.WithCancel(context.Background())
+		cancel()
+		o.release(now)
+	}
+	if err := removeOverlay(); err != nil {
+		p.cfg.Log.Warn("parts of the pod network stay on this host", "error", err)
+	}
+}
+
+func (p *path) endPods() {
+	if p.pods.owned != nil || p.pods.overlay.Load() != nil {
+		p.removePods()
+		disown(&p.pods.owned)
+	}
+}
+
+// drain leaves the pod network to the next agent.
+func (x *pods) drain(ctx context.Context) {
+	disown(&x.owned)
+	if o := x.overlay.Load(); o != nil {
+		o.release(ctx)
+	}
+}

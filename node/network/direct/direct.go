@@ -1,0 +1,183 @@
+// Package direct connects the network processes of two hosts by TLS, one connection for each of a client. That is faster than the
+// way through both daemons, and outlives them. Peers know each other by their keys alone, so no clock has to be right.
+package direct
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"holon/node/network"
+	"holon/node/network/listen"
+)
+
+// Bounds.
+const (
+	connsMax         = 8192            // from all peers at once
+	handshakesMax    = 512             // of those who have not shown a key yet
+	handshakeTimeout = 5 * time.Second // for them
+	dialTimeout      = time.Second     // leaves a client time for the other way
+	acceptPause      = 100 * time.Millisecond
+)
+
+// alive finds out within half a minute that a peer's machine is gone.
+var alive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
+
+// ErrNoWay says that a node is not known to take direct connections.
+var ErrNoWay = errors.New("no direct connection to that node")
+
+// Host is one end of such connections. Make it with Listen.
+type Host struct {
+	identity tls.Certificate
+	listener net.Listener
+	peers    atomic.Pointer[map[string]*peer]
+
+	running sync.WaitGroup
+	ctx     context.Context
+	stop    context.CancelFunc
+}
+
+// peer is a node with one key at one address.
+type peer struct {
+	key      [32]byte
+	address  string
+	open     atomic.Bool // the last connection to it was made
+	checking atomic.Bool
+	member   context.Context // ends when its key is no member's any more, and its connections with it
+	dismiss  context.CancelFunc
+}
+
+// Listen hands each connection of a peer to serve, in a goroutine of its own.
+func Listen(port uint16, seed [32]byte, serve func(context.Context, net.Conn)) (*Host, error) {
+	identity, err := certificate(seed)
+	if err != nil {
+		return nil, err
+	}
+	config := listen.Beside
+	config.KeepAliveConfig = alive
+	l, err := config.Listen(context.Background(), "tcp", fmt.Sprint(":", port))
+	if err != nil {
+		return nil, fmt.Errorf("cannot listen on TCP port %d (--tunnel-port): %w", port, listen.Reason(err))
+	}
+	h := &Host{identity: identity, listener: l}
+	h.peers.Store(&map[string]*peer{})
+	h.ctx, h.stop = context.WithCancel(context.Background())
+	h.running.Go(func() { h.accept(serve) })
+	return h, nil
+}
+
+// Follow replaces the peers, and tries those again that did not answer: no client waits for a port that a firewall closes.
+// It is called by one goroutine at a time.
+func (h *Host) Follow(peers []network.Peer) {
+	before, next := *h.peers.Load(), map[string]*peer{}
+	for _, told := range peers {
+		p := &peer{key: told.Keys.TLS, address: told.Endpoint().String()}
+		switch was := before[told.Node]; {
+		case was == nil || was.key != p.key:
+			p.member, p.dismiss = context.WithCancel(h.ctx)
+		case was.address != p.address:
+			p.member, p.dismiss = was.member, was.dismiss
+		default:
+			p = was
+		}
+		next[told.Node] = p
+		if told.Address.IsValid() && !p.open.Load() && !p.checking.Swap(true) {
+			h.running.Go(func() {
+				defer p.checking.Store(false)
+				if c, err := h.dial(p.member, p); err == nil {
+					_ = c.Close()
+				}
+			})
+		}
+	}
+	h.peers.Store(&next)
+	for name, was := range before {
+		if next[name] == nil || next[name].key != was.key {
+			was.dismiss()
+		}
+	}
+}
+
+// Dial connects to the network process of a node.
+func (h *Host) Dial(ctx context.Context, node string) (net.Conn, error) {
+	p := (*h.peers.Load())[node]
+	if p == nil || !p.open.Load() {
+		return nil, ErrNoWay
+	}
+	return h.dial(ctx, p)
+}
+
+func (h *Host) dial(ctx context.Context, p *peer) (net.Conn, error) {
+	dialer := tls.Dialer{
+		NetDialer: &net.Dialer{Timeout: dialTimeout, KeepAliveConfig: alive},
+		Config:    pinned(h.identity, func(key [32]byte) bool { return key == p.key }),
+	}
+	c, err := dialer.DialContext(ctx, "tcp", p.address)
+	if p.open.Store(err == nil); err != nil {
+		return nil, err
+	}
+	return conn{c.(*tls.Conn)}, nil
+}
+
+func (h *Host) accept(serve func(context.Context, net.Conn)) {
+	var conns, handshakes atomic.Int64
+	for {
+		raw, err := h.listener.Accept()
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return
+		case err != nil:
+			time.Sleep(acceptPause) // out of descriptors, most likely
+			continue
+		case conns.Load() >= connsMax || handshakes.Load() >= handshakesMax:
+			_ = raw.Close()
+			continue
+		}
+		conns.Add(1)
+		handshakes.Add(1)
+		h.running.Go(func() {
+			defer conns.Add(-1)
+			defer raw.Close()
+			c, from, err := h.admit(raw)
+			if handshakes.Add(-1); err == nil {
+				defer context.AfterFunc(from.member, func() { _ = c.Reset() })()
+				serve(from.member, c)
+			}
+		})
+	}
+}
+
+// admit finds out which peer calls.
+func (h *Host) admit(raw net.Conn) (c conn, from *peer, err error) {
+	c.Conn = tls.Server(raw, pinned(h.identity, func(key [32]byte) bool {
+		for _, p := range *h.peers.Load() {
+			if p.key == key {
+				from = p
+			}
+		}
+		return from != nil
+	}))
+	ctx, cancel := context.WithTimeout(h.ctx, handshakeTimeout)
+	defer cancel()
+	err = c.HandshakeContext(ctx)
+	return c, from, err
+}
+
+// Drain takes no more connections, and waits for those of peers until ctx ends.
+func (h *Host) Drain(ctx context.Context) {
+	_ = h.listener.Close()
+	defer h.stop()
+	defer context.AfterFunc(ctx, h.stop)()
+	h.running.Wait()
+}
+
+// Close ends the connections of peers at once.
+func (h *Host) Close() {
+	h.stop()
+	h.Drain(h.ctx)
+}

@@ -1,0 +1,103 @@
+package node
+
+import (
+	"crypto/ecdh"
+	"crypto/ed25519"
+	"crypto/hmac"
+	"crypto/sha256"
+	"net/netip"
+	"slices"
+
+	"holon/crdt/state"
+	"holon/node/network"
+	"holon/p2p"
+)
+
+// tunnelSecret follows from the node's key, so nothing more is stored, and does not give that away: the network process,
+// which strangers talk to, cannot speak as a member.
+func (id *Identity) tunnelSecret() network.Keys {
+	derive := func(purpose string) [32]byte {
+		mac := hmac.New(sha256.New, id.Key.Seed())
+		mac.Write([]byte("holon tunnel 1 " + purpose))
+		return [32]byte(mac.Sum(nil))
+	}
+	return network.Keys{WireGuard: derive("wireguard"), TLS: derive("tls")}
+}
+
+// Tunnel is what the node tells others if its pods are reached at a port.
+func (id *Identity) Tunnel(port uint16) (*state.Tunnel, error) {
+	secret := id.tunnelSecret()
+	key, err := ecdh.X25519().NewPrivateKey(secret.WireGuard[:])
+	if err != nil {
+		return nil, err
+	}
+	t := &state.Tunnel{Port: port, WireGuard: key.PublicKey().Bytes(), TLS: ed25519.NewKeyFromSeed(secret.TLS[:]).Public().(ed25519.PublicKey)}
+	t.Sign(id.Key)
+	return t, nil
+}
+
+// locator adds to what the core says of the pod network where the mesh meets each peer: behind NAT, or with several
+// networks, a host is not where it says it is.
+type locator struct {
+	secret network.Keys
+	meets  func(node string) netip.Addr // zero: nowhere at the moment
+
+	said, told *network.Overlay
+	met        map[claimed]netip.Addr // holds while the connection is gone, and the peer says the same
+}
+
+type claimed struct {
+	node    string
+	address netip.Addr
+}
+
+// locate takes over what the core has said since, if anything, and returns what the data path has to hear, if anything.
+func (l *locator) locate(said *network.Overlay) *network.Overlay {
+	if said != nil {
+		l.said = said
+	} else if l.said == nil {
+		return nil
+	}
+	next, met := *l.said, map[claimed]netip.Addr{}
+	next.Secret, next.Peers = l.secret, slices.Clone(next.Peers)
+	for i, p := range next.Peers {
+		key, at := claimed{p.Node, p.Address}, l.meets(p.Node)
+		if !at.IsValid() {
+			at = l.met[key]
+		}
+		if at.IsValid() && p.Address.IsValid() {
+			next.Peers[i].Address, met[key] = at, at
+		}
+	}
+	if l.met = met; said == nil && slices.Equal(next.Peers, l.told.Peers) {
+		return nil
+	}
+	l.told = &next
+	return l.told
+}
+
+// meets is the address at the other end of the mesh's connection to a node.
+func (n *Node) meets(node string) (at netip.Addr) {
+	mesh, knows := n.mesh.(interface{ RemoteAddr(p2p.PeerID) netip.Addr })
+	if m, err := n.reach(node); knows && err == nil {
+		at = mesh.RemoteAddr(m.Peer)
+	}
+	return at
+}
+
+// noteUnheard has the core tell others to whom this node has no tunnel, so that both ends find a relay.
+func (n *Node) noteUnheard(problems []network.Problem) {
+	var unheard []string
+	for _, p := range problems {
+		if p.Unheard != "" {
+			unheard = append(unheard, p.Unheard)
+		}
+	}
+	n.host.mu.Lock()
+	same := slices.Equal(unheard, n.host.current.Unheard)
+	n.host.current.Unheard = unheard
+	n.host.mu.Unlock()
+	if !same {
+		n.host.poke()
+	}
+}
