@@ -24,6 +24,7 @@ var jobs = map[string]func(ctx context.Context, b *bench, job string) (any, erro
 	"services": servicesJob,
 	"ready":    readyJob,
 	"far":      farJob,
+	"hosts":    hostsJob,
 }
 
 const jobResult = "result: "
@@ -63,6 +64,9 @@ func runChild(ctx context.Context, o options) error {
 	}
 	if verb == "pod" { // of a Service, in the namespace of its parent
 		return bePod(ctx, job)
+	}
+	if verb == "wireguard" {
+		return beWireGuard(ctx, job)
 	}
 	b := newBench(o, filepath.Join(o.bin, "holon"))
 	if verb == "api" {

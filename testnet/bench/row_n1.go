@@ -2,111 +2,165 @@ package main
 
 import (
 	"context"
-	"errors"
+	"crypto/ecdh"
+	"crypto/ed25519"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"syscall"
 	"time"
 
+	"holon/crdt/state"
 	"holon/node/network"
 	"holon/node/network/agent"
 )
 
-// betweenNodes is N1: the way to a pod whose address only its own host reaches, through the connection between two
-// daemons. Both are on this machine, in one network namespace, so that the pod can also be reached directly.
-func betweenNodes(ctx context.Context, b *bench) error {
+const (
+	serviceBytes = "a Service: " + carriedBytes
+	serviceTrip  = "a Service: round trip of 64 bytes, p50"
+	bareTunnel   = "wireguard-go"
+	bareWire     = "bare veth"
+)
+
+// betweenHosts is N1: two network namespaces and a veth, a network process in each, the client in the first and the pod in the
+// second. The same pod is reached by a Service, by its address in the pod network, by a tunnel without holon, and by the wire.
+func betweenHosts(ctx context.Context, b *bench) error {
+	goals := map[string]goal{serviceBytes: atLeast(">= 1.0x", 1), serviceTrip: atMost("<= 0.8x", 0.8)}
 	for range b.rounds {
 		var found []beside
-		if err := b.inNamespace(ctx, fmt.Sprint("far ", b.scaled(5, 1)), nil, &found); err != nil {
+		if err := b.inNamespace(ctx, fmt.Sprint("hosts ", b.scaled(2, 1), "s"), nil, &found); err != nil {
 			return err
 		}
-		b.addBeside("N1", found, nil)
+		b.addBeside("N1", found, goals)
 	}
 	return nil
 }
 
-// farPod is a pod that is a bePod, and a Service: a node connects others only with what one leads to.
-const farPod = `
-apiVersion: v1
-kind: Pod
-metadata: {name: far, labels: {app: far}}
-spec:
-  containers:
-  - name: far
-    image: localhost/holon-web:demo
-    command: [%q, -child, pod $(POD_IP)]
-    env: [{name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]
----
-apiVersion: v1
-kind: Service
-metadata: {name: far}
-spec: {selector: {app: far}, ports: [{port: 80, targetPort: %s}]}
-`
-
-func farJob(ctx context.Context, b *bench, job string) (_ any, err error) {
-	var seconds int
-	if _, err := fmt.Sscan(job, &seconds); err != nil {
-		return nil, err
+// overlayOf is what host 1 or 2 is told.
+func overlayOf(i byte) *network.Overlay {
+	secret := func(i byte) network.Keys { return network.Keys{WireGuard: [32]byte{1: i}, TLS: [32]byte{i}} }
+	k, theirs := 3-i, secret(3-i)
+	key, _ := ecdh.X25519().NewPrivateKey(theirs.WireGuard[:]) // any 32 bytes are one
+	other := network.Peer{
+		Node: fmt.Sprint("n", k), Subnet: network.Subnet(state.PodRange, uint32(k)), Address: netip.AddrFrom4([4]byte{192, 0, 2, k}), Port: 6473,
+		Keys: network.Keys{WireGuard: [32]byte(key.PublicKey().Bytes()), TLS: [32]byte(ed25519.NewKeyFromSeed(theirs.TLS[:])[32:])},
 	}
-	t, _, err := b.start(ctx, 2)
+	return &network.Overlay{
+		Node: fmt.Sprint("n", i), Subnet: network.Subnet(state.PodRange, uint32(i)), Port: other.Port, Secret: secret(i), Peers: []network.Peer{other},
+	}
+}
+
+// twoHosts are the processes of a round.
+type twoHosts struct {
+	holon, self, dir string
+	children         []*child
+}
+
+func hostsJob(ctx context.Context, b *bench, job string) (any, error) {
+	length, err := time.ParseDuration(job)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, t.end()) }()
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	manifest := filepath.Join(t.root, "far.yaml")
-	if err := os.WriteFile(manifest, fmt.Appendf(nil, farPod, self, streamPort), 0o600); err != nil {
-		return nil, err
-	}
-	if _, err := t.run(ctx, "--kubeconfig", filepath.Join(t.dir, "kubeconfig"), "apply", "-f", manifest); err != nil {
-		return nil, err
-	}
-	var far pod
-	if err := await(ctx, func() error {
-		pods, err := t.pods(ctx, t.nodes[0])
-		if err != nil || len(pods) != 1 || !pods[0].ready() {
-			return errors.Join(err, errors.New("the pod is not ready"))
-		}
-		far = pods[0]
-		return reachable(ctx, net.JoinHostPort(far.Status.PodIP, streamPort))
-	}); err != nil {
-		return nil, err
-	}
 	var found []beside
-	return &found, withServiceNode(ctx, b.holon, func(n *serviceNode) error {
-		found, err = n.compareFar(ctx, t, &far, time.Duration(seconds)*time.Second)
+	return &found, withDir(func(dir string) error {
+		pod, err := startIn(syscall.CLONE_NEWNET, dir, self, []string{"-child", "pod 0.0.0.0"}, nil)
+		if err != nil {
+			return err
+		}
+		h := twoHosts{b.holon, self, dir, []*child{pod}}
+		defer func() {
+			for _, c := range h.children {
+				c.stop()
+			}
+		}()
+		if err := shellBeside(ctx, os.Getpid(), "ip link add eth0 type veth peer name eth0 netns %d", pod.pid()); err != nil {
+			return err
+		}
+		at := netip.MustParseAddrPort("10.244.2.1:" + streamPort)
+		s := serviceOf(1, 1, at)
+		for i, pid := range []int{os.Getpid(), pod.pid()} {
+			s.Endpoints[0].Node, s.Endpoints[0].Far = "n2", i == 0
+			if err := h.boot(ctx, byte(i+1), pid, s); err != nil {
+				return err
+			}
+		}
+		service := netip.AddrPortFrom(s.Address, servicePort).String()
+		found, err = compareWays(ctx, length, [...]string{service, at.String(), "198.51.100.2:" + streamPort, "192.0.2.2:" + streamPort})
 		return err
 	})
 }
 
-// compareFar has the network process ask the daemon of the node that the pod is not on.
-func (n *serviceNode) compareFar(ctx context.Context, t *testnet, far *pod, length time.Duration) ([]beside, error) {
-	near := t.nodes[0]
-	if near == far.Spec.NodeName {
-		near = t.nodes[1]
+// shellBeside runs a script in the network of a process.
+func shellBeside(ctx context.Context, pid int, script string, args ...any) error {
+	_, err := output(exec.CommandContext(ctx, "nsenter", "-n", "-t", fmt.Sprint(pid), "sh", "-ec", fmt.Sprintf(script, args...)))
+	return err
+}
+
+// boot makes the network of a process host i.
+func (h *twoHosts) boot(ctx context.Context, i byte, pid int, s network.Service) error {
+	start := func(args ...string) error {
+		c, err := startChild("/", "nsenter", append([]string{"-n", "-t", fmt.Sprint(pid)}, args...))
+		if err == nil {
+			h.children = append(h.children, c)
+		}
+		return err
 	}
-	if err := os.Symlink(filepath.Join(t.dir, near, agent.FarSocketName), filepath.Join(filepath.Dir(n.client.Socket), agent.FarSocketName)); err != nil {
-		return nil, err
+	if err := start(h.self, "-child", fmt.Sprint("wireguard ", i)); err != nil {
+		return err
 	}
-	at, err := netip.ParseAddrPort(net.JoinHostPort(far.Status.PodIP, streamPort))
+	if err := await(ctx, func() error {
+		return shellBeside(ctx, pid, `ip link set %[1]s up; ip link set lo up; ip link set eth0 up
+			ip address add 192.0.2.%[2]d/24 dev eth0; ip address add 198.51.100.%[2]d/24 dev %[1]s`, bareDevice, i)
+	}); err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp(h.dir, "")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	s := serviceOf(1, 1, at)
-	e := &s.Endpoints[0]
-	e.Pod, e.Node, e.Far, e.Near = far.Metadata.Name, far.Spec.NodeName, true, network.Elsewhere
-	if err := n.tell(ctx, network.Update{Services: []network.Service{s}}); err != nil {
-		return nil, err
+	client := agent.Client{Socket: filepath.Join(dir, "net.sock"), Version: "bench"}
+	client.Start = func() error { return start(h.holon, "network", dir, client.Version) }
+	defer client.Close()
+	place := network.Place{Range: state.ServiceRange, Local: state.ServiceRange, Pods: state.PodRange}
+	_, err = client.Apply(ctx, network.Update{Place: place, Services: []network.Service{s}, Overlay: overlayOf(i)})
+	return err
+}
+
+// compareWays takes the addresses of the Service, the pod, the bare tunnel and the wire in turn.
+func compareWays(ctx context.Context, length time.Duration, ways [4]string) ([]beside, error) {
+	const service, pod, tunnel, wire = 0, 1, 2, 3
+	var rate, p50, p99 [len(ways)]float64
+	for i, address := range ways {
+		if err := await(ctx, func() error { return greet(ctx, address) }); err != nil {
+			return nil, err
+		}
+		bytes, err := readingRate(ctx, address, length)
+		if err != nil {
+			return nil, err
+		}
+		trips, err := roundTrips(ctx, address, length)
+		if err != nil {
+			return nil, err
+		}
+		rate[i], p50[i], p99[i] = bytes/1e6, trips.quantile(0.5), trips.quantile(0.99)
 	}
-	found, err := compareData(ctx, entrance(&s), at.String(), length, func(float64) error { return nil })
-	if err != nil {
-		return nil, err
+	connections, err := compareConnections(ctx, ways[service], ways[wire], length/2)
+	for i := range connections {
+		connections[i].What, connections[i].Peer = "a Service: "+connections[i].What, bareWire
 	}
-	connections, err := compareConnections(ctx, entrance(&s), at.String(), length)
-	return append(found, connections...), err
+	return append([]beside{
+		{serviceBytes, "MB/s", bareTunnel, rate[service], rate[tunnel]},
+		{"- the same bytes beside no encryption", "MB/s", bareWire, rate[service], rate[wire]},
+		{serviceTrip, "us", bareTunnel, p50[service], p50[tunnel]},
+		{"- the same trip beside no encryption", "us", bareWire, p50[service], p50[wire]},
+		{"a Service: round trip of 64 bytes, p99", "us", bareTunnel, p99[service], p99[tunnel]},
+		{"a pod's address: " + carriedBytes, "MB/s", bareTunnel, rate[pod], rate[tunnel]},
+		{"a pod's address: round trip of 64 bytes, p50", "us", bareTunnel, p50[pod], p50[tunnel]},
+	}, connections...), err
 }
