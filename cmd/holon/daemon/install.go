@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/spf13/pflag"
+
 	"holon/cmd/holon/term"
 	"holon/node"
 )
@@ -45,7 +47,7 @@ type service struct{ dir, systemctl string }
 
 // install writes the unit and starts it. The token, if there is one, is used up
 // at the first start and harmless afterwards.
-func install(out io.Writer, o options) error {
+func install(out io.Writer, flags *pflag.FlagSet) error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can install a service; use sudo")
 	}
@@ -58,7 +60,7 @@ func install(out io.Writer, o options) error {
 		return err
 	}
 	s := service{"/etc/systemd/system", systemctl}
-	if err := s.install(fmt.Appendf(nil, unit, commandLine(self, o), term.ExitUsage, term.ExitPermanent)); err != nil {
+	if err := s.install(fmt.Appendf(nil, unit, commandLine(self, flags), term.ExitUsage, term.ExitPermanent)); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(out, "installed %s; to follow its log: journalctl -fu holon; to stop it and its pods: holon down\n", s.path())
@@ -100,38 +102,22 @@ func (s service) control(args ...string) error {
 	return nil
 }
 
-// commandLine repeats the flags for the unit, quoted as systemd wants it.
-func commandLine(self string, o options) string {
-	args := []string{
-		self, "up", "--data-dir", o.dataDir, "--name", o.name, "--api-listen", o.apiListen, "--runtime", o.runtime, "--profile", o.profile,
-	}
-	for _, l := range o.listen {
-		args = append(args, "--listen", l)
-	}
-	if o.join != "" {
-		args = append(args, "--join", o.join)
-	}
-	if o.noIntroduce {
-		args = append(args, "--no-introduce")
-	}
-	if o.hostIP != "" {
-		args = append(args, "--host-ip", o.hostIP)
-	}
-	if o.verbose {
-		args = append(args, "--verbose")
-	}
-	if o.podmanURL != "" {
-		args = append(args, "--podman-url", o.podmanURL)
-	}
-	if o.serviceRange != "" {
-		args = append(args, "--service-range", o.serviceRange)
-	}
-	if o.podRange != "" {
-		args = append(args, "--pod-range", o.podRange)
-	}
-	if o.tunnelPort != 0 && o.tunnelPort != tunnelPort {
-		args = append(args, "--tunnel-port", fmt.Sprint(o.tunnelPort))
-	}
+// commandLine repeats the flags for the unit, quoted as systemd wants it. It goes by the flags themselves, so that none is forgotten.
+func commandLine(self string, flags *pflag.FlagSet) string {
+	args := []string{self, "up"}
+	flags.VisitAll(func(f *pflag.Flag) {
+		switch list, many := f.Value.(pflag.SliceValue); {
+		case f.Name == "install" || f.Value.String() == f.DefValue: // directory and name have been filled in
+		case many:
+			for _, value := range list.GetSlice() {
+				args = append(args, "--"+f.Name, value)
+			}
+		case f.Value.String() == f.NoOptDefVal && f.NoOptDefVal != "":
+			args = append(args, "--"+f.Name)
+		default:
+			args = append(args, "--"+f.Name, f.Value.String())
+		}
+	})
 	quoted := make([]string, len(args))
 	for i, a := range args {
 		quoted[i] = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%", "$", "$$").Replace(a) + `"`

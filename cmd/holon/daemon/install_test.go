@@ -53,3 +53,12 @@ func TestAnInstallThatFailsLeavesThingsAsTheyWere(t *testing.T) {
 		}
 	}
 }
+
+func TestTheUnitHasEveryFlag(t *testing.T) {
+	given := strings.Fields("--listen a --listen b --no-introduce --pod-range none --service-range 10.0.0.0/16 --tunnel-port 7")
+	flags := NewUpCommand("").Flags()
+	must(t, flags.Parse(append([]string{"--install"}, given...)))
+	if got, want := commandLine("holon", flags), `"holon" "up" "`+strings.Join(given, `" "`)+`"`; got != want {
+		t.Errorf("the unit runs %s, want %s", got, want)
+	}
+}

@@ -93,7 +93,7 @@ another one.`,
 				if err := o.checkEviction(); err != nil {
 					return err
 				}
-				return install(cmd.OutOrStdout(), o)
+				return install(cmd.OutOrStdout(), cmd.Flags())
 			}
 			return up(cmd.Context(), cmd.ErrOrStderr(), o)
 		},
