@@ -70,7 +70,7 @@ func Run(ctx context.Context, cfg Config) error {
 	}
 	p := &path{cfg: cfg, table: &names.Table{}}
 	p.proxy = proxy.New(p.dial, cfg.Log)
-	p.fast.Reaches = func(e *network.Endpoint) bool { return !e.Far }
+	p.fast.Reaches = p.pods.inKernel
 	p.pages.listeners = map[netip.AddrPort]net.Listener{}
 	p.pages.requests = ingress.NewLogFile(filepath.Join(filepath.Dir(cfg.Socket), accessLogName), cfg.Log)
 	p.pages.server = ingress.New(ingress.Config{Dial: p.proxy.Reach, Port: p.proxy.Port, AccessLog: p.pages.requests, Log: cfg.Log})

@@ -46,7 +46,7 @@ type overlay struct {
 // overlayState is what has come of it.
 type overlayState struct {
 	problems []network.Problem
-	inKernel []string // the nodes whose pods the kernel reaches by itself
+	inKernel map[string]bool // the nodes whose pods the kernel reaches by itself
 }
 
 // startOverlay hands the direct connections of peers to serve.
@@ -62,7 +62,7 @@ func startOverlay(place network.Place, told *network.Overlay, serve func(context
 // follow takes other peers over; false: more has changed, and the overlay has to be started anew.
 func (o *overlay) follow(place network.Place, next network.Overlay) bool {
 	was := o.told.Load()
-	if !place.Equal(o.place) || next.Subnet != was.Subnet || next.Port != was.Port || next.Secret != was.Secret {
+	if place.Pods != o.place.Pods || place.Local != o.place.Local || next.Subnet != was.Subnet || next.Port != was.Port || next.Secret != was.Secret {
 		return false
 	}
 	next.Peers = slices.Clone(next.Peers)
@@ -157,7 +157,7 @@ func (o *overlay) keepFirewall() error {
 }
 
 func (o *overlay) report(told *network.Overlay, errs ...error) {
-	var s overlayState
+	s := overlayState{inKernel: map[string]bool{}}
 	for _, err := range errs {
 		if err != nil {
 			s.problems = append(s.problems, network.Problem{Overlay: true, Text: err.Error()})
@@ -175,7 +175,7 @@ func (o *overlay) report(told *network.Overlay, errs ...error) {
 		case p.Live && slices.Contains(unheard, p.Node):
 			s.problems = append(s.problems, network.Problem{Overlay: true, Unheard: p.Node, Text: unheardWords(&p)})
 		case slices.Contains(heard, p.Node) && p.Via == "" && o.tunnel.InKernel():
-			s.inKernel = append(s.inKernel, p.Node)
+			s.inKernel[p.Node] = true
 		}
 	}
 	o.state.Store(&s)

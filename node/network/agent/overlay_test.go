@@ -6,8 +6,10 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"holon/node/network"
+	"holon/node/network/wireguard"
 )
 
 func pair(t *testing.T) (a, b *host) {
@@ -103,18 +105,42 @@ func TestOverlayLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestOverlayServesWithoutDaemons(t *testing.T) {
-	a, b := pair(t)
-	a.sh("iptables -A OUTPUT -p udp -j DROP") // so no tunnel is the way
+// offer puts the pod of b behind a Service at 10.96.1.1.
+func offer(a, b *host) {
 	web := network.Service{
 		Namespace: "default", Name: "web", Address: netip.MustParseAddr("10.96.1.1"), Ports: []network.Port{{Protocol: "TCP", Port: 80}},
 		Endpoints: []network.Endpoint{{Pod: "web-1", Node: "n2", Address: b.podIP, Ready: true, Ports: []int32{80}}},
 	}
 	b.tell(network.Update{Services: []network.Service{web}})
-	web.Endpoints[0].Far = true
+	web.Endpoints[0].Far, web.Endpoints[0].Routed = true, true
 	a.tell(network.Update{Services: []network.Service{web}})
 	b.meet(a.peer)
 	a.meet(b.peer)
+}
+
+func TestOverlayIsTheFastPathOnlyInTheKernel(t *testing.T) {
+	a, b := pair(t)
+	offer(a, b)
+	a.pod.reaches("from pod to pod", b, a.podIP)
+	want := network.Gateway(b.peer.Subnet) // from where the proxy calls
+	if strings.Contains(a.sh("ip -d link show holon-wg"), "wireguard") {
+		want = a.podIP
+	}
+	time.Sleep(wireguard.BeatEvery) // until then the tunnel is not known to work
+	soon(t, "the pod behind the Service sees "+want.String(), func() error {
+		a.tell(network.Update{})
+		if seen, err := a.pod.ask("10.96.1.1:80"); seen != want.String() {
+			return fmt.Errorf("it sees %q: %v", seen, err)
+		}
+		return nil
+	})
+	soon(t, "the host is served, too", func() error { _, err := a.ask("10.96.1.1:80"); return err })
+}
+
+func TestOverlayServesWithoutDaemons(t *testing.T) {
+	a, b := pair(t)
+	a.sh("iptables -A OUTPUT -p udp -j DROP") // so no tunnel is the way
+	offer(a, b)
 	soon(t, "the Service answers", func() error { _, err := a.pod.ask("10.96.1.1:80"); return err })
 	b.tell(network.Update{Whole: true})
 	if said, err := a.pod.ask("10.96.1.1:80"); err == nil {

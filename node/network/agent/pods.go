@@ -60,6 +60,12 @@ func (p *path) applyPods(u *network.Update) []network.Problem {
 	return o.state.Load().problems
 }
 
+// inKernel reports whether packets get to a pod without this process. Through a tunnel in userspace they would be slower than by the proxy.
+func (x *pods) inKernel(e *network.Endpoint) bool {
+	o := x.overlay.Load()
+	return !e.Far || e.Routed && o != nil && o.state.Load().inKernel[e.Node]
+}
+
 // told is what the next agent is to go on with.
 func (x *pods) told() *network.Overlay {
 	if o := x.overlay.Load(); o != nil {

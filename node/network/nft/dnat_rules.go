@@ -9,6 +9,8 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
+
+	"holon/node/network"
 )
 
 // DNAT cannot try a second pod, so the kernel gets only the first try, and the client's TCP makes the second:
@@ -21,7 +23,7 @@ import (
 
 // podBridges are the prefixes of bridges with pods: a node's own, Podman's default, and that of a private Podman service.
 // What comes in by other devices is left to the proxy.
-var podBridges = []string{"holon0", "podman", "hln"}
+var podBridges = []string{network.Bridge, "podman", "hln"}
 
 // Priorities of the chains, relative to the standard ones of NAT, -100 and 100.
 const (

@@ -68,7 +68,7 @@ func (ls links) beat(received map[wgtypes.Key]int64) (changes []wgtypes.PeerConf
 }
 
 // reset has the device forget a peer and meet it again, at once. WireGuard takes a handshake for a replay if its time is
-// before that of the last one, so it would never again talk to a host that has booted with its clock in the past.
+// before that of the last one, so it would not answer a host that has booted with its clock in the past.
 func (l *link) reset() []wgtypes.PeerConfig {
 	l.bytes = 0
 	return []wgtypes.PeerConfig{{PublicKey: l.Keys.WireGuard, Remove: true}, l.located()}
