@@ -139,7 +139,7 @@ func (n *Node) Status(context.Context) (api.ClusterStatus, error) {
 		}
 		s.Members = append(s.Members, info)
 	}
-	s.Sentences = slices.Concat(sentences(v, lost, n.disk.failing.Load()), unsteady(v, n.now()), pressed(v), awaiting(v), clockOff(v), otherProfiles(v, id.Name), strayCopies(v), lackedData(v), doubles(v), n.carrier.troubles(), notes)
+	s.Sentences = slices.Concat(sentences(v, lost, n.disk.failing.Load()), unsteady(v, n.now()), pressed(v), awaiting(v), clockOff(v), otherProfiles(v, id.Name), otherRanges(v), strayCopies(v), lackedData(v), doubles(v), n.carrier.troubles(), notes)
 	return s, nil
 }
 
@@ -248,6 +248,27 @@ func otherProfiles(v *core.View, self string) []string {
 	}
 	return []string{fmt.Sprintf("This node has the profile %s, but others have a different one: %s. So the sides of a partition notice "+
 		"it at different times: use the same 'holon up --profile' on all nodes.", own, strings.Join(others, ", "))}
+}
+
+// otherRanges says if nodes were started with different ranges of Services.
+func otherRanges(v *core.View) []string {
+	nodes := map[string][]string{}
+	for _, m := range v.Members {
+		if m.InReach() && m.Status != nil {
+			within := m.Status.ServiceRange().String()
+			nodes[within] = append(nodes[within], m.Name)
+		}
+	}
+	if len(nodes) < 2 {
+		return nil
+	}
+	var each []string
+	for within, names := range nodes {
+		each = append(each, within+" on "+strings.Join(names, ", "))
+	}
+	slices.Sort(each)
+	return []string{"Nodes report different ranges of Services (" + strings.Join(each, "; ") + "), and each answers only in its own: " +
+		"use the same 'holon up --service-range' on all nodes."}
 }
 
 // doubles says which machines go on under a name that is another's.

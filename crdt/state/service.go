@@ -72,6 +72,9 @@ func (s *Service) WantsNodePorts() bool {
 		s.Spec.Type == corev1.ServiceTypeLoadBalancer && (s.Spec.AllocateLoadBalancerNodePorts == nil || *s.Spec.AllocateLoadBalancerNodePorts)
 }
 
+// RangeBitsMax leaves a range of Services or pods room for more than what is reserved in it.
+const RangeBitsMax = 22
+
 // ServiceRange is where addresses of Services are from unless a cluster says otherwise: the range
 // that users of kubeadm know.
 var ServiceRange = netip.MustParsePrefix("10.96.0.0/12")

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"github.com/fxamacker/cbor/v2"
@@ -41,6 +42,8 @@ type NodeStatus struct {
 	Scaled []Scaled `cbor:"30,keyasint,omitempty"`
 	// Unheard are the nodes in its reach from which nothing arrives through the tunnel of the pod network.
 	Unheard []string `cbor:"31,keyasint,omitempty"`
+	// Range is that of Services that the node was started with; empty: ServiceRange.
+	Range string `cbor:"33,keyasint,omitempty"`
 	// Replica is the ID under which the node writes records, so that its writes can
 	// be told by its name.
 	Replica crdt.ReplicaID `cbor:"24,keyasint,omitzero"`
@@ -135,6 +138,14 @@ func (r *RunStatus) Equal(o *RunStatus) bool {
 		r.Refused == o.Refused && r.Message == o.Message && r.IP == o.IP && r.Started == o.Started && r.Stopping == o.Stopping &&
 		r.Namespace == o.Namespace && r.Name == o.Name && r.Warming == o.Warming && r.Created == o.Created && slices.Equal(r.Containers, o.Containers) &&
 		slices.Equal(r.Init, o.Init) && r.Initializing == o.Initializing
+}
+
+// ServiceRange is the one that the node was started with.
+func (s *NodeStatus) ServiceRange() netip.Prefix {
+	if within, err := netip.ParsePrefix(s.Range); err == nil && within.Addr().Is4() && within.Bits() <= RangeBitsMax {
+		return within
+	}
+	return ServiceRange
 }
 
 // Newer reports whether s replaces o.

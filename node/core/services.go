@@ -2,6 +2,7 @@ package core
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -272,7 +273,10 @@ func (c *Core) tickAllocations() {
 			delete(a.Due, key)
 			continue
 		}
-		next := a.Allot(s, c.cfg.ServiceRange)
+		if c.awaitsRange(s) {
+			continue
+		}
+		next := a.Allot(s, c.rangeOf(s))
 		if allot.Same(&next, &s.Given) {
 			delete(a.Due, key)
 			continue
@@ -288,10 +292,40 @@ func (c *Core) tickAllocations() {
 	}
 }
 
+// rangeOf is where a Service is to have its address. Nodes that were started with different ranges would move it back and forth
+// for ever: so it stays while one in reach has that range, and a new one is from the range of the oldest of them.
+func (c *Core) rangeOf(s *state.Service) netip.Prefix {
+	within, oldest := c.cfg.ServiceRange, c.members.byName[c.cfg.Node]
+	if oldest == nil || within.Contains(s.Given.Address) {
+		return within
+	}
+	for _, name := range c.liveNodes() {
+		switch b, status := c.members.byName[name], c.status.byNode[name]; {
+		case status == nil:
+		case status.ServiceRange().Contains(s.Given.Address):
+			return status.ServiceRange()
+		case b.Born.Compare(oldest.Born) < 0:
+			within, oldest = status.ServiceRange(), b
+		}
+	}
+	return within
+}
+
+// awaitsRange reports whether the address of a Service may be in the range of a node that has not been heard. A node that was given
+// the wrong one moves nothing while it is cut off.
+func (c *Core) awaitsRange(s *state.Service) bool {
+	if !s.Given.Address.IsValid() || c.rangeOf(s).Contains(s.Given.Address) {
+		return false
+	}
+	view := c.sched.booking.view
+	unheard := func(name string) bool { return name != c.cfg.Node && !c.status.fresh[name] }
+	return view == nil || !view.Majority || slices.ContainsFunc(c.liveNodes(), unheard)
+}
+
 // allocateNow gives a Service that was made or changed here what it lacks, so that whoever asked sees it at once.
 func (c *Core) allocateNow(key state.Key) {
-	if s := c.index.services.of(key); s != nil {
-		if next := c.index.services.Allot(s, c.cfg.ServiceRange); !allot.Same(&next, &s.Given) {
+	if s := c.index.services.of(key); s != nil && !c.awaitsRange(s) {
+		if next := c.index.services.Allot(s, c.rangeOf(s)); !allot.Same(&next, &s.Given) {
 			c.allocate(s, next)
 		}
 	}

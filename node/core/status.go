@@ -265,6 +265,9 @@ func (c *Core) describe() *state.NodeStatus {
 	s.Conditions = c.since(slices.Concat(c.pressure.Conditions(), c.members.clone.Conditions(), []state.Condition{ready}))
 	s.Runs, s.Copies, s.Lacks = c.reportRuns(), c.reportCopies(), c.reportLacks()
 	s.Scaled, s.Unheard = c.reportScaled(), h.Unheard
+	if c.cfg.ServiceRange != state.ServiceRange {
+		s.Range = c.cfg.ServiceRange.String()
+	}
 	s.Abridge()
 	return s
 }

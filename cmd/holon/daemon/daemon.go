@@ -11,6 +11,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -52,6 +53,7 @@ type daemon struct {
 	addresses atomic.Pointer[addresses]
 	owner     access.Credential // of the kubeconfig beside the data
 
+	serviceRange    netip.Prefix      // a node without a network gives addresses, too
 	networkProblems []network.Problem // found at the start
 }
 
@@ -151,7 +153,7 @@ func (d *daemon) run(ctx context.Context) error {
 	}
 	d.node, err = node.New(node.Config{
 		Identity: d.identity, Store: d.store, DataDir: d.options.dataDir, Runtime: d.runtime, Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
-		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.place.Range, PodRange: d.place.Pods, Tunnel: tunnel},
+		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.serviceRange, PodRange: d.place.Pods, Tunnel: tunnel},
 		Host: d.hostFacts(), NetworkProblems: d.networkProblems,
 		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked,
 		SaveDataKeys: func(keys [][]byte) error {

@@ -99,16 +99,13 @@ func (o *options) pods(services netip.Prefix) (none netip.Prefix, err error) {
 	return within, nil
 }
 
-// rangeBitsMax leaves a range room for more than what is reserved in it.
-const rangeBitsMax = 22
-
 func parseRange(text string) (netip.Prefix, error) {
 	p, err := netip.ParsePrefix(text)
 	switch {
 	case err != nil:
 		return p, err
-	case !p.Addr().Is4() || p.Bits() > rangeBitsMax:
-		return p, fmt.Errorf("an IPv4 network of /%d or larger is needed", rangeBitsMax)
+	case !p.Addr().Is4() || p.Bits() > state.RangeBitsMax:
+		return p, fmt.Errorf("an IPv4 network of /%d or larger is needed", state.RangeBitsMax)
 	}
 	return p.Masked(), nil
 }
@@ -120,6 +117,7 @@ func (d *daemon) openNetwork(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	d.serviceRange = place.Range
 	if os.Geteuid() != 0 {
 		d.printf("Services: their addresses and names do not work on this host, because that needs root; everything else works")
 		return nil
