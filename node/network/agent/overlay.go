@@ -148,8 +148,11 @@ func (o *overlay) keepFirewall() error {
 	if time.Since(o.looked) < firewallEvery {
 		return o.firewall
 	}
-	o.looked, o.firewall = time.Now(), keepPasses(passes(o.place.Local))
-	if table := nft.Blocking(network.Tunnel); table != "" && o.firewall == nil {
+	if err := keepPasses(passes(o.place.Local)); err != nil {
+		return err
+	}
+	o.looked, o.firewall = time.Now(), nil
+	if table := nft.Blocking(network.Tunnel); table != "" {
 		o.firewall = fmt.Errorf("the firewall (nftables table %q) drops forwarded packets by default; let it accept those of the devices %s and %s",
 			table, network.Tunnel, network.Bridge)
 	}
