@@ -116,7 +116,14 @@ test: COMMANDS += npm
 test: needs deps build web clients ## everything: vet, unit, properties, simulation, scripts, live testnet
 	go vet $(GOTAGS) ./...
 	go test $(GOTAGS) $(TEST_FLAGS) $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
-	go test ./testnet $(WORLD_FLAGS) -histories=500
+	@$(MAKE) --no-print-directory --jobs=2 --keep-going --output-sync=line test-real test-world
+
+# Tests on real processes mostly wait, and the seeded world only computes: it gets the time that they leave.
+.PHONY: test-real test-world
+test-world:
+	nice -n 19 go test ./testnet $(WORLD_FLAGS) -histories=500
+
+test-real:
 	go test $(GOTAGS) $(LIVE_FLAGS) $(LIVE)
 	cd testnet/kube && go vet ./... && go test -count=1 -timeout 30m ./...
 	cd testnet/clients && go vet ./... && go test -count=1 -timeout 30m -v ./...
