@@ -147,15 +147,16 @@ func TestServicesLoseNothing(t *testing.T) {
 // askDuring asks n1 for pages while something happens, until that is over and there were enough. None may fail.
 func (n *network) askDuring(what string, happens func()) {
 	n.t.Helper()
-	at := n.ip("n1")
+	address, _, _ := strings.Cut(n.must("exec", "n1", "--", "getent", "ahostsv4", "web"), " ")
+	ways := []string{net.JoinHostPort(n.ip("n1"), nodePort), address} // through the proxy, and through nftables
 	var next, failed atomic.Int64
 	var first atomic.Pointer[string]
 	var over atomic.Bool
 	var all sync.WaitGroup
-	for range clients {
+	for client := range clients {
 		all.Go(func() {
 			for next.Add(1) <= requests || !over.Load() {
-				if _, err := webPage(at); err != nil {
+				if _, err := pageOf(ways[client%len(ways)], ""); err != nil {
 					text := err.Error()
 					first.CompareAndSwap(nil, &text)
 					failed.Add(1)

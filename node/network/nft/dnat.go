@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -23,8 +24,8 @@ const (
 	detourFor   = 30 * time.Second // after a failed try
 )
 
-// dnatTable is the table of Services in the kernel. Its rules are fixed and Services are elements of its sets, so neither
-// a connection nor a change takes longer when there are many.
+// dnatTable is the table of Services in the kernel. Its rules are fixed and Services are elements of its sets, so a
+// connection takes no longer when there are many.
 type dnatTable struct {
 	*nftables.Table
 	conn   *nftables.Conn // stays open: closing it after a change would wait for the kernel's garbage collection
@@ -52,7 +53,7 @@ func newDNATTable(local netip.Prefix) (*dnatTable, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &dnatTable{Table: servicesTable(local), conn: conn, pickers: map[int]*nftables.Chain{}}
+	t := &dnatTable{Table: servicesTable(local), conn: conn, plan: plan{}, pickers: map[int]*nftables.Chain{}}
 	resetTable(conn, t.Table)
 	t.entry = conn.AddChain(&nftables.Chain{Table: t.Table, Name: "entry"})
 	t.addSets()
@@ -82,18 +83,19 @@ func (t *dnatTable) addSets() {
 	t.detours = add(nftables.Set{Name: "detours", Size: detoursMax, Timeout: detourFor}, address)
 }
 
-// follow changes what differs from a plan. Each port changes atomically.
-func (t *dnatTable) follow(next plan) error {
-	for ports := range slices.Chunk(t.plan.changes(next), portsAtOnce) {
+// follow changes what differs from the plan for a scope. Each port changes atomically.
+func (t *dnatTable) follow(next plan, in scope) error {
+	for ports := range slices.Chunk(t.plan.changes(next, in), portsAtOnce) {
 		for _, at := range ports {
 			t.edit(t.conn.SetDeleteElements, at, t.plan[at])
 			t.edit(t.conn.SetAddElements, at, next[at])
+			delete(t.plan, at)
 		}
 		if err := t.commit(); err != nil {
 			return err
 		}
 	}
-	t.plan = next
+	maps.Copy(t.plan, next)
 	return nil
 }
 
@@ -114,7 +116,7 @@ func (t *dnatTable) edit(change func(*nftables.Set, []nftables.SetElement) error
 	pick := &expr.Verdict{Kind: expr.VerdictGoto, Chain: t.picker(len(pods)).Name}
 	t.note(change(t.services, []nftables.SetElement{{Key: at[:], VerdictData: pick}}))
 	t.note(change(t.backends, backends))
-	if pods[0].loopback() {
+	if pods[0].addr().IsLoopback() {
 		t.note(change(t.loopback, []nftables.SetElement{{Key: at[:]}}))
 	} else {
 		t.note(change(t.hairpins, hairpins))

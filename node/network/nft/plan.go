@@ -20,18 +20,39 @@ func addrPortOf(a netip.Addr, port int32) (at addrPort) {
 	return at
 }
 
-func (at addrPort) loopback() bool { return netip.AddrFrom4([4]byte(at[:4])).IsLoopback() }
+func (at addrPort) addr() netip.Addr { return netip.AddrFrom4([4]byte(at[:4])) }
 
 // A plan has the pods to which the kernel sends the connections of each TCP port. A port without any is left to the proxy.
 type plan map[addrPort][]addrPort
 
+// A scope selects the Services that are looked at, by their address on this node.
+type scope func(netip.Addr) bool
+
+func everywhere(netip.Addr) bool { return true }
+
+// touchedBy selects the addresses that the Services of an update have before or after it.
+func touchedBy(u *network.Update, before network.Services) scope {
+	touched := map[netip.Addr]bool{}
+	for i := range u.Services {
+		s := &u.Services[i]
+		touched[u.Place.Here(s.Address)] = true
+		if old := before[[2]string{s.Namespace, s.Name}]; old != nil {
+			touched[u.Place.Here(old.Address)] = true
+		}
+	}
+	return func(a netip.Addr) bool { return touched[a] }
+}
+
 // planFor leaves out node ports: translated, they would get around the host's rules for incoming connections.
-func planFor(place network.Place, services network.Services, reaches func(*network.Endpoint) bool) plan {
-	p := make(plan, len(services))
+func planFor(place network.Place, services network.Services, in scope, reaches func(*network.Endpoint) bool) plan {
+	p := plan{}
 	for _, s := range services {
 		here := place.Here(s.Address)
+		if !here.IsValid() || !in(here) {
+			continue
+		}
 		for i, port := range s.Ports {
-			if !here.IsValid() || port.Protocol != "TCP" {
+			if port.Protocol != "TCP" {
 				continue
 			}
 			at := addrPortOf(here, port.Port)
@@ -56,7 +77,7 @@ func backends(s *network.Service, port int, reaches func(*network.Endpoint) bool
 		if e.Pod == "" || !e.Address.Is4() || !reaches(e) || len(pods) == backendsMax {
 			return nil
 		}
-		if len(pods) > 0 && pods[0].loopback() != e.Address.IsLoopback() {
+		if len(pods) > 0 && pods[0].addr().IsLoopback() != e.Address.IsLoopback() {
 			return nil // not every client reaches both kinds
 		}
 		pods = append(pods, addrPortOf(e.Address, e.Ports[port]))
@@ -64,15 +85,15 @@ func backends(s *network.Service, port int, reaches func(*network.Endpoint) bool
 	return pods
 }
 
-// changes lists the ports that lead elsewhere in the next plan.
-func (p plan) changes(next plan) (ports []addrPort) {
+// changes lists the ports that lead elsewhere in the next plan for a scope.
+func (p plan) changes(next plan, in scope) (ports []addrPort) {
 	for at, pods := range next {
 		if !slices.Equal(p[at], pods) {
 			ports = append(ports, at)
 		}
 	}
 	for at := range p {
-		if _, stays := next[at]; !stays {
+		if _, stays := next[at]; !stays && in(at.addr()) {
 			ports = append(ports, at)
 		}
 	}

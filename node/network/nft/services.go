@@ -18,7 +18,7 @@ const inspectEvery = 5 * time.Second
 // proxy, which gets every connection that the kernel does not take or cannot complete. So when it fails, new connections
 // are only slower. It is used by one goroutine at a time.
 type Services struct {
-	// Reaches reports whether the kernel can send packets to a pod. It is asked again with every update.
+	// Reaches reports whether the kernel can send packets to a pod. Each inspection asks again about all pods.
 	Reaches func(*network.Endpoint) bool
 
 	place     network.Place
@@ -29,13 +29,14 @@ type Services struct {
 	inspected time.Time
 }
 
-// Apply brings the kernel up to date. An update without Services also repairs the table if somebody has removed it.
+// Apply brings the kernel up to date. An update without Services makes it inspect the ruleset, and repair the table.
 func (s *Services) Apply(u *network.Update) {
 	moved := s.place.Local != u.Place.Local || s.place.ProxyOnly != u.Place.ProxyOnly
 	if moved {
 		_ = s.Close()
 	}
 	s.place = u.Place
+	touched := touchedBy(u, s.known)
 	s.known.Learn(u)
 	if s.place.ProxyOnly {
 		if moved {
@@ -43,8 +44,8 @@ func (s *Services) Apply(u *network.Update) {
 		}
 		return
 	}
-	due := moved || len(u.Services) == 0 || time.Since(s.inspected) >= inspectEvery
-	if !due && (s.table == nil || s.table.follow(s.plan()) == nil) {
+	due := moved || u.Whole || len(u.Services) == 0 || time.Since(s.inspected) >= inspectEvery
+	if !due && (s.table == nil || s.follow(touched) == nil) {
 		return
 	}
 	if s.failure = s.repair(); s.failure != nil {
@@ -52,11 +53,11 @@ func (s *Services) Apply(u *network.Update) {
 	}
 }
 
-func (s *Services) plan() plan {
+func (s *Services) follow(in scope) error {
 	if s.firewall != "" {
-		return nil
+		return s.table.follow(nil, in)
 	}
-	return planFor(s.place, s.known, s.Reaches)
+	return s.table.follow(planFor(s.place, s.known, in, s.Reaches), in)
 }
 
 // repair looks at the host's ruleset, and replaces the table unless it is as this process left it.
@@ -82,7 +83,7 @@ func (s *Services) inspect() error {
 		return err
 	}
 	s.firewall = dropsForwarded(chains)
-	return s.table.follow(s.plan())
+	return s.follow(everywhere)
 }
 
 // dropsForwarded names a chain that drops forwarded packets by default, unless Podman has made an exception for its pods

@@ -3,6 +3,8 @@ package nft
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -41,12 +43,12 @@ func TestWhatTheKernelGets(t *testing.T) {
 		s := webService(podsAt(2)...)
 		s.Endpoints[0].Near = network.SameNode
 		c.change(&s)
-		if pods := planFor(labPlace, network.Services{{}: &s}, notFar)[addrPortOf(netip.MustParseAddr(labService), 80)]; len(pods) != c.pods {
+		if pods := planFor(labPlace, network.Services{{}: &s}, everywhere, notFar)[addrPortOf(netip.MustParseAddr(labService), 80)]; len(pods) != c.pods {
 			t.Errorf("%s: %d pods, want %d", name, len(pods), c.pods)
 		}
 	}
 	s := webService(podsAt(2)...)
-	if p := planFor(labPlace, network.Services{{"a"}: &s, {"b"}: &s}, notFar); p.translated() != 0 {
+	if p := planFor(labPlace, network.Services{{"a"}: &s, {"b"}: &s}, everywhere, notFar); p.translated() != 0 {
 		t.Errorf("two Services with one address: %v", p)
 	}
 }
@@ -212,6 +214,23 @@ func TestLargeChangesFit(t *testing.T) {
 	}
 	if left := shell(t, "nft list ruleset"); strings.Contains(left, "elements") {
 		t.Error(left)
+	}
+}
+
+// Services move, collide and go. Change by change, the kernel has what a look at all of them would give it.
+func TestChangesAddUp(t *testing.T) {
+	fast, dice := &newBothPaths(t).fast, rand.New(rand.NewPCG(1, 1))
+	fast.Apply(manyServices(0, 0))
+	table := fast.table
+	for step := range 200 {
+		s := webService(podsAt(dice.IntN(4))...)
+		s.Name, s.Address, s.Gone = fmt.Sprint(dice.IntN(4)), netip.AddrFrom4([4]byte{10, 96, 1, byte(dice.IntN(4))}), dice.IntN(5) == 0
+		fast.Apply(&network.Update{Place: labPlace, Services: []network.Service{s}})
+		want := planFor(labPlace, fast.known, everywhere, notFar)
+		ports, err := table.conn.GetSetElements(table.services)
+		if err != nil || len(ports) != want.translated() || !maps.EqualFunc(table.plan, want, slices.Equal) {
+			t.Fatalf("step %d: %d ports by %v, want %v: %v", step, len(ports), table.plan, want, errors.Join(err, table.broken))
+		}
 	}
 }
 
