@@ -57,6 +57,7 @@ func (n *serviceNode) changes(ctx context.Context, services, count int) (took se
 			return nil, err
 		}
 		s := serviceOf(i%services, endpointsEach, netip.MustParseAddrPort(podStream))
+		s.Endpoints[i/services%endpointsEach].Ready = false // or it would be no change when its turn comes again
 		began := time.Now()
 		if err := n.tell(ctx, network.Update{Services: []network.Service{s}}); err != nil {
 			return nil, err

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"holon/node/network"
@@ -22,8 +23,10 @@ import (
 type serviceRow struct {
 	seconds float64
 	goals   map[string]goal
-	measure func(ctx context.Context, n *serviceNode, length time.Duration) ([]beside, error)
+	measure serviceMeasure
 }
+
+type serviceMeasure func(ctx context.Context, n *serviceNode, length time.Duration) ([]beside, error)
 
 // beside is one figure of a round. Without a name of the peer it has none.
 type beside struct {
@@ -32,11 +35,40 @@ type beside struct {
 }
 
 var serviceRows = map[string]serviceRow{
-	"N2": {5, map[string]goal{carriedBytes: atLeast(">= 0.5x", 0.5)}, carriedData},
-	"N3": {4, nil, newConnections},
+	"N2": {5, map[string]goal{byKernel + carriedBytes: atLeast(">= 0.5x", 0.5)}, onBothPaths(carriedData)},
+	"N3": {4, nil, onBothPaths(newConnections)},
 	"N4": {6, map[string]goal{pagesPerSecond: atLeast(">= 0.5x", 0.5)}, smallPages},
-	"N5": {4, map[string]goal{changedService + ", p99": atMost("<= 10 ms", 10)}, manyServices},
+	"N5": {4, map[string]goal{
+		byKernel + changedService + ", p99": atMost("<= 10 ms", 10), byProxy + changedService + ", p99": atMost("<= 10 ms", 10),
+	}, onBothPaths(manyServices)},
 	"N6": {5, nil, answeredNames},
+}
+
+// The names of figures begin with the data path.
+const byKernel, byProxy = "nftables: ", "proxy: "
+
+// onBothPaths measures the proxy alone, and then a new network process with nftables in front of it.
+func onBothPaths(measure serviceMeasure) serviceMeasure {
+	return func(ctx context.Context, n *serviceNode, length time.Duration) (all []beside, err error) {
+		for _, path := range []string{byProxy, byKernel} {
+			if err := n.restart(ctx, path == byProxy); err != nil {
+				return nil, err
+			}
+			found, err := measure(ctx, n, length)
+			if err != nil {
+				return nil, err
+			}
+			var ports int
+			if _, _ = fmt.Sscanf(n.client.Path(), "nftables for %d", &ports); (ports > 0) != (path == byKernel) {
+				return nil, fmt.Errorf("%sthe path in use is %s", path, n.client.Path())
+			}
+			for _, f := range found {
+				f.What = path + strings.TrimPrefix(f.What, "- ")
+				all = append(all, f)
+			}
+		}
+		return all, nil
+	}
 }
 
 // ofServices is the part of such a row outside the namespace.
@@ -89,6 +121,8 @@ type serviceNode struct {
 	*child // the network process
 	pod    *child
 	client *agent.Client
+
+	proxyOnly bool
 }
 
 func withServiceNode(ctx context.Context, holon string, body func(*serviceNode) error) error {
@@ -124,9 +158,20 @@ func withServiceNode(ctx context.Context, holon string, body func(*serviceNode) 
 	})
 }
 
+// restart replaces the network process by one that knows no Service.
+func (n *serviceNode) restart(ctx context.Context, proxyOnly bool) error {
+	if err := agent.End(ctx, n.client.Socket); err != nil {
+		return err
+	}
+	n.stop()
+	n.proxyOnly = proxyOnly
+	return n.tell(ctx, network.Update{Whole: true})
+}
+
 // tell has the network process know something, which has to be possible as a whole.
 func (n *serviceNode) tell(ctx context.Context, u network.Update) error {
 	u.Place = servicePlace
+	u.Place.ProxyOnly = n.proxyOnly
 	problems, err := n.client.Apply(ctx, u)
 	if err == nil && len(problems) > 0 {
 		err = fmt.Errorf("the network process cannot do all: %v", problems)
