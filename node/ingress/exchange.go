@@ -121,7 +121,7 @@ const idMax = 128
 
 // requestID is the client's own, if it has one that is fit for a log.
 func requestID(r *http.Request) string {
-	if id := r.Header.Get("X-Request-ID"); id != "" && len(id) <= idMax {
+	if id := r.Header.Get("X-Request-Id"); id != "" && len(id) <= idMax {
 		return id
 	}
 	var id [16]byte

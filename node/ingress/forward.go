@@ -3,14 +3,23 @@ package ingress
 import (
 	"cmp"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 )
 
 // forged are headers that only who is before a pod may set. ingress-nginx sends or removes them, and pods rely on it.
-var forged = []string{"Proxy", "Ssl-Client-Cert", "Ssl-Client-Dn", "Ssl-Client-Issuer-Dn", "Ssl-Client-Subject-Dn", "Ssl-Client-Verify"}
+var forged = []string{
+	"Forwarded", "Proxy", "Ssl-Client-Cert", "Ssl-Client-Dn", "Ssl-Client-Issuer-Dn", "Ssl-Client-Subject-Dn", "Ssl-Client-Verify",
+}
+
+// forgeable includes names with an underscore: many servers take X_Real_IP for X-Real-IP.
+func forgeable(name string) bool { return slices.Contains(forged, name) || strings.Contains(name, "_") }
 
 // outgoing makes the request that a pod gets. It is an httputil.ReverseProxy's Rewrite.
 func outgoing(r *httputil.ProxyRequest) {
@@ -21,55 +30,67 @@ func outgoing(r *httputil.ProxyRequest) {
 		out.URL.Scheme = "https"
 	}
 	out.URL.RawQuery = r.In.URL.RawQuery // as it is, not as Go reads it
-	if to := e.route.Rewrite(r.In.URL.Path); to != "" {
-		out.URL.Path, out.URL.RawPath = to, ""
-	}
-	out.Host = cmp.Or(i.Options.Host, r.In.Host)
-
-	h := out.Header
-	for name := range h {
-		if strings.Contains(name, "_") {
-			delete(h, name) // many servers take X_Real_IP for X-Real-IP
+	e.rewrite(out.URL)
+	out.Host = e.podHost(r.In)
+	maps.DeleteFunc(out.Header, func(name string, _ []string) bool { return forgeable(name) })
+	for _, f := range e.forwarded(r.In) {
+		if out.Header[f.name] = []string{f.value}; f.value == "" {
+			delete(out.Header, f.name)
 		}
 	}
-	for _, name := range forged {
-		h.Del(name)
+}
+
+func (e *exchange) rewrite(u *url.URL) {
+	if to := e.route.Rewrite(u.Path); to != "" {
+		u.Path, u.RawPath = to, ""
 	}
-	scheme := "http"
+}
+
+func (e *exchange) podHost(r *http.Request) string {
+	return cmp.Or(e.route.Ingress.Options.Host, r.Host)
+}
+
+// A field is a line of a header, its name in canonical form.
+type field struct{ name, value string }
+
+// forwarded tells a pod about its client, in place of what the client says under these names. Empty ones are left out.
+func (e *exchange) forwarded(r *http.Request) [9]field {
+	from, scheme := e.from.String(), "http"
 	if e.secure {
 		scheme = "https"
 	}
-	from := e.from.String()
-	h.Set("X-Request-ID", e.id)
-	h.Set("X-Real-IP", from)
-	h.Set("X-Forwarded-For", from)
-	h.Set("X-Forwarded-Host", r.In.Host)
-	h.Set("X-Forwarded-Port", portOf(r.In))
-	h.Set("X-Forwarded-Proto", scheme)
-	h.Set("X-Forwarded-Scheme", scheme)
-	h.Set("X-Scheme", scheme)
-	if said := r.In.Header.Values("X-Forwarded-For"); len(said) > 0 {
-		h.Set("X-Original-Forwarded-For", strings.Join(said, ", "))
+	original := r.Header["X-Forwarded-For"]
+	if original == nil {
+		original = r.Header["X-Original-Forwarded-For"]
+	}
+	return [...]field{
+		{"X-Request-Id", e.id}, {"X-Real-Ip", from}, {"X-Forwarded-For", from}, {"X-Original-Forwarded-For", strings.Join(original, ", ")},
+		{"X-Forwarded-Host", r.Host}, {"X-Forwarded-Port", portOf(r)},
+		{"X-Forwarded-Proto", scheme}, {"X-Forwarded-Scheme", scheme}, {"X-Scheme", scheme},
 	}
 }
 
 // portOf is where a client connected to.
 func portOf(r *http.Request) string {
-	if at, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
-		_, port, _ := net.SplitHostPort(at.String())
-		return port
+	if at, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok {
+		return strconv.Itoa(at.Port)
 	}
 	return ""
+}
+
+// dropCORS removes a pod's CORS headers where the Ingress has its own: two of them are as good as none to a browser.
+func (e *exchange) dropCORS(h http.Header) {
+	if e.route.Ingress.Options.CORS != nil {
+		for _, name := range corsHeaders {
+			h.Del(name)
+		}
+	}
 }
 
 // incoming sees the answer of a pod before the client does. It is an httputil.ReverseProxy's ModifyResponse.
 func incoming(r *http.Response) error {
 	e := exchangeOf(r.Request.Context())
-	if e.route.Ingress.Options.CORS != nil {
-		for _, name := range corsHeaders {
-			r.Header.Del(name) // two of them are as good as none to a browser
-		}
-	}
+	e.dropCORS(r.Header)
 	if both, ok := r.Body.(io.ReadWriteCloser); ok && r.StatusCode == http.StatusSwitchingProtocols {
 		e.pod.answering(e.route.Ingress.Options.Read)
 		r.Body = tunnel{both, e}

@@ -91,6 +91,10 @@ func (s *Server) ask(e *exchange, r *http.Request) {
 			return
 		}
 	}
+	if e.fetches(r) {
+		s.shortcut(e, r)
+		return
+	}
 	ctx, end := context.WithCancelCause(context.WithValue(r.Context(), exchangeKey{}, e))
 	defer end(nil)
 	e.pod.start(end, i.Options.Connect+i.Options.Read)
@@ -107,9 +111,11 @@ func (s *Server) ask(e *exchange, r *http.Request) {
 	s.forward.ServeHTTP(e, r)
 }
 
-// failed answers in place of a pod. It is an httputil.ReverseProxy's ErrorHandler.
-func failed(_ http.ResponseWriter, r *http.Request, err error) {
-	e := exchangeOf(r.Context())
+// failed is an httputil.ReverseProxy's ErrorHandler.
+func failed(_ http.ResponseWriter, r *http.Request, err error) { exchangeOf(r.Context()).fail(r, err) }
+
+// fail answers in place of a pod.
+func (e *exchange) fail(r *http.Request, err error) {
 	service, large := e.route.Rule.Service, (*http.MaxBytesError)(nil)
 	e.why = err.Error()
 	switch {
@@ -119,7 +125,7 @@ func failed(_ http.ResponseWriter, r *http.Request, err error) {
 		e.refuse(http.StatusServiceUnavailable, fmt.Sprintf("No pod of the Service %s can be reached.", service))
 	case e.awaited.Load() != 0 && time.Since(time.Unix(0, e.awaited.Load())) >= pieceTimeout:
 		e.refuse(http.StatusRequestTimeout, "The request takes too long to come.")
-	case errors.Is(context.Cause(r.Context()), errSlow):
+	case errors.Is(err, errSlow), errors.Is(context.Cause(r.Context()), errSlow):
 		e.refuse(http.StatusGatewayTimeout, fmt.Sprintf("The Service %s takes too long to answer.", service))
 	case errors.As(err, new(clientError)), r.Context().Err() != nil:
 		e.status = statusGone

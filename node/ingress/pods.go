@@ -27,23 +27,15 @@ const (
 
 // pods carries requests to Services. It implements http.RoundTripper.
 type pods struct {
+	dial           func(ctx context.Context, namespace, service string, port int32) (net.Conn, error)
 	calls, streams http.Transport // HTTP/1.1, and HTTP/2 for gRPC
 	renewed        atomic.Int64   // when idle connections were dropped last, in Unix seconds
 }
 
 func newPods(dial func(ctx context.Context, namespace, service string, port int32) (net.Conn, error)) *pods {
-	p := &pods{}
+	p := &pods{dial: dial}
 	for _, t := range []*http.Transport{&p.calls, &p.streams} {
-		t.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, exchangeOf(ctx).route.Ingress.Options.Connect)
-			defer cancel()
-			service, namespace, port := parse(address)
-			c, err := dial(ctx, namespace, service, port)
-			if err != nil {
-				return nil, unreachable{err}
-			}
-			return c, nil
-		}
+		t.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return p.connect(ctx, exchangeOf(ctx)) }
 		// Certificates of pods are for names that nobody here knows; ingress-nginx does not look at them either.
 		t.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
 		t.TLSHandshakeTimeout = podHandshake
@@ -58,6 +50,17 @@ func newPods(dial func(ctx context.Context, namespace, service string, port int3
 	return p
 }
 
+// connect opens a connection to a pod of the Service that a request is for.
+func (p *pods) connect(ctx context.Context, e *exchange) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, e.route.Ingress.Options.Connect)
+	defer cancel()
+	c, err := p.dial(ctx, e.route.Ingress.Namespace, e.route.Rule.Service, e.port)
+	if err != nil {
+		return nil, unreachable{err}
+	}
+	return c, nil
+}
+
 // unreachable: no connection could be had.
 type unreachable struct{ error }
 
@@ -66,13 +69,6 @@ func (u unreachable) Unwrap() error { return u.error }
 // address names a port of a Service, as a host of the web. Neither name has a dot.
 func address(namespace, service string, port int32) string {
 	return service + "." + namespace + ":" + strconv.Itoa(int(port))
-}
-
-func parse(address string) (service, namespace string, port int32) {
-	host, digits, _ := strings.Cut(address, ":")
-	service, namespace, _ = strings.Cut(host, ".")
-	n, _ := strconv.ParseInt(digits, 10, 32)
-	return service, namespace, int32(n)
 }
 
 // RoundTrip tries again where that cannot do anything twice: what asks for the same result, and has heard nothing.

@@ -52,6 +52,7 @@ type Server struct {
 	known      atomic.Pointer[knowledge]
 	forward    *httputil.ReverseProxy
 	pods       *pods
+	idle       idleConns
 	limits     limits
 	selfSigned func() (*tls.Certificate, error)
 
@@ -135,6 +136,7 @@ func (s *Server) Shutdown(ctx context.Context) {
 	s.stop()
 	<-done
 	s.pods.close()
+	s.idle.close()
 }
 
 // count refuses connections that are too many. A hijacked one is counted until its request ends.

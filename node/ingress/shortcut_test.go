@@ -1,0 +1,144 @@
+package ingress
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// transcript is what a client gets for a request.
+func (w *world) transcript(request string) (text string) {
+	c, err := net.Dial("tcp", w.plain)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer c.Close()
+	say(c, strings.ReplaceAll(request+"\n\n", "\n", "\r\n"))
+	for in, status := bufio.NewReader(c), 0; status < 200; {
+		answer, err := http.ReadResponse(in, &http.Request{Method: strings.Fields(request)[0]})
+		if err != nil {
+			return "broken off"
+		}
+		body, err := io.ReadAll(answer.Body)
+		if err != nil {
+			return "broken off"
+		}
+		answer.Header.Del("Date")
+		status, text = answer.StatusCode, text+fmt.Sprintln(answer.Status, answer.Header, string(body), answer.Trailer)
+	}
+	return text
+}
+
+func TestShortcutChangesNothing(t *testing.T) {
+	w := newWorld(t, object("x", 0, nil, "shop.example Prefix / web:80"),
+		object("y", 0, with("rewrite-target: /new/$1\nupstream-vhost: inner\nenable-cors: true"), "api.example Prefix /old/(.*) web:80"))
+	var heard, says atomic.Value
+	w.pod("web:80", func(w http.ResponseWriter, r *http.Request) {
+		heard.Store(fmt.Sprintln(r.Method, r.RequestURI, r.Host, r.Header))
+		c, _, _ := http.NewResponseController(w).Hijack()
+		say(c, strings.ReplaceAll(says.Load().(string), "\n", "\r\n"))
+		_ = c.Close()
+	})
+	compare := func(request, answer string) {
+		says.Store(answer)
+		request += "\nX-Request-ID: 1"
+		short := fmt.Sprint(w.transcript(request), heard.Swap(""))
+		long := fmt.Sprint(w.transcript(request+"\nTE: gzip"), heard.Swap("")) // which is not passed on
+		if short != long || !strings.Contains(short, "X-Real-Ip") {
+			t.Errorf("%q, %.80q:\nshort %.900s\nlong  %.900s", request, answer, short, long)
+		}
+	}
+	const get, ok = "GET / HTTP/1.1\nHost: shop.example", "HTTP/1.1 200 OK\nContent-Type: a/b\n"
+	for _, request := range []string{
+		"HEAD / HTTP/1.1\nHost: shop.example",
+		"GET /a%2Fb/%0D%0A/ü?x=%zz;y HTTP/1.0\nHost: shop.example:80",
+		"GET http://shop.example? HTTP/1.1\nHost: other",
+		"GET /old/a%20b?c HTTP/1.1\nHost: api.example\nOrigin: https://x",
+		get + "\nCookie: a\nCookie: b\nUser-Agent: c\nEmpty:\nContent-Length: 0",
+		get + "\nConnection: close, secret, X-Real-IP\nSecret: 1\nKeep-Alive: 1\nProxy-Authorization: 1",
+		get + "\nX-Real-IP: 1\nX_Real_IP: 1\nForwarded: 1\nX-Forwarded-For: 1\nX-Forwarded-For: 2\nProxy: 1\nSSL-Client-DN: 1",
+	} {
+		compare(request, ok+"Vary: a\nAccess-Control-Allow-Origin: b\nContent-Length: 2\n\nhi")
+	}
+	for _, answer := range []string{
+		ok + "\nuntil the end",
+		ok + "Set-Cookie: a\nSet-Cookie: b\nConnection: secret\nSecret: 1\nKeep-Alive: 1\nContent-Length: 0\n\n",
+		ok + "Content-Length: 300000\n\n" + strings.Repeat("x", 300000),
+		ok + "Transfer-Encoding: chunked\nTrailer: Sum\n\n2\nhi\n0\nSum: 1\n\n",
+		ok + "Transfer-Encoding: chunked\n\n2\nhi\n0\nSum: 1\n\n",
+		ok + "Transfer-Encoding: chunked\n\n2\nhi\n",
+		ok + "Content-Length: 3\n\nhi",
+		ok + "Content-Length: 1\nContent-Length: 2\n\nhi",
+		ok + "Large: " + strings.Repeat("x", 2*podHeaderMax) + "\n\n",
+		"HTTP/1.1 103 Early Hints\nLink: a\n\n" + ok + "\nhi",
+		"HTTP/1.1 101 Switching Protocols\nConnection: upgrade\nUpgrade: x\n\n",
+		"HTTP/1.1 304 Not Modified\nContent-Length: 2\n\n",
+		"nonsense\n", "",
+	} {
+		compare(get, answer)
+	}
+}
+
+// What a pod sends beyond its answer must not become the answer to another client.
+func TestStrayBytesAreNoAnswer(t *testing.T) {
+	const answer, stray = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi", "HTTP/1.1 408 Timeout\r\nContent-Length: 0\r\n\r\n"
+	for _, c := range []struct{ first, later string }{{answer + stray, ""}, {answer, stray}} {
+		w := newWorld(t, object("x", 0, nil, "shop.example Prefix / web:80"))
+		conns := make(chan net.Conn, 1)
+		w.pod("web:80", func(w http.ResponseWriter, _ *http.Request) {
+			conn, _, _ := http.NewResponseController(w).Hijack()
+			say(conn, c.first)
+			conns <- conn
+		})
+		for range 2 {
+			got := httptest.NewRecorder()
+			if w.ServeHTTP(got, httptest.NewRequest("GET", "http://shop.example/", nil)); got.Code != 200 {
+				t.Fatalf("%q: status %d", c, got.Code)
+			}
+			conn := <-conns
+			t.Cleanup(func() { _ = conn.Close() })
+			say(conn, c.later)
+		}
+	}
+}
+
+func TestIdleConnectionsAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var idle idleConns
+		defer idle.close()
+		var open atomic.Int64
+		add := func(services, each int) {
+			for i := range services * each {
+				here, there := net.Pipe()
+				open.Add(1)
+				go func() { _, _ = io.Copy(io.Discard, there); open.Add(-1) }()
+				idle.put(newPodConn(here, backend{port: int32(i % services)}))
+			}
+		}
+		expect := func(want int64) {
+			t.Helper()
+			if synctest.Wait(); open.Load() != want {
+				t.Errorf("%d are open, want %d", open.Load(), want)
+			}
+		}
+		add(1, 2*podIdleEach)
+		expect(podIdleEach)
+		add(2*podIdleMax, 1)
+		expect(podIdleMax)
+		busy := idle.take(backend{})
+		time.Sleep(podIdle + sweepEvery)
+		expect(1)
+		time.Sleep(podRenew)
+		idle.put(busy)
+		expect(0)
+		add(1, 1) // the bubble ends only if close ends this one
+	})
+}
