@@ -122,9 +122,7 @@ func (r *Runtime) startSandbox(ctx context.Context, spec runtime.Spec, v *podVie
 	}
 	if !v.alive() {
 		op := "start the network of pod " + podName(v.run)
-		err := r.change(ctx, op, func(ctx context.Context) error {
-			return containers.Start(ctx, v.infra.ID, nil)
-		})
+		err := r.startInfra(ctx, op, v.infra)
 		if runtime.KindOf(err) == runtime.PortTaken {
 			err = namePorts(err, r.cfg, spec)
 		}

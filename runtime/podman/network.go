@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/containers/podman/v5/pkg/bindings/containers"
 	"github.com/containers/podman/v5/pkg/bindings/network"
@@ -93,4 +95,69 @@ func removeNetwork(ctx context.Context) error {
 	}
 	_, err = network.Remove(ctx, networkName, nil)
 	return err
+}
+
+// Podman may free the address of a sandbox only a moment after it has stopped.
+const (
+	reclaimTries = 20
+	reclaimPause = 250 * time.Millisecond
+)
+
+// startInfra starts the container that has a pod's address.
+func (r *Runtime) startInfra(ctx context.Context, op string, infra *attempt) error {
+	start := func(ctx context.Context) error { return containers.Start(ctx, infra.ID, nil) }
+	err := r.change(ctx, op, start)
+	if outOfAddresses(err) && r.reclaimAddress(ctx, infra.Labels[labelSubnet]) {
+		for try := 0; try < reclaimTries && outOfAddresses(err); try++ {
+			time.Sleep(reclaimPause)
+			err = r.change(ctx, op, start)
+		}
+	}
+	return err
+}
+
+func outOfAddresses(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "failed to find free IP")
+}
+
+// reclaimAddress stops the sandbox of the pod that has been idle for the longest, and reports whether there was one. Pods that have
+// ended are kept for their logs, and may be more than a subnet has addresses. One that starts again gets another address.
+func (r *Runtime) reclaimAddress(ctx context.Context, subnet string) bool {
+	r.networkMu.Lock() // or all who need one would choose the same
+	defer r.networkMu.Unlock()
+	views, _ := r.views(ctx, "")
+	var oldest *podView
+	for _, v := range views {
+		if since := v.idleSince(subnet); since != 0 && (oldest == nil || since < oldest.idleSince(subnet)) {
+			oldest = v
+		}
+	}
+	if oldest == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookLimit) // whoever holds that pod may wait for the network
+	defer cancel()
+	v, unlock, err := r.hold(ctx, oldest.run)
+	if err != nil {
+		return false
+	}
+	defer unlock()
+	return v == nil || v.idleSince(subnet) != 0 && r.change(ctx, "stop the network of pod "+podName(v.run), func(ctx context.Context) error {
+		return containers.Stop(ctx, v.infra.ID, &containers.StopOptions{Timeout: ptr(uint(0))})
+	}) == nil
+}
+
+// idleSince is when the last container exited of a pod that has an address of the subnet; 0: it has none, or uses it.
+func (v *podView) idleSince(subnet string) (since int64) {
+	if !v.alive() || v.infra.Labels[labelSubnet] != subnet {
+		return 0
+	}
+	for name := range v.attempts {
+		a := v.newest(name)
+		if a.state != runtime.Exited {
+			return 0
+		}
+		since = max(since, a.ExitedAt, 1)
+	}
+	return since
 }
