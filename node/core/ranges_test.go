@@ -2,6 +2,7 @@ package core
 
 import (
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -36,5 +37,18 @@ func TestAddressesMoveWhenAllHaveAnotherRange(t *testing.T) {
 	}
 	if now := address(); !other.Contains(now) {
 		t.Errorf("it stays at %s", now)
+	}
+}
+
+// The first release wrote no address down, and showed one of another range.
+func TestAServiceOfTheFirstReleaseMovesWithAnEvent(t *testing.T) {
+	x, key := placed(t, 1, ""), state.MakeKey(state.Services, "default", "web")
+	x.put(key, crdt.UID{9}, object{"spec": object{"ports": []any{object{"port": int64(80)}}}})
+	if err := x.set(key, crdt.UID{9}, map[string][]byte{state.ServiceAllocation: nil}); err != nil {
+		t.Fatal(err)
+	}
+	facts := x.Step(x.now, Woke{}).Facts
+	if !slices.ContainsFunc(facts, func(f Fact) bool { return f.Reason == "ClusterIPAllocated" && f.About == key }) {
+		t.Errorf("the Events are %v", facts)
 	}
 }

@@ -288,6 +288,9 @@ func (c *Core) tickAllocations() {
 			c.wake(a.Due[key] + turn)
 			continue
 		}
+		if !s.Given.Address.IsValid() && next.Address.IsValid() { // this version gives one with the Service itself
+			c.fact(false, key, "ClusterIPAllocated", "its address is %s from now on, whichever one an earlier version has shown", next.Address)
+		}
 		c.allocate(s, next)
 	}
 }
