@@ -136,3 +136,39 @@ func TestADeletedPodOnALostNode(t *testing.T) {
 		t.Errorf("dismissed, and still shown: %v", left)
 	}
 }
+
+// A pod is replaced and its set deleted before its node has reported it. The late report must not bring the pod back:
+// watchers have seen its successor come and go.
+func TestALateReportDoesNotBringBackAReplacedPod(t *testing.T) {
+	for _, home := range []string{"n1", "n2"} {
+		t.Run("on "+home, func(t *testing.T) {
+			s, key := newStage(t, 2), state.MakeKey(state.StatefulSets, "default", "web")
+			n := s.node(1)
+			uid := func() any {
+				meta, _ := n.pictures()["web-0"]["metadata"].(map[string]any)
+				return meta["uid"]
+			}
+			for _, each := range s.nodes { // a status goes out now, so the next one has to wait
+				each.place.moves++
+				each.tellHost()
+			}
+			s.put(n, key, map[string]any{"spec": map[string]any{"replicas": int64(1), "template": map[string]any{
+				"spec": map[string]any{
+					"nodeSelector": map[string]any{"kubernetes.io/hostname": home},
+					"containers":   []any{map[string]any{"name": "app", "image": "stubborn"}},
+				},
+			}}})
+			s.Run(5 * time.Millisecond)
+			for _, each := range s.nodes { // and the pod is slow to go
+				each.host.SetDown(true)
+			}
+			first := uid()
+			s.ask(n, core.DeletePod{Slot: s.slot(n, key, 0).ID})
+			if second := uid(); first == nil || second == nil || second == first {
+				t.Fatalf("the pod was %v and is %v, want two pods", first, second)
+			}
+			n.remove(key)
+			s.always(time.Second, "the first pod stays away", func() bool { return uid() != first })
+		})
+	}
+}

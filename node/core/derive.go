@@ -28,6 +28,8 @@ type derived struct {
 	// the same is not shown again. Pods are in pods, the rest in made.
 	made map[state.Key]any
 	pods map[state.Key]madePod
+	// lastRuns are the runs that last bore the names of StatefulSets' pods that are gone.
+	lastRuns map[state.Key]state.RunID
 	// progress is that of Deployments.
 	progress map[crdt.UID]rollout.Progress
 	// dismissed are runs that a user does not want to see end.
@@ -104,8 +106,17 @@ func (d *derived) shownAs(key state.Key, now any) bool {
 	return false
 }
 
+// lastRunsMax bounds lastRuns. An entry is needed only until late reports are in.
+const lastRunsMax = 4096
+
 // takeBack says that an object is no more.
 func (c *Core) takeBack(key state.Key) {
+	if face := c.derived.pods[key].face; face.Workload != nil && face.Workload.Set() {
+		if len(c.derived.lastRuns) >= lastRunsMax {
+			clear(c.derived.lastRuns)
+		}
+		c.derived.lastRuns[key] = face.Run
+	}
 	delete(c.derived.made, key)
 	delete(c.derived.pods, key)
 	c.out.Derived = append(c.out.Derived, Derived{Key: key})
@@ -135,7 +146,8 @@ func (d *derived) specOf(t *corev1.PodTemplateSpec) map[string]any {
 
 func newDerived() derived {
 	return derived{workloads: map[crdt.UID]bool{}, objects: map[crdt.UID]map[state.Key]bool{}, nodes: map[string]bool{},
-		specs: map[*corev1.PodTemplateSpec]map[string]any{}, made: map[state.Key]any{}, pods: map[state.Key]madePod{}, progress: map[crdt.UID]rollout.Progress{}, dismissed: map[state.RunID]bool{}, volumes: map[state.Key]state.Key{}}
+		lastRuns: map[state.Key]state.RunID{},
+		specs:    map[*corev1.PodTemplateSpec]map[string]any{}, made: map[state.Key]any{}, pods: map[state.Key]madePod{}, progress: map[crdt.UID]rollout.Progress{}, dismissed: map[state.RunID]bool{}, volumes: map[state.Key]state.Key{}}
 }
 
 // derive publishes the faces of what has changed since the last time.
@@ -303,8 +315,8 @@ func (c *Core) deriveWorkload(uid crdt.UID, runs []placedRun) {
 func (c *Core) ceded(r *state.RunStatus, key state.Key) bool {
 	shown, known := c.derived.objects[r.Slot.Workload][key]
 	_, reborn := c.index.byKey[key]
-	is, taken := c.derived.pods[key]
-	return known && !shown || reborn || taken && is.face.Run != r.Run
+	bearer := cmp.Or(c.derived.pods[key].face.Run, c.derived.lastRuns[key], r.Run)
+	return known && !shown || reborn || bearer != r.Run
 }
 
 func (c *Core) derivePod(w *state.Workload, face *state.PodFace, shown map[state.Key]bool) {
