@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
@@ -44,6 +45,9 @@ func (r *Runtime) adopt(ctx context.Context) error {
 		}
 		r.mu.Lock()
 		r.pods[id] = p
+		if ip, err := netip.ParseAddr(p.record.IP); err == nil && p.own && r.lastIP.Less(ip) {
+			r.lastIP = ip
+		}
 		r.mu.Unlock()
 	}
 	r.sweepMemory()

@@ -103,6 +103,29 @@ func TestPortPlans(t *testing.T) {
 	wantKind(t, "the same port again", err, runtime.PortTaken, "ns/a")
 }
 
+// A Service may still lead to the address of a pod that has just ended, above all right after a restart of the daemon.
+func TestAddressesAreGivenInTurn(t *testing.T) {
+	cfg := testConfig(t)
+	cfg.Subnet = netip.MustParsePrefix("127.77.200.0/29")
+	cleaned(t, cfg.Dir)
+	r := open(t, cfg)
+	replace := func(old, next runtime.RunID, want string) {
+		t.Helper()
+		stop(t, r, old, 0)
+		ensure(t, r, shPod(string(next), "sleep 1000"))
+		if ip := statusOf(t, r, next).IP; ip != want {
+			t.Errorf("pod %s has %s, want %s", next, ip, want)
+		}
+	}
+	ensure(t, r, shPod("a", "sleep 1000"))
+	replace("a", "b", "127.77.200.3")
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	r = open(t, cfg)
+	replace("b", "c", "127.77.200.4")
+}
+
 func TestAddressesAreReused(t *testing.T) {
 	cfg := testConfig(t)
 	cfg.Subnet = netip.MustParsePrefix("127.77.200.0/29") // .2 to .6

@@ -31,8 +31,9 @@ type Runtime struct {
 	watch   *watcher
 	changes chan struct{}
 
-	mu   sync.Mutex // guards what follows and the fields of every *pod; never held over IO
-	pods map[runtime.RunID]*pod
+	mu     sync.Mutex // guards what follows and the fields of every *pod; never held over IO
+	pods   map[runtime.RunID]*pod
+	lastIP netip.Addr // given last; after a restart, the highest that a pod has
 }
 
 // pod is one pod that exists, or is being made (ready is false).
@@ -265,9 +266,9 @@ func (r *Runtime) ownAddress(spec *runtime.Spec) bool {
 	return r.cfg.Subnet.IsValid() && !spec.HostNetwork
 }
 
-// freeAddress returns the lowest address of the subnet that no pod has; the
-// network's own, the node's (.1) and the broadcast address are never given. A pod
-// without one of its own has the node's. r.mu must be held.
+// freeAddress returns the next address of the subnet that no pod has. They are given in turn, as Podman does: a node
+// that has not heard of a pod's end yet must not find another pod at its address. The network's own, the node's (.1) and
+// the broadcast address are never given. A pod without one of its own has the node's. r.mu must be held.
 func (r *Runtime) freeAddress(spec *runtime.Spec) (string, error) {
 	if !r.ownAddress(spec) {
 		return r.hostAddress(spec), nil
@@ -277,9 +278,12 @@ func (r *Runtime) freeAddress(spec *runtime.Spec) (string, error) {
 		taken[p.record.IP] = true
 	}
 	subnet := r.cfg.Subnet.Masked()
-	for a := subnet.Addr().Next().Next(); subnet.Contains(a.Next()); a = a.Next() {
-		if !taken[a.String()] {
-			return a.String(), nil
+	for _, after := range []netip.Addr{r.lastIP, subnet.Addr().Next()} {
+		for a := after.Next(); subnet.Contains(after) && subnet.Contains(a.Next()); a = a.Next() {
+			if !taken[a.String()] {
+				r.lastIP = a
+				return a.String(), nil
+			}
 		}
 	}
 	return "", fmt.Errorf("no free address in %v: %d pods use them all", subnet, len(r.pods))
