@@ -66,7 +66,9 @@ func (c *Core) claimSubnet() {
 func (c *Core) subnetOwners() subnets.Owners {
 	owners := subnets.Owners{}
 	for _, b := range c.members.byPeer {
-		owners.Add(new(b.Member))
+		if c.members.heirOf(b) == nil || b.peer == c.cfg.Peer { // a machine that was replaced never gives its subnet back itself
+			owners.Add(new(b.Member))
+		}
 	}
 	return owners
 }
