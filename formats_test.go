@@ -33,6 +33,7 @@ var decoders = map[string]string{
 	"crdt/state plainRegister":         "- a register of this process, before it is sealed",
 	"crdt/state DecodeStatus":          "status",
 	"crdt/state DecodeRegisters":       "registers",
+	"crdt/state Allocation.keepMove":   "registers",
 	"crdt/state parse":                 "registers",
 	"crdt/state identity":              "registers",
 	"crdt/state memberOf":              "registers",

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"hash/fnv"
 	"net/netip"
@@ -29,6 +30,8 @@ type Service struct {
 // if each node chose by itself, an address would depend on which Services it had heard of.
 type Allocation struct {
 	Address netip.Addr `json:"address,omitzero"`
+	// Moves counts how often the address has changed.
+	Moves int `json:"moves,omitempty"`
 	// NodePorts are by protocol and port: "TCP/80".
 	NodePorts map[string]int32 `json:"nodePorts,omitempty"`
 }
@@ -51,7 +54,20 @@ func DecodeService(key Key, rec *crdt.Record) (*Service, error) {
 		Key: key, UID: obj.UID, Object: obj.Value, Conflicts: Conflicts(key, rec), Born: live.Birth.Stamp,
 		Spec: typed.Spec, selector: labels.SelectorFromSet(typed.Spec.Selector),
 	}
-	return s, DecodeRegisters(key, live, map[string]any{ServiceAllocation: &s.Given})
+	err = DecodeRegisters(key, live, map[string]any{ServiceAllocation: &s.Given})
+	s.Given.keepMove(live.Registers[ServiceAllocation].Siblings)
+	return s, err
+}
+
+// keepMove takes the address from a concurrent write that has moved it further. The winner may only have changed node
+// ports, on a side that had not heard of the move.
+func (a *Allocation) keepMove(losers []crdt.Sibling) {
+	for _, loser := range losers {
+		var other Allocation
+		if json.Unmarshal(loser.Value, &other) == nil && other.Moves > a.Moves {
+			a.Address, a.Moves = other.Address, other.Moves
+		}
+	}
 }
 
 // Selects reports whether pods with these labels are behind the Service. Without a

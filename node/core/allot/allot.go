@@ -3,10 +3,13 @@
 package allot
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt"
 	"holon/crdt/state"
@@ -88,6 +91,9 @@ func (t *Table) Allot(s *state.Service, within netip.Prefix) (next state.Allocat
 			return within.Contains(a) && !network.Taken(within, a)
 		}, func(n int) netip.Addr { return s.AddressIn(within, n) })
 	}
+	if next.Moves = s.Given.Moves; s.Given.Address.IsValid() && next.Address != s.Given.Address {
+		next.Moves++
+	}
 	if !s.WantsNodePorts() {
 		return next
 	}
@@ -96,12 +102,17 @@ func (t *Table) Allot(s *state.Service, within netip.Prefix) (next state.Allocat
 		port := &s.Spec.Ports[i]
 		name := state.PortName(port)
 		fits := func(p int32) bool {
-			return p != 0 && (port.NodePort == 0 || port.NodePort == p) && !slices.Contains(slices.Collect(maps.Values(next.NodePorts)), p)
+			taken := slices.ContainsFunc(s.Spec.Ports[:i], func(o corev1.ServicePort) bool {
+				return next.NodePorts[state.PortName(&o)] == p && protocol(&o) == protocol(port)
+			})
+			return p != 0 && (port.NodePort == 0 || port.NodePort == p) && !taken
 		}
 		next.NodePorts[name] = choose(t.Ports, s.Key, s.Given.NodePorts[name], fits, func(n int) int32 { return s.NodePort(port, n) })
 	}
 	return next
 }
+
+func protocol(p *corev1.ServicePort) corev1.Protocol { return cmp.Or(p.Protocol, corev1.ProtocolTCP) }
 
 // choose finds something that nobody has; nothing if state.ChoicesMax are taken.
 func choose[P comparable](h Holders[P], key state.Key, has P, fits func(P) bool, choice func(n int) P) (none P) {

@@ -69,3 +69,14 @@ func TestWhatFits(t *testing.T) {
 		t.Errorf("in another range it gets %s", moved.Address)
 	}
 }
+
+// A name server asks for one node port for both TCP and UDP.
+func TestProtocolsMayShareANodePort(t *testing.T) {
+	table, s := New(), service("dns", 1, "")
+	s.Spec.Ports = []corev1.ServicePort{
+		{Port: 53, NodePort: 30053}, {Port: 53, NodePort: 30053, Protocol: corev1.ProtocolUDP}, {Port: 54, NodePort: 30053},
+	}
+	if got := given(&table, s).Given.NodePorts; got["TCP/53"] != 30053 || got["UDP/53"] != 30053 || got["TCP/54"] != 0 {
+		t.Errorf("the node ports are %v", got)
+	}
+}
