@@ -127,7 +127,7 @@ var imports = map[string][]string{
 	},
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
 	"testnet": {
-		"crdt", "crdt/state", "crdt/state/valid", "scheduler", "node/core", "p2p", "p2p/cert", "p2p/swim",
+		"crdt", "crdt/state", "crdt/state/valid", "scheduler", "node/core", "node/network", "p2p", "p2p/cert", "p2p/swim",
 		"runtime", "runtime/runtimetest", "testnet/check", "testnet/story",
 	},
 	"testnet/check":        {"crdt", "crdt/state", "scheduler", "node/core", "runtime"},

@@ -50,7 +50,7 @@ func (n *Node) audit(ready *core.Ready) (issued []func()) {
 		if f.Reason == state.Evicted && f.Warning && f.About != "" { // of a pod, and by its node
 			n.auditEviction(f)
 		}
-		if f.Reason == core.AddressGone {
+		if f.Reason == core.AddressGone && !n.renumbers(f, ready.Run) {
 			n.auditAnew(f, ready.Run)
 		}
 		n.leaving = n.leaving || f.Reason == state.Evicted && f.About == ""
@@ -69,6 +69,9 @@ func (n *Node) audit(ready *core.Ready) (issued []func()) {
 		}
 		if f.Reason == "SuccessfulRescale" {
 			n.auditRescale(f)
+		}
+		if f.Reason == "ClusterIPReallocated" {
+			n.auditReallocation(f)
 		}
 		if f.Reason == "SyncHeld" {
 			n.confirmLater()

@@ -29,6 +29,9 @@ type Counts struct {
 	CronRuns, CronsTimed, ClocksSet                  int // where there are CronJobs
 	Rescales, ScaledDown, ScalesJudged               int // where there are autoscalers
 	Readdressed, MadeAnew                            int // hosts; pods for that
+	Connections, Unattended                          int // to Services; those made while the daemon was down
+	Found, Collisions                                int // ready pods in reach; addresses given to two Services
+	SubnetsMoved                                     int // after a collision
 	Ended, Released, Collected                       int // deleted; finalizers taken; deleted with their owners
 	Torn                                             int // crashes between a drop and what follows from it
 	Unsynced                                         int // batches that a crash took before they were durable
@@ -71,7 +74,10 @@ func (c *Counts) accounts(now, before core.Counters) {
 
 // rare are shown by stories, and by the histories of kind policies: nodes that keep the rules forge nothing and flood
 // nobody, and what the fingerprints find is what all else has missed.
-var rare = map[string]bool{"Rescales": true, "ScaledDown": true, "ScalesJudged": true, "Readdressed": true, "MadeAnew": true, "Squeezes": true, "Pressed": true, "PressedPods": true, "Filled": true, "Released": true, "Collected": true, "ClaimStarts": true, "RunsAway": true, "Abandoned": true, "VolumesRemoved": true, "WrittenUsed": true, "VolumesContested": true, "VolumesFreed": true, "VolumesUnused": true, "DataLost": true, "Returned": true, "CopiesWritten": true, "CopiesRemoved": true, "CopiesRefused": true, "Orphaned": true, "ProbesFailed": true, "ProbeKills": true, "Hooks": true, "InitsRun": true, "JobsDone": true, "JobsFailed": true, "CronRuns": true, "CronsTimed": true, "ClocksSet": true, "Relabels": true, "OrderedStarts": true, "SetTwice": true, "Taints": true, "Halts": true, "Evictions": true, "Rebalanced": true, "Poisoned": true, "Limited": true, "Divergences": true, "Repaired": true, "SentBack": true}
+var rare = map[string]bool{
+	"Connections": true, "Unattended": true, "Found": true, "Collisions": true, "SubnetsMoved": true,
+	"Rescales": true, "ScaledDown": true, "ScalesJudged": true, "Readdressed": true, "MadeAnew": true, "Squeezes": true, "Pressed": true, "PressedPods": true, "Filled": true, "Released": true, "Collected": true, "ClaimStarts": true, "RunsAway": true, "Abandoned": true, "VolumesRemoved": true, "WrittenUsed": true, "VolumesContested": true, "VolumesFreed": true, "VolumesUnused": true, "DataLost": true, "Returned": true, "CopiesWritten": true, "CopiesRemoved": true, "CopiesRefused": true, "Orphaned": true, "ProbesFailed": true, "ProbeKills": true, "Hooks": true, "InitsRun": true, "JobsDone": true, "JobsFailed": true, "CronRuns": true, "CronsTimed": true, "ClocksSet": true, "Relabels": true, "OrderedStarts": true, "SetTwice": true, "Taints": true, "Halts": true, "Evictions": true, "Rebalanced": true, "Poisoned": true, "Limited": true, "Divergences": true, "Repaired": true, "SentBack": true,
+}
 
 // Zeros names what never happened.
 func (c *Counts) Zeros() []string { return zeros(reflect.ValueOf(c).Elem()) }
@@ -92,6 +98,8 @@ func zeros(v reflect.Value) (names []string) {
 // fact counts what a core says of itself.
 func (c *Counts) fact(f core.Fact) {
 	switch f.Reason {
+	case "PodCIDRReallocated":
+		c.SubnetsMoved++
 	case "OrphanRemoved":
 		c.Orphans++
 	case "OutOfcpu", "OutOfmemory", "OutOfpods":

@@ -68,6 +68,7 @@ func (w *World) crash(n *Node, power bool) {
 		w.Counts.PowerCuts++
 		n.powerCuts++
 		clear(n.running)
+		n.path = dataPath{}
 		n.host.Crash(w.now)
 	} else {
 		w.Counts.Crashes++
@@ -196,6 +197,7 @@ func (w *World) burn(n *Node) {
 		w.setAside(n)
 	}
 	n.host.Burn()
+	n.path = dataPath{}
 	n.powerCuts++
 	w.did("%s loses its disk", n.name)
 	w.Counts.DiskLosts++

@@ -112,6 +112,10 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 	if cfg.Moves {
 		w.judgeAddresses()
 	}
+	if cfg.Services {
+		w.judgeClusterIPs()
+		w.judgeSubnets()
+	}
 	if shape.Pressure {
 		w.auditPressed()
 	}
@@ -143,6 +147,9 @@ func (w *World) operate() {
 	switch {
 	case w.cfg.Moves && w.rng.IntN(12) == 0:
 		w.readdress()
+		return
+	case w.cfg.Services && w.rng.IntN(3) == 0:
+		n.operateServices()
 		return
 	case w.shape.Crons && w.rng.IntN(3) > 0:
 		n.operateCrons()

@@ -48,8 +48,12 @@ var kinds = map[string]func(*Config, *Shape){
 	"scales": func(_ *Config, s *Shape) {
 		s.Scales, s.Ops, s.Every, s.Calm = true, s.Ops/2, 2*time.Second, 2*time.Minute
 	},
-	"lives":   func(_ *Config, s *Shape) { s.Lives = true },
-	"volumes": func(_ *Config, s *Shape) { s.Volumes = true },
+	"services": func(c *Config, s *Shape) { // faults last for longer than the detection time
+		c.Services, s.Probes, s.Every, s.Odds, s.Calm = true, true, 500*time.Millisecond, 8, time.Minute
+	},
+	"services-split": func(c *Config, s *Shape) { c.Services, s.Odds = true, 2 },
+	"lives":          func(_ *Config, s *Shape) { s.Lives = true },
+	"volumes":        func(_ *Config, s *Shape) { s.Volumes = true },
 	"returns": func(_ *Config, s *Shape) {
 		s.Returns, s.Volumes, s.Every = true, true, 250*time.Millisecond
 	},
@@ -241,6 +245,17 @@ const movesPlayed = 10
 func TestMovesInHistories(t *testing.T) {
 	total := playKinds(t, movesPlayed, "moves", "moves-split")
 	if c := &total; c.Readdressed == 0 || c.MadeAnew == 0 {
+		t.Errorf("something never happened: %+v", total)
+	}
+}
+
+// servicesPlayed is how many histories TestServicesInHistories plays of each kind.
+const servicesPlayed = 6
+
+// TestServicesInHistories plays histories in which Services come, change and go while clients connect to them.
+func TestServicesInHistories(t *testing.T) {
+	total := playKinds(t, servicesPlayed, "services", "services-split")
+	if c := &total; c.Connections == 0 || c.Unattended == 0 || c.Found == 0 || c.Collisions == 0 || c.SubnetsMoved == 0 {
 		t.Errorf("something never happened: %+v", total)
 	}
 }

@@ -29,6 +29,10 @@ var plantedKinds = map[Bug]string{
 	EmptyData:    "volumes",
 	TwoWriters:   "written-split",
 	TwoBearers:   "returns",
+	KeepSubnet:   "services",
+	ReuseIPs:     "services-split",
+	DeafPath:     "services",
+	ChooseAnew:   "services",
 	NoOrphanRule: "blackouts", // who dropped a workload buries what is left of it, if he lives
 }
 
@@ -39,7 +43,10 @@ var plantedFirst = map[Bug]uint64{NoOrphanRule: 174, NoRelease: 28, TwoWriters: 
 // rule that is there for it, within a few histories.
 func TestPlantedBugs(t *testing.T) {
 	onceWithoutRace(t)
-	for _, bug := range []Bug{SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen} {
+	for _, bug := range []Bug{
+		SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen,
+		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew,
+	} {
 		t.Run(string(bug), func(t *testing.T) {
 			t.Parallel()
 			first := max(1, plantedFirst[bug])

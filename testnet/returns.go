@@ -33,7 +33,10 @@ func (w *World) setAside(n *Node) {
 }
 
 func newHost(w *World, name string) *runtimetest.Host {
-	return runtimetest.NewHost(runtimetest.HostConfig{Node: name, StartDelay: 300 * time.Millisecond, RemoveDelay: 50 * time.Millisecond, Program: w.program, OnHost: w.cfg.Moves})
+	return runtimetest.NewHost(runtimetest.HostConfig{
+		Node: name, StartDelay: 300 * time.Millisecond, RemoveDelay: 50 * time.Millisecond, Program: w.program,
+		OnHost: w.cfg.Moves, InTurn: w.cfg.Services && w.cfg.Bug != ReuseIPs,
+	})
 }
 
 // decideFor does what an owner does whose new machine is refused because the former one is

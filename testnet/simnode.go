@@ -77,6 +77,9 @@ type Node struct {
 	clock     wallClock
 	strain    strain
 	place     whereabouts
+	path      dataPath
+	// clusterIPs are the addresses that Services last had here.
+	clusterIPs map[state.Key]clusterIP
 	// absent is how long it counts a silent member for the purge floor; 0: the preset.
 	absent  time.Duration
 	doubt   string                 // why its database is not to be trusted at the next boot
@@ -202,6 +205,9 @@ func (n *Node) start() {
 	}
 	cfg.Ablate = n.w.cfg.Bug.ablates()
 	n.identify(&cfg)
+	if n.w.cfg.Services {
+		n.joinPodNetwork(&cfg)
+	}
 	c, err := core.New(cfg, n.w.now, load)
 	if err != nil {
 		n.w.violate("world: %s does not boot: %v", n.name, err)
@@ -214,6 +220,7 @@ func (n *Node) start() {
 		n.seen[change.Key], n.newest[change.Key] = change.Record, change.Record
 	}
 	n.counted = core.Counters{}
+	n.recallClusterIPs()
 	n.keepFiles()
 	n.tellHost()
 	n.observe()
@@ -305,7 +312,9 @@ func (n *Node) step(ev core.Event) {
 		ready.Acks = nil
 	}
 	n.rewake(ready.Wake)
-	if len(ready.Persist)+len(ready.Acks)+len(ready.Changed)+len(ready.Run)+len(ready.Members)+len(ready.Send)+len(ready.Derived)+len(ready.Probe)+len(ready.Hook)+len(ready.Copies) == 0 {
+	carries := w.cfg.Services && ready.Services != nil
+	if !carries && len(ready.Persist)+len(ready.Acks)+len(ready.Changed)+len(ready.Run)+len(ready.Members)+len(ready.Send)+
+		len(ready.Derived)+len(ready.Probe)+len(ready.Hook)+len(ready.Copies) == 0 {
 		return
 	}
 	synced := max(n.disk.freeAt, w.now)
@@ -356,6 +365,9 @@ func (n *Node) release(ready *core.Ready) {
 		} else {
 			n.shown[d.Key] = d.Value
 		}
+	}
+	if n.w.cfg.Services {
+		n.carry(ready)
 	}
 	for _, e := range ready.Explained {
 		n.why[e.Key] = e

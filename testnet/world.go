@@ -26,6 +26,8 @@ type Config struct {
 	FloorEvery time.Duration
 	// Moves: pods have the address of their host, and that changes.
 	Moves bool
+	// Services: clients make some, and connect to them through a data path on every node. Nodes claim subnets.
+	Services bool
 	// Bug plants a known bug, to show that a checker catches it.
 	Bug Bug
 }
@@ -68,6 +70,10 @@ const (
 	LesserWish   Bug = "lesser-wish"   // of two numbers of replicas the one written last counts: TestTheGreaterWishCounts
 	EmptyData    Bug = "empty-data"    // a volume that got lost is made anew, empty: auditProvision
 	TwoWriters   Bug = "two-writers"   // the pods of two claims go on with one written volume: auditAway
+	KeepSubnet   Bug = "keep-subnet"   // a member keeps the subnet of an older one: judgeSubnets
+	ReuseIPs     Bug = "reuse-ips"     // a new pod gets the address of one that has just ended: connect
+	DeafPath     Bug = "deaf-path"     // the data path keeps its first table: auditRoute
+	ChooseAnew   Bug = "choose-anew"   // a Service gets the best address that is free now: auditClusterIPs
 )
 
 // ablates is the core's rule that a bug switches off.
@@ -77,7 +83,7 @@ func (b Bug) ablates() core.Rule {
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
 		EvictEagerly: core.ShortRule, EvictAll: core.PaceRule, TakeBack: core.ShunRule,
 		DropUnseen: core.UnseenRule, LesserWish: core.GreaterRule,
-		HastyMoves: core.ReplacedRule, MoveAll: core.TurnRule,
+		HastyMoves: core.ReplacedRule, MoveAll: core.TurnRule, ChooseAnew: core.AllotRule, KeepSubnet: core.SubnetRule,
 		NoHold: core.HoldRule, NoRelease: core.ReleaseRule, NoProof: core.ProofRule, LoseCopies: core.CopyRule, HastyCopies: core.DurableRule, EmptyData: core.DataRule, TwoWriters: core.PairRule, TwoBearers: core.NameRule, TrustStarts: core.LastRule,
 	}[b]
 }
@@ -93,6 +99,8 @@ func (b Bug) Rule() string {
 		TwoWriters: "data is elsewhere",
 		LoseCopies: "which nobody has deleted", HastyCopies: "before it is on its disk",
 		HastyMoves: "has no address", MoveAll: "does not run again yet",
+		KeepSubnet: "the same subnet", ReuseIPs: "not behind the Service",
+		DeafPath: "does not find", ChooseAnew: "no Event tells of a collision",
 		NoHold: "holds", NoRelease: "nothing holds", NoProof: "may be alive",
 		NoStalePath: "", NoIngestRule: "takes in again", KeepReplica: "", NoOrphanRule: "is not here", TwoNames: "several Jobs", StrayRuns: "data is elsewhere", KeepRuns: "eventually: slot", OpenDoor: "with room for", EagerHomes: "moved the home", RunTwice: "in sight, says that it has it", AllAtOnce: "has begun before",
 	}[b]
@@ -128,6 +136,7 @@ type World struct {
 	losers              map[crdt.UID]bool  // objects that lost their name on some node
 	early               map[state.Key]bool // Jobs of CronJobs that were made before the calm
 	timed               map[crdt.Dot]timed // the writes of schedules
+	announced           map[clusterIP]bool // addresses that Services got after a collision, with an Event
 	facts               facts
 	scaling             scaling
 	sampling            bool // nodes are told what memory they have
@@ -174,12 +183,16 @@ func New(cfg Config) *World {
 		ails:    map[ailment]bool{}, drawn: map[string]map[string]any{}, bare: map[crdt.UID]bool{}, sets: map[crdt.UID]bool{}, twice: map[twicePair]time.Duration{}, homes: map[state.SlotID]map[string]bool{}, early: map[state.Key]bool{}, timed: map[crdt.Dot]timed{}, dead: map[string]bool{}, losers: map[crdt.UID]bool{},
 		away: map[awayRun]time.Duration{}, forgotten: map[crdt.UID]bool{}, nameLost: map[crdt.UID]bool{}, unwanted: map[string]bool{}, claimUIDs: map[crdt.UID]state.Key{}}
 	w.net, w.reach, w.sides = newNetwork(w), newReach(w), sides{w: w}
+	w.announced = map[clusterIP]bool{}
 	w.keys = newClusterKeys(w.rng)
 	for i := range cfg.Nodes {
 		w.nodes = append(w.nodes, w.newNode(i))
 	}
 	w.found()
 	w.after(200*time.Millisecond, w.net.maintain)
+	if cfg.Services {
+		w.connectAll(nil)
+	}
 	return w
 }
 

@@ -113,6 +113,7 @@ const (
 	PairRule     Rule = "pair"    // a run ends whose written volume is another claim's
 	UnseenRule   Rule = "unseen"  // an autoscaler takes no pod for idle of which nothing is known
 	GreaterRule  Rule = "greater" // of the replicas that autoscalers on two sides chose the greater number counts
+	AllotRule    Rule = "allot"   // a Service keeps the address that it was given
 )
 
 func (c *Config) validate() error {

@@ -276,7 +276,7 @@ func (c *Core) tickAllocations() {
 		if c.awaitsRange(s) {
 			continue
 		}
-		next := a.Allot(s, c.rangeOf(s))
+		next := c.allot(s)
 		if allot.Same(&next, &s.Given) {
 			delete(a.Due, key)
 			continue
@@ -328,10 +328,18 @@ func (c *Core) awaitsRange(s *state.Service) bool {
 // allocateNow gives a Service that was made or changed here what it lacks, so that whoever asked sees it at once.
 func (c *Core) allocateNow(key state.Key) {
 	if s := c.index.services.of(key); s != nil && !c.awaitsRange(s) {
-		if next := c.index.services.Allot(s, c.rangeOf(s)); !allot.Same(&next, &s.Given) {
+		if next := c.allot(s); !allot.Same(&next, &s.Given) {
 			c.allocate(s, next)
 		}
 	}
+}
+
+// allot says what a Service is to have.
+func (c *Core) allot(s *state.Service) state.Allocation {
+	if c.cfg.Ablate == AllotRule {
+		s = &state.Service{Key: s.Key, Spec: s.Spec}
+	}
+	return c.index.services.Allot(s, c.rangeOf(s))
 }
 
 func (c *Core) allocate(s *state.Service, next state.Allocation) {

@@ -17,9 +17,11 @@ const Never time.Duration = math.MaxInt64
 // container at once and runs it for ever.
 type HostConfig struct {
 	Node string // prefixes container IDs; empty: "sim"
-	// Prefix is that of the pods' addresses; empty: "10.88.0.". Pods are given
+	// Prefix is that of the pods' addresses, unless their Spec has a subnet; empty: "10.88.0.". Pods are given
 	// .2 to .251, the lowest free one first.
 	Prefix string
+	// InTurn: the search for a free address begins after the one that was given last, as in the real runtimes.
+	InTurn bool
 	// OnHost: pods have no address of their own but Spec.HostIP, as in the process runtime.
 	OnHost bool
 	// StartDelay is from an order to a running container, RemoveDelay from the
@@ -77,6 +79,7 @@ type Host struct {
 	missing map[string]bool    // images
 	down    bool
 	nextID  int
+	nextIP  int // where the search for an address begins, see HostConfig.InTurn
 	starts  map[Start]int
 	counts  Counts
 	kept    map[string]bool // volumes that outlive their pods
@@ -256,7 +259,7 @@ func (h *Host) create(op string, spec runtime.Spec) (*simPod, error) {
 	onHost := spec.HostNetwork || h.cfg.OnHost
 	ip, ok := spec.HostIP, onHost
 	if !ok {
-		ip, ok = h.freeAddress()
+		ip, ok = h.freeAddress(spec.Network.Subnet)
 	}
 	if !ok {
 		return nil, h.refused(runtime.PortTaken, op, "no free address")
@@ -534,6 +537,7 @@ func (h *Host) goneAt(pod *simPod) time.Duration {
 func (p *simPod) status() runtime.Status {
 	s := runtime.Status{
 		ID: p.spec.ID, Namespace: p.spec.Namespace, Name: p.spec.Name, UID: p.spec.UID, Slot: p.spec.Slot, CreatedAt: p.spec.CreatedAt, IP: p.ip, HostIPs: p.hostIPs, Requests: p.spec.Requests, Claims: runtime.ClaimsOf(p.spec.Volumes),
+		Subnet: p.spec.Network.Subnet,
 	}
 	for _, c := range p.containers {
 		s.Containers = append(s.Containers, c.status())

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
+	"strings"
 	"time"
 
 	"holon/runtime"
@@ -179,13 +181,21 @@ func protocolOf(p runtime.Port) string {
 	return p.Protocol
 }
 
-func (h *Host) freeAddress() (string, bool) {
+func (h *Host) freeAddress(subnet netip.Prefix) (string, bool) {
+	prefix := h.cfg.Prefix
+	if subnet.IsValid() {
+		prefix = strings.TrimSuffix(subnet.Addr().String(), "0")
+	}
 	taken := map[string]bool{}
 	for _, pod := range h.pods {
 		taken[pod.ip] = true
 	}
-	for i := 2; i <= 251; i++ {
-		if ip := fmt.Sprintf("%s%d", h.cfg.Prefix, i); !taken[ip] {
+	const first, count = 2, 250
+	for i := h.nextIP; i < h.nextIP+count; i++ {
+		if ip := fmt.Sprintf("%s%d", prefix, first+i%count); !taken[ip] {
+			if h.cfg.InTurn {
+				h.nextIP = i + 1
+			}
 			return ip, true
 		}
 	}

@@ -1,0 +1,114 @@
+package testnet
+
+import (
+	"slices"
+
+	"holon/crdt/state"
+	"holon/node/core"
+	contract "holon/node/network"
+	"holon/runtime"
+)
+
+// dataPath is the network process of a node. It knows only what Ready.Services has told it, outlives the daemon, and ends
+// with the power.
+type dataPath struct {
+	table   contract.Services
+	overlay contract.Overlay
+	boot    int // of the daemon that last told it everything
+	// stored are the Services in the records of the node when the table was last up to date. Connections are judged by them.
+	stored map[state.Key]*state.Service
+}
+
+// current reports whether a running daemon keeps the table of this node up to date.
+func (n *Node) current() bool { return n.up && !n.paused && n.path.boot == n.boot }
+
+// carry hands the data path its part of a Ready.
+func (n *Node) carry(ready *core.Ready) {
+	u, path := ready.Services, &n.path
+	whole := u != nil && u.Whole
+	if whole {
+		path.boot = n.boot
+	}
+	if whole || u != nil && n.w.cfg.Bug != DeafPath {
+		path.table.Learn(u)
+	}
+	if u != nil && u.Overlay != nil {
+		path.overlay = *u.Overlay
+	}
+	edited := slices.ContainsFunc(ready.Changed, func(c core.Change) bool { return c.Key.Resource() == state.Services })
+	if whole || edited && n.current() {
+		path.stored = n.w.servicesIn(n.seen)
+	}
+	if u != nil {
+		n.auditClusterIPs()
+	}
+}
+
+// carried is a Service as the table has it; nil: it is not there.
+func (p *dataPath) carried(key state.Key) *contract.Service {
+	_, namespace, name := key.Split()
+	return p.table[[2]string{namespace, name}]
+}
+
+// backend is a pod whose program runs, and so accepts connections.
+type backend struct {
+	node *Node
+	pod  state.Key
+	app  string // its label
+	ip   string
+}
+
+func (b backend) String() string { return string(b.pod) + " on " + b.node.name }
+
+// backends lists those of all hosts, with or without a daemon.
+func (w *World) backends() (all []backend) {
+	for _, n := range w.nodes {
+		for _, p := range n.host.Statuses(w.now) {
+			if len(p.Containers) > 0 && p.Containers[0].State == runtime.Running {
+				spec := n.specs[p.ID]
+				all = append(all, backend{n, podKey(&spec), spec.Labels["app"], p.IP})
+			}
+		}
+	}
+	return all
+}
+
+// dial finds the pod that accepts a connection from this node to a target. As in the proxy, a far pod is asked for by
+// name, and its own node looks the address up.
+func (n *Node) dial(to contract.Target, among []backend) (backend, bool) {
+	host, ip := n, to.Addr().String()
+	if to.Far != "" {
+		host = n.w.bearer(to.Far)
+		if !n.linked(host) {
+			return backend{}, false
+		}
+		ip = host.ownEndpoint(to)
+	}
+	at := slices.IndexFunc(among, func(b backend) bool { return b.node == host && b.ip == ip })
+	if at < 0 {
+		return backend{}, false
+	}
+	return among[at], true
+}
+
+// ownEndpoint is the address of a pod of this node that another one asks for; empty: no Service leads there.
+func (n *Node) ownEndpoint(to contract.Target) string {
+	for _, key := range serviceKeys {
+		s := n.path.carried(key)
+		if s == nil {
+			continue
+		}
+		for _, e := range s.Endpoints {
+			if e.Node == n.name && e.Pod == to.Pod && slices.Contains(e.Ports, int32(to.Port())) {
+				return e.Address.String()
+			}
+		}
+	}
+	return ""
+}
+
+// linked reports whether two nodes can carry connections for each other.
+func (n *Node) linked(o *Node) bool {
+	net := &n.w.net
+	return n.current() && o.current() && (n == o || net.open(n, o) && net.open(o, n) && n.admits(o.peer) && o.admits(n.peer))
+}

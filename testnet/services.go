@@ -1,0 +1,175 @@
+package testnet
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"holon/crdt"
+	"holon/crdt/state"
+	contract "holon/node/network"
+)
+
+// ---- Services, and clients on every node that keep connecting to them
+
+const (
+	connectEvery = 200 * time.Millisecond
+	// foundWithin is the detection time: a node may take as long to find a pod as to notice that a member is gone.
+	foundWithin = believedFor
+	// lostWithin is longer, because a node that was paused or hears nobody doubts itself first and suspects others slowly.
+	lostWithin = 3 * believedFor
+)
+
+// serviceKeys are the Services that clients make.
+var serviceKeys = []state.Key{serviceKey("s0"), serviceKey("s1"), serviceKey("s2"), serviceKey("s3"), serviceKey("s4")}
+
+func serviceKey(name string) state.Key { return state.MakeKey(state.Services, "default", name) }
+
+// route is the way from a node, through a Service, to a pod that it selects.
+type route struct {
+	from    *Node
+	service state.Key
+	to      backend
+	ready   bool // by the word of the pod's own node
+}
+
+// operateServices creates, edits or deletes a Service. Most ask for one of two addresses, so the sides of a split collide.
+func (n *Node) operateServices() {
+	rng := n.w.rng
+	key := serviceKeys[rng.IntN(len(serviceKeys))]
+	selector := map[string]any{"app": fmt.Sprintf("d%d", rng.IntN(4))}
+	switch k := rng.IntN(4); {
+	case n.seen[key].Live() == nil:
+		spec := map[string]any{"selector": selector, "ports": []any{map[string]any{"port": int64(80), "protocol": "TCP"}}}
+		if k > 0 {
+			spec["clusterIP"] = fmt.Sprintf("10.96.9.%d", 1+rng.IntN(2))
+		}
+		n.put(key, map[string]any{"spec": spec})
+	case k == 0:
+		n.put(key, map[string]any{"spec": map[string]any{"selector": selector}})
+	case k == 1:
+		n.remove(key)
+	default:
+		n.put(key, map[string]any{"spec": map[string]any{"type": []string{"ClusterIP", "NodePort"}[rng.IntN(2)]}})
+	}
+}
+
+func (w *World) servicesIn(records map[state.Key]*crdt.Record) map[state.Key]*state.Service {
+	all := map[state.Key]*state.Service{}
+	for _, key := range serviceKeys {
+		if s, err := state.DecodeService(key, records[key]); err != nil {
+			w.violate("anytime: %v", err)
+		} else if s != nil {
+			all[key] = s
+		}
+	}
+	return all
+}
+
+// selects does not ask the product: the selectors of this world have one label.
+func selects(s *state.Service, b backend) bool {
+	return s != nil && s.Spec.Selector["app"] == b.app
+}
+
+// connectAll has every node connect to every Service, again and again. It is given since when each route has been open.
+func (w *World) connectAll(before map[route]time.Duration) {
+	w.reach.note()
+	backends, open := w.backends(), map[route]time.Duration{}
+	for _, n := range w.nodes {
+		for _, key := range serviceKeys {
+			reached := n.connect(key, backends)
+			for _, r := range n.routes(key, backends) {
+				since, was := before[r]
+				if !was {
+					since = w.now
+				}
+				if open[r] = since; w.now-since > foundWithin {
+					w.auditRoute(r, slices.Contains(reached, r.to))
+				}
+			}
+		}
+		n.auditLostEndpoints()
+	}
+	w.after(connectEvery, func() { w.connectAll(open) })
+}
+
+// connect tries every target of a Service, since any may get its turn, and judges where each connection ends.
+func (n *Node) connect(key state.Key, among []backend) (reached []backend) {
+	s := n.path.carried(key)
+	if s == nil {
+		return nil
+	}
+	for _, to := range s.Choose(0, contract.Asker{}) {
+		b, accepted := n.dial(to, among)
+		if !accepted {
+			continue
+		}
+		reached = append(reached, b)
+		if n.w.Counts.Connections++; !n.up {
+			n.w.Counts.Unattended++
+		}
+		if !selects(n.path.stored[key], b) {
+			n.w.violate("anytime: a connection from %s to %s goes to %s, which is not behind the Service", n.name, key, b)
+		}
+	}
+	return reached
+}
+
+// routes lists the ways to the pods in reach that a Service selects. An edit or a delete counts as soon as either end
+// has heard of it: how fast records spread is not judged here.
+func (n *Node) routes(key state.Key, among []backend) (open []route) {
+	for _, b := range among {
+		if !selects(n.path.stored[key], b) || !selects(b.node.path.stored[key], b) || !n.linked(b.node) {
+			continue
+		}
+		if own := b.node.shown[b.pod]; own != nil && !terminating(own) && !terminating(n.shown[b.pod]) {
+			open = append(open, route{n, key, b, podReady(own)})
+		}
+	}
+	return open
+}
+
+func terminating(pod map[string]any) bool {
+	meta, _ := pod["metadata"].(map[string]any)
+	return meta["deletionTimestamp"] != nil
+}
+
+func podReady(pod map[string]any) bool {
+	status, _ := pod["status"].(map[string]any)
+	conditions, _ := status["conditions"].([]any)
+	return slices.ContainsFunc(conditions, func(c any) bool {
+		condition, _ := c.(map[string]any)
+		return condition["type"] == "Ready" && condition["status"] == "True"
+	})
+}
+
+// auditRoute judges a route that has been open for the detection time: it is taken if and only if its pod is ready.
+func (w *World) auditRoute(r route, taken bool) {
+	switch {
+	case r.ready && !taken:
+		w.violate("anytime: %s does not find %s behind %s, ready and in reach for %v", r.from.name, r.to, r.service, foundWithin)
+	case !r.ready && taken:
+		w.violate("anytime: %s still leads %s to %s, not ready for %v", r.from.name, r.service, r.to, foundWithin)
+	case taken:
+		w.Counts.Found++
+	}
+}
+
+// auditLostEndpoints judges that clients are not kept waiting for nodes that have been silent for long.
+func (n *Node) auditLostEndpoints() {
+	if !n.current() {
+		return
+	}
+	for serial, heard := range n.w.reach.last[n.serial] {
+		if n.w.now-max(heard, n.pausedAt) <= lostWithin {
+			continue
+		}
+		lost := n.w.nodes[serial].name
+		there := func(e contract.Endpoint) bool { return e.Node == lost && e.Ready }
+		for _, key := range serviceKeys {
+			if s := n.path.carried(key); s != nil && slices.ContainsFunc(s.Endpoints, there) {
+				n.w.violate("anytime: %s still leads %s to %s, out of reach for %v", n.name, key, lost, lostWithin)
+			}
+		}
+	}
+}
