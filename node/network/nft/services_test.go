@@ -136,8 +136,8 @@ func TestOthersChangeTheRuleset(t *testing.T) {
 	shell(t, "nft flush ruleset")
 	open := l.expect(onHost, "proxy", labGateway)
 	l.tell()
+	l.echoes(open) // translated in midstream, it would be refused and cause a detour
 	l.expect(onHost, "kernel", labGateway)
-	l.echoes(open)
 
 	shell(t, "nft flush ruleset")
 	l.tell(webService(server.Endpoint, server.Endpoint))
