@@ -1,6 +1,7 @@
 package listen
 
 import (
+	"bufio"
 	"fmt"
 	"net/netip"
 	"os"
@@ -22,7 +23,7 @@ func refuseStranger(network, address string) error {
 	if binds(protocol, at.Port(), false) || !binds(protocol, at.Port(), true) {
 		return nil // it is free, or the kernel will refuse it: no need to search
 	}
-	if name := stranger(wildcardSockets(protocol, at.Port())); name != "" {
+	if name := stranger(append(wildcardSockets(protocol, at.Port()), wildcardSockets(protocol+"6", at.Port())...)); name != "" {
 		return fmt.Errorf("address already in use by %s", name)
 	}
 	return nil
@@ -48,15 +49,22 @@ func binds(protocol string, port uint16, shared bool) bool {
 	return unix.Bind(fd, &unix.SockaddrInet4{Port: int(port)}) == nil
 }
 
-// wildcardSockets lists the sockets that have a port on all addresses, as /proc/PID/fd calls them (proc(5)).
-func wildcardSockets(protocol string, port uint16) (sockets []string) {
-	want := fmt.Sprintf(":%04X", port)
-	for _, table := range []string{protocol, protocol + "6"} {
-		text, _ := os.ReadFile("/proc/net/" + table) // a host may lack a family
-		for line := range strings.Lines(string(text)) {
-			if f := strings.Fields(line); len(f) > 9 && strings.TrimLeft(f[1], "0") == want {
-				sockets = append(sockets, "socket:["+f[9]+"]")
-			}
+// wildcardSockets lists the sockets of a table in /proc/net that have a port on all addresses, as /proc/PID/fd calls them.
+func wildcardSockets(table string, port uint16) (sockets []string) {
+	file, err := os.Open("/proc/net/" + table)
+	if err != nil {
+		return nil // a host may lack a family
+	}
+	defer file.Close()
+	const address, state, inode, listening = 1, 3, 9, "0A"
+	lines := bufio.NewScanner(file)
+	for lines.Scan(); lines.Scan(); { // after the heading
+		f := strings.Fields(lines.Text())
+		if len(f) <= inode || strings.HasPrefix(table, "tcp") && f[state] != listening {
+			break // listeners come first, and the connections of a busy host take seconds to read
+		}
+		if strings.TrimLeft(f[address], "0") == fmt.Sprintf(":%04X", port) {
+			sockets = append(sockets, "socket:["+f[inode]+"]")
 		}
 	}
 	return sockets
