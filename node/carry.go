@@ -94,6 +94,9 @@ func (c *carrier) take() network.Update {
 // carryServices hands on what the core says of Services. What cannot be done is said once, and tried again.
 func (n *Node) carryServices(ctx context.Context) {
 	if n.cfg.Network == nil {
+		n.carrier.mu.Lock()
+		n.carrier.problems = n.cfg.NetworkProblems // why there is none
+		n.carrier.mu.Unlock()
 		return
 	}
 	said := map[network.Problem]bool{}

@@ -135,6 +135,7 @@ func (d *daemon) openNetwork(ctx context.Context) error {
 	if err != nil {
 		client.Close()
 		d.printf("Services: their addresses and names do not work on this host: %v", err)
+		d.networkProblems = []network.Problem{{Text: err.Error()}}
 		d.endNetwork() // it would have nothing to do
 		return nil
 	}
@@ -196,6 +197,6 @@ func (d *daemon) endNetwork() {
 	ctx, cancel := context.WithTimeout(context.Background(), networkEndTimeout)
 	defer cancel()
 	if err := agent.End(ctx, filepath.Join(d.options.dataDir, local.NetworkSocketName)); err != nil {
-		d.log.Warn("the network agent may still be running", "error", err)
+		d.log.Warn("the network agent, or its routes and nftables, may still be there", "error", err)
 	}
 }

@@ -235,6 +235,9 @@ func (p *path) settle(place network.Place) (err error) {
 		p.place = place
 		return nil
 	}
+	if err := noteClaim(p.cfg.Socket, place); err != nil { // a full disk must not stop Services
+		p.cfg.Log.Warn("routes and nftables of a killed network process may stay on this host", "error", err)
+	}
 	if err := route.Claim(place.Local); err != nil {
 		return err
 	}

@@ -149,17 +149,20 @@ func (c *Client) Close() {
 	}
 }
 
-// End ends the agent of a socket, if there is one, and returns when it has given everything back.
+// End ends the agent of a socket, if there is one, and returns when everything is given back, also what a killed one had.
 func End(ctx context.Context, socket string) error {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", socket)
 	if removed := os.Remove(socket); removed != nil && !errors.Is(removed, fs.ErrNotExist) {
 		return removed
 	}
 	if err != nil {
-		return nil // nobody listens
+		return removeLeftovers(socket) // nobody listens
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	_, _ = io.Copy(io.Discard, conn)
-	return ctx.Err()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return removeLeftovers(socket)
 }

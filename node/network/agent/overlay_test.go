@@ -96,7 +96,7 @@ func TestOverlayLeavesNothing(t *testing.T) {
 			b.place.Pods = netip.Prefix{}
 			b.tell(network.Update{})
 		}
-		if err := End(t.Context(), b.client.Socket); err != nil {
+		if err := b.do(func() error { return End(t.Context(), b.client.Socket) }); err != nil {
 			t.Fatal(err)
 		}
 		if after := b.sh(look); after != before {

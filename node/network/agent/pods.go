@@ -10,6 +10,9 @@ import (
 	"holon/node/network/route"
 )
 
+// podNetwork is the name under which it is owned, see own.
+const podNetwork = "the pod network"
+
 // pods is an agent's part in the pod network, which one node of a host can have.
 type pods struct {
 	overlay atomic.Pointer[overlay] // nil: there is none; connections read it
@@ -24,7 +27,7 @@ func (p *path) settlePods(place network.Place) (err error) {
 		return nil
 	}
 	if x.owned == nil {
-		x.owned, err = own("the pod network", p.cfg.Socket)
+		x.owned, err = own(podNetwork, p.cfg.Socket)
 	}
 	switch {
 	case !wanted:

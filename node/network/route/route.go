@@ -30,7 +30,7 @@ func Claim(within netip.Prefix) error {
 		return nil
 	}
 	if err := Free(within); err != nil {
-		return fmt.Errorf("%w, which is in the range of Services, %s", err, within)
+		return fmt.Errorf("%w, which is in the range of Services, %s; give all nodes another --service-range", err, within)
 	}
 	r, err := local(within)
 	if err != nil {
