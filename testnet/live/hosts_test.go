@@ -112,8 +112,8 @@ func (p *performer) close(t *testing.T) {
 	p.fabric = nil
 }
 
-// found makes hosts and a cluster of them.
-func (p *performer) found(count int) error {
+// boot makes hosts without daemons.
+func (p *performer) boot(count int) error {
 	ctx := p.t.Context()
 	dir, err := os.MkdirTemp("", "hosts")
 	if err != nil {
@@ -125,7 +125,16 @@ func (p *performer) found(count int) error {
 		return err
 	}
 	p.t.Logf("%d hosts after %.1f s", count, time.Since(began).Seconds())
-	if err := p.fabric.Found(ctx); err != nil {
+	return nil
+}
+
+// found makes hosts and a cluster of them.
+func (p *performer) found(count int) error {
+	began := time.Now()
+	if err := p.boot(count); err != nil {
+		return err
+	}
+	if err := p.fabric.Found(p.t.Context()); err != nil {
 		return err
 	}
 	if err := p.Until(patience, "all nodes are Ready", func() error { return p.allReady(count) }); err != nil {

@@ -9,9 +9,9 @@ import (
 	"holon/testnet/story"
 )
 
-// onHost is one pod on a host, and a Service for it. Both are called on-HOST.
+// onHost is one pod on a host, and a Service for it. Both are called on-HOST. No drain waits for a DaemonSet to move.
 const onHost = `apiVersion: apps/v1
-kind: Deployment
+kind: DaemonSet
 metadata: {name: on-%[1]s}
 spec:
   selector: {matchLabels: {app: on-%[1]s}}
@@ -76,6 +76,7 @@ func (p *performer) reaches(from, to *hosts.Host) error {
 		{"logs " + far.name(), "listens on"},
 		{"exec " + far.name() + " -- web -get http://127.0.0.1:8080/", far.name()},
 		{"exec " + near.name() + " -- web -get http://on-" + to.Name + "/", far.name()},
+		{"exec " + near.name() + " -- web -get http://" + far.Status.PodIP + ":8080/", far.name()},
 	} {
 		if out, err := from.Holon(p.t.Context(), "", strings.Fields(c.command)...); err != nil || !strings.Contains(out, c.want) {
 			return errors.Join(fmt.Errorf("on %s, holon %s says %q", from.Name, c.command, out), err)

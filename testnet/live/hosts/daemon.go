@@ -3,6 +3,7 @@ package hosts
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
@@ -83,6 +84,28 @@ func (h *Host) Stop(ctx context.Context) error { return h.daemon.end(ctx, syscal
 
 // Kill ends the daemon by SIGKILL; containers go on.
 func (h *Host) Kill(ctx context.Context) error { return h.daemon.kill(ctx) }
+
+// KillNetwork ends the network process by SIGKILL.
+func (h *Host) KillNetwork(ctx context.Context) error {
+	text, err := os.ReadFile(h.at("data", "net.pid"))
+	if err != nil {
+		return err
+	}
+	var agent struct{ PID int } // among the host's own process numbers
+	if err := json.Unmarshal(text, &agent); err != nil {
+		return err
+	}
+	_, err = h.Enter(ctx, "", "sh", "-ec", fmt.Sprintf("kill -9 %[1]d; while [ -e /proc/%[1]d ]; do sleep 0.01; done", agent.PID))
+	return err
+}
+
+// Down types `holon down`.
+func (h *Host) Down(ctx context.Context) error {
+	if _, err := h.Enter(ctx, "", h.fabric.cfg.Holon, "down", "--data-dir", h.at("data")); err != nil {
+		return err
+	}
+	return h.daemon.gone(ctx)
+}
 
 // Up reports whether the daemon runs.
 func (h *Host) Up() bool { return h.daemon.running() }
