@@ -70,6 +70,7 @@ var imports = map[string][]string{
 	"node/network":             {},
 	"node/network/networktest": {"node/network"},
 	"node/network/proxy":       {"node/network", "node/network/datagram", "node/network/listen", "node/network/networktest", "node/network/trunk"},
+	"node/network/policy":      {"node/network"},
 	"node/network/route":       {},
 	"node/network/nft":         {"node/network", "node/network/networktest", "node/network/proxy"}, // in its tests: what is behind it
 	"node/network/listen":      {},
@@ -104,6 +105,7 @@ var imports = map[string][]string{
 	"node/image/auth": {"runtime"}, // of it a data type
 	"node": {
 		"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "scheduler", "node/core", "node/api", "node/api/cache", "node/api/access", "node/api/kinds",
+		"node/network/policy",
 		"node/acme", "node/image", "node/image/auth", "node/ingress", "node/network", "node/network/agent", "node/network/datagram", "node/network/proxy", "node/network/trunk", "p2p", "p2p/cert", "runtime",
 	},
 	"cmd/holon/term":   {},                                                                                // streams and flags
@@ -155,7 +157,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument.
-var pure = []string{"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names"}
+var pure = []string{"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.

@@ -113,7 +113,7 @@ func (n *Node) carryServices(ctx context.Context) {
 		n.host.mu.Lock()
 		u.Place = n.host.current.Network
 		n.host.mu.Unlock()
-		problems, err := n.cfg.Network.Apply(ctx, u)
+		problems, err := n.applyWithPolicy(ctx, u)
 		if err != nil {
 			problems = []network.Problem{{Text: err.Error()}}
 		}
@@ -143,6 +143,9 @@ func problemFact(node string, p network.Problem) core.Fact {
 	}
 	if p.Overlay {
 		f.Reason, f.Message = "PodNetworkDegraded", "the pod network on "+node+": "+p.Text
+	}
+	if p.Policy {
+		f.Reason, f.Message = "NetworkPolicyNotEnforced", "NetworkPolicies are not in force on "+node+": "+p.Text
 	}
 	if p.Name != "" {
 		f.About, f.Message = state.MakeKey(resource, p.Namespace, p.Name), "on "+node+": "+p.Text
@@ -174,6 +177,8 @@ func (c *carrier) troubles() (say []string) {
 			about = "Ingresses"
 		case p.Overlay:
 			about = "The pod network"
+		case p.Policy:
+			about = "NetworkPolicies"
 		}
 		say = append(say, about+" on this node: "+p.Text)
 	}

@@ -41,6 +41,7 @@ func (n *Node) Why(_ context.Context, k cache.Key) (api.Why, error) {
 	why.Reasons = append(why.Reasons, awaits(e.TooOld)...)
 	why.Reasons = append(why.Reasons, unsteady(n.view.Load(), n.now())...)
 	why.Reasons = append(why.Reasons, pressed(n.view.Load())...)
+	why.Reasons = append(why.Reasons, n.whyIsolated(owner)...)
 	runs := n.runsOf(owner)
 	for _, s := range e.Slots {
 		why.Slots = append(why.Slots, api.WhySlot{
@@ -139,7 +140,8 @@ func (n *Node) Status(context.Context) (api.ClusterStatus, error) {
 		}
 		s.Members = append(s.Members, info)
 	}
-	s.Sentences = slices.Concat(sentences(v, lost, n.disk.failing.Load()), unsteady(v, n.now()), pressed(v), awaiting(v), clockOff(v), otherProfiles(v, id.Name), otherRanges(v), strayCopies(v), lackedData(v), doubles(v), n.carrier.troubles(), notes)
+	s.Sentences = slices.Concat(sentences(v, lost, n.disk.failing.Load()), unsteady(v, n.now()), pressed(v), awaiting(v), clockOff(v), otherProfiles(v, id.Name), otherRanges(v), strayCopies(v), lackedData(v), doubles(v), n.carrier.troubles(),
+		n.unprotected(), notes)
 	return s, nil
 }
 

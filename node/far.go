@@ -30,13 +30,16 @@ func (n *Node) openTrunk(ctx context.Context, node string) (trunk.Stream, error)
 	return s, nil
 }
 
-// serveTrunks connects other nodes with pods of this one. A member may reach what a Service leads to, as
-// any pod may.
+// serveTrunks connects other nodes with pods of this one. A member is believed when it says who its client is.
 func (n *Node) serveTrunks() {
 	n.mesh.Handle(serviceProtocol, func(ctx context.Context, _ p2p.PeerID, s p2p.Stream) {
 		defer s.Close()
 		trunk.Serve(ctx, s, agent.Relay(agent.OwnPods(func(ask trunk.Ask) (network.Target, error) {
-			return n.carrier.admit(n.cfg.Identity.Name, nil, ask)
+			policy := n.policy()
+			if policy == nil {
+				return network.Target{}, errors.New("this node does not know its pods yet")
+			}
+			return n.carrier.admit(n.cfg.Identity.Name, policy.judge, ask)
 		})))
 	})
 }

@@ -143,6 +143,8 @@ type member struct {
 	end     context.CancelFunc
 	done    chan error
 
+	configure func(*Config) // has the last word on each of its daemons; may be nil
+
 	machine Machine
 	profile string // of its failure detection; the figures are those of a LAN
 }
@@ -245,6 +247,9 @@ func (m *member) up() {
 		cfg.HostSpare = func(...string) core.Spare { return core.Spare{} }
 	}
 	cfg.Core.Swim.Name = m.profile
+	if m.configure != nil {
+		m.configure(&cfg)
+	}
 	var err error
 	if m.Node, err = New(cfg); err != nil {
 		m.c.t.Fatal(err)

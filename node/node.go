@@ -127,6 +127,7 @@ type Node struct {
 	pulls     pulls          // images on their way from registries
 	meter     *meter
 	carrier   carrier
+	policies  policies
 
 	evictedOnce sync.Once
 
@@ -260,6 +261,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	n.spawn(func() { n.carryServices(ctx) })
 	n.spawn(func() { n.reachFar(ctx) })
 	n.spawn(func() { n.followIngresses(ctx) })
+	n.spawn(func() { n.followPolicies(ctx) })
 	n.spawn(func() { n.orderCertificates(ctx) })
 	<-ctx.Done()
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {

@@ -70,6 +70,7 @@ func (n *Node) carryOut(ctx context.Context, o core.Order) error {
 		return n.cfg.Runtime.UpdateFiles(ctx, spec)
 	}
 	return n.withImages(ctx, spec, n.pullSecretsOf(o), func(spec runtime.Spec) error {
+		spec.Protect = func(ctx context.Context, ip string) error { return n.protect(ctx, &spec, ip) }
 		if o.Kind == core.Restart {
 			return n.cfg.Runtime.StartContainer(ctx, spec, o.Container, o.Attempt)
 		}
@@ -95,7 +96,7 @@ func (n *Node) observe(ctx context.Context) {
 	defer n.seen.Unlock()
 	list, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	pods, err := n.cfg.Runtime.Pods(list)
+	pods, err := n.listPods(list)
 	if err != nil {
 		n.host.poke() // Info says why, and the node's conditions with it
 		return

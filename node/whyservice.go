@@ -45,6 +45,7 @@ func (n *Node) whyService(k cache.Key) (api.Why, error) {
 		}
 	}
 	why.Reasons = append(why.Reasons, whereItLeads(services[0], behind)...)
+	why.Reasons = append(why.Reasons, n.policiesInTheWay(k)...)
 	why.Pods = podsBehind(services[0], behind, now.List(state.Pods, k.Namespace))
 	if services[0].Spec.Selector != nil && len(why.Pods) == 0 {
 		why.Reasons = append(why.Reasons, nobodyHas(services[0].Spec.Selector, now.List(state.Pods, k.Namespace)))
@@ -144,7 +145,7 @@ func (c *carrier) problemsOf(namespace, name string) (list []network.Problem) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.problems {
-		if !p.Ingress && (p.Name == "" || p.Namespace == namespace && p.Name == name) {
+		if !p.Ingress && !p.Policy && (p.Name == "" || p.Namespace == namespace && p.Name == name) {
 			list = append(list, p)
 		}
 	}

@@ -167,6 +167,9 @@ type Spec struct {
 	// What the pod has of the host instead of its own. In the host's network its address is
 	// HostIP, its ports are the host's, and so is its host name.
 	HostNetwork, HostPID, HostIPC bool `json:",omitempty"`
+	// Protect, if not nil, is called by a Routable runtime with the pod's address before it starts containers. If it fails,
+	// none starts.
+	Protect func(ctx context.Context, ip string) error `json:"-"`
 }
 
 // Host is a line of /etc/hosts.

@@ -13,6 +13,7 @@ import (
 const (
 	otherNode   = "node(s) didn't match the requested node name"
 	tooOld      = "node(s) ran a version of holon that is too old for it"
+	unenforced  = "node(s) couldn't enforce its NetworkPolicy"
 	cordoned    = "node(s) were unschedulable"
 	mismatch    = "node(s) didn't match Pod's node affinity/selector"
 	portsTaken  = "node(s) didn't have free ports for the requested pod ports"
@@ -48,7 +49,7 @@ func (d *demand) portsOn(n *Node) []state.HostPort {
 
 // unsuitable says why a node takes no slot of the workload however empty it is;
 // "": it may.
-func (d *demand) unsuitable(n *Node) string {
+func (d *demand) unsuitable(n *Node, isolated bool) string {
 	spec := &d.workload.Template.Spec
 	switch {
 	case n.Health != Serving:
@@ -61,6 +62,8 @@ func (d *demand) unsuitable(n *Node) string {
 		return cordoned
 	case !d.selects(n):
 		return mismatch
+	case isolated && !n.Enforces:
+		return unenforced
 	}
 	return d.untolerated(n)
 }

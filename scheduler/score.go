@@ -52,10 +52,10 @@ func percent(part, whole int64) int64 {
 // candidates judges every node once; after that only a booking changes one.
 func (p *planner) candidates() []candidate {
 	if p.nodes == nil {
-		d := p.v.demand(p.w)
+		d, isolated := p.v.demand(p.w), p.v.Isolated != nil && p.v.Isolated(p.w)
 		p.nodes = slices.Grow(p.v.scratch[:0], len(p.v.Nodes))[:len(p.v.Nodes)]
 		for i, n := range p.v.Nodes {
-			p.nodes[i] = candidate{node: n, unsuitable: d.unsuitable(n), unsteady: n.Unsteady}
+			p.nodes[i] = candidate{node: n, unsuitable: d.unsuitable(n, isolated), unsteady: n.Unsteady}
 			p.nodes[i].update(d)
 			if w := d.wishesOf(n); w != (wishes{}) {
 				p.wish(i, w)

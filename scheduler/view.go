@@ -31,6 +31,9 @@ type View struct {
 	// Pin tells what the volumes of a slot ask, with the same promise; nil: nobody has any.
 	Pin func(w *state.Workload, slot state.SlotID) Pin
 
+	// Isolated tells whether a NetworkPolicy selects the pods of a workload, with the same promise; nil: none does.
+	Isolated func(w *state.Workload) bool
+
 	byName  map[string]int // position in Nodes
 	tallies tallies
 	asked   demand      // of the workload asked for last
@@ -54,6 +57,7 @@ type Node struct {
 	Expels        []Expulsion   // NoExecute taints, which are among Taints, too
 	Level         int           // what it understands of workloads, see state.Level
 	HostPortsOnly bool
+	Enforces      bool // NetworkPolicies
 	Allocatable   state.Resources
 	Used          state.Resources
 	Ports         []state.HostPort

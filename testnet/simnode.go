@@ -57,6 +57,7 @@ type Node struct {
 	down      string // why the runtime does not answer
 	drains    bool
 	level     int  // what it understands of workloads; 0: all
+	enforces  bool // NetworkPolicies
 	leaving   bool // everything here stops
 	full      bool // there is no room for copies on its disk
 	copying   bool // an order for one is under way
@@ -441,7 +442,7 @@ func (n *Node) rewake(at time.Duration) {
 
 func (n *Node) tellHost() {
 	n.step(core.HostChanged{Host: core.Host{
-		Wall: n.clock.reads(n.w.now), Spare: n.spare(),
+		Wall: n.clock.reads(n.w.now), Spare: n.spare(), Enforcement: state.Enforcement{Able: n.enforces},
 		Runtime: runtime.Info{Name: "sim"}, RuntimeError: n.down, Allocatable: n.room(), HostIP: n.hostIP(), Addresses: n.addresses(),
 	}})
 }

@@ -146,7 +146,7 @@ var decoders = map[string]func(c *checker, key Key, rec *crdt.Record) error{
 	Deployments: (*checker).decodeWorkload, Pods: (*checker).decodeWorkload, StatefulSets: (*checker).decodeWorkload,
 	DaemonSets: (*checker).decodeWorkload, Jobs: (*checker).decodeWorkload,
 	ReplicaSets: (*checker).decodeWorkload, ReplicationControllers: (*checker).decodeWorkload,
-	Nodes: reads(DecodeNode), PriorityClasses: reads(DecodePriorityClass),
+	Nodes: reads(DecodeNode), PriorityClasses: reads(DecodePriorityClass), NetworkPolicies: decodes(DecodePolicySelector),
 	Claims: decodes(DecodeClaim), Volumes: decodes(DecodeVolume), Budgets: decodes(DecodeBudget), Autoscalers: decodes(DecodeAutoscaler), Snapshots: decodes(DecodeSnapshot), Services: decodes(DecodeService),
 	Endpoints: decodes(DecodeBacking), EndpointSlices: decodes(DecodeBacking),
 	Namespaces: (*checker).decodeObject, Tokens: (*checker).decodeObject, DataKeys: (*checker).decodeObject, PodMeta: (*checker).decodeObject,

@@ -30,8 +30,9 @@ const (
 	Endpoints       = "endpoints"                       // those of a Service with a selector are derived
 	EndpointSlices  = "endpointslices.discovery.k8s.io" // as Endpoints
 
-	Ingresses      = "ingresses.networking.k8s.io"
-	IngressClasses = "ingressclasses.networking.k8s.io"
+	Ingresses       = "ingresses.networking.k8s.io"
+	IngressClasses  = "ingressclasses.networking.k8s.io"
+	NetworkPolicies = "networkpolicies.networking.k8s.io"
 
 	Leases         = "leases.coordination.k8s.io"
 	Claims         = "persistentvolumeclaims"
@@ -151,6 +152,10 @@ var kinds = []Kind{
 	{Resource: EndpointSlices, APIVersion: "discovery.k8s.io/v1", Kind: "EndpointSlice", Source: Stored, Reader: Planners},
 	{Resource: Ingresses, APIVersion: "networking.k8s.io/v1", Kind: "Ingress", Short: "ing", Status: true, Source: Stored, Reader: Anybody},
 	{Resource: IngressClasses, APIVersion: "networking.k8s.io/v1", Kind: "IngressClass", Cluster: true, Source: Stored, Reader: Anybody},
+	{
+		Resource: NetworkPolicies, APIVersion: "networking.k8s.io/v1", Kind: "NetworkPolicy", Short: "netpol",
+		Source: Stored, Reader: PlannersToo,
+	},
 	{Resource: ServiceAccounts, APIVersion: "v1", Kind: "ServiceAccount", Short: "sa", Source: Stored, Reader: Anybody},
 	{
 		Resource: Namespaces, APIVersion: "v1", Kind: "Namespace", Short: "ns", Cluster: true, Status: true,

@@ -12,11 +12,13 @@ import (
 // honours a field of pods that the one before passes over: such a node would run the pod
 // without it. FirstLevel is that of a node which does not say.
 const (
-	Level      = 3
+	Level      = 4
 	FirstLevel = 1
 	// VolumesLevel is that from which on nodes know the PersistentVolumes that users write. Others
 	// would start the pods of their claims with empty ones.
 	VolumesLevel = 3
+	// PoliciesLevel is the first that knows NetworkPolicies. Older nodes would schedule and start the selected pods anywhere.
+	PoliciesLevel = 4
 )
 
 // honoured since names fields of a pod's spec, by the level that brought them. A value that

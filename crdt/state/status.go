@@ -47,6 +47,8 @@ type NodeStatus struct {
 	// Replica is the ID under which the node writes records, so that its writes can
 	// be told by its name.
 	Replica crdt.ReplicaID `cbor:"24,keyasint,omitzero"`
+	// Enforcement is whether it can enforce NetworkPolicies.
+	Enforcement Enforcement `cbor:"32,keyasint,omitzero"`
 }
 
 // Condition is one fact about a node, with Kubernetes' meaning.

@@ -38,6 +38,7 @@ var samples = map[string]string{
 	state.ClusterRoleBindings: `"roleRef":{"apiGroup":"rbac.authorization.k8s.io","kind":"ClusterRole","name":"view"}`,
 	state.StorageClasses:      `"provisioner":"example.org/fast"`,
 	state.Ingresses:           `"spec":{"defaultBackend":{"service":{"name":"web","port":{"number":80}}}}`,
+	state.NetworkPolicies:     `"spec":{"podSelector":{},"ingress":[{}]}`,
 	state.IngressClasses:      `"spec":{"controller":"holon.dev/ingress"}`,
 	state.Revocations:         `"spec":{"user":"eve"}`, state.Snapshots: `"spec":{}`,
 	state.Events:           `"involvedObject":{"namespace":"default"},"reason":"Seen"`,

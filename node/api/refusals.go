@@ -56,7 +56,6 @@ var refusals = []refusal{
 		"requests are not passed on to other servers; call the program at its own address"},
 	{schema.GroupVersion{Group: "certificates.k8s.io", Version: "v1"}, "CertificateSigningRequest", "certificatesigningrequests", []string{"csr"}, false,
 		"holon kubeconfig --user makes a credential"},
-	{networking, "NetworkPolicy", "networkpolicies", []string{"netpol"}, true, "nothing would enforce one, and every pod would still be reached; use the firewalls of the hosts"},
 	{schema.GroupVersion{Group: "node.k8s.io", Version: "v1"}, "RuntimeClass", "runtimeclasses", nil, false,
 		"each node has one runtime (holon up --runtime); choose nodes with a nodeSelector"},
 	{storage, "CSIDriver", "csidrivers", nil, false,

@@ -61,20 +61,20 @@ func TestRefusedKindsAreEmpty(t *testing.T) {
 			f.do("GET", path, "", "Accept: application/json;as=Table;v=v1;g=meta.k8s.io").want(t, 200, `"rows":[]`, r.why)
 		}
 	}
-	f.do("GET", "/apis/networking.k8s.io/v1/networkpolicies?watch=1&timeoutSeconds=1&allowWatchBookmarks=true&sendInitialEvents=true&resourceVersionMatch=NotOlderThan", "").
-		want(t, 200, `{"type":"BOOKMARK","object":{"apiVersion":"networking.k8s.io/v1","kind":"NetworkPolicy"`, "k8s.io/initial-events-end", "nothing would enforce one")
+	f.do("GET", "/api/v1/resourcequotas?watch=1&timeoutSeconds=1&allowWatchBookmarks=true&sendInitialEvents=true&resourceVersionMatch=NotOlderThan", "").
+		want(t, 200, `{"type":"BOOKMARK","object":{"apiVersion":"v1","kind":"ResourceQuota"`, "k8s.io/initial-events-end", "a namespace has no bound")
 	config := rest.CopyConfig(f.config)
 	config.ContentType, config.AcceptContentTypes = typeProtobuf, typeProtobuf
 	kube, err := kubernetes.NewForConfig(config)
 	check(t, err)
-	policies, err := kube.NetworkingV1().NetworkPolicies("").List(f.ctx, metav1.ListOptions{})
+	quotas, err := kube.CoreV1().ResourceQuotas("").List(f.ctx, metav1.ListOptions{})
 	check(t, err)
-	if len(policies.Items) != 0 || policies.ResourceVersion == "" {
-		t.Errorf("in protobuf: %+v", policies)
+	if len(quotas.Items) != 0 || quotas.ResourceVersion == "" {
+		t.Errorf("in protobuf: %+v", quotas)
 	}
 	factory := informers.NewSharedInformerFactory(kube, 0)
 	for _, synced := range []clientcache.InformerSynced{
-		factory.Networking().V1().NetworkPolicies().Informer().HasSynced, factory.Storage().V1().CSINodes().Informer().HasSynced,
+		factory.Core().V1().ResourceQuotas().Informer().HasSynced, factory.Storage().V1().CSINodes().Informer().HasSynced,
 		factory.Core().V1().ReplicationControllers().Informer().HasSynced,
 	} {
 		factory.Start(f.ctx.Done())

@@ -64,6 +64,9 @@ func (c *Core) admit() {
 	in := c.taken()
 	for _, r := range waiting {
 		reason := c.refusal(c.needsOf(r), &in)
+		if !c.host.Enforcement.Able && c.isolated(r.workload, r.slot.ID, r.revision) {
+			reason = state.PolicyUnsupported
+		}
 		if why, evicted := c.pressure.Shuns(r.slot.ID); evicted {
 			reason, r.message = state.Evicted, why
 		}
@@ -156,4 +159,23 @@ func (c *Core) refusal(n *needs, in *taken) string {
 		}
 	}
 	return ""
+}
+
+// isolated reports whether a NetworkPolicy selects a new pod of a slot; w is nil if it is gone.
+func (c *Core) isolated(w *state.Workload, slot state.SlotID, revision string) bool {
+	if w == nil || len(c.index.policies[w.Namespace]) == 0 {
+		return false
+	}
+	face := state.PodFace{Workload: w, Slot: slot, Revision: revision, Template: c.index.template(w.UID, revision)}
+	if w.Set() {
+		face.Name = state.SetPodName(w.Name, slot.Index)
+	}
+	return face.SelectedBy(c.index.policies[w.Namespace])
+}
+
+// allIsolated is for the scheduler, which treats the slots of a workload alike. A policy that picks single pods by their
+// index is left to admission.
+func (c *Core) allIsolated(w *state.Workload) bool {
+	at := func(index int) bool { return c.isolated(w, state.SlotID{Workload: w.UID, Index: index}, w.Revision) }
+	return at(w.First) && at(w.First+1)
 }

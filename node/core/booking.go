@@ -93,7 +93,7 @@ func (c *Core) freshBooking() booking {
 func (c *Core) emptyView() *scheduler.View {
 	v := &scheduler.View{
 		Majority: c.majority(), Held: c.homesHeld(), Refused: c.refusedBy, Pin: c.pinOf, Now: c.now, LostAfter: c.cfg.LostAfter,
-		AloneSince: c.sched.troubles.alone, TogetherSince: c.sched.troubles.together,
+		AloneSince: c.sched.troubles.alone, TogetherSince: c.sched.troubles.together, Isolated: c.allIsolated,
 	}
 	for _, name := range c.nodeNames() {
 		v.Nodes = append(v.Nodes, c.viewNode(name))
@@ -125,6 +125,7 @@ func (c *Core) viewNode(name string) *scheduler.Node {
 	n := &scheduler.Node{Name: name, Health: c.health(name), Silent: !c.live(name), Unknown: true, Daemon: state.DaemonIndex(name), Unsteady: c.unsteady(name), Slots: map[crdt.UID]int{}}
 	if s := c.statusOf(name); s != nil {
 		n.Allocatable, n.HostPortsOnly, n.Unknown = s.Allocatable, s.HostPortsOnly, s.Runtime == ""
+		n.Enforces = s.Enforcement.Able
 	}
 	n.Level = c.levelOf(name)
 	stored := c.index.nodes[name]

@@ -14,6 +14,7 @@ const (
 	aNode                         // the record of one, or what it says of itself
 	aWay                          // where a node is, or to whom it has no tunnel
 	aPriority                     // the record of a class
+	aNetworkPolicy                // the record of one
 	aPodMark                      // what users wrote on a derived pod
 	aClaim                        // the record of one
 	aSnapshot                     // the record of one
@@ -63,6 +64,7 @@ var follows = [changes]stages{
 	aWay:            toRoute,
 	aNode:           toPlan,
 	aPriority:       toPlan,
+	aNetworkPolicy:  toPlan | toRun,
 	aPodMark:        toPlan,
 	aClaim:          toRun | toShow,
 	aSnapshot:       toCopy | toShow | toShowSnapshots | toTell,

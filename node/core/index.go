@@ -2,6 +2,7 @@ package core
 
 import (
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"holon/crdt"
 	"holon/crdt/state"
@@ -15,8 +16,9 @@ type index struct {
 	byKey      map[state.Key]crdt.UID
 	slots      map[crdt.UID]map[int]state.Slot
 	revisions  map[crdt.UID]map[string]revision
-	podMeta    map[string]podMeta            // by pod UID
-	budgets    map[string]map[string]*budget // by namespace and name
+	podMeta    map[string]podMeta                    // by pod UID
+	budgets    map[string]map[string]*budget         // by namespace and name
+	policies   map[string]map[string]labels.Selector // of NetworkPolicies, likewise
 	claims     claims
 	snapshots  snapshots
 	services   services
@@ -65,7 +67,8 @@ func newIndex(node string) index {
 		nodes: map[string]state.Node{}, workloads: map[crdt.UID]*state.Workload{}, byKey: map[state.Key]crdt.UID{},
 		slots: map[crdt.UID]map[int]state.Slot{}, revisions: map[crdt.UID]map[string]revision{},
 		podMeta: map[string]podMeta{}, budgets: map[string]map[string]*budget{}, services: newServices(), claims: newClaims(), snapshots: snapshots{state.NewBearers(), map[state.Key]*state.Snapshot{}}, retired: map[crdt.UID]bool{}, losers: map[crdt.UID]state.Key{},
-		jobs: jobTimes{}, crons: map[crdt.UID]*state.CronJob{}, owned: map[crdt.UID]map[crdt.UID]owned{}, touched: map[crdt.UID]bool{}, keys: map[state.Key]bool{},
+		policies: map[string]map[string]labels.Selector{},
+		jobs:     jobTimes{}, crons: map[crdt.UID]*state.CronJob{}, owned: map[crdt.UID]map[crdt.UID]owned{}, touched: map[crdt.UID]bool{}, keys: map[state.Key]bool{},
 	}
 }
 
@@ -115,7 +118,7 @@ var reindexers = map[string]reindexer{
 	state.Claims: (*Core).reindexClaim, state.Volumes: (*Core).reindexVolume, state.Snapshots: (*Core).reindexSnapshot,
 	state.Budgets: inIndex((*index).reindexBudget, aView), state.Services: inIndex((*index).reindexService, aView),
 	state.Endpoints: inIndex((*index).reindexBacking, aView), state.EndpointSlices: inIndex((*index).reindexBacking, aView),
-	state.Autoscalers: (*Core).reindexAutoscaler,
+	state.Autoscalers: (*Core).reindexAutoscaler, state.NetworkPolicies: inIndex((*index).reindexPolicy, aNetworkPolicy),
 	state.Members: func(c *Core, key state.Key, _ *crdt.Record) error {
 		c.reindexMember(key)
 		return nil
@@ -338,5 +341,18 @@ func (x *index) reindexPriority(key state.Key, rec *crdt.Record) error {
 	}
 	_, _, name := key.Split()
 	x.priorities.Put(name, class, ok)
+	return nil
+}
+
+func (x *index) reindexPolicy(key state.Key, rec *crdt.Record) error {
+	selector, err := state.DecodePolicySelector(key, rec)
+	if err != nil {
+		return err
+	}
+	if _, namespace, name := key.Split(); selector == nil {
+		dropPart(x.policies, namespace, name)
+	} else {
+		setPart(x.policies, namespace, name, selector)
+	}
 	return nil
 }

@@ -76,6 +76,12 @@ func (c *Core) await(key state.Key, live *crdt.Object, delta map[string][]byte) 
 		return fmt.Errorf("%w: PersistentVolumes are not supported by the version of holon on %s, which would start their pods with "+
 			"empty volumes; update it there first, see holon status", ErrInvalid, strings.Join(old, ", "))
 	}
+	if key.Resource() == state.NetworkPolicies && live == nil {
+		if old := c.tooOld(state.PoliciesLevel); len(old) > 0 {
+			return fmt.Errorf("%w: NetworkPolicies are not supported by the version of holon on %s, which would start their pods "+
+				"unprotected; update it there first, see holon status", ErrInvalid, strings.Join(old, ", "))
+		}
+	}
 	if !state.Plans(key.Resource()) {
 		return nil
 	}

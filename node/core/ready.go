@@ -87,6 +87,7 @@ type Host struct {
 	DiskError    string // why this node cannot store anything; empty: it can
 	Wall         int64  // the wall clock, in milliseconds since 1970; 0: unknown. See ClusterTime
 	Spare        Spare
+	Enforcement  state.Enforcement
 	// Network is where its data path listens for Services; zero: it has none.
 	Network network.Place
 	Unheard []string // see state.NodeStatus

@@ -133,11 +133,11 @@ func (c *Core) over(run *state.RunStatus) bool {
 }
 
 // roomFor reports whether a node, by its own word, has room and ports for a
-// revision of a slot beside all that it has not refused. What cannot be judged
+// revision of a slot beside all that it has not refused, and can enforce its policies. What cannot be judged
 // here counts as in the way.
 func (c *Core) roomFor(s *state.NodeStatus, slot state.SlotID, revision string) bool {
 	template := c.index.template(slot.Workload, revision)
-	if s == nil || template == nil {
+	if s == nil || template == nil || !s.Enforcement.Able && c.isolated(c.index.workloads[slot.Workload], slot, revision) {
 		return false
 	}
 	free, want := s.Allocatable, state.HostPorts(&template.Spec, s.HostPortsOnly)

@@ -168,7 +168,7 @@ func (c *Core) touchNode(node string, before, after *state.NodeStatus, all bool)
 // sameNode reports whether two statuses say the same of what every plan depends on.
 func sameNode(a, b *state.NodeStatus) bool {
 	return a.Draining == b.Draining && a.Allocatable == b.Allocatable && a.HostPortsOnly == b.HostPortsOnly &&
-		a.OS == b.OS && a.Arch == b.Arch && a.Level == b.Level && slices.Equal(a.Conditions, b.Conditions)
+		a.OS == b.OS && a.Arch == b.Arch && a.Level == b.Level && a.Enforcement == b.Enforcement && slices.Equal(a.Conditions, b.Conditions)
 }
 
 func (c *Core) sendStatus(to ...p2p.PeerID) {
@@ -264,7 +264,7 @@ func (c *Core) describe() *state.NodeStatus {
 	}
 	s.Conditions = c.since(slices.Concat(c.pressure.Conditions(), c.members.clone.Conditions(), []state.Condition{ready}))
 	s.Runs, s.Copies, s.Lacks = c.reportRuns(), c.reportCopies(), c.reportLacks()
-	s.Scaled, s.Unheard = c.reportScaled(), h.Unheard
+	s.Scaled, s.Unheard, s.Enforcement = c.reportScaled(), h.Unheard, h.Enforcement
 	if c.cfg.ServiceRange != state.ServiceRange {
 		s.Range = c.cfg.ServiceRange.String()
 	}

@@ -93,12 +93,12 @@ func (j *Judge) Between(from, to Party, protocol string, port uint16) error {
 		return nil
 	}
 	if client >= 0 {
-		if egress := &j.policy.Pods[client].Egress; !j.allows(egress, server, to.Address, protocol, port) {
+		if egress := &j.policy.Pods[client].Egress; !j.policy.Allows(egress, server, to.Address, protocol, port) {
 			return denied("egress from", from, egress)
 		}
 	}
 	if server >= 0 {
-		if ingress := &j.policy.Pods[server].Ingress; !j.allows(ingress, client, from.Address, protocol, port) {
+		if ingress := &j.policy.Pods[server].Ingress; !j.policy.Allows(ingress, client, from.Address, protocol, port) {
 			return denied("ingress to", to, ingress)
 		}
 	}
@@ -114,12 +114,6 @@ func (j *Judge) index(p Party) int {
 		return i
 	}
 	return -1
-}
-
-func (j *Judge) allows(i *Isolation, peer int, a netip.Addr, protocol string, port uint16) bool {
-	return !i.Isolated() || slices.ContainsFunc(i.Allows, func(r PolicyRule) bool {
-		return r.Covers(protocol, port) && j.policy.Groups[r.Group].Has(peer, a)
-	})
 }
 
 func denied(direction string, pod Party, i *Isolation) error {

@@ -63,6 +63,7 @@ type Problem struct {
 	Ingress         bool   `json:",omitempty"` // it is about one, and not about a Service
 	Overlay         bool   `json:",omitempty"` // it is about the pod network
 	Unheard         string `json:",omitempty"` // the peer to which there is no tunnel
+	Policy          bool   `json:",omitempty"` // the kernel does not enforce Update.Policy
 	Text            string
 }
 

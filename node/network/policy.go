@@ -14,6 +14,13 @@ type Policy struct {
 	Groups    []Group      `json:",omitempty"`
 }
 
+// Allows reports whether one direction of a pod is open to a peer; see Group.Has.
+func (p *Policy) Allows(i *Isolation, peer int, a netip.Addr, protocol string, port uint16) bool {
+	return !i.Isolated() || slices.ContainsFunc(i.Allows, func(r PolicyRule) bool {
+		return r.Covers(protocol, port) && p.Groups[r.Group].Has(peer, a)
+	})
+}
+
 // Party is one end of a connection: a pod, a node itself (no Pod), or something outside the cluster (no Node either).
 type Party struct {
 	Node, Namespace, Pod string     `json:",omitempty"`

@@ -115,7 +115,7 @@ func (r *Runtime) createPod(ctx context.Context, spec runtime.Spec) (*podView, e
 	return v, err
 }
 
-// startSandbox makes the pod's network run and returns its address.
+// startSandbox makes the pod's network run, has it protected, and returns its address.
 func (r *Runtime) startSandbox(ctx context.Context, spec runtime.Spec, v *podView) (string, error) {
 	if v.infra == nil {
 		return "", failed("start pod "+podName(v.run), errors.New("its infra container is gone; stop the pod and start it again"))
@@ -138,7 +138,14 @@ func (r *Runtime) startSandbox(ctx context.Context, spec runtime.Spec, v *podVie
 		}
 		v.infra = again.infra
 	}
-	return r.podIP(ctx, v)
+	ip, err := r.podIP(ctx, v)
+	if err != nil || spec.Protect == nil {
+		return ip, err
+	}
+	if err := spec.Protect(ctx, ip); err != nil {
+		return "", failed("start pod "+spec.Name, err)
+	}
+	return ip, nil
 }
 
 // namePorts adds the ports that a pod publishes, which Podman's words leave

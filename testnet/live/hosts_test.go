@@ -43,6 +43,7 @@ func TestHosts(t *testing.T) {
 			play("services", p.services)
 			play("pod network", p.podNetwork)
 			play("shop", p.shop)
+			play("policies", p.policies)
 			play("lies", p.lies)
 			play("replacement", p.replacement)
 			play("busy", p.busy)

@@ -29,6 +29,7 @@ var Groups = map[string]string{
 	"k8s.io/api/core/v1.VolumeNodeAffinity":         "its terms are read together",
 	"k8s.io/api/core/v1.ObjectReference":            "the name of one object with the UID of another is neither",
 	"k8s.io/api/coordination/v1.LeaseSpec":          "who holds it, since when and for how long: one claim",
+	"k8s.io/api/networking/v1.NetworkPolicySpec":    "rules for the other side's pods would allow what neither side meant",
 }
 
 // Choices are the types in which one field excludes another. Whose text changes one says all of

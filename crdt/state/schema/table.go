@@ -242,97 +242,101 @@ var types = [...]Type{
 	127: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 128}}},
 	// v1.NamespaceSpec
 	128: {Kind: Struct, named: []field{{"finalizers", 1}}},
-	// v1.Node
+	// v1.NetworkPolicy
 	129: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 130}}},
+	// v1.NetworkPolicySpec
+	130: {Kind: Struct, Whole: true, named: []field{{"egress", 1}, {"ingress", 1}, {"podSelector", 1}, {"policyTypes", 1}}},
+	// v1.Node
+	131: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 132}}},
 	// v1.NodeSpec
-	130: {Kind: Struct, named: []field{{"configSource", 131}, {"externalID", 0}, {"podCIDR", 0}, {"podCIDRs", 6}, {"providerID", 0}, {"taints", 1}, {"unschedulable", 0}}},
+	132: {Kind: Struct, named: []field{{"configSource", 133}, {"externalID", 0}, {"podCIDR", 0}, {"podCIDRs", 6}, {"providerID", 0}, {"taints", 1}, {"unschedulable", 0}}},
 	// v1.NodeConfigSource
-	131: {Kind: Struct, named: []field{{"configMap", 132}}},
+	133: {Kind: Struct, named: []field{{"configMap", 134}}},
 	// v1.ConfigMapNodeConfigSource
-	132: {Kind: Struct, named: []field{{"kubeletConfigKey", 0}, {"name", 0}, {"namespace", 0}, {"resourceVersion", 0}, {"uid", 0}}},
+	134: {Kind: Struct, named: []field{{"kubeletConfigKey", 0}, {"name", 0}, {"namespace", 0}, {"resourceVersion", 0}, {"uid", 0}}},
 	// v1.PersistentVolumeClaim
-	133: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 50}}},
+	135: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 50}}},
 	// v1.PersistentVolume
-	134: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 135}}},
+	136: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 137}}},
 	// v1.PersistentVolumeSpec
-	135: {Kind: Struct, named: []field{{"accessModes", 1}, {"awsElasticBlockStore", 23}, {"azureDisk", 41}, {"azureFile", 142}, {"capacity", 4}, {"cephfs", 140}, {"cinder", 139}, {"claimRef", 147}, {"csi", 146}, {"fc", 36}, {"flexVolume", 141}, {"flocker", 34}, {"gcePersistentDisk", 22}, {"glusterfs", 136}, {"hostPath", 20}, {"iscsi", 138}, {"local", 144}, {"mountOptions", 1}, {"nfs", 26}, {"nodeAffinity", 148}, {"persistentVolumeReclaimPolicy", 0}, {"photonPersistentDisk", 42}, {"portworxVolume", 44}, {"quobyte", 40}, {"rbd", 137}, {"scaleIO", 143}, {"storageClassName", 0}, {"storageos", 145}, {"volumeAttributesClassName", 0}, {"volumeMode", 0}, {"vsphereVolume", 39}}},
+	137: {Kind: Struct, named: []field{{"accessModes", 1}, {"awsElasticBlockStore", 23}, {"azureDisk", 41}, {"azureFile", 144}, {"capacity", 4}, {"cephfs", 142}, {"cinder", 141}, {"claimRef", 149}, {"csi", 148}, {"fc", 36}, {"flexVolume", 143}, {"flocker", 34}, {"gcePersistentDisk", 22}, {"glusterfs", 138}, {"hostPath", 20}, {"iscsi", 140}, {"local", 146}, {"mountOptions", 1}, {"nfs", 26}, {"nodeAffinity", 150}, {"persistentVolumeReclaimPolicy", 0}, {"photonPersistentDisk", 42}, {"portworxVolume", 44}, {"quobyte", 40}, {"rbd", 139}, {"scaleIO", 145}, {"storageClassName", 0}, {"storageos", 147}, {"volumeAttributesClassName", 0}, {"volumeMode", 0}, {"vsphereVolume", 39}}},
 	// v1.GlusterfsPersistentVolumeSource
-	136: {Kind: Struct, named: []field{{"endpoints", 0}, {"endpointsNamespace", 0}, {"path", 0}, {"readOnly", 0}}},
+	138: {Kind: Struct, named: []field{{"endpoints", 0}, {"endpointsNamespace", 0}, {"path", 0}, {"readOnly", 0}}},
 	// v1.RBDPersistentVolumeSource
-	137: {Kind: Struct, named: []field{{"fsType", 0}, {"image", 0}, {"keyring", 0}, {"monitors", 1}, {"pool", 0}, {"readOnly", 0}, {"secretRef", 1}, {"user", 0}}},
+	139: {Kind: Struct, named: []field{{"fsType", 0}, {"image", 0}, {"keyring", 0}, {"monitors", 1}, {"pool", 0}, {"readOnly", 0}, {"secretRef", 1}, {"user", 0}}},
 	// v1.ISCSIPersistentVolumeSource
-	138: {Kind: Struct, named: []field{{"chapAuthDiscovery", 0}, {"chapAuthSession", 0}, {"fsType", 0}, {"initiatorName", 0}, {"iqn", 0}, {"iscsiInterface", 0}, {"lun", 0}, {"portals", 1}, {"readOnly", 0}, {"secretRef", 1}, {"targetPortal", 0}}},
+	140: {Kind: Struct, named: []field{{"chapAuthDiscovery", 0}, {"chapAuthSession", 0}, {"fsType", 0}, {"initiatorName", 0}, {"iqn", 0}, {"iscsiInterface", 0}, {"lun", 0}, {"portals", 1}, {"readOnly", 0}, {"secretRef", 1}, {"targetPortal", 0}}},
 	// v1.CinderPersistentVolumeSource
-	139: {Kind: Struct, named: []field{{"fsType", 0}, {"readOnly", 0}, {"secretRef", 1}, {"volumeID", 0}}},
+	141: {Kind: Struct, named: []field{{"fsType", 0}, {"readOnly", 0}, {"secretRef", 1}, {"volumeID", 0}}},
 	// v1.CephFSPersistentVolumeSource
-	140: {Kind: Struct, named: []field{{"monitors", 1}, {"path", 0}, {"readOnly", 0}, {"secretFile", 0}, {"secretRef", 1}, {"user", 0}}},
+	142: {Kind: Struct, named: []field{{"monitors", 1}, {"path", 0}, {"readOnly", 0}, {"secretFile", 0}, {"secretRef", 1}, {"user", 0}}},
 	// v1.FlexPersistentVolumeSource
-	141: {Kind: Struct, named: []field{{"driver", 0}, {"fsType", 0}, {"options", 4}, {"readOnly", 0}, {"secretRef", 1}}},
+	143: {Kind: Struct, named: []field{{"driver", 0}, {"fsType", 0}, {"options", 4}, {"readOnly", 0}, {"secretRef", 1}}},
 	// v1.AzureFilePersistentVolumeSource
-	142: {Kind: Struct, named: []field{{"readOnly", 0}, {"secretName", 0}, {"secretNamespace", 0}, {"shareName", 0}}},
+	144: {Kind: Struct, named: []field{{"readOnly", 0}, {"secretName", 0}, {"secretNamespace", 0}, {"shareName", 0}}},
 	// v1.ScaleIOPersistentVolumeSource
-	143: {Kind: Struct, named: []field{{"fsType", 0}, {"gateway", 0}, {"protectionDomain", 0}, {"readOnly", 0}, {"secretRef", 1}, {"sslEnabled", 0}, {"storageMode", 0}, {"storagePool", 0}, {"system", 0}, {"volumeName", 0}}},
+	145: {Kind: Struct, named: []field{{"fsType", 0}, {"gateway", 0}, {"protectionDomain", 0}, {"readOnly", 0}, {"secretRef", 1}, {"sslEnabled", 0}, {"storageMode", 0}, {"storagePool", 0}, {"system", 0}, {"volumeName", 0}}},
 	// v1.LocalVolumeSource
-	144: {Kind: Struct, named: []field{{"fsType", 0}, {"path", 0}}},
+	146: {Kind: Struct, named: []field{{"fsType", 0}, {"path", 0}}},
 	// v1.StorageOSPersistentVolumeSource
-	145: {Kind: Struct, named: []field{{"fsType", 0}, {"readOnly", 0}, {"secretRef", 1}, {"volumeName", 0}, {"volumeNamespace", 0}}},
+	147: {Kind: Struct, named: []field{{"fsType", 0}, {"readOnly", 0}, {"secretRef", 1}, {"volumeName", 0}, {"volumeNamespace", 0}}},
 	// v1.CSIPersistentVolumeSource
-	146: {Kind: Struct, named: []field{{"controllerExpandSecretRef", 1}, {"controllerPublishSecretRef", 1}, {"driver", 0}, {"fsType", 0}, {"nodeExpandSecretRef", 1}, {"nodePublishSecretRef", 1}, {"nodeStageSecretRef", 1}, {"readOnly", 0}, {"volumeAttributes", 4}, {"volumeHandle", 0}}},
+	148: {Kind: Struct, named: []field{{"controllerExpandSecretRef", 1}, {"controllerPublishSecretRef", 1}, {"driver", 0}, {"fsType", 0}, {"nodeExpandSecretRef", 1}, {"nodePublishSecretRef", 1}, {"nodeStageSecretRef", 1}, {"readOnly", 0}, {"volumeAttributes", 4}, {"volumeHandle", 0}}},
 	// v1.ObjectReference
-	147: {Kind: Struct, Whole: true, named: []field{{"apiVersion", 0}, {"fieldPath", 0}, {"kind", 0}, {"name", 0}, {"namespace", 0}, {"resourceVersion", 0}, {"uid", 0}}},
+	149: {Kind: Struct, Whole: true, named: []field{{"apiVersion", 0}, {"fieldPath", 0}, {"kind", 0}, {"name", 0}, {"namespace", 0}, {"resourceVersion", 0}, {"uid", 0}}},
 	// v1.VolumeNodeAffinity
-	148: {Kind: Struct, Whole: true, named: []field{{"required", 1}}},
+	150: {Kind: Struct, Whole: true, named: []field{{"required", 1}}},
 	// v1.PodDisruptionBudget
-	149: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 150}}},
+	151: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 152}}},
 	// v1.PodDisruptionBudgetSpec
-	150: {Kind: Struct, named: []field{{"maxUnavailable", 0}, {"minAvailable", 0}, {"selector", 1}, {"unhealthyPodEvictionPolicy", 0}}},
+	152: {Kind: Struct, named: []field{{"maxUnavailable", 0}, {"minAvailable", 0}, {"selector", 1}, {"unhealthyPodEvictionPolicy", 0}}},
 	// v1.Pod
-	151: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 18}}},
+	153: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 18}}},
 	// v1.PriorityClass
-	152: {Kind: Struct, named: []field{{"apiVersion", 0}, {"description", 0}, {"globalDefault", 0}, {"kind", 0}, {"metadata", 3}, {"preemptionPolicy", 0}, {"value", 0}}},
+	154: {Kind: Struct, named: []field{{"apiVersion", 0}, {"description", 0}, {"globalDefault", 0}, {"kind", 0}, {"metadata", 3}, {"preemptionPolicy", 0}, {"value", 0}}},
 	// v1.ReplicaSet
-	153: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 154}}},
-	// v1.ReplicaSetSpec
-	154: {Kind: Struct, named: []field{{"minReadySeconds", 0}, {"replicas", 0}, {"selector", 1}, {"template", 17}}},
-	// v1.ReplicationController
 	155: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 156}}},
-	// v1.ReplicationControllerSpec
+	// v1.ReplicaSetSpec
 	156: {Kind: Struct, named: []field{{"minReadySeconds", 0}, {"replicas", 0}, {"selector", 1}, {"template", 17}}},
+	// v1.ReplicationController
+	157: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 158}}},
+	// v1.ReplicationControllerSpec
+	158: {Kind: Struct, named: []field{{"minReadySeconds", 0}, {"replicas", 0}, {"selector", 1}, {"template", 17}}},
 	// v1.RoleBinding
-	157: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"roleRef", 1}, {"subjects", 1}}},
+	159: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"roleRef", 1}, {"subjects", 1}}},
 	// v1.Role
-	158: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"rules", 1}}},
+	160: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"rules", 1}}},
 	// v1.Secret
-	159: {Kind: Struct, named: []field{{"apiVersion", 0}, {"data", 4}, {"immutable", 0}, {"kind", 0}, {"metadata", 3}, {"stringData", 4}, {"type", 0}}},
+	161: {Kind: Struct, named: []field{{"apiVersion", 0}, {"data", 4}, {"immutable", 0}, {"kind", 0}, {"metadata", 3}, {"stringData", 4}, {"type", 0}}},
 	// v1.ServiceAccount
-	160: {Kind: Struct, named: []field{{"apiVersion", 0}, {"automountServiceAccountToken", 0}, {"imagePullSecrets", 1}, {"kind", 0}, {"metadata", 3}, {"secrets", 86}}},
+	162: {Kind: Struct, named: []field{{"apiVersion", 0}, {"automountServiceAccountToken", 0}, {"imagePullSecrets", 1}, {"kind", 0}, {"metadata", 3}, {"secrets", 86}}},
 	// v1.Service
-	161: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 162}}},
+	163: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 164}}},
 	// v1.ServiceSpec
-	162: {Kind: Struct, named: []field{{"allocateLoadBalancerNodePorts", 0}, {"clusterIP", 0}, {"clusterIPs", 1}, {"externalIPs", 1}, {"externalName", 0}, {"externalTrafficPolicy", 0}, {"healthCheckNodePort", 0}, {"internalTrafficPolicy", 0}, {"ipFamilies", 1}, {"ipFamilyPolicy", 0}, {"loadBalancerClass", 0}, {"loadBalancerIP", 0}, {"loadBalancerSourceRanges", 1}, {"ports", 164}, {"publishNotReadyAddresses", 0}, {"selector", 1}, {"sessionAffinity", 0}, {"sessionAffinityConfig", 165}, {"trafficDistribution", 0}, {"type", 0}}},
+	164: {Kind: Struct, named: []field{{"allocateLoadBalancerNodePorts", 0}, {"clusterIP", 0}, {"clusterIPs", 1}, {"externalIPs", 1}, {"externalName", 0}, {"externalTrafficPolicy", 0}, {"healthCheckNodePort", 0}, {"internalTrafficPolicy", 0}, {"ipFamilies", 1}, {"ipFamilyPolicy", 0}, {"loadBalancerClass", 0}, {"loadBalancerIP", 0}, {"loadBalancerSourceRanges", 1}, {"ports", 166}, {"publishNotReadyAddresses", 0}, {"selector", 1}, {"sessionAffinity", 0}, {"sessionAffinityConfig", 167}, {"trafficDistribution", 0}, {"type", 0}}},
 	// v1.ServicePort
-	163: {Kind: Struct, Whole: true, named: []field{{"appProtocol", 0}, {"name", 0}, {"nodePort", 0}, {"port", 0}, {"protocol", 0}, {"targetPort", 0}}},
-	164: {Kind: ListMap, elem: 163, keys: "port,protocol"},
+	165: {Kind: Struct, Whole: true, named: []field{{"appProtocol", 0}, {"name", 0}, {"nodePort", 0}, {"port", 0}, {"protocol", 0}, {"targetPort", 0}}},
+	166: {Kind: ListMap, elem: 165, keys: "port,protocol"},
 	// v1.SessionAffinityConfig
-	165: {Kind: Struct, Whole: true, named: []field{{"clientIP", 166}}},
+	167: {Kind: Struct, Whole: true, named: []field{{"clientIP", 168}}},
 	// v1.ClientIPConfig
-	166: {Kind: Struct, named: []field{{"timeoutSeconds", 0}}},
+	168: {Kind: Struct, named: []field{{"timeoutSeconds", 0}}},
 	// v1.StatefulSet
-	167: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 168}}},
+	169: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 170}}},
 	// v1.StatefulSetSpec
-	168: {Kind: Struct, named: []field{{"minReadySeconds", 0}, {"ordinals", 172}, {"persistentVolumeClaimRetentionPolicy", 171}, {"podManagementPolicy", 0}, {"replicas", 0}, {"revisionHistoryLimit", 0}, {"selector", 1}, {"serviceName", 0}, {"template", 17}, {"updateStrategy", 169}, {"volumeClaimTemplates", 1}}},
+	170: {Kind: Struct, named: []field{{"minReadySeconds", 0}, {"ordinals", 174}, {"persistentVolumeClaimRetentionPolicy", 173}, {"podManagementPolicy", 0}, {"replicas", 0}, {"revisionHistoryLimit", 0}, {"selector", 1}, {"serviceName", 0}, {"template", 17}, {"updateStrategy", 171}, {"volumeClaimTemplates", 1}}},
 	// v1.StatefulSetUpdateStrategy
-	169: {Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", 170}, {"type", 0}}},
+	171: {Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", 172}, {"type", 0}}},
 	// v1.RollingUpdateStatefulSetStrategy
-	170: {Kind: Struct, named: []field{{"maxUnavailable", 0}, {"partition", 0}}},
+	172: {Kind: Struct, named: []field{{"maxUnavailable", 0}, {"partition", 0}}},
 	// v1.StatefulSetPersistentVolumeClaimRetentionPolicy
-	171: {Kind: Struct, named: []field{{"whenDeleted", 0}, {"whenScaled", 0}}},
+	173: {Kind: Struct, named: []field{{"whenDeleted", 0}, {"whenScaled", 0}}},
 	// v1.StatefulSetOrdinals
-	172: {Kind: Struct, named: []field{{"start", 0}}},
+	174: {Kind: Struct, named: []field{{"start", 0}}},
 	// v1.StorageClass
-	173: {Kind: Struct, named: []field{{"allowVolumeExpansion", 0}, {"allowedTopologies", 1}, {"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"mountOptions", 1}, {"parameters", 4}, {"provisioner", 0}, {"reclaimPolicy", 0}, {"volumeBindingMode", 0}}},
+	175: {Kind: Struct, named: []field{{"allowVolumeExpansion", 0}, {"allowedTopologies", 1}, {"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"mountOptions", 1}, {"parameters", 4}, {"provisioner", 0}, {"reclaimPolicy", 0}, {"volumeBindingMode", 0}}},
 	// snapshots.holon.dev
-	174: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 1}}},
+	176: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 1}}},
 }
 
 var roots = [...]root{
@@ -350,20 +354,21 @@ var roots = [...]root{
 	{"jobs.batch", 124},
 	{"leases.coordination.k8s.io", 125},
 	{"namespaces", 127},
-	{"nodes", 129},
-	{"persistentvolumeclaims", 133},
-	{"persistentvolumes", 134},
-	{"poddisruptionbudgets.policy", 149},
-	{"pods", 151},
-	{"priorityclasses.scheduling.k8s.io", 152},
-	{"replicasets.apps", 153},
-	{"replicationcontrollers", 155},
-	{"rolebindings.rbac.authorization.k8s.io", 157},
-	{"roles.rbac.authorization.k8s.io", 158},
-	{"secrets", 159},
-	{"serviceaccounts", 160},
-	{"services", 161},
-	{"snapshots.holon.dev", 174},
-	{"statefulsets.apps", 167},
-	{"storageclasses.storage.k8s.io", 173},
+	{"networkpolicies.networking.k8s.io", 129},
+	{"nodes", 131},
+	{"persistentvolumeclaims", 135},
+	{"persistentvolumes", 136},
+	{"poddisruptionbudgets.policy", 151},
+	{"pods", 153},
+	{"priorityclasses.scheduling.k8s.io", 154},
+	{"replicasets.apps", 155},
+	{"replicationcontrollers", 157},
+	{"rolebindings.rbac.authorization.k8s.io", 159},
+	{"roles.rbac.authorization.k8s.io", 160},
+	{"secrets", 161},
+	{"serviceaccounts", 162},
+	{"services", 163},
+	{"snapshots.holon.dev", 176},
+	{"statefulsets.apps", 169},
+	{"storageclasses.storage.k8s.io", 175},
 }

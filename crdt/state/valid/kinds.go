@@ -53,6 +53,9 @@ var rules = map[string]Rules{
 	"leases.coordination.k8s.io":       {New: of[coordinationv1.Lease], Whole: on(Lease)},
 	"ingresses.networking.k8s.io":      {New: of[networkingv1.Ingress], Whole: on(Ingress)},
 	"ingressclasses.networking.k8s.io": {New: of[networkingv1.IngressClass], Whole: on(IngressClass), Update: onUpdate(IngressClassUpdate)},
+	"networkpolicies.networking.k8s.io": {
+		New: of[networkingv1.NetworkPolicy], Default: by(DefaultNetworkPolicy), Whole: on(NetworkPolicy),
+	},
 	"horizontalpodautoscalers.autoscaling": {
 		New: of[autoscalingv2.HorizontalPodAutoscaler], Default: by(DefaultAutoscaler), Whole: on(Autoscaler),
 	},

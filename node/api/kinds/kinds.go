@@ -125,7 +125,8 @@ var ScaleKind = schema.GroupVersionKind{Group: "autoscaling", Version: "v1", Kin
 
 // All is everything that is served, in the order of discovery.
 var All = slices.Concat(ordinaryKinds, grantKinds, reviewKinds, []*Kind{
-	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, eventsKind, serviceAccountKind, leaseKind, claimKind, volumeKind, storageClassKind,
+	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, networkPolicyKind,
+	eventsKind, serviceAccountKind, leaseKind, claimKind, volumeKind, storageClassKind,
 	autoscalerKind, oldAutoscalerKind, revocationKind, snapshotKind, ConflictKind, nodeMetricsKind, podMetricsKind,
 })
 

@@ -23,7 +23,7 @@ var viewed = []rbacv1.PolicyRule{
 	{APIGroups: []string{"batch"}, Verbs: readVerbs, Resources: []string{"cronjobs", "jobs"}},
 	{APIGroups: []string{"events.k8s.io"}, Verbs: readVerbs, Resources: []string{"events"}},
 	{APIGroups: []string{"discovery.k8s.io"}, Verbs: readVerbs, Resources: []string{"endpointslices"}},
-	{APIGroups: []string{"networking.k8s.io"}, Verbs: readVerbs, Resources: []string{"ingresses"}},
+	{APIGroups: []string{"networking.k8s.io"}, Verbs: readVerbs, Resources: []string{"ingresses", "networkpolicies"}},
 	{APIGroups: []string{"policy"}, Verbs: readVerbs, Resources: []string{"poddisruptionbudgets"}},
 	{APIGroups: []string{"metrics.k8s.io"}, Verbs: readVerbs, Resources: []string{"pods"}},
 	{APIGroups: []string{"holon.dev"}, Verbs: []string{"get"}, Resources: []string{"status", "why"}},
@@ -42,7 +42,7 @@ var edited = []rbacv1.PolicyRule{
 	{APIGroups: []string{"apps"}, Verbs: writeVerbs, Resources: []string{
 		"daemonsets", "deployments", "deployments/scale", "replicasets", "statefulsets", "statefulsets/scale",
 	}},
-	{APIGroups: []string{"networking.k8s.io"}, Verbs: writeVerbs, Resources: []string{"ingresses"}},
+	{APIGroups: []string{"networking.k8s.io"}, Verbs: writeVerbs, Resources: []string{"ingresses", "networkpolicies"}},
 	{APIGroups: []string{"events.k8s.io"}, Verbs: writeVerbs, Resources: []string{"events"}},
 	{APIGroups: []string{"batch"}, Verbs: writeVerbs, Resources: []string{"cronjobs", "jobs"}},
 	{APIGroups: []string{"policy"}, Verbs: writeVerbs, Resources: []string{"poddisruptionbudgets"}},

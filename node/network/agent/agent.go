@@ -54,6 +54,7 @@ type (
 		Known   []network.Service `json:",omitempty"`
 		HTTP    *network.HTTP     `json:",omitempty"`
 		Overlay *network.Overlay  `json:",omitempty"`
+		Policy  *network.Policy   `json:",omitempty"`
 	}
 	answer struct {
 		Problems []network.Problem `json:",omitempty"`
@@ -85,7 +86,7 @@ func Run(ctx context.Context, cfg Config) error {
 			conns.Go(func() { p.serve(ctx, c) })
 		}
 	})
-	replaced := watch(ctx, cfg.Socket, own)
+	replaced := watch(ctx, cfg.Socket, own, p.keepEnforcing)
 	_ = l.Close()
 	if replaced {
 		stop()
@@ -122,8 +123,8 @@ func takeSocket(socket string) (*net.UnixListener, os.FileInfo, error) {
 	return l, own, nil
 }
 
-// watch returns once the socket is not the agent's own, and whether there is another one.
-func watch(ctx context.Context, socket string, own os.FileInfo) (replaced bool) {
+// watch returns once the socket is not the agent's own, and whether there is another one. Until then it calls tend with each look.
+func watch(ctx context.Context, socket string, own os.FileInfo, tend func()) (replaced bool) {
 	for {
 		now, err := os.Stat(socket)
 		switch {
@@ -132,6 +133,7 @@ func watch(ctx context.Context, socket string, own os.FileInfo) (replaced bool) 
 		case err == nil && !os.SameFile(own, now):
 			return true
 		}
+		tend()
 		select {
 		case <-ctx.Done():
 			return false
@@ -154,6 +156,9 @@ type path struct {
 	pods  pods
 	owned net.Listener // see own
 	ended bool
+
+	policy *network.Policy // as it was told last
+	filter nft.Policies
 }
 
 func (p *path) serve(ctx context.Context, c net.Conn) {
@@ -185,7 +190,7 @@ func (p *path) serve(ctx context.Context, c net.Conn) {
 func (p *path) greeting() hello {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return hello{p.cfg.Version, p.table.Services(), p.pages.told, p.pods.told()}
+	return hello{p.cfg.Version, p.table.Services(), p.pages.told, p.pods.told(), p.policy}
 }
 
 func (p *path) describe() string {
@@ -209,7 +214,9 @@ func (p *path) Apply(ctx context.Context, u network.Update) ([]network.Problem, 
 	if err := p.settle(u.Place); err != nil {
 		return nil, err
 	}
+	unenforced := p.enforce(&u)
 	problems, err := p.proxy.Apply(ctx, u)
+	problems = append(unenforced, problems...)
 	p.fast.Apply(&u)
 	problems = append(problems, p.pages.apply(ctx, &u, &p.place)...)
 	problems = append(problems, p.applyPods(&u)...)
@@ -224,6 +231,7 @@ func (p *path) settle(place network.Place) (err error) {
 		p.dns.Close()
 		p.dns = nil
 		disown(&p.owned)
+		p.stopEnforcing()
 		_ = route.Release(p.place.Local)
 	}
 	if p.owned == nil {
@@ -270,6 +278,9 @@ func (p *path) end() {
 	}
 	if !p.place.Local.IsValid() {
 		return
+	}
+	if exists(p.cfg.Socket) != nil { // else a signal ends this process, and the pods run on
+		p.stopEnforcing()
 	}
 	if err := route.Release(p.place.Local); err != nil {
 		p.cfg.Log.Warn("the range of Services stays this host's own", "error", err)

@@ -33,6 +33,7 @@ type Client struct {
 	known   network.Services
 	http    *network.HTTP    // as it was told last
 	overlay *network.Overlay // likewise
+	policy  *network.Policy  // likewise
 	path    string
 }
 
@@ -42,7 +43,7 @@ func (c *Client) Path() string { return c.path }
 // Apply implements network.Network. An agent that is new is told everything, also what the one before it
 // knew: a daemon that has just begun does not know as much yet.
 func (c *Client) Apply(ctx context.Context, u network.Update) ([]network.Problem, error) {
-	c.http, c.overlay = cmp.Or(u.HTTP, c.http), cmp.Or(u.Overlay, c.overlay)
+	c.http, c.overlay, c.policy = cmp.Or(u.HTTP, c.http), cmp.Or(u.Overlay, c.overlay), cmp.Or(u.Policy, c.policy)
 	if c.conn != nil {
 		c.known.Learn(&u)
 		problems, err := c.tell(u)
@@ -55,7 +56,7 @@ func (c *Client) Apply(ctx context.Context, u network.Update) ([]network.Problem
 		return nil, err
 	}
 	c.known.Learn(&u)
-	u.HTTP, u.Overlay = c.http, c.overlay
+	u.HTTP, u.Overlay, u.Policy = c.http, c.overlay, c.policy
 	u.Whole, u.Services = true, c.known.List()
 	return c.tell(u)
 }
@@ -129,7 +130,7 @@ func (c *Client) greet(ctx context.Context) error {
 		c.known.Learn(&network.Update{Services: first.Known})
 	}
 	if err == nil {
-		c.http, c.overlay = cmp.Or(c.http, first.HTTP), cmp.Or(c.overlay, first.Overlay)
+		c.http, c.overlay, c.policy = cmp.Or(c.http, first.HTTP), cmp.Or(c.overlay, first.Overlay), cmp.Or(c.policy, first.Policy)
 	}
 	if err == nil && first.Version != c.Version {
 		err = fmt.Errorf("it is of version %s", first.Version)

@@ -120,6 +120,7 @@ func (l *lab) pod() labPod {
 	shell(l.t, fmt.Sprintf("ip link add %s master podman0 up type veth peer eth0 netns %d", p.Pod, thread))
 	p.inside(func() {
 		shell(l.t, fmt.Sprintf("ip address add %s/24 dev eth0; ip link set eth0 up; ip route add default via %s", address, labGateway))
+		shell(l.t, "ip link set lo up") // Go asks it once whether there is IPv6
 		p.listener, err = net.Listen("tcp4", ":8080")
 	})
 	if err != nil {

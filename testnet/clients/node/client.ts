@@ -68,7 +68,6 @@ async function main(node: string): Promise<void> {
   config.loadFromDefault();
   config.setCurrentContext(node);
   const core = config.makeApiClient(k8s.CoreV1Api);
-  const networking = config.makeApiClient(k8s.NetworkingV1Api);
   const objects = k8s.KubernetesObjectApi.makeApiClient(config);
 
   assert.equal((await config.makeApiClient(k8s.VersionApi).getCode()).major, "1");
@@ -89,7 +88,7 @@ async function main(node: string): Promise<void> {
   assert.equal(scaled.spec?.replicas, 1);
 
   // Nothing is there of a kind that holon has not, and who looks for it goes on.
-  assert.deepEqual((await networking.listNetworkPolicyForAllNamespaces()).items, []);
+  assert.deepEqual((await core.listResourceQuotaForAllNamespaces()).items, []);
   await core.deleteNamespace({ name: namespace });
   console.log("@kubernetes/client-node did all on", node);
 }
