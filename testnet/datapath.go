@@ -39,7 +39,7 @@ func (n *Node) carry(ready *core.Ready) {
 	if whole || edited && n.current() {
 		path.stored = n.w.servicesIn(n.seen)
 	}
-	if u != nil {
+	if u != nil && n.current() {
 		n.auditClusterIPs()
 	}
 }
