@@ -9,6 +9,12 @@ GOTAGS  := -tags "$(TAGS)"
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 SUDO    := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 
+# Program, vet, tests and linter are compiled alike, so that each library is compiled once. Only the race detector needs C,
+# and with C comes the SQLite of Podman's libraries, which nothing here runs and which takes minutes to optimise.
+export CGO_ENABLED := 0
+export GOFLAGS     := $(strip $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath)
+RACE := CGO_ENABLED=1 CGO_CFLAGS=-O0
+
 # Two packages at a time: each of the heavier tests already uses all cores.
 TEST_FLAGS := -race -p 2 -timeout 40m
 # The seeded world is one goroutine per history: the race detector, which the line
@@ -42,16 +48,16 @@ help: ## list the targets
 .PHONY: build
 build: ## write bin/holon: static, stripped, no C
 	@mkdir -p bin
-	CGO_ENABLED=0 go build $(GOTAGS) -trimpath -ldflags "-s -w -X main.version=$(VERSION)" -o bin/holon ./cmd/holon
+	go build $(GOTAGS) -ldflags "-s -w -X main.version=$(VERSION)" -o bin/holon ./cmd/holon
 
 .PHONY: web
 web: ## write bin/web: the server of examples/web.yaml
-	@CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o bin/web ./examples/web
+	@go build -ldflags "-s -w" -o bin/web ./examples/web
 
 # Clients to prove holon with, unchanged; built once.
 bin/kubectl bin/helm: testnet/kube/go.mod
 	@mkdir -p bin
-	cd testnet/kube && CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o ../../$@ $(if $(filter %helm,$@),helm.sh/helm/v3/cmd/helm,./kubectl)
+	cd testnet/kube && go build -ldflags "-s -w" -o ../../$@ $(if $(filter %helm,$@),helm.sh/helm/v3/cmd/helm,./kubectl)
 
 # $(call taken-apart,PACKAGE,PROGRAM,WITHOUT): a program of Debian, whose package is taken apart
 # and not installed; WITHOUT says what that means where there is no Debian.
@@ -115,7 +121,7 @@ test: DEBIAN += python3-kubernetes $(if $(shell command -v npm),,npm)
 test: COMMANDS += npm
 test: needs deps build web clients ## everything: vet, unit, properties, simulation, scripts, live testnet
 	go vet $(GOTAGS) ./...
-	go test $(GOTAGS) $(TEST_FLAGS) $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
+	$(RACE) go test $(GOTAGS) $(TEST_FLAGS) $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
 	@$(MAKE) --no-print-directory --jobs=2 --keep-going --output-sync=line test-real test-world
 
 # Tests on real processes mostly wait, and the seeded world only computes: it gets the time that they leave.
@@ -142,7 +148,7 @@ quick: ## a minute's check while you work: format, vet, the pure packages, a few
 
 .PHONY: test-long
 test-long: needs deps build web ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
-	HOLON_TEST_LONG=1 go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
+	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
 	go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
 
