@@ -42,13 +42,13 @@ type NodeStatus struct {
 	Scaled []Scaled `cbor:"30,keyasint,omitempty"`
 	// Unheard are the nodes in its reach from which nothing arrives through the tunnel of the pod network.
 	Unheard []string `cbor:"31,keyasint,omitempty"`
+	// Enforcement is whether it can enforce NetworkPolicies.
+	Enforcement Enforcement `cbor:"32,keyasint,omitzero"`
 	// Range is that of Services that the node was started with; empty: ServiceRange.
 	Range string `cbor:"33,keyasint,omitempty"`
 	// Replica is the ID under which the node writes records, so that its writes can
 	// be told by its name.
 	Replica crdt.ReplicaID `cbor:"24,keyasint,omitzero"`
-	// Enforcement is whether it can enforce NetworkPolicies.
-	Enforcement Enforcement `cbor:"32,keyasint,omitzero"`
 }
 
 // Condition is one fact about a node, with Kubernetes' meaning.

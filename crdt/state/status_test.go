@@ -63,6 +63,7 @@ func fullStatus() *NodeStatus {
 			UID: crdt.UID{5, 6}, State: CopyKept, Bytes: 4096, Objects: 17, Taken: "2026-01-02T03:04:05Z", Sum: [32]byte{7, 8}, Message: "m",
 		}},
 		OS: "linux", Arch: "amd64", Kernel: "6.1", HolonVersion: "v0", Profile: "edge", Replica: crdt.ReplicaID{3, 1: 4}, Wall: 1_767_323_045_000, Level: 2, Lacks: []string{"pvc-1"},
+		Unheard: []string{"n2"}, Enforcement: Enforcement{Able: true, Reason: "r"}, Range: "10.112.0.0/12",
 		Scaled: []Scaled{{
 			UID: crdt.UID{7, 8}, Current: 2, Desired: 5, Readings: []Reading{{Known: true, Average: 250, Percent: 125}},
 			Conditions: []Condition{{Type: ScalingActive, True: true, Reason: "ValidMetricFound", Message: "m", Since: "2026-01-02T03:04:02Z"}}, At: "2026-01-02T03:04:05Z",
