@@ -43,7 +43,7 @@ func TestBadDaysOfAHost(t *testing.T) {
 		t.Log(day.name)
 		began := time.Now()
 		day.live()
-		d.must(d.host.Down(t.Context()))
+		d.down()
 		d.must(d.Until(0, "the host is as it was", d.unchanged))
 		t.Logf("the day took %.1f s", time.Since(began).Seconds())
 	}
@@ -71,6 +71,15 @@ func (d *badDays) unchanged() error {
 }
 
 func (d *badDays) start() { d.must(d.host.Start(d.t.Context(), "")) }
+
+// down takes the host down. While it has a pod the peer is unplugged, or the drain would wait for that pod to move.
+func (d *badDays) down() {
+	ctx := d.t.Context()
+	if _, err := d.pinnedPod(d.host, d.host); err == nil {
+		d.must(errors.Join(d.peer.LinkDown(ctx), d.misses(d.host, d.peer)))
+	}
+	d.must(errors.Join(d.host.Down(ctx), d.peer.LinkUp(ctx)))
+}
 
 // serves waits until a pod of the host uses all of the network.
 func (d *badDays) serves() {
@@ -110,19 +119,22 @@ func (d *badDays) daemonDies() {
 			return err
 		})
 	}()
-	err = errors.Join(ask(), d.host.Kill(ctx), d.Until(0, "the peer misses the daemon", d.missed), ask(), d.host.Start(ctx, ""),
+	err = errors.Join(ask(), d.host.Kill(ctx), d.misses(d.peer, d.host), ask(), d.host.Start(ctx, ""),
 		d.Until(0, "the daemon is back", func() error { return d.allReady(2) }), ask())
 	over.Store(true)
 	d.must(errors.Join(err, <-failed))
 	d.t.Logf("none of %d requests failed", asked.Load())
 }
 
-func (d *badDays) missed() error {
-	out, err := d.peer.Holon(d.t.Context(), "", "get", "node", d.host.Name)
-	if strings.Contains(out, " Ready ") {
-		return errors.New(out)
-	}
-	return err
+// misses waits until one host has noticed that another is gone.
+func (d *badDays) misses(h, gone *hosts.Host) error {
+	return d.Until(0, h.Name+" misses "+gone.Name, func() error {
+		out, err := h.Holon(d.t.Context(), "", "get", "node", gone.Name)
+		if strings.Contains(out, " Ready ") {
+			return errors.New(out)
+		}
+		return err
+	})
 }
 
 func (d *badDays) bothDie() {

@@ -9,7 +9,7 @@ import (
 	"holon/testnet/story"
 )
 
-// onHost is one pod on a host, and a Service for it. Both are called on-HOST. No drain waits for a DaemonSet to move.
+// onHost is one pod on a host, and a Service for it. Both are called on-HOST.
 const onHost = `apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: on-%[1]s}
