@@ -12,6 +12,13 @@ import (
 	"holon/testnet/live/hosts"
 )
 
+// openToAll makes a node enforce a policy, and denies nothing.
+const openToAll = `apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: open}
+spec: {podSelector: {}, ingress: [{}]}
+`
+
 // badDays is a host whose network was recorded before holon ever ran there, and a peer that stays well.
 type badDays struct {
 	*performer
@@ -29,7 +36,8 @@ func TestBadDaysOfAHost(t *testing.T) {
 	d.before, err = d.host.Footprint(t.Context())
 	d.must(err)
 	d.must(d.fabric.Found(t.Context()))
-	d.must(d.pin("apply", d.peer))
+	_, err = d.peer.Holon(t.Context(), openToAll, "apply", "-f", "-")
+	d.must(errors.Join(err, d.pin("apply", d.peer)))
 	for _, day := range []struct {
 		name string
 		live func()
