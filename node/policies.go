@@ -66,7 +66,7 @@ func (n *Node) enforcement(info *runtime.Info) state.Enforcement {
 	switch {
 	case info.Name == "":
 		return state.Enforcement{Reason: "its runtime has not answered yet"}
-	case info.HostPortsOnly:
+	case info.Name == "process":
 		return state.Enforcement{Reason: "its pods are processes in the host's network"}
 	case !info.Routable:
 		return state.Enforcement{Reason: "its Podman is rootless, or on another host"}

@@ -30,7 +30,7 @@ type policyPod struct {
 	uid            string
 	running, ended bool
 	hostNetwork    bool
-	process        bool // it has its node's address without asking for that
+	process        bool // it has an address of its host
 }
 
 func decodePolicyPod(o cache.Object) (*policyPod, error) {
@@ -42,7 +42,8 @@ func decodePolicyPod(o cache.Object) (*policyPod, error) {
 	address, _ := netip.ParseAddr(status.PodIP) // zero while it has none
 	p := &policyPod{
 		Pod: policy.Pod{Party: network.Party{Node: pod.Spec.NodeName, Namespace: o.Namespace, Pod: o.Name, Address: address}, Labels: pod.Labels},
-		uid: string(pod.UID), hostNetwork: pod.Spec.HostNetwork, process: address.IsValid() && status.PodIP == status.HostIP,
+		uid: string(pod.UID), hostNetwork: pod.Spec.HostNetwork,
+		process: address.IsLoopback() || address.IsValid() && status.PodIP == status.HostIP,
 		running: status.Phase == corev1.PodRunning, ended: status.Phase == corev1.PodSucceeded || status.Phase == corev1.PodFailed,
 	}
 	for _, c := range state.Serving(&pod.Spec) {
@@ -124,7 +125,7 @@ func (r *policyReader) addOwn(c *policy.Cluster, pods []*policyPod, here map[run
 		s, pod := here[id], policy.Pod{Unknown: true}
 		address, err := netip.ParseAddr(s.ip)
 		object := own[s.uid]
-		if err != nil || slices.Contains(c.Addresses, address) || object != nil && object.hostNetwork {
+		if err != nil || address.IsLoopback() || slices.Contains(c.Addresses, address) || object != nil && object.hostNetwork {
 			continue
 		}
 		if object != nil {
