@@ -43,7 +43,8 @@ func TestWhatTheKernelGets(t *testing.T) {
 		s := webService(podsAt(2)...)
 		s.Endpoints[0].Near = network.SameNode
 		c.change(&s)
-		if pods := planFor(labPlace, network.Services{{}: &s}, everywhere, notFar)[addrPortOf(netip.MustParseAddr(labService), 80)]; len(pods) != c.pods {
+		p := planFor(labPlace, network.Services{{}: &s}, everywhere, notFar)
+		if pods := p[addrPortOf(netip.MustParseAddr(labService), 80)]; len(pods) != c.pods {
 			t.Errorf("%s: %d pods, want %d", name, len(pods), c.pods)
 		}
 	}
