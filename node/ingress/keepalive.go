@@ -62,14 +62,16 @@ func (c *podConn) Read(b []byte) (int, error) {
 
 // quiet reports whether the pod has sent nothing since its last answer. Stray bytes would pass for the next client's.
 func (c *podConn) quiet() bool {
-	if c.in.Buffered() > 0 {
-		return false
-	}
-	socket, ok := c.conn.(syscall.Conn)
-	if !ok { // a stream of a trunk hands over what has arrived before it looks at its deadline
-		_ = c.conn.SetReadDeadline(time.Unix(1, 0))
-		_, err := c.conn.Read(make([]byte, 1))
-		return os.IsTimeout(err)
+	return c.in.Buffered() == 0 && silent(c.conn)
+}
+
+func silent(c net.Conn) bool {
+	socket, ok := c.(syscall.Conn)
+	if !ok { // TLS hands over what it has decrypted before it looks at its deadline, and leaves the rest in its socket
+		_ = c.SetReadDeadline(time.Unix(1, 0))
+		_, err := c.Read(make([]byte, 1))
+		layer, layered := c.(interface{ NetConn() net.Conn })
+		return os.IsTimeout(err) && (!layered || silent(layer.NetConn()))
 	}
 	raw, err := socket.SyscallConn()
 	if err == nil {
