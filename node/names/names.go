@@ -41,6 +41,9 @@ func (t *Table) Apply(u network.Update) *Table {
 	}
 	next := &Table{place: u.Place, services: maps.Clone(t.services)}
 	next.services.Learn(&u)
+	if next.reverse = t.reverse; t.place.Equal(u.Place) && t.services.SameDoors(&u) {
+		return next
+	}
 	next.reverse = make(map[netip.Addr][2]string, len(next.services))
 	for key, s := range next.services {
 		if here := next.place.Here(s.Address); here.IsValid() {

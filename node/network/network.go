@@ -48,6 +48,15 @@ func (known *Services) Learn(u *Update) {
 	}
 }
 
+// SameDoors reports whether an update leaves all addresses and ports as they are. Most only change pods, and need no look at
+// the other Services.
+func (known Services) SameDoors(u *Update) bool {
+	return !u.Whole && !slices.ContainsFunc(u.Services, func(s Service) bool {
+		was := known[[2]string{s.Namespace, s.Name}]
+		return s.Gone || was == nil || was.Address != s.Address || !slices.Equal(was.Ports, s.Ports)
+	})
+}
+
 // List is all of them, in no order.
 func (known Services) List() []Service {
 	list := make([]Service, 0, len(known))

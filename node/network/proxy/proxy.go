@@ -114,7 +114,11 @@ func (p *Proxy) Apply(_ context.Context, u network.Update) ([]network.Problem, e
 	if u.Policy != nil {
 		p.judge.Store(network.NewJudge(u.Policy, u.Place))
 	}
-	if p.settled && !u.Whole && len(u.Services) == 0 && p.place.Equal(u.Place) {
+	if p.settled && p.place.Equal(u.Place) && p.services.SameDoors(&u) {
+		p.services.Learn(&u)
+		for _, s := range u.Services {
+			p.doorsOf(p.services[[2]string{s.Namespace, s.Name}], func(at entry, to target) { p.doors[at].lead(to) })
+		}
 		return nil, nil
 	}
 	p.place = u.Place
@@ -156,23 +160,27 @@ func (p *Proxy) Judge() *network.Judge { return p.judge.Load() }
 func (p *Proxy) wanted() map[entry]target {
 	wanted := make(map[entry]target, len(p.doors))
 	for _, s := range p.services {
-		for i, port := range s.Ports {
-			if port.Protocol != "TCP" && port.Protocol != "UDP" {
-				continue // the API warns of it
-			}
-			udp := port.Protocol == "UDP"
-			if here := p.place.Here(s.Address); here.IsValid() {
-				wanted[entry{netip.AddrPortFrom(here, uint16(port.Port)), udp}] = target{service: s, port: i}
-			}
-			if port.NodePort == 0 {
-				continue
-			}
-			for _, a := range p.place.Outside() {
-				wanted[entry{netip.AddrPortFrom(a, uint16(port.NodePort)), udp}] = target{service: s, port: i, nodePort: true}
-			}
-		}
+		p.doorsOf(s, func(at entry, to target) { wanted[at] = to })
 	}
 	return wanted
+}
+
+func (p *Proxy) doorsOf(s *network.Service, each func(entry, target)) {
+	for i, port := range s.Ports {
+		if port.Protocol != "TCP" && port.Protocol != "UDP" {
+			continue // the API warns of it
+		}
+		udp := port.Protocol == "UDP"
+		if here := p.place.Here(s.Address); here.IsValid() {
+			each(entry{netip.AddrPortFrom(here, uint16(port.Port)), udp}, target{service: s, port: i})
+		}
+		if port.NodePort == 0 {
+			continue
+		}
+		for _, a := range p.place.Outside() {
+			each(entry{netip.AddrPortFrom(a, uint16(port.NodePort)), udp}, target{service: s, port: i, nodePort: true})
+		}
+	}
 }
 
 func (p *Proxy) listen(at netip.AddrPort, to target, turn uint32) (door, error) {
@@ -228,6 +236,7 @@ func (p *Proxy) Drain(ctx context.Context) {
 		_ = d.Close()
 		delete(p.doors, at)
 	}
+	p.settled = false
 	p.mu.Unlock()
 	done := make(chan struct{})
 	go func() { p.open.Wait(); close(done) }()
