@@ -8,6 +8,7 @@ import (
 
 	"holon/node/network"
 	"holon/node/network/datagram"
+	"holon/node/network/direct"
 	"holon/node/network/proxy"
 	"holon/node/network/trunk"
 )
@@ -39,12 +40,20 @@ func (p *path) dial(ctx context.Context, to network.Target) (net.Conn, error) {
 
 // toNode connects with the agent of a node where it can, and else with the daemon here, whose mesh reaches every member.
 func (p *path) toNode(ctx context.Context, node string) (net.Conn, error) {
-	if o := p.pods.overlay.Load(); o != nil && o.host.Load() != nil {
-		if c, err := o.host.Load().Dial(ctx, node); err == nil {
+	var host *direct.Host
+	if o := p.pods.overlay.Load(); o != nil {
+		host = o.host.Load()
+	}
+	if host != nil && host.Answers(node) {
+		if c, err := host.Dial(ctx, node); err == nil {
 			return c, nil
 		}
 	}
-	return (&net.Dialer{}).DialContext(ctx, "unix", filepath.Join(filepath.Dir(p.cfg.Socket), FarSocketName))
+	c, err := (&net.Dialer{}).DialContext(ctx, "unix", filepath.Join(filepath.Dir(p.cfg.Socket), FarSocketName))
+	if err != nil && host != nil { // without a daemon, a way that has failed before is the only one
+		return host.Dial(ctx, node)
+	}
+	return c, err
 }
 
 // serveDirect connects the agents of other hosts with pods of this node.

@@ -28,9 +28,6 @@ const (
 // alive finds out within half a minute that a peer's machine is gone.
 var alive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
 
-// ErrNoWay says that a node is not known to take direct connections.
-var ErrNoWay = errors.New("no direct connection to that node")
-
 // Host is one end of such connections. Make it with Listen.
 type Host struct {
 	identity tls.Certificate
@@ -103,11 +100,17 @@ func (h *Host) Follow(peers []network.Peer) {
 	}
 }
 
+// Answers reports whether the last connection to a node was made.
+func (h *Host) Answers(node string) bool {
+	p := (*h.peers.Load())[node]
+	return p != nil && p.open.Load()
+}
+
 // Dial connects to the network process of a node.
 func (h *Host) Dial(ctx context.Context, node string) (net.Conn, error) {
 	p := (*h.peers.Load())[node]
-	if p == nil || !p.open.Load() {
-		return nil, ErrNoWay
+	if p == nil {
+		return nil, fmt.Errorf("%s is not in the pod network", node)
 	}
 	return h.dial(ctx, p)
 }

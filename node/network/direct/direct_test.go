@@ -77,7 +77,7 @@ func TestNobodyWaitsForAClosedPort(t *testing.T) {
 	b, toB := echoing(t, "b")
 	b.Close()
 	a.Follow([]network.Peer{toB})
-	if _, err := a.Dial(t.Context(), "b"); !errors.Is(err, ErrNoWay) {
-		t.Errorf("it was tried: %v", err)
+	if _, err := a.Dial(t.Context(), "b"); err == nil || a.Answers("b") {
+		t.Errorf("it is taken to answer: %v", err)
 	}
 }
