@@ -70,7 +70,7 @@ func (s *Server) fetch(e *exchange, r *http.Request, c *podConn) error {
 	if err := e.writeRequest(c.out, r); err != nil {
 		return err
 	}
-	answer, err := e.readHeader(c.in, r)
+	answer, err := e.readHeader(c.in, r) //nolint:bodyclose // that would read to its end; the connection is closed instead
 	if err != nil {
 		return err
 	}

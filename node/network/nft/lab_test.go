@@ -10,7 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
-	"runtime"
+	goruntime "runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -105,7 +105,7 @@ func (l *lab) pod() labPod {
 	var running sync.WaitGroup
 	jobs, done := make(chan func()), make(chan struct{})
 	running.Go(func() {
-		runtime.LockOSThread() // for good: the thread ends with the goroutine
+		goruntime.LockOSThread() // for good: the thread ends with the goroutine
 		for job := range jobs {
 			job()
 			done <- struct{}{}
