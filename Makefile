@@ -17,9 +17,11 @@ RACE := CGO_ENABLED=1 CGO_CFLAGS=-O0
 
 # Two packages at a time: each of the heavier tests already uses all cores.
 TEST_FLAGS := -race -p 2 -timeout 40m
-# The seeded world is one goroutine per history: the race detector, which the line
-# before has it pass with a few, would only make the many slow.
-WORLD_FLAGS := -run '^(TestHistories|TestPlantedBugs|TestPinnedHistories|TestWorkloadsWithPolicies|TestSets|TestJobsInHistories|TestCronJobsInHistories|TestVolumesInHistories|TestReturnsInHistories|TestMovesInHistories|TestSnapshotsInHistories|TestProbesInHistories|TestInitsInHistories|TestPressureInHistories|TestLivesInHistories|TestScales)$$' -v -count=1 -timeout 12h
+# What only computes: no disk, no network, no other program.
+PURE := . ./crdt ./crdt/seal ./crdt/snapshot ./crdt/state/... ./scheduler/... ./p2p/cert ./p2p/swim ./node/core/... ./node/api/rbac
+# These start no goroutine (tidy_test.go), nor does a history of the seeded world: the race detector would only make them slow.
+CONCURRENT  := $$(go list $(GOTAGS) ./... | grep -v /testnet/live | grep -vxF "$$(go list $(PURE) ./testnet)")
+WORLD_FLAGS := -count=1 -timeout 12h
 LIVE       := ./testnet/live/...
 # The live tests make mounts, network namespaces and containers, so they run as
 # root; what runs as root is only the test binary, not the compiler.
@@ -121,7 +123,8 @@ test: DEBIAN += python3-kubernetes $(if $(shell command -v npm),,npm)
 test: COMMANDS += npm
 test: needs deps build web clients ## everything: vet, unit, properties, simulation, scripts, live testnet
 	go vet $(GOTAGS) ./...
-	$(RACE) go test $(GOTAGS) $(TEST_FLAGS) $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
+	go test $(GOTAGS) $(PURE)
+	$(RACE) go test $(GOTAGS) $(TEST_FLAGS) $(CONCURRENT)
 	@$(MAKE) --no-print-directory --jobs=2 --keep-going --output-sync=line test-real test-world
 
 # Tests on real processes mostly wait, and the seeded world only computes: it gets the time that they leave.
@@ -134,9 +137,6 @@ test-real:
 	cd testnet/kube && go vet ./... && go test -count=1 -timeout 30m ./...
 	cd testnet/clients && go vet ./... && go test -count=1 -timeout 30m -v ./...
 	cd testnet/bench && go vet ./... && go test ./...
-
-# What only computes: no disk, no network, no other program.
-PURE := . ./crdt ./crdt/seal ./crdt/snapshot ./crdt/state/... ./scheduler/... ./p2p/cert ./p2p/swim ./node/core/... ./node/api/rbac
 
 .PHONY: quick
 quick: ## a minute's check while you work: format, vet, the pure packages, a few histories; needs no root

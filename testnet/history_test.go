@@ -123,12 +123,12 @@ func TestHistories(t *testing.T) {
 	}
 }
 
-// onceWithoutRace leaves a test to the second of the two runs of make test, see WORLD_FLAGS: a history
+// onceWithoutRace leaves a test to the second of the two runs of make test-long: a history
 // is one goroutine, and ten times slower under the race detector.
 func onceWithoutRace(t *testing.T) {
 	t.Helper()
 	if raceEnabled {
-		t.Skip("too slow under the race detector, and one goroutine each: make test plays it without, see WORLD_FLAGS")
+		t.Skip("too slow under the race detector, and one goroutine each: make test plays it without")
 	}
 }
 
