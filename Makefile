@@ -26,6 +26,12 @@ LIVE       := ./testnet/live/...
 # The live tests make mounts, network namespaces and containers, so they run as
 # root; what runs as root is only the test binary, not the compiler.
 LIVE_FLAGS := -count=1 -p 1 -timeout 40m $(if $(SUDO),-exec "$(SUDO) --preserve-env env PATH=$(PATH)")
+# They have a home of their own, where the released version would be built from nothing. Under sudo it is: root
+# must leave no files in a user's caches.
+ifeq ($(SUDO),)
+export GOCACHE    := $(shell go env GOCACHE)
+export GOMODCACHE := $(shell go env GOMODCACHE)
+endif
 
 # What `make bench` measures: BENCH_FLAGS="-rows P1,P3 -quick" for a part of it.
 BENCH_FLAGS :=
