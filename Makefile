@@ -56,7 +56,7 @@ help: ## list the targets
 .PHONY: build
 build: ## write bin/holon: static, stripped, no C
 	@mkdir -p bin
-	go build $(GOTAGS) -ldflags "-s -w -X main.version=$(VERSION)" -o bin/holon ./cmd/holon
+	go build $(GOTAGS) -ldflags "-s -w -funcalign=16 -X main.version=$(VERSION)" -o bin/holon ./cmd/holon
 
 .PHONY: web
 web: ## write bin/web: the server of examples/web.yaml
