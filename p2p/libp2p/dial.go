@@ -220,7 +220,30 @@ func (r *remote) connect(ctx context.Context) error {
 	m.end.store.ClearAddrs(r.id)
 	m.end.store.AddAddrs(r.id, m.whereabouts(r.id), addrTTL)
 	m.end.net.Backoff().Clear(r.id)
-	_, err := m.end.net.DialPeer(network.WithForceDirectDial(ctx, "a relay is second best"), r.id)
+	if r.isConnected() && !r.isDirect() {
+		return m.dialPastRelay(ctx, r.id)
+	}
+	_, err := m.end.net.DialPeer(ctx, r.id)
+	return err
+}
+
+// forcedLinger is how long a dial past a relay goes on when it is no longer wanted.
+const forcedLinger = 500 * time.Millisecond
+
+// dialPastRelay dials a peer although there is a connection. libp2p v0.51 panics if the swarm is closed while it picks the
+// addresses for that, in a goroutine that a cancelled dial leaves behind. So the dial lingers, and Close waits for it.
+func (m *Mesh) dialPastRelay(ctx context.Context, id peer.ID) error {
+	m.forcing.RLock()
+	defer m.forcing.RUnlock()
+	if err := m.ctx.Err(); err != nil {
+		return err
+	}
+	lingering, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	for _, end := range []context.Context{ctx, m.ctx} {
+		defer context.AfterFunc(end, func() { time.AfterFunc(forcedLinger, cancel) })()
+	}
+	_, err := m.end.net.DialPeer(network.WithForceDirectDial(lingering, "a relay is second best"), id)
 	return err
 }
 

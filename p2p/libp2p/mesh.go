@@ -106,6 +106,7 @@ type Mesh struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup // every goroutine of the mesh, handlers included
+	forcing sync.RWMutex   // see dialPastRelay
 	kick    chan struct{}  // the dialler should look again; one waiting token
 	lan     chan struct{}  // what is announced on the LAN changed; one waiting token
 	reroute chan struct{}  // keepRelays should look again; one waiting token
@@ -385,7 +386,9 @@ func (m *Mesh) Close() error {
 		m.gossip.close()
 	}
 	if m.end != nil {
+		m.forcing.Lock()
 		errs = append(errs, m.end.close())
+		m.forcing.Unlock()
 	}
 	m.wg.Wait()
 	if m.codec != nil {
