@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"golang.zx2c4.com/wireguard/conn"
 	wgdevice "golang.zx2c4.com/wireguard/device"
@@ -26,7 +27,7 @@ type device interface {
 }
 
 // openDevice takes the kernel's where there is one.
-func openDevice() (device, error) {
+func openDevice(port uint16) (device, error) {
 	err := route.AddWireGuard(network.Tunnel, network.MTU)
 	if err == nil {
 		client, err := wgctrl.New()
@@ -39,7 +40,7 @@ func openDevice() (device, error) {
 	if err != nil {
 		return nil, fmt.Errorf("this kernel has no WireGuard, and no TUN device can be made: %w; try 'modprobe wireguard'", err)
 	}
-	return userspace{wgdevice.NewDevice(packets, conn.NewDefaultBind(), wgdevice.NewLogger(wgdevice.LogLevelSilent, ""))}, nil
+	return userspace{wgdevice.NewDevice(packets, conn.NewDefaultBind(), wgdevice.NewLogger(wgdevice.LogLevelSilent, "")), port}, nil
 }
 
 // kernel goes on when it is closed.
@@ -62,7 +63,10 @@ func (k kernel) received() (map[wgtypes.Key]int64, error) {
 func (k kernel) close() { _ = k.client.Close() }
 
 // userspace is wireguard-go, which is configured in text.
-type userspace struct{ *wgdevice.Device }
+type userspace struct {
+	*wgdevice.Device
+	port uint16
+}
 
 func (u userspace) configure(c wgtypes.Config) error {
 	var text strings.Builder
@@ -84,11 +88,25 @@ func (u userspace) configure(c wgtypes.Config) error {
 	if err := u.IpcSet(text.String()); err != nil {
 		return err
 	}
-	return u.Up()
+	if err := u.Up(); err != nil {
+		return err
+	}
+	_, err := u.state()
+	return err
+}
+
+// state is an error if the device is at another port. It comes up by itself, too, and if its port is taken then, it says
+// nothing and takes any port the next time.
+func (u userspace) state() (string, error) {
+	text, err := u.IpcGet()
+	if err == nil && !strings.Contains(text, fmt.Sprintf("listen_port=%d\n", u.port)) {
+		return "", syscall.EADDRINUSE
+	}
+	return text, err
 }
 
 func (u userspace) received() (map[wgtypes.Key]int64, error) {
-	text, err := u.IpcGet()
+	text, err := u.state()
 	bytes := map[wgtypes.Key]int64{}
 	var peer wgtypes.Key
 	for line := range strings.Lines(text) {

@@ -35,7 +35,7 @@ type Tunnel struct {
 
 // Open makes the device, or takes over the one that the kernel has, and leads a range into it. It has no peers yet.
 func Open(within netip.Prefix, o *network.Overlay) (*Tunnel, error) {
-	d, err := openDevice()
+	d, err := openDevice(o.Port)
 	if err != nil {
 		return nil, err
 	}
