@@ -65,11 +65,14 @@ func (r *ring) add(now core.Instant, node string, f core.Fact, involved map[stri
 	wall := time.Now().UTC().Format(time.RFC3339)
 	same := fmt.Sprint(f.About, f.Reason, f.Message)
 	for i := len(r.events) - 1; i >= 0 && i >= len(r.events)-64; i-- {
-		if e := &r.events[i]; e.same == same {
+		if e := &r.events[i]; e.same == same && !namesakes(e.value["involvedObject"], involved) {
 			e.count++
 			e.at = now
 			value := copyOf(e.value)
 			value["count"], value["lastTimestamp"] = e.count, wall
+			if involved["uid"] != nil { // it may not have been shown yet the first time
+				value["involvedObject"] = involved
+			}
 			e.value = value
 			return
 		}
@@ -79,6 +82,15 @@ func (r *ring) add(now core.Instant, node string, f core.Fact, involved map[stri
 	if len(r.events) > ringMax {
 		r.events = append(r.events[:0:0], r.events[len(r.events)-ringMax:]...)
 	}
+}
+
+// namesakes reports whether two references of one name are known to mean different objects. kubectl finds Events by UID.
+func namesakes(a, b any) bool {
+	x, _ := a.(map[string]any)
+	y, _ := b.(map[string]any)
+	first, _ := x["uid"].(string)
+	second, _ := y["uid"].(string)
+	return first != "" && second != "" && first != second
 }
 
 func copyOf(m map[string]any) map[string]any {

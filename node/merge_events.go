@@ -22,7 +22,8 @@ func mergeEvents(events []map[string]any) []map[string]any {
 	for _, e := range events {
 		what := sameThing(e)
 		i, ok := latest[what]
-		if ok && eventTime(e, "lastTimestamp").Sub(eventTime(merged[i], "lastTimestamp")) <= togetherMax && !reported(merged[i], e) {
+		if ok && eventTime(e, "lastTimestamp").Sub(eventTime(merged[i], "lastTimestamp")) <= togetherMax && !reported(merged[i], e) &&
+			!namesakes(merged[i]["involvedObject"], e["involvedObject"]) {
 			merged[i] = mergeEvent(merged[i], e)
 			continue
 		}
