@@ -136,3 +136,9 @@ func parseAddrs(addrs []string) []ma.Multiaddr {
 	}
 	return out
 }
+
+// ValidAddr reports whether text is a multiaddr.
+func ValidAddr(text string) bool {
+	_, err := ma.NewMultiaddr(text)
+	return err == nil
+}

@@ -42,6 +42,11 @@ Delegate=yes
 WantedBy=multi-user.target
 `
 
+// Unit is the systemd service that runs the program at this path, as packages install it.
+func Unit(program string) string {
+	return fmt.Sprintf(unit, program+" up", term.ExitUsage, term.ExitPermanent)
+}
+
 // service is where units are, and the program that manages them.
 type service struct{ dir, systemctl string }
 

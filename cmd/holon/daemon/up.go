@@ -8,12 +8,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
@@ -26,7 +28,9 @@ import (
 
 // options are the flags of `up`.
 type options struct {
-	version     string // of this program
+	version     string         // of this program
+	flags       *pflag.FlagSet // that set the fields below
+	config      string
 	dataDir     string
 	name        string
 	listen      []string
@@ -58,7 +62,7 @@ var swimProfiles = map[string]func() swim.Config{"lan": swim.LAN, "edge": swim.E
 
 // NewUpCommand is `up`: one node, until it is interrupted or has left the cluster.
 func NewUpCommand(version string) *cobra.Command {
-	o := options{version: version}
+	o := newOptions(version)
 	c := &cobra.Command{
 		Use:   "up",
 		Short: "Run a node, in a new cluster or an existing one",
@@ -80,10 +84,7 @@ another one.`,
   holon up --install                     # as a systemd service that starts at boot`,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := o.complete(); err != nil {
-				return err
-			}
-			if err := o.checkToken(cmd.Flags().Changed("join")); err != nil {
+			if err := o.load(); err != nil {
 				return err
 			}
 			if o.install {
@@ -95,11 +96,20 @@ another one.`,
 				}
 				return install(cmd.OutOrStdout(), cmd.Flags())
 			}
-			return up(cmd.Context(), cmd.ErrOrStderr(), o)
+			return up(cmd.Context(), cmd.ErrOrStderr(), *o)
 		},
 	}
-	f := c.Flags()
-	f.StringVar(&o.dataDir, "data-dir", "", "directory for the node's identity and the cluster state (default "+local.DataDir()+")")
+	o.addFlags(c)
+	return c
+}
+
+func newOptions(version string) *options {
+	f := pflag.NewFlagSet("up", pflag.ContinueOnError)
+	o := &options{version: version, flags: f}
+	f.StringVar(&o.config, "config", "", "YAML file with these flags as keys (default "+local.SystemConfig+" for root, "+
+		"~/.config/holon/config.yaml for others)")
+	f.StringVar(&o.dataDir, "data-dir", "", "directory for the node's identity and the cluster state (default "+local.SystemDataDir+
+		" for root, ~/.local/share/holon for others)")
 	f.StringVar(&o.name, "name", "", "name of the node, a DNS label (default: the hostname)")
 	f.StringArrayVar(&o.listen, "listen", nil, "multiaddr to listen on for other nodes; can be repeated (default: QUIC and TCP on every IPv4 "+
 		"and IPv6 address)")
@@ -130,12 +140,17 @@ another one.`,
 	_ = f.MarkHidden("service-listen")
 	_ = f.MarkHidden("testnet-control")
 	_ = f.MarkHidden("testnet-block")
+	return o
+}
+
+func (o *options) addFlags(c *cobra.Command) {
+	c.Flags().AddFlagSet(o.flags)
+	_ = c.MarkFlagFilename("config", "yaml", "yml")
 	_ = c.MarkFlagDirname("data-dir")
 	_ = c.RegisterFlagCompletionFunc("profile", cobra.FixedCompletions([]string{"edge", "lan"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("service-path", cobra.FixedCompletions([]string{"auto", "proxy"}, cobra.ShellCompDirectiveNoFileComp))
 	runtimes := cobra.FixedCompletions([]string{"auto", "podman", "process"}, cobra.ShellCompDirectiveNoFileComp)
 	_ = c.RegisterFlagCompletionFunc("runtime", runtimes)
-	return c
 }
 
 // complete checks the flags and fills in what follows from the host.
@@ -151,8 +166,16 @@ func (o *options) complete() error {
 	if len(o.blocked) > 0 && !o.control {
 		return term.Usagef("--testnet-block is for the nodes of 'holon testnet' only")
 	}
+	if _, _, err := net.SplitHostPort(o.apiListen); err != nil && o.apiListen != "" {
+		return term.Usagef("--api-listen %q is not an address such as :6443 or 192.0.2.10:6443", o.apiListen)
+	}
+	for _, addr := range o.listen {
+		if !libp2p.ValidAddr(addr) {
+			return term.Usagef("--listen %q is not a multiaddr such as /ip4/0.0.0.0/tcp/7946", addr)
+		}
+	}
 	var err error
-	if o.dataDir, o.name, err = DirAndName(o.dataDir, o.name); err != nil {
+	if o.dataDir, o.name, err = DirAndName(cmp.Or(o.dataDir, local.DefaultDataDir()), o.name); err != nil {
 		return err
 	}
 	if o.podSubnet != "" {

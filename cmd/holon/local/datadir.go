@@ -3,6 +3,7 @@
 package local
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 )
@@ -21,13 +22,25 @@ const (
 func ProcessDir(dataDir string) string { return filepath.Join(dataDir, "process") }
 func PodmanDir(dataDir string) string  { return filepath.Join(dataDir, "podman") }
 
-// DataDir is where a node of this user keeps its state unless told otherwise.
+const (
+	// SystemDataDir is the default data directory of root's node.
+	SystemDataDir = "/var/lib/holon"
+	// DataDirEnv names another data directory, for all commands. It wins over the configuration file.
+	DataDirEnv = "HOLON_DATA_DIR"
+)
+
+// DataDir is where a node of this user keeps its state unless a flag says otherwise.
 func DataDir() string {
-	if d := os.Getenv("HOLON_DATA_DIR"); d != "" {
+	return cmp.Or(os.Getenv(DataDirEnv), configuredDataDir(), DefaultDataDir())
+}
+
+// DefaultDataDir is DataDir without a look at the configuration file.
+func DefaultDataDir() string {
+	if d := os.Getenv(DataDirEnv); d != "" {
 		return d
 	}
 	if os.Geteuid() == 0 {
-		return "/var/lib/holon"
+		return SystemDataDir
 	}
 	return UserDir("XDG_DATA_HOME", ".local/share")
 }
