@@ -141,7 +141,7 @@ func TestSecrets(t *testing.T) {
 			t.Errorf("the secret for a file can be read in %s", name)
 		}
 		for _, name := range holding(t, n.at("net"), envSecret) {
-			// Podman keeps the environment of a container in its own storage: the README says so.
+			// Podman keeps the environment of a container in its own storage: docs/secrets.md says so.
 			if runtime == "process" || !strings.HasPrefix(name, n.at("net", "podman")) {
 				t.Errorf("the secret for an environment can be read in %s", name)
 			}
