@@ -35,8 +35,7 @@ func (n *Node) Why(_ context.Context, k cache.Key) (api.Why, error) {
 	why := api.Why{
 		Kind: kind, Namespace: owner.Namespace, Name: owner.Name, Node: n.cfg.Identity.Name,
 		Scheduler: order[0], Standbys: order[1:], Majority: e.Majority, Slots: []api.WhySlot{},
-		Reasons: []string{fmt.Sprintf("%s schedules this workload: it is first in its rendezvous order of the %d live nodes",
-			order[0], len(order))},
+		Reasons: []string{fmt.Sprintf("%s schedules this workload: it is first in line among the reachable nodes", order[0])},
 	}
 	why.Reasons = append(why.Reasons, awaits(e.TooOld)...)
 	why.Reasons = append(why.Reasons, unsteady(n.view.Load(), n.now())...)

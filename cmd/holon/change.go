@@ -245,7 +245,8 @@ func newPatchCommand(a *app) *cobra.Command {
 		Use:   "patch KIND NAME -p PATCH",
 		Short: "Change fields of an object",
 		Example: `  holon patch deploy web -p '{"spec":{"replicas":3}}'
-  holon patch deploy web --type json -p '[{"op":"remove","path":"/spec/paused"}]'`,
+  holon patch deploy web --type json \
+    -p '[{"op":"remove","path":"/spec/paused"}]'`,
 		Args:              client.OneTargetArg,
 		ValidArgsFunction: a.CompleteTargets,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -32,7 +33,9 @@ func newStatusCommand(a *app) *cobra.Command {
 		Short: "Show one node's view of the cluster",
 		Long: `Show the cluster as one node sees it: its members, whether it can reach more
 than half of them, and anything that needs your attention. Use --context to ask
-another node and compare.`,
+another node and compare.
+
+` + glossary,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.Connect()
@@ -50,19 +53,25 @@ another node and compare.`,
 			return nil
 		},
 	}
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
 
+// shortIDLength is how much of the cluster's ID a terminal shows.
+const shortIDLength = 8
+
 func printClusterStatus(w io.Writer, s api.ClusterStatus) {
-	term.Fprintf(w, "Cluster %s, as seen by %s: %s (%d of %d counted members)\n",
-		s.Cluster, s.Node, viewWords(s.Majority), s.Reached, s.Counted)
+	if term.Width(w) > 0 {
+		s.Cluster = s.Cluster[:min(len(s.Cluster), shortIDLength)]
+	}
+	term.PrintWrapped(w, "", fmt.Sprintf("Cluster %s, as seen by %s: %s (%d of %d counted members)",
+		s.Cluster, s.Node, viewWords(s.Majority), s.Reached, s.Counted))
 	term.Fprintf(w, "%d objects; container runtime of this node: %s\n", s.Records, cmp.Or(s.Runtime, "none"))
 	if s.ServicePath != "" {
-		term.Fprintf(w, "Path to Services: %s\n", s.ServicePath)
+		term.PrintWrapped(w, "Path to Services: ", s.ServicePath)
 	}
 	for _, line := range s.Sentences {
-		term.Fprintf(w, "- %s\n", line)
+		term.PrintWrapped(w, "- ", line)
 	}
 	term.Fprintf(w, "\n")
 	var rows [][]string
@@ -107,7 +116,11 @@ func newWhyCommand(a *app) *cobra.Command {
 	var output string
 	c := &cobra.Command{
 		Use:   "why KIND/NAME",
-		Short: "Explain why pods run where they do, and which of them a Service leads to",
+		Short: "Explain where pods run, or why they do not",
+		Long: `Explain why the pods of a workload run where they do, or why they do not run.
+For a Service, show which pods get its connections.
+
+` + glossary,
 		Example: `  holon why deploy/web
   holon why pod web-6d4cf56db6-x7k2p -o json
   holon --context n3 why deploy/web     # as n3 sees it
@@ -135,7 +148,7 @@ func newWhyCommand(a *app) *cobra.Command {
 			return nil
 		},
 	}
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
 
@@ -144,16 +157,16 @@ func printWhy(w io.Writer, why api.Why) {
 	if why.Namespace != "" {
 		name = why.Namespace + "/" + name
 	}
-	term.Fprintf(w, "%s %s, as seen by %s (%s)\n", why.Kind, name, why.Node, viewWords(why.Majority))
+	term.PrintWrapped(w, "", fmt.Sprintf("%s %s, as seen by %s (%s)", why.Kind, name, why.Node, viewWords(why.Majority)))
 	if why.Kind != "Service" {
 		term.Fprintf(w, "Scheduler:  %s\n", cmp.Or(why.Scheduler, "none"))
-		term.Fprintf(w, "Standbys:   %s\n", cmp.Or(strings.Join(why.Standbys, ", "), "none"))
+		term.PrintWrapped(w, "Standbys:   ", cmp.Or(strings.Join(why.Standbys, ", "), "none"))
 	}
 	for _, r := range why.Reasons {
-		term.Fprintf(w, "- %s\n", r)
+		term.PrintWrapped(w, "- ", r)
 	}
 	for _, p := range why.Pods {
-		term.Fprintf(w, "  %s\n", p)
+		term.PrintWrapped(w, "  ", p)
 	}
 	for _, s := range why.Slots {
 		term.Fprintf(w, "\n%s: home %s", slotName(s.Index), cmp.Or(s.Home, "none yet"))
@@ -162,11 +175,14 @@ func printWhy(w io.Writer, why api.Why) {
 		}
 		term.Fprintf(w, "\n")
 		for _, run := range s.Runs {
-			term.Fprintf(w, "  runs %s\n", run)
+			term.PrintWrapped(w, "  runs ", run)
 		}
 		for _, r := range s.Reasons {
-			term.Fprintf(w, "  - %s\n", r)
+			term.PrintWrapped(w, "  - ", r)
 		}
+	}
+	if len(why.Slots) > 0 && term.Width(w) > 0 {
+		term.Fprintf(w, "\nWords:\n%s\n", glossary)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -27,7 +26,7 @@ func newConflictsCommand(a *app) *cobra.Command {
 	var output string
 	c := &cobra.Command{
 		Use:   "conflicts",
-		Short: "Show and resolve conflicting writes from two sides of a partition",
+		Short: "Show and resolve conflicting writes after a partition",
 		Long: `List the fields and objects that were written with different values on two sides
 of a partition. One value won, the same one on every node. The others are kept
 until somebody writes the field. Each node answers from its own copy of the
@@ -38,7 +37,7 @@ state.`,
   holon conflicts drop deploy/web                   # keep the value that won`,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			found, _, err := a.conflicts(cmd.Context(), nil)
+			found, c, err := a.conflicts(cmd.Context(), nil)
 			if err != nil {
 				return err
 			}
@@ -48,12 +47,12 @@ state.`,
 			case len(found) == 0:
 				term.Fprintf(a.Err, "No conflicts.\n")
 			default:
-				printConflicts(a.Out, found)
+				a.printConflicts(c, found, false)
 			}
 			return nil
 		},
 	}
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	c.AddCommand(newConflictsShowCommand(a), newConflictsTakeCommand(a), newConflictsDropCommand(a))
 	return c
 }
@@ -90,18 +89,6 @@ func (a *app) conflicts(ctx context.Context, args []string) ([]kinds.ConflictSpe
 	}), c, nil
 }
 
-func printConflicts(w io.Writer, found []kinds.ConflictSpec) {
-	var rows [][]string
-	for _, c := range found {
-		for _, l := range c.Losers {
-			rows = append(rows, []string{
-				cmp.Or(c.Namespace, "-"), strings.ToLower(c.Kind) + "/" + c.Name, c.Field, c.Winner.Words(), l.Words(), c.Winner.Node + ", " + l.Node,
-			})
-		}
-	}
-	term.PrintTable(w, []string{"NAMESPACE", "OBJECT", "FIELD", "WINNER", "LOSER", "WRITTEN AT"}, rows)
-}
-
 func newConflictsShowCommand(a *app) *cobra.Command {
 	var output string
 	c := &cobra.Command{
@@ -110,7 +97,7 @@ func newConflictsShowCommand(a *app) *cobra.Command {
 		Example: `  holon conflicts show deploy/web`,
 		Args:    wantObject(1), ValidArgsFunction: a.completeConflicts,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			found, _, err := a.conflicts(cmd.Context(), args)
+			found, c, err := a.conflicts(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
@@ -120,12 +107,7 @@ func newConflictsShowCommand(a *app) *cobra.Command {
 			if len(found) == 0 {
 				term.Fprintf(a.Err, "%s has no conflicts.\n", args[0])
 			}
-			for _, c := range found {
-				term.Fprintf(a.Out, "%s\n  won    at %s: %s\n", c.Field, c.Winner.Node, cmp.Or(string(c.Winner.Value), "(removed)"))
-				for i, l := range c.Losers {
-					term.Fprintf(a.Out, "  lost %d at %s: %s\n", i+1, l.Node, cmp.Or(string(l.Value), "(removed)"))
-				}
-			}
+			a.printConflicts(c, found, true)
 			return nil
 		},
 	}

@@ -40,6 +40,7 @@ func newDescribeCommand(a *app) *cobra.Command {
 	f.StringVarP(&s.selector, "selector", "l", "", "select objects by label instead of name: app=web")
 	f.BoolVarP(&s.allNamespaces, "all-namespaces", "A", false, "in every namespace")
 	f.BoolVar(&showEvents, "show-events", true, "show recent events")
+	term.AddTableFlag(c, new(string))
 	return c
 }
 
@@ -65,7 +66,7 @@ func (a *app) describe(ctx context.Context, s selection, args []string, showEven
 		if i > 0 {
 			term.Fprintf(a.Out, "\n\n")
 		}
-		text, err := describeOne(ctx, c, p, showEvents)
+		text, err := describeOne(ctx, c, p, showEvents, term.Width(a.Out))
 		if err != nil {
 			return err
 		}
@@ -76,8 +77,9 @@ func (a *app) describe(ctx context.Context, s selection, args []string, showEven
 	return a.complainAbsent(getOptions{}, missing)
 }
 
-func describeOne(ctx context.Context, c *client.Client, p client.Item, showEvents bool) (string, error) {
+func describeOne(ctx context.Context, c *client.Client, p client.Item, showEvents bool, width int) (string, error) {
 	d := newDescription()
+	d.width = width
 	o := objectView{p.Object}
 	render := map[string]func(context.Context, *client.Client, *description, objectView) error{
 		"pods":              describePod,
@@ -107,9 +109,10 @@ func describeOne(ctx context.Context, c *client.Client, p client.Item, showEvent
 
 // description is text in two aligned columns.
 type description struct {
-	buf  bytes.Buffer
-	w    *tabwriter.Writer
-	base int // levels that everything is deeper by, inside a template
+	buf   bytes.Buffer
+	w     *tabwriter.Writer
+	base  int // levels that everything is deeper by, inside a template
+	width int // that tables are fitted to; 0: no limit
 }
 
 func newDescription() *description {
@@ -180,10 +183,27 @@ func (d *description) conditions(rows [][]string) {
 		return
 	}
 	d.line(0, "Conditions:")
-	d.line(1, "Type\tStatus\tReason\tMessage")
-	d.line(1, "----\t------\t------\t-------")
-	for _, r := range rows {
-		d.line(1, "%s", strings.Join(r, "\t"))
+	d.table([]string{"Type", "Status", "Reason", "Message"}, rows)
+}
+
+// table writes a table one level deep: fitted to a terminal, or else as kubectl does.
+func (d *description) table(header []string, rows [][]string) {
+	if d.width == 0 {
+		rules := make([]string, len(header))
+		for i, name := range header {
+			rules[i] = strings.Repeat("-", len(name))
+		}
+		for _, row := range append([][]string{header, rules}, rows...) {
+			d.line(1, "%s", strings.Join(row, "\t"))
+		}
+		return
+	}
+	var text strings.Builder
+	table := term.NewTableWriter(&text)
+	table.Width = d.width - 2*(d.base+1)
+	table.WriteRows(append([][]string{header}, rows...)...)
+	for line := range strings.Lines(text.String()) {
+		d.line(1, "%s", strings.TrimSuffix(line, "\n"))
 	}
 }
 
@@ -206,16 +226,16 @@ func describeEvents(ctx context.Context, c *client.Client, d *description, o obj
 	}
 	slices.SortStableFunc(about, func(x, y corev1.Event) int { return eventTime(&x).Compare(eventTime(&y)) })
 	d.line(0, "Events:")
-	d.line(1, "Type\tReason\tAge\tFrom\tMessage")
-	d.line(1, "----\t------\t---\t----\t-------")
+	var rows [][]string
 	for i := range about {
 		e := &about[i]
 		from := cmp.Or(e.Source.Component, e.ReportingController)
 		if e.Source.Host != "" {
 			from += ", " + e.Source.Host
 		}
-		d.line(1, "%s\t%s\t%s\t%s\t%s", e.Type, e.Reason, eventAge(e), cmp.Or(from, "-"), strings.TrimSpace(e.Message))
+		rows = append(rows, []string{e.Type, e.Reason, eventAge(e), cmp.Or(from, "-"), strings.TrimSpace(e.Message)})
 	}
+	d.table([]string{"Type", "Reason", "Age", "From", "Message"}, rows)
 	return nil
 }
 

@@ -85,15 +85,15 @@ func describeNodePods(ctx context.Context, c *client.Client, d *description, n *
 	})
 	var cpu, memory quantity.Quantity
 	d.line(0, "Non-terminated Pods:\t(%d in total)", len(pods.Items))
-	d.line(1, "Namespace\tName\tCPU Requests\tMemory Requests")
-	d.line(1, "---------\t----\t------------\t---------------")
+	var rows [][]string
 	for _, p := range pods.Items {
 		asks := state.Requests(&p.Spec)
 		podCPU, podMemory := *quantity.NewMilliQuantity(asks.CPU, quantity.DecimalSI), *quantity.NewQuantity(asks.Memory, quantity.BinarySI)
 		cpu.Add(podCPU)
 		memory.Add(podMemory)
-		d.line(1, "%s\t%s\t%s\t%s", p.Namespace, p.Name, podCPU.String(), podMemory.String())
+		rows = append(rows, []string{p.Namespace, p.Name, podCPU.String(), podMemory.String()})
 	}
+	d.table([]string{"Namespace", "Name", "CPU Requests", "Memory Requests"}, rows)
 	d.line(0, "Allocated resources:")
 	d.line(1, "Resource\tRequests")
 	d.line(1, "--------\t--------")

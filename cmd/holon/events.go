@@ -38,7 +38,7 @@ func newEventsCommand(a *app) *cobra.Command {
 	f.BoolVarP(&o.watch, "watch", "w", false, "keep printing new events")
 	f.StringVar(&o.subject, "for", "", "only events about this object: KIND/NAME")
 	f.StringSliceVar(&o.types, "types", nil, "only events of these types: Normal, Warning")
-	term.AddOutputFlag(c, &o.output, "json", "yaml")
+	term.AddTableFlag(c, &o.output, "json", "yaml")
 	_ = c.RegisterFlagCompletionFunc("for", a.CompleteTargets)
 	return c
 }

@@ -120,5 +120,3 @@ var kubectlOnly = []string{
 	"api-resources", "api-versions", "attach", "auth", "config", "cp", "diff", "edit", "explain", "expose", "kustomize",
 	"port-forward", "proxy", "replace", "run", "set", "taint",
 }
-
-func hideFlag(f *pflag.Flag) { f.Hidden = true }

@@ -393,7 +393,7 @@ func (f *fakeNode) Status(context.Context) (api.ClusterStatus, error) {
 	return api.ClusterStatus{
 		Cluster: "testers", Node: "n1", Peer: "12D3", Runtime: "process", Majority: true, Counted: 3, Reached: 2, Records: 4,
 		Sentences: []string{"n2 is unreachable"},
-		Members:   []api.MemberInfo{{Name: "n1", Peer: "12D3", State: "alive", Server: f.server}, {Name: "n2", Peer: "12D4", State: "unreachable", Since: "5s"}},
+		Members:   []api.MemberInfo{{Name: "n1", Peer: "12D3", State: "alive", Server: f.server}, {Name: "n2", Peer: "12D3KooWQYhTNQdmr3ArTeUHRYzFg94BKyTkoWBDWez9kSCVe2Xo", State: "unreachable", Since: "5s"}},
 	}, nil
 }
 

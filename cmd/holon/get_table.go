@@ -19,15 +19,17 @@ import (
 // tablePrinter prints the Tables of one kind, with the columns that the flags add.
 type tablePrinter struct {
 	client.Resource
-	o        getOptions
-	prefix   bool // names are KIND/NAME
-	columns  []metav1.TableColumnDefinition
-	out      *term.TableWriter
-	headless bool
+	o       getOptions
+	prefix  bool // names are KIND/NAME
+	columns []metav1.TableColumnDefinition
+	out     *term.TableWriter
+	started bool
 }
 
 func (a *app) newTablePrinter(r client.Resource, o getOptions) *tablePrinter {
-	return &tablePrinter{Resource: r, o: o, out: term.NewTableWriter(a.Out), headless: o.noHeaders}
+	out := term.NewTableWriter(a.Out)
+	out.NoHeader = o.noHeaders
+	return &tablePrinter{Resource: r, o: o, out: out}
 }
 
 // print prints the rows of a Table; the header comes with the first.
@@ -36,8 +38,8 @@ func (p *tablePrinter) print(t *metav1.Table) error {
 		p.columns = t.ColumnDefinitions
 	}
 	var rows [][]string
-	if !p.headless {
-		p.headless = true
+	if !p.started {
+		p.started = true
 		rows = append(rows, p.header())
 	}
 	for _, r := range t.Rows {

@@ -49,7 +49,7 @@ images.`,
 	}
 	c.Flags().StringVar(&node, "node", "", "only the images of this node")
 	_ = c.RegisterFlagCompletionFunc("node", a.CompleteNodes)
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
 

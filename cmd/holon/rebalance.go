@@ -66,7 +66,7 @@ the majority.`,
 	}
 	c.Flags().IntVar(&req.MaxMoves, "max-moves", req.MaxMoves, "maximum number of replicas to move")
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "only show what would move")
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
 
@@ -128,14 +128,14 @@ The exit code is 0 if every pod would run, and 3 if not.`,
 	}
 	c.Flags().StringSliceVar(&lose, "lose", nil, "names of the nodes, separated by commas")
 	_ = c.RegisterFlagCompletionFunc("lose", a.CompleteNodes)
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
 
 func (a *app) printWhatIf(w api.WhatIf) {
-	term.Fprintf(a.Out, "Without %s, as seen by %s: %s\n", strings.Join(w.Lose, ", "), w.Node, map[bool]string{
+	term.PrintWrapped(a.Out, "", fmt.Sprintf("Without %s, as seen by %s: %s", strings.Join(w.Lose, ", "), w.Node, map[bool]string{
 		true: "a majority is left, so replicas move for good", false: "no majority is left, so other nodes only run stand-ins",
-	}[w.Majority])
+	}[w.Majority]))
 	if len(w.Slots) == 0 {
 		term.Fprintf(a.Out, "nothing would change: no replicas run there\n")
 		return

@@ -97,7 +97,7 @@ func rolloutHistoryCommand(a *app) *cobra.Command {
 			return nil
 		},
 	}
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
 

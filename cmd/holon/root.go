@@ -98,7 +98,8 @@ func newRootCommand(a *app) *cobra.Command {
 	root.AddCommand(newVersionCommand(a))
 	root.SetFlagErrorFunc(flagError)
 	markRunErrors(root)
-	hideGlobalFlags(root)
+	root.SetHelpFunc(printHelp)
+	root.AddCommand(newWordsTopic())
 	return root
 }
 
@@ -118,27 +119,6 @@ func (a *app) addGlobalFlags(root *cobra.Command) {
 	f.StringVar(&a.RequestTimeout, "request-timeout", "30s", "how long to wait for a single request, such as 5s; 0: no limit")
 	_ = root.RegisterFlagCompletionFunc("context", a.CompleteContexts)
 	_ = root.RegisterFlagCompletionFunc("namespace", a.CompleteNamespaces)
-}
-
-// hideGlobalFlags keeps the flags of a connection out of the help of commands
-// that make none.
-func hideGlobalFlags(root *cobra.Command) {
-	usage := root.UsageFunc()
-	quiet := func(cmd *cobra.Command) error {
-		cmd.InheritedFlags().VisitAll(hideFlag)
-		return usage(cmd)
-	}
-	help := root.HelpFunc()
-	for _, c := range root.Commands() {
-		if c.Name() != "up" && c.Name() != "testnet" && c.Name() != "version" {
-			continue
-		}
-		c.SetUsageFunc(quiet)
-		c.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-			cmd.InheritedFlags().VisitAll(hideFlag)
-			help(cmd, args)
-		})
-	}
 }
 
 func newVersionCommand(a *app) *cobra.Command {

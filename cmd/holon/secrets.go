@@ -58,7 +58,7 @@ func secretsKeysCommand(a *app) *cobra.Command {
 			return nil
 		},
 	}
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
 

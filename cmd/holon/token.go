@@ -103,7 +103,7 @@ func tokenListCommand(a *app) *cobra.Command {
 			return nil
 		},
 	}
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
 

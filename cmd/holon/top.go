@@ -34,6 +34,8 @@ func newTopCommand(a *app) *cobra.Command {
 		Example: `  holon top pods -A --containers`,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.topPods(cmd.Context(), pods) },
 	}
+	term.AddTableFlag(ofNodes, new(string))
+	term.AddTableFlag(ofPods, new(string))
 	f := ofPods.Flags()
 	f.StringVarP(&pods.selector, "selector", "l", "", "only pods with these labels: app=web,tier!=db")
 	f.BoolVarP(&pods.allNamespaces, "all-namespaces", "A", false, "in every namespace")

@@ -55,7 +55,7 @@ its claim is unknown. Unused volumes are only removed by you, with
 			return nil
 		},
 	}
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
 

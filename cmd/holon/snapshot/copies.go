@@ -132,7 +132,7 @@ func listCommand(a *app) *cobra.Command {
 			return nil
 		},
 	}
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
 

@@ -161,7 +161,8 @@ func printSummary(w io.Writer, i summary) {
 	if i.Sealed {
 		term.Fprintf(w, "Secrets:   encrypted; the snapshot contains the keys, encrypted for the nodes\n")
 	}
-	term.Fprintf(w, "Checksum:  %s, SHA-256 %s\n\n", i.Checksum, i.SHA256)
+	term.PrintWrapped(w, "Checksum:  ", i.Checksum+", SHA-256 "+i.SHA256)
+	term.Fprintf(w, "\n")
 	var rows [][]string
 	for _, k := range i.Kinds {
 		what := "yours"

@@ -116,7 +116,7 @@ with their old data directories, and their old state can never mix with the new
 one. Labels and taints of nodes, tokens and members are not restored.`,
 		Example: `  holon snapshot restore cluster.snap --objects deploy/web --dry-run
   holon snapshot restore cluster.snap --objects deploy/web,cm/settings
-  holon snapshot restore cluster.snap --objects cm,deploy -n shop -l app=web --yes
+  holon snapshot restore cluster.snap --objects cm,deploy -l app=web --yes
   holon snapshot restore --of before-upgrade --objects deploy/web
   holon snapshot restore cluster.snap --new-cluster --data-dir /var/lib/holon
   holon up                                        # then start the node`,

@@ -98,7 +98,8 @@ measured by the monotonic clock. As a systemd service:
   After=holon.service
 
   [Service]
-  ExecStart=/usr/local/bin/holon snapshot save /var/backups/holon/cluster.snap --schedule 6h --keep 28
+  ExecStart=/usr/bin/holon snapshot save /var/backups/holon/cluster.snap \
+    --schedule 6h --keep 28
   Restart=on-failure
 
   [Install]
@@ -228,6 +229,6 @@ to a node. Use - for stdin.`,
 			return nil
 		},
 	}
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }

@@ -77,3 +77,17 @@ func AddOutputFlag(c *cobra.Command, output *string, formats ...string) {
 		return nil
 	}
 }
+
+// AddTableFlag is AddOutputFlag for a command that prints a table. It also accepts -o wide,
+// which turns off fitting and leaves output empty.
+func AddTableFlag(c *cobra.Command, output *string, formats ...string) {
+	AddOutputFlag(c, output, append([]string{"wide"}, formats...)...)
+	check := c.PreRunE
+	c.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if *output == "wide" {
+			*output = ""
+			Widen(cmd.OutOrStdout())
+		}
+		return check(cmd, args)
+	}
+}

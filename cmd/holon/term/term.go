@@ -15,6 +15,7 @@ package term
 //   - Colour only on a terminal, never when NO_COLOR is set or TERM is dumb,
 //     and never as the only carrier of a meaning.
 //   - Tables are aligned as kubectl's are: three spaces between columns.
+//     They are fitted to a terminal; a pipe and -o wide get every column.
 //   - -o json prints objects as the API has them, indented by 4.
 //   - The spelling is kubectl's wherever kubectl has a word for it.
 //   - Nothing asks a question in a script. On a terminal 'snapshot restore
@@ -56,6 +57,7 @@ func IsTerminal(stream any) bool {
 // a full disk behind a redirection is a failure and not half an answer.
 type Stdout struct {
 	file *os.File
+	wide bool // see Widen
 	mu   sync.Mutex
 	err  error
 }

@@ -54,7 +54,7 @@ func (t *commands) statusCommand() *cobra.Command {
 			return n.printStatus(cmd.Context())
 		},
 	}
-	term.AddOutputFlag(c, &output, "json", "yaml")
+	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
 

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -35,7 +36,9 @@ are killed at once. Disks survive; 'holon testnet start' starts the node again.`
 		Args:              term.Args(1, -1, "the names of nodes, such as n2"),
 		ValidArgsFunction: t.completeNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			var announce sync.Once // on stderr: scripts compare stdout
 			return t.each(cmd.Context(), args, func(n *testnet, node *node) error {
+				announce.Do(func() { term.Fprintf(n.Err, "in the testnet in %s:\n", n.dir) })
 				if daemonOnly {
 					if err := node.Process.Kill(cmd.Context()); err != nil {
 						return err
