@@ -77,6 +77,10 @@ func (b *tokenBook) due(now core.Instant) (expired []string, next core.Instant) 
 	defer b.mu.Unlock()
 	for id, deadline := range b.deadlines {
 		t, known := b.known[id]
+		if known && t.TTL > 0 { // after a reboot the clock is back at zero, and the old uptime must not count as lifetime
+			deadline = min(deadline, now+t.TTL)
+			b.deadlines[id] = deadline
+		}
 		switch {
 		case !known || t.Expired || t.Revoked:
 		case now >= deadline:
