@@ -28,7 +28,7 @@ func (n *Node) watchEviction(ctx context.Context) {
 	case <-n.evicted:
 	}
 	say := func(words string) { n.log.Warn("this node was evicted: " + words) }
-	if err := n.waitForRuns(ctx, stopPatience, "stopping pods", say); err != nil && ctx.Err() == nil {
+	if err := n.waitForRuns(ctx, stopPatience, "stopping pods", allRuns, say); err != nil && ctx.Err() == nil {
 		n.log.Error("pods of this evicted node may still be running", "error", err)
 	}
 	// Who was evicted has left by the record of it; whose name is another's says so itself.

@@ -129,31 +129,34 @@ func (n *Node) Drain(ctx context.Context, progress func(string)) error {
 	}
 	if others > 0 {
 		// What does not move in time is stopped.
-		_ = n.waitForRuns(ctx, drainPatience, "moving pods to other nodes", progress)
+		_ = n.waitForRuns(ctx, drainPatience, "moving pods to other nodes", movableRuns, progress)
 	}
 	if _, err := n.ask(ctx, core.StopAll{}); err != nil {
 		return err
 	}
-	if err := n.waitForRuns(ctx, stopPatience, "stopping pods", progress); err != nil {
+	if err := n.waitForRuns(ctx, stopPatience, "stopping pods", allRuns, progress); err != nil {
 		return err
 	}
 	progress("no pods are left on " + n.cfg.Identity.Name)
 	return nil
 }
 
-// waitForRuns waits until nothing runs on this node, and says what does after all. A runtime
+func allRuns(v *core.View) int     { return v.Runs }
+func movableRuns(v *core.View) int { return v.Runs - v.Staying }
+
+// waitForRuns waits until none of the runs that left counts is on this node. A runtime
 // that has not answered since the daemon began may have anything.
-func (n *Node) waitForRuns(ctx context.Context, patience time.Duration, what string, progress func(string)) error {
+func (n *Node) waitForRuns(ctx context.Context, patience time.Duration, what string, left func(*core.View) int, progress func(string)) error {
 	deadline := n.now() + patience
 	said := ""
 	for {
 		v := n.view.Load()
-		state := fmt.Sprintf("%s: %d left", what, v.Runs)
+		state := fmt.Sprintf("%s: %d left", what, left(v))
 		if v.Blind {
 			state = what + ": waiting for the container runtime to answer"
 		}
 		switch {
-		case v.Runs == 0 && !v.Blind:
+		case left(v) == 0 && !v.Blind:
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -161,7 +164,7 @@ func (n *Node) waitForRuns(ctx context.Context, patience time.Duration, what str
 		case v.Blind:
 			return fmt.Errorf("the container runtime has not responded for %s, so its pods may still be running", patience)
 		default:
-			return fmt.Errorf("%d pods did not stop within %s; see `holon get pods -A -o wide`", v.Runs, patience)
+			return fmt.Errorf("%d pods did not stop within %s; see `holon get pods -A -o wide`", left(v), patience)
 		}
 		if state != said {
 			said = state
@@ -176,6 +179,9 @@ func (n *Node) Emptied() bool {
 	v := n.view.Load()
 	return v.Draining && v.Runs == 0 && !v.Blind
 }
+
+// Pods is how many pods this node has.
+func (n *Node) Pods() int { return n.view.Load().Runs }
 
 // Leave drains this node and ends its membership for good.
 func (n *Node) Leave(ctx context.Context, progress func(string)) error {

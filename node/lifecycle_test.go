@@ -21,7 +21,7 @@ func TestWaitForRuns(t *testing.T) {
 		said = append(said, words)
 		n.view.Store(views[len(said)])
 	}
-	if err := n.waitForRuns(context.Background(), time.Hour, "stopping pods", next); err != nil {
+	if err := n.waitForRuns(context.Background(), time.Hour, "stopping pods", allRuns, next); err != nil {
 		t.Fatal(err)
 	}
 	if want := []string{"stopping pods: waiting for the container runtime to answer", "stopping pods: 2 left"}; !slices.Equal(said, want) {
@@ -36,7 +36,7 @@ func TestWaitForRuns(t *testing.T) {
 	} {
 		n.view.Store(c.view)
 		late := func(string) { now += time.Hour }
-		if err := n.waitForRuns(context.Background(), time.Hour, "stopping pods", late); err == nil || !strings.Contains(err.Error(), c.want) {
+		if err := n.waitForRuns(context.Background(), time.Hour, "stopping pods", allRuns, late); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: %v, want %q", c.view, err, c.want)
 		}
 	}

@@ -32,6 +32,8 @@ type View struct {
 	ClockOff time.Duration
 	time     clock.Time // see ClusterTime
 	Runs     int        // that this node still executes, and pods here without one
+	// Staying is, while this node goes down, how many of Runs no other node will take over.
+	Staying int
 	// Blind: since this node booted the runtime has not told yet what runs here.
 	Blind bool
 	// Aside is what was put aside, the oldest first; Held, if not nil, a sync that
@@ -91,10 +93,23 @@ func (c *Core) view() *View {
 // summarize describes all but the members and their majority.
 func (c *Core) summarize(v *View) {
 	v.At, v.Records, v.Draining, v.Runs, v.Aside = c.now, c.replica.Len(), c.drained(), len(c.runner.runs)+len(c.runner.strangers), c.replica.Aside()
-	v.Blind = c.runner.lastSeen == 0
+	v.Blind, v.Staying = c.runner.lastSeen == 0, c.runner.staying()
 	v.Held = c.replica.Held()
 	v.ClockOff, v.time, v.Awaiting = c.clocks.Off(c.now, c.tellsTime), c.clocks.Kept(), c.awaiting()
 	v.Strays, v.Lacked = c.strayCopies(v.Members), c.lacked()
+}
+
+// staying counts the pods of DaemonSets, and those of Jobs that are only kept for their logs.
+func (n *runner) staying() (count int) {
+	if !n.draining {
+		return 0
+	}
+	for _, r := range n.runs {
+		if r.kept || r.workload != nil && r.workload.Daemon() {
+			count++
+		}
+	}
+	return count
 }
 
 // View is what this node believes now, as Ready.View says when it changes.
