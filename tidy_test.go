@@ -117,7 +117,7 @@ var imports = map[string][]string{
 	},
 	"cmd/holon/daemon": {
 		"cmd/holon/local", "cmd/holon/term", "crdt/badger", "crdt/state", "node", "node/api", "node/api/cache", "node/api/access", "node/core", "p2p", "p2p/cert", "p2p/hostaddr",
-		"node/network", "node/network/agent", "p2p/libp2p", "p2p/swim", "runtime", "runtime/podman", "runtime/process",
+		"cmd/holon/client", "node/network", "node/network/agent", "p2p/libp2p", "p2p/swim", "runtime", "runtime/podman", "runtime/process",
 	},
 	"cmd/holon/snapshot": {
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/term", "crdt", "crdt/badger", "crdt/snapshot", "crdt/state", "node", "node/api", "node/api/kinds",

@@ -28,6 +28,18 @@ func (d *Departure) Dismissed() bool { return d.By != "" || d.Replaced }
 // retired is what is added to the names of files that Retire sets aside.
 const retired = ".left"
 
+// Files names what a node itself keeps in its data directory, the identity last.
+func Files() []string {
+	names := []string{SnapshotsDir, imagesDir, ChoiceFile}
+	for _, name := range membershipFiles {
+		names = append(names, name+retired, name)
+	}
+	return names
+}
+
+// membershipFiles are of no use in another membership.
+var membershipFiles = []string{StateDir, MarkFile, KnownFile, identityFile}
+
 // Departure tells how the membership of a node has ended whose Config.Left was called.
 func (n *Node) Departure() Departure {
 	v := n.view.Load()
@@ -59,7 +71,7 @@ func Depart(dir string, how Departure) error {
 // what goes with them, so that the data directory can serve another life. The identity is
 // the last to go: as long as it is there, it says that this has to be done.
 func Retire(dir string) error {
-	for _, name := range []string{StateDir, MarkFile, KnownFile, identityFile} {
+	for _, name := range membershipFiles {
 		path := filepath.Join(dir, name)
 		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 			continue

@@ -61,8 +61,20 @@ var ErrNoIdentity = errors.New("data directory holds no node identity")
 
 // LoadIdentity reads the identity in a data directory.
 func LoadIdentity(dir string) (Identity, error) {
+	return loadIdentity(filepath.Join(dir, identityFile))
+}
+
+// LastIdentity is LoadIdentity that also finds a node that has left.
+func LastIdentity(dir string) (Identity, error) {
+	id, err := LoadIdentity(dir)
+	if errors.Is(err, ErrNoIdentity) {
+		return loadIdentity(filepath.Join(dir, identityFile+retired))
+	}
+	return id, err
+}
+
+func loadIdentity(path string) (Identity, error) {
 	var id Identity
-	path := filepath.Join(dir, identityFile)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return id, ErrNoIdentity

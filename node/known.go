@@ -41,6 +41,15 @@ func (n *Node) remember(members []p2p.Member) {
 	}
 }
 
+// Alone reports whether the node of a data directory was the only member of its cluster when it last ran.
+func Alone(dir string, id *Identity) bool {
+	others, err := remembered(dir, id.Peer())
+	if others == nil { // it has not run yet
+		others = id.Known
+	}
+	return err == nil && len(others) == 0
+}
+
 // remembered reads what remember wrote, without this node itself.
 func remembered(dir string, self p2p.PeerID) ([]p2p.Member, error) {
 	f, err := os.Open(filepath.Join(dir, KnownFile))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"holon/cmd/holon/client"
 	"holon/cmd/holon/daemon"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
@@ -19,6 +20,7 @@ import (
 
 func newNodeCommand(a *app) *cobra.Command {
 	var yes bool
+	var where daemon.Where
 	leave := &cobra.Command{
 		Use:     "leave",
 		Example: `  holon node leave`,
@@ -28,34 +30,97 @@ the other nodes stop counting it, and its identity becomes invalid. To pause a
 node, use 'holon down' or just switch it off.
 
 If claims have their only data here, they are listed first, and on a terminal
-you are asked to confirm.`,
+you are asked to confirm.
+
+A stopped node can leave too, but it cannot tell the other members: run 'holon
+node evict' on one of them afterwards. Either way the volumes stay on disk, and
+the machine can join any cluster.`,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := a.Connect()
-			if err != nil {
+			if err := a.leave(cmd.Context(), where, yes); err != nil {
 				return err
 			}
-			if err := a.agreedToPart(cmd.Context(), c, "", yes); err != nil {
-				return err
-			}
-			if err := a.followProgress(cmd.Context(), c, leavePath); err != nil {
-				return err
-			}
-			_, err = fmt.Fprintln(a.Out, "left the cluster")
+			_, err := fmt.Fprintln(a.Out, "left the cluster")
 			return err
 		},
 	}
 	addYesFlag(leave, &yes)
+	where.AddFlags(leave)
 	return term.GroupCommand("node", "Remove a node from the cluster, or change its runtime", "",
 		"  holon node leave\n  holon node evict n3\n  holon node forget n3 --force\n  holon node runtime process",
 		leave, newEvictCommand(a), newForgetCommand(a), daemon.NewRuntimeCommand())
+}
+
+// leave ends the membership of the node that the flags name, or else of this machine's.
+func (a *app) leave(ctx context.Context, where daemon.Where, yes bool) error {
+	flagged := a.Socket != "" || a.Kubeconfig != "" || a.Context != ""
+	if flagged && where.DataDir != "" {
+		return term.Usagef("--data-dir cannot be used with --socket, --kubeconfig or --context")
+	}
+	if where.DataDir != "" || !flagged && os.Getenv("KUBECONFIG") == "" {
+		n, err := where.Find()
+		switch {
+		case err != nil:
+			return err
+		case n.Name != "":
+			return a.leaveHere(ctx, n, yes)
+		case where.DataDir != "" || n.HasData():
+			return fmt.Errorf("%s holds no member of a cluster, so there is nothing to leave", n.Dir)
+		}
+	}
+	c, err := a.Connect()
+	if err != nil {
+		return err
+	}
+	return a.askToLeave(ctx, c, yes)
+}
+
+func (a *app) askToLeave(ctx context.Context, c *client.Client, yes bool) error {
+	if err := a.agreedToPart(ctx, c, "", yes); err != nil {
+		return err
+	}
+	return a.followProgress(ctx, c, leavePath)
+}
+
+// leaveHere returns once the data directory is free for the next `holon up`.
+func (a *app) leaveHere(ctx context.Context, n *daemon.LocalNode, yes bool) error {
+	if n.Daemon.Alive() {
+		if err := a.askToLeave(ctx, a.SocketClient(n.Socket()), yes); err != nil {
+			return err
+		}
+		if err := awaitExit(ctx, n.Daemon); err != nil {
+			return err
+		}
+		return n.StopService() // at the next boot it would create a cluster
+	}
+	if !yes && term.IsTerminal(a.In) {
+		question := "%s is not running, so its pods will be stopped, not moved. Leave the cluster for good? [y/N] "
+		if n.Alone {
+			question = "%s is the only member, so its cluster ends and its pods stop. Continue? [y/N] "
+		}
+		if err := term.Confirm(ctx, a.In, a.Err, fmt.Sprintf(question, n.Name)); err != nil {
+			return err
+		}
+	}
+	if err := n.Leave(ctx); err != nil {
+		return err
+	}
+	a.warnStillCounted(n)
+	return nil
+}
+
+// warnStillCounted follows a departure that no other member has heard of.
+func (a *app) warnStillCounted(n *daemon.LocalNode) {
+	if n.Name != "" && !n.Alone {
+		a.Warn(fmt.Sprintf("the other members were not told and still count %s; on one of them, run: holon node evict %[1]s", n.Name))
+	}
 }
 
 // exitTime bounds how long a daemon may take to end after SIGTERM.
 const exitTime = 30 * time.Second
 
 func newDownCommand(a *app) *cobra.Command {
-	var dir string
+	var where daemon.Where
 	c := &cobra.Command{
 		Use:     "down",
 		Example: `  holon down`,
@@ -63,42 +128,53 @@ func newDownCommand(a *app) *cobra.Command {
 		Long: `Move the pods of the local node to other nodes, stop those that remain, and stop
 the daemon. The node stays a member of the cluster; 'holon up' starts it again.
 
-To stop only the daemon and leave its pods running, press Ctrl-C on 'holon up'.`,
+To stop only the daemon and leave its pods running, press Ctrl-C on 'holon up'.
+'holon down' can still stop those pods afterwards.`,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if dir == "" {
-				dir = local.DataDir()
+			n, err := where.Find()
+			if err != nil {
+				return err
 			}
-			return a.down(cmd.Context(), dir)
+			if err := a.down(cmd.Context(), n); err != nil {
+				return err
+			}
+			_, err = fmt.Fprintln(a.Out, "the node is down")
+			return err
 		},
 	}
-	c.Flags().StringVar(&dir, "data-dir", "", "data directory of the node (default: as for 'holon up')")
-	_ = c.MarkFlagDirname("data-dir")
+	where.AddFlags(c)
 	return c
 }
 
-func (a *app) down(ctx context.Context, dir string) error {
-	var daemon local.Process
-	err := local.ReadJSON(filepath.Join(dir, local.PIDFileName), &daemon)
-	if errors.Is(err, os.ErrNotExist) || err == nil && !daemon.Alive() {
-		return fmt.Errorf("no node is running in %s; choose another directory with --data-dir", dir)
+func (a *app) down(ctx context.Context, n *daemon.LocalNode) error {
+	if !n.Daemon.Alive() {
+		if n.Name == "" {
+			return fmt.Errorf("no node is running in %s; choose another directory with --data-dir", n.Dir)
+		}
+		defer a.StartProgress("stopping the pods of %s", n.Name).Stop()
+		return n.StopPods(ctx)
 	}
-	if err != nil {
-		return err
-	}
-	if err := a.followProgress(ctx, a.SocketClient(filepath.Join(dir, local.SocketName)), drainPath); err != nil {
+	if err := a.followProgress(ctx, a.SocketClient(n.Socket()), drainPath); err != nil {
 		return fmt.Errorf("the node could not be drained, so it keeps running: %w", err)
 	}
-	if err := daemon.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, local.ErrExited) {
+	return terminate(ctx, n.Daemon)
+}
+
+func terminate(ctx context.Context, p local.Process) error {
+	if err := p.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, local.ErrExited) {
 		return err
 	}
+	return awaitExit(ctx, p)
+}
+
+func awaitExit(ctx context.Context, p local.Process) error {
 	ctx, cancel := context.WithTimeout(ctx, exitTime)
 	defer cancel()
-	if err := daemon.Wait(ctx); err != nil {
-		return fmt.Errorf("the daemon (pid %d) did not stop within %v of SIGTERM; see its log", daemon.PID, exitTime)
+	if err := p.Wait(ctx); err != nil {
+		return fmt.Errorf("the daemon (pid %d) did not stop within %v; see its log", p.PID, exitTime)
 	}
-	_, err = fmt.Fprintln(a.Out, "the node is down")
-	return err
+	return nil
 }
 
 func newKubeconfigCommand(a *app) *cobra.Command {

@@ -86,7 +86,7 @@ func newRootCommand(a *app) *cobra.Command {
 	)
 	a.addGlobalFlags(root)
 	addGrouped(root, groupNode, daemon.NewUpCommand(a.Version), newTokenCommand(a), newKubeconfigCommand(a),
-		newCredentialCommand(a), newDownCommand(a), newNodeCommand(a))
+		newCredentialCommand(a), newDownCommand(a), newNodeCommand(a), newUninstallCommand(a))
 	addGrouped(root, groupWorkloads, newApplyCommand(a), newGetCommand(a), newDescribeCommand(a), newLogsCommand(a), newExecCommand(a),
 		newScaleCommand(a), newDeleteCommand(a), newCreateCommand(a), newLabelCommand(a), newAnnotateCommand(a), newPatchCommand(a),
 		newRolloutCommand(a), newWaitCommand(a))

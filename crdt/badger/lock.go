@@ -62,3 +62,9 @@ func take(f *os.File, dir string) error {
 	}
 	return nil
 }
+
+// Exists reports whether a store has ever been opened or held in a directory.
+func Exists(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, lockName))
+	return err == nil
+}

@@ -51,10 +51,11 @@ func TestBadDaysOfAHost(t *testing.T) {
 		t.Log(day.name)
 		began := time.Now()
 		day.live()
-		d.down()
+		d.must(d.host.Down(t.Context()))
 		d.must(d.Until(0, "the host is as it was", d.unchanged))
 		t.Logf("the day took %.1f s", time.Since(began).Seconds())
 	}
+	d.uninstall()
 }
 
 func (d *badDays) must(err error) {
@@ -80,13 +81,16 @@ func (d *badDays) unchanged() error {
 
 func (d *badDays) start() { d.must(d.host.Start(d.t.Context(), "")) }
 
-// down takes the host down. While it has a pod the peer is unplugged, or the drain would wait for that pod to move.
-func (d *badDays) down() {
+// uninstall removes a node that has crashed with a pod running.
+func (d *badDays) uninstall() {
 	ctx := d.t.Context()
-	if _, err := d.pinnedPod(d.host, d.host); err == nil {
-		d.must(errors.Join(d.peer.LinkDown(ctx), d.misses(d.host, d.peer)))
+	d.start()
+	d.serves()
+	d.must(errors.Join(d.host.Kill(ctx), d.host.KillNetwork(ctx), d.host.Uninstall(ctx)))
+	d.must(d.Until(0, "the host is as it was", d.unchanged))
+	if left, err := d.host.Podman(ctx, "", "ps", "--all", "--quiet"); err != nil || strings.TrimSpace(left) != "" {
+		d.t.Errorf("containers are left: %q, %v", left, err)
 	}
-	d.must(errors.Join(d.host.Down(ctx), d.peer.LinkUp(ctx)))
 }
 
 // serves waits until a pod of the host uses all of the network.

@@ -25,7 +25,8 @@ func (d *daemon) loadIdentity(ctx context.Context) error {
 	id, err := node.LoadIdentity(d.options.dataDir)
 	switch {
 	case err == nil:
-		return d.resume(id)
+		d.resume(id)
+		return nil
 	case !errors.Is(err, node.ErrNoIdentity):
 		return err
 	}
@@ -42,21 +43,29 @@ func (d *daemon) loadIdentity(ctx context.Context) error {
 	return d.createCluster(ctx)
 }
 
+// foundingFile exists from the creation of a cluster's keys until its first records are on disk. Without it, a first
+// start that failed in between would look like a member that has lost its database, and wait for others for ever.
+const foundingFile = "founding"
+
 // resume is the case of every later start.
-func (d *daemon) resume(id node.Identity) error {
+func (d *daemon) resume(id node.Identity) {
 	d.identity = id
-	if d.options.join == "" {
-		return nil
+	d.founder = len(id.ClusterPrivate) > 0 && exists(d.options.path(foundingFile))
+	if d.options.join != "" {
+		d.printf("already a member of this cluster; the token is not needed")
 	}
-	token, err := cert.ParseToken(d.options.join)
-	if err != nil {
-		return term.Usagef("--join: %v", err)
+}
+
+// checkCluster refuses to join a second cluster, whether the node is running or not.
+func (o *options) checkCluster() error {
+	id, err := node.LoadIdentity(o.dataDir)
+	if err != nil || id.Left != nil {
+		return nil // loadIdentity reports a damaged one
 	}
-	if token.Cluster != id.Cluster {
-		return fmt.Errorf("this data directory belongs to node %s of cluster %s, but the token is for cluster %s; use another "+
-			"--data-dir, or 'holon node leave' first", id.Name, id.Cluster, token.Cluster)
+	if token, err := cert.ParseToken(o.join); err == nil && token.Cluster != id.Cluster {
+		return fmt.Errorf("this data directory belongs to node %s of cluster %s, but the token is for cluster %s; run '%s' "+
+			"and try again, or use another --data-dir", id.Name, id.Cluster, token.Cluster, o.leaveCommand())
 	}
-	d.printf("already a member of this cluster; the token is not needed")
 	return nil
 }
 
@@ -101,9 +110,15 @@ func (d *daemon) createCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := node.WriteFile(d.options.path(foundingFile), nil, 0o600); err != nil {
+		return err
+	}
+	if err := id.Save(d.options.dataDir); err != nil {
+		return err
+	}
 	d.identity, d.founder = id, true
 	d.printf("created cluster %s; to add nodes, run 'holon token create'", id.Cluster)
-	return id.Save(d.options.dataDir)
+	return nil
 }
 
 // discoverClusters says which clusters are on the LAN and how to join them, and leaves

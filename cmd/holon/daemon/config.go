@@ -24,33 +24,44 @@ func configurable(f *pflag.Flag) bool {
 
 // load fills in what the command line has left open, from the configuration file and then from the host, and checks it all.
 func (o *options) load() error {
-	file := cmp.Or(o.config, local.ConfigFile())
-	settings, err := local.ReadConfig(file)
-	switch {
-	case o.control && o.config == "": // a node of a testnet is not this machine's node
-		settings = nil
-	case errors.Is(err, fs.ErrNotExist) && o.config == "" && os.Getenv(local.ConfigEnv) == "":
-	case err != nil:
-		return term.Usagef("%v", err)
+	dir := cmp.Or(o.dataDir, os.Getenv(local.DataDirEnv))
+	applied, err := o.readConfig()
+	if err != nil {
+		return err
 	}
-	var applied []local.Setting
-	for _, s := range settings {
-		f := o.flags.Lookup(s.Key)
-		if f == nil || !configurable(f) {
-			return term.Usagef("%s:%d: %s", file, s.Line, o.unknownKey(s.Key))
-		}
-		if f.Changed || s.Key == "data-dir" && os.Getenv(local.DataDirEnv) != "" {
-			continue
-		}
-		if err := setFlag(f, s.Values); err != nil {
-			return term.Usagef("%s:%d: %s %v", file, s.Line, s.Key, err)
-		}
-		applied = append(applied, s)
-	}
+	o.dataDir = cmp.Or(dir, o.dataDir)
 	if err = o.complete(); err == nil {
 		err = o.checkToken(o.flags.Changed("join") || slices.ContainsFunc(applied, func(s local.Setting) bool { return s.Key == "join" }))
 	}
-	return blame(err, file, applied)
+	return blame(err, o.configFile(), applied)
+}
+
+func (o *options) configFile() string { return cmp.Or(o.config, local.ConfigFile()) }
+
+// readConfig sets the flags that were not on the command line, and returns the settings that it has used.
+func (o *options) readConfig() (applied []local.Setting, err error) {
+	if o.control && o.config == "" { // a node of a testnet is not this machine's node
+		return nil, nil
+	}
+	file, named := o.configFile(), o.config != "" || os.Getenv(local.ConfigEnv) != ""
+	settings, err := local.ReadConfig(file)
+	if err != nil && (named || !errors.Is(err, fs.ErrNotExist)) {
+		return nil, term.Usagef("%v", err)
+	}
+	for _, s := range settings {
+		f := o.flags.Lookup(s.Key)
+		if f == nil || !configurable(f) {
+			return nil, term.Usagef("%s:%d: %s", file, s.Line, o.unknownKey(s.Key))
+		}
+		if f.Changed {
+			continue
+		}
+		if err := setFlag(f, s.Values); err != nil {
+			return nil, term.Usagef("%s:%d: %s %v", file, s.Line, s.Key, err)
+		}
+		applied = append(applied, s)
+	}
+	return applied, nil
 }
 
 // blame turns a complaint about a flag, which begins with its name, into one about the line that has set it.

@@ -40,6 +40,7 @@ type daemon struct {
 	options   options
 	out       io.Writer
 	log       *slog.Logger
+	systemd   systemd
 	store     *badger.Store
 	identity  node.Identity
 	founder   bool
@@ -108,6 +109,8 @@ func (d *daemon) closeStore() {
 	}
 }
 
+const meshDir = "mesh"
+
 // meshOf adapts the mesh to the function type that the node uses.
 type meshOf struct{ *libp2p.Mesh }
 
@@ -120,7 +123,7 @@ func (d *daemon) newMesh(ctx context.Context, members []p2p.Member, blocked func
 	if err != nil {
 		return nil, err
 	}
-	dir := filepath.Join(d.options.dataDir, "mesh")
+	dir := d.options.path(meshDir)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -228,7 +231,11 @@ func (d *daemon) serve(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if err := ignoreMissing(os.Remove(d.options.path(foundingFile))); err != nil {
+			return err
+		}
 		d.printServer("is up")
+		d.inviteFromTerminal(life)
 		return nil
 	})
 	all.Go(func() error {
@@ -237,6 +244,7 @@ func (d *daemon) serve(ctx context.Context) error {
 		case <-life.Done():
 			return nil
 		}
+		d.sayStopping()
 		d.node.SayRestarting(life)
 		end()
 		return nil

@@ -1,131 +1,182 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
 
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
 	"holon/node"
 )
 
-const unitName = "holon.service"
+// The wait for a service that has just been started.
+const (
+	readyTimeout        = 2 * time.Minute
+	readyInterval       = 200 * time.Millisecond
+	readyRequestTimeout = 10 * time.Second
+)
 
-// unit is the systemd service. KillMode=process: stopping the daemon leaves its
-// pods running, as a restart of the daemon must. A daemon that ends by itself in
-// good order ('holon down', 'holon node leave') stays down, and so does one that
-// another start would not help. Whatever else ends it may pass, as a full disk
-// does, so it is tried for ever.
-const unit = `[Unit]
-Description=holon, a node of a masterless container cluster
-After=network-online.target podman.socket
-Wants=network-online.target
-StartLimitIntervalSec=0
-
-[Service]
-ExecStart=%s
-KillMode=process
-Restart=on-failure
-RestartSec=5
-RestartPreventExitStatus=%d %d
-LimitNOFILE=65536
-Delegate=yes
-
-[Install]
-WantedBy=multi-user.target
-`
-
-// Unit is the systemd service that runs the program at this path, as packages install it.
-func Unit(program string) string {
-	return fmt.Sprintf(unit, program+" up", term.ExitUsage, term.ExitPermanent)
-}
-
-// service is where units are, and the program that manages them.
-type service struct{ dir, systemctl string }
-
-// install writes the unit and starts it. The token, if there is one, is used up
-// at the first start and harmless afterwards.
-func install(out io.Writer, flags *pflag.FlagSet) error {
-	if os.Geteuid() != 0 {
-		return errors.New("only root can install a service; use sudo")
-	}
-	systemctl, err := exec.LookPath("systemctl")
-	if err != nil {
-		return errors.New("systemd is not running; run 'holon up' under the service manager of this machine")
+// install is `up --install`. The node joins or creates its cluster in this process, so a bad token is reported at the
+// terminal, and a good one reaches neither the unit nor the journal.
+func (d *daemon) install(ctx context.Context, out io.Writer) error {
+	if err := d.checkInstall(); err != nil {
+		return err
 	}
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	s := service{"/etc/systemd/system", systemctl}
-	if err := s.install(fmt.Appendf(nil, unit, commandLine(self, flags), term.ExitUsage, term.ExitPermanent)); err != nil {
+	args, err := d.options.serviceArgs()
+	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(out, "installed %s; to follow its log: journalctl -fu holon; to stop it and its pods: holon down\n", s.path())
-	return err
-}
-
-func (s service) path() string { return filepath.Join(s.dir, unitName) }
-
-// install leaves things as they were if it fails.
-func (s service) install(unit []byte) error {
-	before, err := os.ReadFile(s.path())
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := d.prepareService(ctx); err != nil {
 		return err
 	}
-	if err := node.WriteFile(s.path(), unit, 0o600); err != nil {
+	c := (&client.App{Err: d.out}).SocketClient(d.options.path(local.SocketName))
+	c.Timeout = readyRequestTimeout
+	var ready bool
+	started := time.Now()
+	err = d.systemd.install(append([]string{self, "up"}, args...), func() (err error) {
+		ready, err = d.awaitReady(ctx, c, started)
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	err = s.control("daemon-reload")
-	if err == nil {
-		err = s.control("enable", "--now", unitName)
+	term.Fprintf(out, "installed %s; its log: journalctl -fu holon; to undo: holon uninstall\n", unitName)
+	if !ready {
+		return fmt.Errorf("the service is running, but %s is not Ready yet; see 'holon status' and the log", d.identity.Name)
 	}
-	if err == nil {
-		return nil
-	}
-	if before != nil {
-		err = errors.Join(err, node.WriteFile(s.path(), before, 0o600))
-	} else {
-		_ = s.control("disable", "--now", unitName) // it may not have come that far
-		err = errors.Join(err, os.Remove(s.path()))
-	}
-	_ = s.control("daemon-reload") // what failed above may be just this
-	return fmt.Errorf("the service was not installed: %w", err)
-}
-
-func (s service) control(args ...string) error {
-	if text, err := exec.Command(s.systemctl, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(text)))
+	term.Fprintf(out, "%s is up\n", d.identity.Name)
+	if !isJournal(out) {
+		d.invite(out, func() (string, error) {
+			created, err := c.CreateToken(ctx, 1, invitationTTL)
+			return created.Token, err
+		})
 	}
 	return nil
 }
 
-// commandLine repeats the flags for the unit, quoted as systemd wants it. It goes by the flags themselves, so that none is forgotten.
-func commandLine(self string, flags *pflag.FlagSet) string {
-	args := []string{self, "up"}
-	flags.VisitAll(func(f *pflag.Flag) {
+func (d *daemon) checkInstall() error {
+	if os.Geteuid() != 0 {
+		return errors.New("only root can install a service; use sudo")
+	}
+	if _, _, err := d.options.checkRuntime(); err != nil {
+		return err
+	}
+	if err := d.options.checkEviction(); err != nil {
+		return err
+	}
+	if !d.systemd.running() {
+		return errors.New("systemd is not running; run 'holon up' under the service manager of this machine")
+	}
+	// A service whose settings cannot be read is about to be repaired.
+	if was, err := d.systemd.settings(); err == nil && was != nil && !sameDir(was.dataDir, d.options.dataDir) {
+		if id, err := node.LoadIdentity(was.dataDir); err == nil {
+			return fmt.Errorf("%s already runs node %s from %s; repeat that --data-dir, or run 'holon uninstall' first",
+				unitName, id.Name, was.dataDir)
+		}
+	}
+	return nil
+}
+
+// prepareService does the part of a first start that a person should see.
+func (d *daemon) prepareService(ctx context.Context) error {
+	running, err := daemonIn(d.options.dataDir)
+	switch active := d.systemd.is("active"); {
+	case err != nil:
+		return err
+	case running.Alive() && !active:
+		return fmt.Errorf("this node is already running outside systemd (pid %d); stop it with Ctrl-C, which leaves its pods running, "+
+			"and try again", running.PID)
+	case active:
+		if d.identity, err = node.LoadIdentity(d.options.dataDir); !errors.Is(err, node.ErrNoIdentity) {
+			return err
+		}
+	}
+	if err := d.prepare(ctx); err != nil {
+		return err
+	}
+	d.closeStore()
+	return d.runtime.Close()
+}
+
+// flagEnv are the variables that stand in for flags. A service does not inherit them.
+var flagEnv = map[string]string{"config": local.ConfigEnv, "data-dir": local.DataDirEnv, "podman-url": podmanEnv}
+
+// serviceArgs repeats the command line for the unit. What came from the configuration file stays there, where it can be edited.
+func (o *options) serviceArgs() (args []string, err error) {
+	o.flags.VisitAll(func(f *pflag.Flag) {
+		value, env := f.Value.String(), os.Getenv(flagEnv[f.Name])
+		if value == "" {
+			value = env
+		}
 		switch list, many := f.Value.(pflag.SliceValue); {
-		case f.Name == "install" || f.Value.String() == f.DefValue: // directory and name have been filled in
+		case f.Name == "install" || f.Name == "join" || !f.Changed && env == "":
 		case many:
 			for _, value := range list.GetSlice() {
 				args = append(args, "--"+f.Name, value)
 			}
-		case f.Value.String() == f.NoOptDefVal && f.NoOptDefVal != "":
-			args = append(args, "--"+f.Name)
+		case f.Value.Type() == "bool":
+			args = append(args, strings.TrimSuffix("--"+f.Name+"="+value, "=true"))
+		case f.Name == "config" && value != "":
+			value, err = filepath.Abs(value)
+			fallthrough
 		default:
-			args = append(args, "--"+f.Name, f.Value.String())
+			args = append(args, "--"+f.Name, value)
 		}
 	})
-	quoted := make([]string, len(args))
-	for i, a := range args {
-		quoted[i] = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%", "$", "$$").Replace(a) + `"`
+	return args, err
+}
+
+// awaitReady fails only if the service does. A node may have good reasons not to be Ready, such as a partition.
+func (d *daemon) awaitReady(ctx context.Context, c *client.Client, started time.Time) (bool, error) {
+	defer term.StartProgress(d.out, "waiting for %s to be Ready", d.identity.Name).Stop()
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	for {
+		var n corev1.Node
+		if c.Get(ctx, "/api/v1/nodes/"+d.identity.Name, nil, &n) == nil && slices.ContainsFunc(n.Status.Conditions, saysReady) {
+			return true, nil
+		}
+		active := d.systemd.is("active")
+		select {
+		case <-ctx.Done(): // Ctrl-C may have hit systemctl too
+			return false, nil
+		case <-time.After(readyInterval):
+		}
+		if !active {
+			return false, fmt.Errorf("the daemon stopped: %s", lastError(ctx, started))
+		}
 	}
-	return strings.Join(quoted, " ")
+}
+
+func saysReady(c corev1.NodeCondition) bool {
+	return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+}
+
+// lastError is the sentence with which the service has ended.
+func lastError(ctx context.Context, since time.Time) string {
+	log, _ := exec.CommandContext(ctx, "journalctl", "--unit", unitName, "--output", "cat", "--lines", "50",
+		"--since", fmt.Sprintf("@%d", since.Unix())).Output()
+	last := "see 'journalctl -u holon'"
+	for line := range strings.Lines(string(log)) {
+		if text, ok := strings.CutPrefix(line, "holon: "); ok {
+			last = strings.TrimSpace(text)
+		}
+	}
+	return last
 }

@@ -1,64 +1,142 @@
 package daemon
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
+
+	"holon/cmd/holon/local"
 )
 
-// systemctl stands in for systemd: it writes down what it is told and refuses one verb.
-func systemctl(t *testing.T, refused string) (s service, told func() string) {
+// fakeSystemctl refuses one verb, and keeps the state of its one unit in two files.
+const fakeSystemctl = `#!/bin/sh
+cd '%s'; PATH=/usr/bin:/bin
+[ "$1" != --user ] || shift
+case "$1 $2" in
+'%s '*) echo refused; exit 1;;
+is-*) test -e "${1#is-}";;
+'enable --now') touch enabled active;;
+'disable --now') rm -f enabled active;;
+enable*) touch enabled;;
+disable*) rm -f enabled;;
+start*|restart*) touch active;;
+stop*) rm -f active;;
+esac
+`
+
+func fakeSystemd(t *testing.T, refused string) systemd {
 	t.Helper()
-	s = service{t.TempDir(), filepath.Join(t.TempDir(), "systemctl")}
-	log := s.systemctl + ".log"
-	script := fmt.Sprintf("#!/bin/sh\necho \"$@\" >> '%s'\n[ \"$1\" != '%s' ] || { echo 'no systemd here'; exit 1; }\n", log, refused)
-	must(t, os.WriteFile(s.systemctl, []byte(script), 0o700))
-	return s, func() string {
-		text, err := os.ReadFile(log)
-		must(t, err)
-		return strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", "; ")
-	}
+	t.Setenv(local.ConfigEnv, os.DevNull)
+	t.Setenv(local.DataDirEnv, "")
+	root := dataDirWith(t, "run/systemd/system", "etc/systemd/system")
+	s := systemd{root, filepath.Join(root, "systemctl")}
+	must(t, os.WriteFile(s.systemctl, fmt.Appendf(nil, fakeSystemctl, root, refused), 0o700))
+	return s
 }
 
+func succeeds() error { return nil }
+
 func TestAnInstallThatFailsLeavesThingsAsTheyWere(t *testing.T) {
-	for refused, want := range map[string]string{
-		"":              "daemon-reload; enable --now holon.service",
-		"daemon-reload": "daemon-reload; disable --now holon.service; daemon-reload",
-		"enable":        "daemon-reload; enable --now holon.service; disable --now holon.service; daemon-reload",
-	} {
-		for _, before := range []string{"", "of before"} {
-			s, told := systemctl(t, refused)
-			if before != "" {
-				must(t, os.WriteFile(s.path(), []byte(before), 0o600))
-				want = strings.ReplaceAll(want, "; disable --now holon.service", "")
+	for _, refused := range []string{"daemon-reload", "enable", "restart", "nothing, but the daemon ends"} {
+		for _, before := range []unitFiles{{}, {unit: "of before"}} {
+			s, installed := fakeSystemd(t, refused), before.unit != ""
+			must(t, s.write(before))
+			if installed {
+				must(t, errors.Join(writeOrRemove(s.root+"/enabled", "yes"), writeOrRemove(s.root+"/active", "yes")))
 			}
-			err := s.install([]byte("new"))
-			if (err == nil) != (refused == "") || err != nil && !strings.Contains(err.Error(), "no systemd here") {
-				t.Errorf("where %q is refused: %v", refused, err)
+			err := s.install([]string{"holon", "up"}, func() error { return errors.New("refused") })
+			if err == nil || !strings.Contains(err.Error(), "refused") {
+				t.Errorf("where %s is refused: %v", refused, err)
 			}
-			after, _ := os.ReadFile(s.path())
-			if refused == "" {
-				before = "new"
-			}
-			files, err := os.ReadDir(s.dir)
-			must(t, err)
-			if string(after) != before || len(files) > 1 || len(files) == 1 && before == "" {
-				t.Errorf("where %q is refused, the unit is %q beside %v, want %q", refused, after, files, before)
-			}
-			if got := told(); got != want {
-				t.Errorf("where %q is refused, systemctl was told %q, want %q", refused, got, want)
+			if after, _ := s.read(); after != before || s.is("enabled") != installed || s.is("active") != installed {
+				t.Errorf("where %s is refused, %+v became %+v, enabled %v, active %v", refused, before, after, s.is("enabled"), s.is("active"))
 			}
 		}
 	}
 }
 
-func TestTheUnitHasEveryFlag(t *testing.T) {
-	given := strings.Fields("--listen a --listen b --no-introduce --pod-range none --service-range 10.0.0.0/16 --tunnel-port 7")
-	flags := NewUpCommand("").Flags()
-	must(t, flags.Parse(append([]string{"--install"}, given...)))
-	if got, want := commandLine("holon", flags), `"holon" "up" "`+strings.Join(given, `" "`)+`"`; got != want {
-		t.Errorf("the unit runs %s, want %s", got, want)
+func TestTheUnitOfAPackageIsUsed(t *testing.T) {
+	s := fakeSystemd(t, "none")
+	must(t, writeOrRemove(filepath.Join(s.root, "lib/systemd/system", unitName), Unit("/usr/bin/holon")))
+	must(t, s.write(unitFiles{unit: "of an earlier version"}))
+	must(t, s.install([]string{"/usr/bin/holon", "up"}, succeeds))
+	if files, _ := s.read(); files != (unitFiles{}) || !s.is("enabled") || !s.is("active") {
+		t.Errorf("without flags: %+v", files)
+	}
+	dir := filepath.Join(s.root, `a "b" 5% $c \n`)
+	must(t, s.install([]string{"/usr/bin/holon", "up", "--data-dir", dir}, succeeds))
+	if files, _ := s.read(); files.unit != "" || files.dropIn == "" {
+		t.Errorf("with flags: %+v", files)
+	}
+	if other, err := (Where{DataDir: t.TempDir()}).find(s); err != nil || other.Service {
+		t.Errorf("another node takes the service for its own: %+v, %v", other, err)
+	}
+	n, err := Where{}.find(s)
+	if err != nil || n.Dir != dir {
+		t.Fatalf("the node of the service is %+v, %v", n, err)
+	}
+	must(t, errors.Join(n.StopService(), n.RemoveService()))
+	if command, _ := s.command(); command != nil || exists(filepath.Dir(s.dropInPath())) || s.packaged() == "" {
+		t.Errorf("after its removal the service runs %q", command)
+	}
+}
+
+func TestTheUnitHasTheFlagsButNoToken(t *testing.T) {
+	t.Setenv(podmanEnv, "unix:///p")
+	given := strings.Fields("--listen /ip4/127.0.0.1/tcp/1 --listen /ip6/::1/tcp/1 --no-introduce --profile lan --verbose=false")
+	o, err := configured(t, "tunnel-port: 7\nprofile: edge", append([]string{"--install"}, given...)...)
+	must(t, errors.Join(err, o.flags.Set("join", "secret")))
+	want := slices.Concat([]string{"--config", local.ConfigFile()}, given[:5], []string{"--podman-url", "unix:///p"}, given[5:])
+	if got, err := o.serviceArgs(); err != nil || !slices.Equal(got, want) {
+		t.Errorf("the unit has %q, %v; want %q", got, err, want)
+	}
+}
+
+func TestPodmansSocket(t *testing.T) {
+	for name, c := range map[string]struct {
+		without, refused, next string
+		wasEnabled             bool
+	}{
+		"off":                 {},
+		"enabled by the user": {wasEnabled: true},
+		"not installed":       {without: "podman", next: "apt install podman"},
+		"no systemd":          {without: "run", next: "podman system service --time=0"},
+		"refused":             {refused: "enable", next: "enable --now podman.socket"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := fakeSystemd(t, c.refused)
+			t.Setenv("PATH", s.root)
+			must(t, os.WriteFile(filepath.Join(s.root, "podman"), nil, 0o700))
+			if c.without != "" {
+				must(t, os.RemoveAll(filepath.Join(s.root, c.without)))
+			}
+			if c.wasEnabled {
+				must(t, s.control("enable"))
+			}
+			d := &daemon{systemd: s, out: t.Output(), options: options{dataDir: t.TempDir()}}
+			if next := d.enablePodmanSocket(); !strings.Contains(next, c.next) || s.is("active") != (next == "") {
+				t.Errorf("the user is to run %q, want %q", next, c.next)
+			}
+			if _, err := (&LocalNode{Dir: d.options.dataDir, systemd: s}).DisablePodman(); err != nil || s.is("enabled") != c.wasEnabled {
+				t.Errorf("after uninstall the socket is not as it was: %v", err)
+			}
+		})
+	}
+}
+
+func TestTheJournalIsRecognised(t *testing.T) {
+	f, err := os.Create(filepath.Join(t.TempDir(), "stream"))
+	must(t, err)
+	defer f.Close()
+	var stat syscall.Stat_t
+	must(t, syscall.Stat(f.Name(), &stat))
+	t.Setenv("JOURNAL_STREAM", fmt.Sprintf("%d:%d", stat.Dev, stat.Ino))
+	if !isJournal(f) || isJournal(os.Stdout) {
+		t.Errorf("the journal: %v, another file: %v", isJournal(f), isJournal(os.Stdout))
 	}
 }

@@ -146,6 +146,7 @@ func (d *daemon) openNetwork(ctx context.Context) error {
 const (
 	// networkEndTimeout bounds how long `down` waits for the agent to give everything back.
 	networkEndTimeout = 5 * time.Second
+	networkLog        = "network.log"
 	// networkLogMax is from which size the agent's log begins anew.
 	networkLogMax = 1 << 20
 )
@@ -155,7 +156,7 @@ func (d *daemon) startNetwork() error {
 	if err != nil {
 		return err
 	}
-	name, flags := filepath.Join(d.options.dataDir, "network.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND
+	name, flags := d.options.path(networkLog), os.O_CREATE|os.O_WRONLY|os.O_APPEND
 	if info, err := os.Stat(name); err == nil && info.Size() > networkLogMax {
 		flags |= os.O_TRUNC
 	}

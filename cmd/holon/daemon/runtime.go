@@ -19,9 +19,6 @@ import (
 // each container.
 const ShimVerb = "shim"
 
-// podmanTrialTimeout bounds how long `auto` waits for a trial container.
-const podmanTrialTimeout = 20 * time.Second
-
 // runtimeInfoTimeout is how long a start waits for the runtime of before, to say how it is.
 const runtimeInfoTimeout = 5 * time.Second
 
@@ -55,6 +52,12 @@ func (d *daemon) chooseRuntime(ctx context.Context) error {
 		o.runtime = kept
 	case o.runtime == "auto":
 		o.runtime = d.tryPodman(ctx)
+	}
+	if ctx.Err() != nil { // an interrupted trial says nothing about Podman
+		return ctx.Err()
+	}
+	if o.runtime == "podman" {
+		d.usePodman()
 	}
 	if err := d.saveRuntime(); err != nil {
 		return err
@@ -97,22 +100,6 @@ func (d *daemon) saveRuntime() error {
 		d.printf("%s also has %v of this node; they are not used and stay in %s", otherRuntime[kind], other, other.dir)
 	}
 	return node.RuntimeChoice{Runtime: kind}.Save(dir)
-}
-
-// tryPodman names the runtime of a node that has none yet.
-func (d *daemon) tryPodman(ctx context.Context) string {
-	url := d.options.podmanURL
-	if url == "" {
-		url = podman.FindURL()
-	}
-	trial, cancel := context.WithTimeout(ctx, podmanTrialTimeout)
-	defer cancel()
-	if err := podman.TrialContainer(trial, url); err != nil {
-		d.printf("runtime: plain host processes, because podman does not work here: %v", err)
-		return "process"
-	}
-	d.printf("runtime: podman (a test container ran)")
-	return "podman"
 }
 
 func (d *daemon) openRuntime(ctx context.Context) (err error) {

@@ -1,6 +1,6 @@
 // Package daemon is a node as a process: who it is, what runs its containers, how its parts are
-// wired and how it follows the addresses of its host. It asks no other node by the API; package
-// client does that.
+// wired and how it follows the addresses of its host. It also installs that process as a service, and
+// removes what a node has left on its machine.
 package daemon
 
 import (
@@ -73,6 +73,9 @@ directory.
 Ctrl-C only stops the daemon: the pods keep running, and the next 'holon up'
 takes them over. To stop the pods as well, use 'holon down'.
 
+With --install the node runs as a systemd service and starts at boot; 'holon
+uninstall' undoes that. Flags can also be set in /etc/holon/config.yaml.
+
 --profile sets how quickly an unresponsive node counts as unreachable: within
 3 s with lan, within 30 s with edge, which is for slow or lossy links between
 nodes. Use the same profile on all nodes; 'holon status' lists nodes that have
@@ -84,19 +87,7 @@ another one.`,
   holon up --install                     # as a systemd service that starts at boot`,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := o.load(); err != nil {
-				return err
-			}
-			if o.install {
-				if _, _, err := o.checkRuntime(); err != nil {
-					return err
-				}
-				if err := o.checkEviction(); err != nil {
-					return err
-				}
-				return install(cmd.OutOrStdout(), cmd.Flags())
-			}
-			return up(cmd.Context(), cmd.ErrOrStderr(), *o)
+			return o.start(cmd)
 		},
 	}
 	o.addFlags(c)
@@ -231,6 +222,9 @@ func (o *options) checkToken(given bool) error {
 	return nil
 }
 
+// path is where a file of the data directory is.
+func (o *options) path(name string) string { return filepath.Join(o.dataDir, name) }
+
 // local reports whether the node talks on loopback only, as test nodes do: it
 // does not look around on the LAN then.
 func (o *options) local() bool {
@@ -242,24 +236,47 @@ func (o *options) local() bool {
 	return len(o.listen) > 0
 }
 
-// up is the life of a daemon: who am I, what do I hold, run.
-func up(ctx context.Context, words interface{ Write([]byte) (int, error) }, o options) error {
-	d := &daemon{options: o, out: words, log: newLogger(words, o.verbose)}
+// start runs the node, in this process or as a service.
+func (o *options) start(cmd *cobra.Command) error {
+	if err := o.load(); err != nil {
+		return err
+	}
+	if err := o.checkCluster(); err != nil {
+		return err
+	}
+	d := &daemon{options: *o, out: cmd.ErrOrStderr(), log: newLogger(cmd.ErrOrStderr(), o.verbose), systemd: hostSystemd}
 	libp2p.LogLibrary(d.log.Handler())
-	if err := os.MkdirAll(o.dataDir, 0o700); err != nil {
+	if o.install {
+		return d.install(cmd.Context(), cmd.OutOrStdout())
+	}
+	return d.up(cmd.Context())
+}
+
+// prepare settles who this node is and what runs its pods. If it succeeds, the caller closes store and runtime.
+func (d *daemon) prepare(ctx context.Context) error {
+	if err := os.MkdirAll(d.options.dataDir, 0o700); err != nil {
 		return fmt.Errorf("data directory: %w; choose another one with --data-dir", err)
 	}
-	if err := d.withProgress("reading the database in "+o.dataDir, d.openStore); err != nil {
+	if err := d.withProgress("reading the database in "+d.options.dataDir, d.openStore); err != nil {
+		return err
+	}
+	err := d.loadIdentity(ctx)
+	if err == nil {
+		err = d.withProgress("choosing a container runtime", func() error { return d.chooseRuntime(ctx) })
+	}
+	if err != nil {
+		d.closeStore()
+		d.sayInterrupted(ctx)
+	}
+	return err
+}
+
+// up is the life of a daemon.
+func (d *daemon) up(ctx context.Context) error {
+	if err := d.prepare(ctx); err != nil {
 		return err
 	}
 	defer d.closeStore()
-	if err := d.loadIdentity(ctx); err != nil {
-		return err
-	}
-	err := d.withProgress("choosing a container runtime", func() error { return d.chooseRuntime(ctx) })
-	if err != nil {
-		return err
-	}
 	defer d.runtime.Close() //nolint:errcheck // pods go on; nothing is lost
 	if err := d.openNetwork(ctx); err != nil {
 		return err

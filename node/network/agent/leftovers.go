@@ -31,6 +31,12 @@ func readClaim(socket string) (c claim, ok bool) {
 	return c, ok
 }
 
+// ClaimsPodNetwork reports whether the last agent of a socket may have set up this host's pod network.
+func ClaimsPodNetwork(socket string) bool {
+	c, ok := readClaim(socket)
+	return ok && c.Pods
+}
+
 // noteClaim records a place, after giving back another range that an earlier agent had.
 func noteClaim(socket string, place network.Place) error {
 	if was, ok := readClaim(socket); ok && was.Range != place.Local {

@@ -107,6 +107,12 @@ func (h *Host) Down(ctx context.Context) error {
 	return h.daemon.gone(ctx)
 }
 
+// Uninstall types `holon uninstall`, and fails if the data directory is left.
+func (h *Host) Uninstall(ctx context.Context) error {
+	_, err := h.Enter(ctx, "", "sh", "-ec", `"$0" uninstall --yes --data-dir "$1"; ! ls -A "$1"`, h.fabric.cfg.Holon, h.at("data"))
+	return err
+}
+
 // Up reports whether the daemon runs.
 func (h *Host) Up() bool { return h.daemon.running() }
 
