@@ -7,6 +7,7 @@ run:
     - remote
     - exclude_graphdriver_btrfs
     - containers_image_openpgp
+    - grpcnotrace
 
 linters:
   default: none

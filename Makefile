@@ -1,10 +1,11 @@
 # `make help` says what is here. Build tags live in this file and in
-# .golangci.yaml; without them Podman's bindings ask for C headers.
+# .golangci.yaml; without them Podman's bindings ask for C headers, and
+# gRPC brings in text/template, for which the linker keeps every unused method.
 SHELL       := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 
-TAGS    := remote exclude_graphdriver_btrfs containers_image_openpgp
+TAGS    := remote exclude_graphdriver_btrfs containers_image_openpgp grpcnotrace
 GOTAGS  := -tags "$(TAGS)"
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 SUDO    := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
@@ -56,7 +57,7 @@ help: ## list the targets
 .PHONY: build
 build: ## write bin/holon: static, stripped, no C
 	@mkdir -p bin
-	go build $(GOTAGS) -ldflags "-s -w -funcalign=16 -X main.version=$(VERSION)" -o bin/holon ./cmd/holon
+	go build $(GOTAGS) -ldflags "-s -w -X main.version=$(VERSION)" -o bin/holon ./cmd/holon
 
 .PHONY: web
 web: ## write bin/web: the server of examples/web.yaml
