@@ -133,6 +133,7 @@ var fuzzed = map[string]string{
 	"node/image FuzzFrame":               "image",
 	"node/image FuzzNames":               "image",
 	"node/image FuzzRequest":             "image",
+	"p2p/pairing FuzzExchange":           "pairing",
 	"p2p/cert FuzzDecode":                "token chain welcome joinrequest grant refusal",
 	"p2p/cert FuzzPublicKeyOf":           "chain",
 	"p2p/libp2p FuzzAnnouncement":        "announcement",

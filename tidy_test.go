@@ -44,7 +44,8 @@ var imports = map[string][]string{
 	"p2p/cert":              {"p2p"},
 	"p2p/swim":              {},
 	"p2p/p2ptest":           {"p2p"},
-	"p2p/libp2p":            {"p2p/hostaddr", "p2p", "p2p/cert"},
+	"p2p/libp2p":            {"p2p/hostaddr", "p2p", "p2p/cert", "p2p/pairing"},
+	"p2p/pairing":           {"p2p/cert"},
 	"runtime":               {},
 	"runtime/runtimetest":   {"runtime"},
 	"runtime/podman":        {"runtime"},
@@ -117,7 +118,7 @@ var imports = map[string][]string{
 	},
 	"cmd/holon/daemon": {
 		"cmd/holon/local", "cmd/holon/term", "crdt/badger", "crdt/state", "node", "node/api", "node/api/cache", "node/api/access", "node/core", "p2p", "p2p/cert", "p2p/hostaddr",
-		"cmd/holon/client", "node/network", "node/network/agent", "p2p/libp2p", "p2p/swim", "runtime", "runtime/podman", "runtime/process",
+		"cmd/holon/client", "node/network", "node/network/agent", "p2p/libp2p", "p2p/pairing", "p2p/swim", "runtime", "runtime/podman", "runtime/process",
 	},
 	"cmd/holon/snapshot": {
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/term", "crdt", "crdt/badger", "crdt/snapshot", "crdt/state", "node", "node/api", "node/api/kinds",
@@ -125,6 +126,7 @@ var imports = map[string][]string{
 	"cmd/holon": {
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/snapshot", "cmd/holon/term", "cmd/holon/testnet",
 		"crdt/state", "crdt/state/schema", "node/api", "node/api/cache", "node/api/access", "node/api/kinds", "node/core", "node/image", "p2p/cert", "runtime", "runtime/process",
+		"p2p/libp2p", "p2p/pairing", // to find a machine that wants to join
 		"crdt", "crdt/snapshot", // for the node of its tests
 	},
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
@@ -157,7 +159,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument.
-var pure = []string{"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy"}
+var pure = []string{"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.
@@ -197,6 +199,7 @@ var pureLibraries = map[string]string{
 	"github.com/klauspost/compress/zstd":            "EncodeAll and DecodeAll, which start no goroutine",
 	"google.golang.org/protobuf/encoding/protowire": "the wire format alone, no reflection",
 	"golang.org/x/crypto/chacha20poly1305":          "an AEAD, its nonces an argument",
+	"github.com/gtank/ristretto255":                 "a prime-order group",
 	"github.com/tidwall/btree":                      "ordered map with copy-on-write snapshots",
 }
 

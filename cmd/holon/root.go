@@ -85,7 +85,7 @@ func newRootCommand(a *app) *cobra.Command {
 		&cobra.Group{ID: groupTestnet, Title: "Test on one machine:"},
 	)
 	a.addGlobalFlags(root)
-	addGrouped(root, groupNode, daemon.NewUpCommand(a.Version), newTokenCommand(a), newKubeconfigCommand(a),
+	addGrouped(root, groupNode, daemon.NewUpCommand(a.Version), newJoinCommand(a), newTokenCommand(a), newKubeconfigCommand(a),
 		newCredentialCommand(a), newDownCommand(a), newNodeCommand(a), newUninstallCommand(a))
 	addGrouped(root, groupWorkloads, newApplyCommand(a), newGetCommand(a), newDescribeCommand(a), newLogsCommand(a), newExecCommand(a),
 		newScaleCommand(a), newDeleteCommand(a), newCreateCommand(a), newLabelCommand(a), newAnnotateCommand(a), newPatchCommand(a),

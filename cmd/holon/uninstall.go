@@ -43,7 +43,7 @@ in Podman and the directories of hostPath volumes are not touched.`,
 				return err
 			}
 			if !n.Service && !n.HasData() {
-				if _, err := os.Stat(local.SystemDataDir); err == nil && os.Geteuid() != 0 {
+				if _, err := os.Stat(local.SystemDataDir); err == nil && os.Geteuid() != 0 && where.DataDir == "" {
 					return fmt.Errorf("the node in %s belongs to root; use sudo", local.SystemDataDir)
 				}
 				term.Fprintf(a.Out, "nothing to uninstall: no node has used %s\n", n.Dir)

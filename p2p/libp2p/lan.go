@@ -106,6 +106,15 @@ func (a announcement) publish() (stop func(), err error) {
 
 // listenLAN calls found for each announcement until ctx ends.
 func listenLAN(ctx context.Context, found func(announcement)) error {
+	return browseLAN(ctx, lanService, func(e *zeroconf.ServiceEntry) {
+		if a, ok := parseAnnouncement(e.Text); ok {
+			found(a)
+		}
+	})
+}
+
+// browseLAN calls found for each instance of a service, one at a time, until ctx ends.
+func browseLAN(ctx context.Context, service string, found func(*zeroconf.ServiceEntry)) error {
 	entries := make(chan *zeroconf.ServiceEntry, 64)
 	done := make(chan struct{})
 	var reading sync.WaitGroup
@@ -116,15 +125,13 @@ func listenLAN(ctx context.Context, found func(announcement)) error {
 				if e == nil { // zeroconf closed it
 					return
 				}
-				if a, ok := parseAnnouncement(e.Text); ok {
-					found(a)
-				}
+				found(e)
 			case <-done:
 				return
 			}
 		}
 	})
-	err := zeroconf.Browse(ctx, lanService, lanDomain, entries)
+	err := zeroconf.Browse(ctx, service, lanDomain, entries)
 	close(done)
 	reading.Wait()
 	if err != nil && ctx.Err() == nil {
@@ -220,7 +227,11 @@ type LANCluster struct {
 // Browse listens for clusters on the LAN until ctx ends, for a node that has none.
 func Browse(ctx context.Context) ([]LANCluster, error) {
 	found := map[string]map[peer.ID]bool{} // whether the peer's door is open
+	heard := 0
 	if err := listenLAN(ctx, func(a announcement) {
+		if heard++; heard > seenMax {
+			return
+		}
 		if found[a.cluster] == nil {
 			found[a.cluster] = map[peer.ID]bool{}
 		}

@@ -127,6 +127,18 @@ func TestSecondNodeSeesTheCluster(t *testing.T) {
 	token := first.must("token", "create")
 	startDaemon(t, filepath.Join(base, "third"), "10.9.9.2", inside(), "--join", token).awaitUp()
 	eventually(t, "the third is a member", func() error { return sees(first, "third") })
+
+	dir := filepath.Join(base, "fourth")
+	join := append(inside(), holonProgram, "join", "--data-dir", dir, "--name", "fourth", "--runtime", "process", "--api-listen", ":6444")
+	code := runDaemon(t, dir, "", join).words.awaitMatch(t, `holon join accept (\S+)\s`)
+	r := execute(t, "", "nsenter", inside()[1], holonProgram, "--socket", first.socket(), "join", "accept", strings.ToLower(code))
+	if r.code != 0 || !strings.Contains(r.out, "has joined") {
+		t.Fatalf("holon join accept: %v", r)
+	}
+	eventually(t, "the machine with the code is a member", func() error { return sees(first, "fourth") })
+	if r := execute(t, "", join[0], join[1:]...); !strings.Contains(r.err, "already node fourth") {
+		t.Errorf("a member joins again: %v", r)
+	}
 }
 
 // TestDownAndLeave drains a node by `holon down`, brings it back, and takes one

@@ -37,7 +37,7 @@ func (d *daemon) loadIdentity(ctx context.Context) error {
 	if err := d.options.checkEviction(); err != nil {
 		return err
 	}
-	if d.options.join != "" {
+	if d.options.join != "" || d.options.byCode {
 		return d.join(ctx)
 	}
 	return d.createCluster(ctx)
@@ -62,6 +62,10 @@ func (o *options) checkCluster() error {
 	if err != nil || id.Left != nil {
 		return nil // loadIdentity reports a damaged one
 	}
+	if o.byCode {
+		return fmt.Errorf("this machine is already node %s of cluster %s; start it with 'holon up', or run '%s' to join another",
+			id.Name, id.Cluster, o.leaveCommand())
+	}
 	if token, err := cert.ParseToken(o.join); err == nil && token.Cluster != id.Cluster {
 		return fmt.Errorf("this data directory belongs to node %s of cluster %s, but the token is for cluster %s; run '%s' "+
 			"and try again, or use another --data-dir", id.Name, id.Cluster, token.Cluster, o.leaveCommand())
@@ -71,11 +75,16 @@ func (o *options) checkCluster() error {
 
 // join asks a member to let this node in.
 func (d *daemon) join(ctx context.Context) error {
-	token, err := cert.ParseToken(d.options.join)
-	if err != nil {
-		return term.Usagef("--join: %v", err)
-	}
 	key, err := node.NewKey()
+	if err != nil {
+		return err
+	}
+	if d.options.join == "" {
+		if d.options.join, err = d.tokenByCode(ctx, key); err != nil {
+			return err
+		}
+	}
+	token, err := cert.ParseToken(d.options.join)
 	if err != nil {
 		return err
 	}
@@ -124,22 +133,14 @@ func (d *daemon) createCluster(ctx context.Context) error {
 // discoverClusters says which clusters are on the LAN and how to join them, and leaves
 // time to stop.
 func (d *daemon) discoverClusters(ctx context.Context) error {
-	look, cancel := context.WithTimeout(ctx, discoveryTimeout)
-	defer cancel()
-	var clusters []libp2p.LANCluster
-	err := d.withProgress("looking for a cluster on this network", func() (err error) {
-		clusters, err = libp2p.Browse(look)
-		return err
-	})
-	if err != nil {
-		d.log.Debug("cannot search the LAN for clusters", "error", err)
-		return nil
-	}
+	progress := term.StartProgress(d.out, "looking for a cluster on this network")
+	clusters := d.browse(ctx)
+	progress.Stop()
 	if len(clusters) == 0 {
-		return nil
+		return ctx.Err()
 	}
 	for _, c := range clusters {
-		d.printf("found a cluster on this network: %s, %s. To join it, run 'holon token create' on a member and 'holon up --join TOKEN' here",
+		d.printf("found a cluster on this network: %s, %s. To join it, run 'holon join' instead, or use a token from 'holon token create'",
 			c.ID, term.Plural(len(c.Peers), "node"))
 	}
 	d.printf("creating a new cluster in %v; press Ctrl-C to stop", abortDelay)
@@ -149,6 +150,16 @@ func (d *daemon) discoverClusters(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+func (d *daemon) browse(ctx context.Context) []libp2p.LANCluster {
+	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
+	defer cancel()
+	clusters, err := libp2p.Browse(ctx)
+	if err != nil {
+		d.log.Debug("cannot search the LAN for clusters", "error", err)
+	}
+	return clusters
 }
 
 // NewIdentity makes the keys of a new cluster and of its first node.

@@ -26,6 +26,9 @@ func (o *options) checkEviction() error {
 	if _, err := node.LoadIdentity(o.dataDir); !errors.Is(err, node.ErrNoIdentity) {
 		return nil // it has joined since
 	}
+	if o.byCode && o.join == "" {
+		return nil // somebody will have to accept it
+	}
 	id, file, err := node.Dismissed(o.dataDir)
 	if err != nil || id == nil {
 		return err

@@ -38,6 +38,7 @@ type options struct {
 	runtime     string
 	profile     string
 	join        string
+	byCode      bool // the command is `join`
 	noIntroduce bool
 	install     bool
 	verbose     bool
@@ -153,6 +154,9 @@ func (o *options) complete() error {
 	}
 	if swimProfiles[o.profile] == nil {
 		return term.Usagef("--profile %q is not lan or edge", o.profile)
+	}
+	if o.byCode && o.local() {
+		return term.Usagef("--listen has only loopback addresses, so this node cannot join by code; use a token")
 	}
 	if len(o.blocked) > 0 && !o.control {
 		return term.Usagef("--testnet-block is for the nodes of 'holon testnet' only")
