@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"holon/node/api"
@@ -26,9 +27,17 @@ type meter struct {
 	host  func() (HostUsage, error)
 	pods  func(context.Context) ([]runtime.PodUsage, error)
 
+	running  map[container]bool // only notice uses it
+	outdated atomic.Bool        // a container has started since the last sample
+
 	turn   chan struct{} // holds one token; whoever has it may use the fields below
 	last   *usageSample
 	answer *usageWindow // that ends with last
+}
+
+type container struct {
+	run  runtime.RunID
+	name string
 }
 
 // usageSample is what had been used at an instant.
@@ -55,6 +64,24 @@ func newMeter(cfg *Config) *meter {
 	return m
 }
 
+// notice keeps an answer from being given again once it lacks a container that runs. Calls must not overlap.
+func (m *meter) notice(pods []runtime.Status) {
+	running := make(map[container]bool, len(m.running))
+	for _, p := range pods {
+		for _, c := range p.Containers {
+			if c.State != runtime.Running {
+				continue
+			}
+			key := container{p.ID, c.Name}
+			running[key] = true
+			if !m.running[key] {
+				m.outdated.Store(true)
+			}
+		}
+	}
+	m.running = running
+}
+
 // measure returns the usage in a window that has just ended, or that did a moment ago.
 func (m *meter) measure(ctx context.Context) (usageWindow, error) {
 	select {
@@ -66,7 +93,7 @@ func (m *meter) measure(ctx context.Context) (usageWindow, error) {
 	if m.last != nil && m.clock()-m.last.at > usageWindowMax {
 		m.last, m.answer = nil, nil
 	}
-	if m.answer != nil && m.clock()-m.last.at < usageFresh {
+	if m.answer != nil && m.clock()-m.last.at < usageFresh && !m.outdated.Load() {
 		return *m.answer, nil
 	}
 	if m.last == nil {
@@ -91,11 +118,13 @@ func (m *meter) sample(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	m.answer = nil
+	m.outdated.Store(false)
 	pods, err := m.pods(ctx)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	m.last, m.answer = &usageSample{at: m.clock(), wall: time.Now(), host: host, pods: pods, err: err}, nil
+	m.last = &usageSample{at: m.clock(), wall: time.Now(), host: host, pods: pods, err: err}
 	return nil
 }
 

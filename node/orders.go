@@ -108,6 +108,7 @@ func (n *Node) observe(ctx context.Context) {
 	} else if volumes == nil {
 		volumes = []string{}
 	}
+	n.meter.notice(pods)
 	n.tell(ctx, core.Observed{Pods: pods, Volumes: volumes})
 }
 

@@ -82,6 +82,25 @@ func TestEveryNodeTellsWhatAllUse(t *testing.T) {
 	})
 }
 
+// An autoscaler may have asked just before the pod began.
+func TestUsageHasAPodThatBeganAfterTheLastAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterOf(t, 1, withUsage(0))
+		defer c.close()
+		expect := func(pods int) {
+			t.Helper()
+			usage, _, err := c.nodes[0].Usage(t.Context(), api.UsageQuery{Pods: true})
+			if err != nil || len(usage) != 1 || len(usage[0].Runs) != pods {
+				t.Fatalf("%q, error %v; want %d pods", told(usage), err, pods)
+			}
+		}
+		expect(0)
+		c.runWeb(1)
+		time.Sleep(time.Second)
+		expect(1)
+	})
+}
+
 // A restart within the window takes nothing from what the container has used in it.
 func TestUsageOverARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
