@@ -208,7 +208,7 @@ func (p *path) Apply(ctx context.Context, u network.Update) ([]network.Problem, 
 	if p.ended {
 		return nil, errEnds
 	}
-	if err := p.settlePods(u.Place); err != nil {
+	if err := p.settlePods(u.Place, u.Overlay != nil); err != nil {
 		return nil, err
 	}
 	if err := p.settle(u.Place); err != nil {

@@ -55,6 +55,12 @@ func TestOverlayOutlivesChanges(t *testing.T) {
 	}
 	a.pod.reaches("after an update", b, a.podIP)
 
+	b.sh("ip route add 10.245.7.0/24 dev eth0")
+	_ = b.agent.Process.Kill()
+	_ = b.agent.Wait()
+	b.tell(network.Update{})
+	a.pod.reaches("after a crash, with a new route in the pod range", b, a.podIP)
+
 	a.sh("ip link delete holon-wg; nft delete table ip holon-pods")
 	a.pod.reaches("after somebody has tidied up", b, a.podIP)
 

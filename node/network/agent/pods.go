@@ -21,7 +21,8 @@ type pods struct {
 }
 
 // settlePods refuses a place whose pod range this host cannot have, and removes what a former agent has left if it has none.
-func (p *path) settlePods(place network.Place) (err error) {
+// Routes of the host only keep a node from entering the pod network: one that appears later must not cost it its Services.
+func (p *path) settlePods(place network.Place, entered bool) (err error) {
 	wanted, x := place.Pods.IsValid(), &p.pods
 	if place.Local != place.Range || x.settled && place.Pods == p.place.Pods && wanted == (x.owned != nil) {
 		return nil
@@ -39,7 +40,7 @@ func (p *path) settlePods(place network.Place) (err error) {
 	case place.Pods.Overlaps(place.Range):
 		return fmt.Errorf("the range of Services overlaps with that of pods, %s; give all nodes another --pod-range", place.Pods)
 	}
-	if err := route.Free(place.Pods, network.Bridge); err != nil {
+	if err := route.Free(place.Pods, network.Bridge); err != nil && !entered {
 		return fmt.Errorf("%w, which is in the range of pods, %s; give all nodes another --pod-range", err, place.Pods)
 	}
 	x.settled = true
