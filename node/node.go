@@ -25,12 +25,11 @@ import (
 
 // Bounds of the shell.
 const (
-	inboxMax   = 4096 // events waiting for the loop; frames beyond are dropped
-	batchMax   = 256  // events per batch
-	asksMax    = 1024 // requests waiting for their Ack
-	ordersMax  = 16   // starts that the runtime works on at once, and as many stops
-	copiesMax  = 2    // snapshots being written at once: each holds on to records that change meanwhile
-	sessionMax = 64   // logs and exec sessions served for other nodes at once
+	inboxMax  = 4096 // events waiting for the loop; frames beyond are dropped
+	batchMax  = 256  // events per batch
+	asksMax   = 1024 // requests waiting for their Ack
+	ordersMax = 16   // starts that the runtime works on at once, and as many stops
+	copiesMax = 2    // snapshots being written at once: each holds on to records that change meanwhile
 
 	wakeMax = time.Second // the loop steps at least this often
 )
@@ -116,7 +115,7 @@ type Node struct {
 	group     sync.WaitGroup
 	stop      context.CancelCauseFunc
 	host      hostWatch
-	slots     chan struct{} // sessions served for other nodes
+	sessions  sessions
 	copies    chan struct{} // snapshots being written
 	toKeep    chan core.CopyOrder
 	evicted   chan struct{}  // closed when a view says so
@@ -171,7 +170,7 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, log: cfg.Logger, core: c,
 		inbox: make(chan core.Event, inboxMax), idle: make(chan struct{}), commits: make(chan batch),
-		ready: make(chan struct{}), slots: make(chan struct{}, sessionMax),
+		ready:  make(chan struct{}),
 		copies: make(chan struct{}, copiesMax), toKeep: make(chan core.CopyOrder, 1), evicted: make(chan struct{}),
 	}
 	n.access = access.New(cfg.Cache, n.ClusterTime)

@@ -2,10 +2,13 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +17,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/p2p"
 )
 
 // podOn is a pod that m sees on another node.
@@ -193,12 +197,12 @@ func TestTheOwnerEndsToo(t *testing.T) {
 				}
 				ends := entry.openAll(entry.podOn(owner), ann)
 				kept := entry.openAll(entry.podOn(owner), access.Owner)
-				c.await("open sessions", func() bool { return len(owner.slots) == len(ends)+len(kept) })
+				c.await("open sessions", func() bool { return owner.sessions.open() == len(ends)+len(kept) })
 				c.tap.deafen(entry.id.Peer())
 				if err := x.news(n3); err != nil {
 					t.Fatal(err)
 				}
-				c.await("their end at the owner", func() bool { return len(owner.slots) == len(kept) })
+				c.await("their end at the owner", func() bool { return owner.sessions.open() == len(kept) })
 				for what, end := range ends {
 					if err := <-end; !errors.Is(err, api.ErrDenied) || !strings.Contains(err.Error(), x.why) {
 						t.Errorf("%s ends with %v", what, err)
@@ -214,4 +218,54 @@ func TestTheOwnerEndsToo(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSessionsHaveRoomAndSayWhenItIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		defer c.close()
+		c.runWeb(2)
+		entry, owner := c.nodes[0], c.nodes[1]
+		far := entry.podOn(owner)
+		logs := func(ctx context.Context, follow bool) error {
+			return entry.Logs(ctx, "default", far, api.LogOptions{Tail: -1, Follow: follow, Actor: access.Owner}, io.Discard)
+		}
+		refused := func(limit string) {
+			t.Helper()
+			if err := logs(t.Context(), false); !errors.Is(err, api.ErrBusy) || !strings.Contains(err.Error(), limit) {
+				t.Errorf("one too many: %v; want %q", err, limit)
+			}
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		var followers sync.WaitGroup
+		for range 200 {
+			followers.Go(func() {
+				if err := logs(ctx, true); ctx.Err() == nil {
+					t.Errorf("a followed log ended: %v", err)
+				}
+			})
+		}
+		time.Sleep(time.Second)
+		refused("at most 200")
+		stop()
+		followers.Wait()
+		time.Sleep(time.Second)
+		if err := logs(t.Context(), false); err != nil {
+			t.Errorf("after all have ended: %v", err)
+		}
+
+		time.Sleep(time.Second)
+		for i := range sessionsMax {
+			if err := owner.sessions.begin(p2p.PeerID(fmt.Sprint("other", i))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		refused("at most 1024")
+	})
+}
+
+func (s *sessions) open() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.total
 }

@@ -47,6 +47,50 @@ const (
 	requestMax      = 64 << 10
 )
 
+const (
+	sessionsMax = 1024
+	// A connection of the mesh has room for 256 streams, and sync, images and Services need some of them.
+	sessionsPerPeerMax = 200
+)
+
+// sessions counts those that are open with other nodes, whichever end began them.
+type sessions struct {
+	mu    sync.Mutex
+	total int
+	with  map[p2p.PeerID]int
+}
+
+// begin takes a place that end gives back, or says which limit is reached.
+func (s *sessions) begin(peer p2p.PeerID) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.with[peer] >= sessionsPerPeerMax:
+		return fmt.Errorf("two nodes carry at most %d logs, commands and forwarded connections between them", sessionsPerPeerMax)
+	case s.total >= sessionsMax:
+		return fmt.Errorf("a node carries at most %d logs, commands and forwarded connections to or from others", sessionsMax)
+	case s.with == nil:
+		s.with = map[p2p.PeerID]int{}
+	}
+	s.total++
+	s.with[peer]++
+	return nil
+}
+
+func (s *sessions) end(peer p2p.PeerID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.total--
+	if s.with[peer]--; s.with[peer] == 0 {
+		delete(s.with, peer)
+	}
+}
+
+// tooManySessions is the result of one that found no place.
+func tooManySessions(limit error, owner string) sessionResult {
+	return sessionResult{Busy: true, Error: fmt.Sprintf("%v; end some, or ask %s directly", limit, owner)}
+}
+
 // sessionRequest says what is wanted of which container.
 type sessionRequest struct {
 	Run       runtime.RunID       `json:"run"`
@@ -87,6 +131,7 @@ type sessionResult struct {
 	Kind     runtime.Kind `json:"kind,omitempty"`
 	Error    string       `json:"error,omitempty"`
 	Denied   bool         `json:"denied,omitempty"`
+	Busy     bool         `json:"busy,omitempty"`
 }
 
 // frameWriter writes frames of one kind; several share a lock.
@@ -123,13 +168,6 @@ func readFrame(r io.Reader) (kind byte, payload []byte, err error) {
 func (n *Node) serveStreams() {
 	n.mesh.Handle(sessionProtocol, func(ctx context.Context, from p2p.PeerID, s p2p.Stream) {
 		defer s.Close()
-		select {
-		case n.slots <- struct{}{}:
-			defer func() { <-n.slots }()
-		default:
-			s.Reset()
-			return
-		}
 		n.serveSession(ctx, from, s)
 	})
 	answerPeers(n, eventsProtocol, n.answerEvents)
@@ -149,6 +187,10 @@ func (n *Node) serveSession(ctx context.Context, from p2p.PeerID, s p2p.Stream) 
 	if err != nil || json.Unmarshal(line, &req) != nil {
 		s.Reset()
 		return
+	}
+	full := n.sessions.begin(from)
+	if full == nil {
+		defer n.sessions.end(from)
 	}
 	use, over, denied := n.mayUse(ctx, &req)
 	defer over()
@@ -176,7 +218,9 @@ func (n *Node) serveSession(ctx context.Context, from p2p.PeerID, s p2p.Stream) 
 		source = stdin
 	}
 	var result sessionResult
-	if denied == nil {
+	if full != nil {
+		result = tooManySessions(full, n.cfg.Identity.Name)
+	} else if denied == nil {
 		result = n.runSession(use, req, source, writer(frameStdout), writer(frameStderr), resize)
 		if denied = access.Over(use); denied != nil {
 			log.Warn(what+" for another node ended", "err", denied)
@@ -319,7 +363,15 @@ func (n *Node) session(ctx context.Context, owner string, req sessionRequest, s 
 		result := n.runSession(ctx, req, s.Stdin, orDiscard(s.Stdout), orDiscard(s.Stderr), sizes(ctx, s.Resize))
 		return result.ExitCode, result.err()
 	}
-	stream, err := n.openSession(ctx, owner)
+	m, err := n.reach(owner)
+	if err != nil {
+		return 0, err
+	}
+	if full := n.sessions.begin(m.Peer); full != nil {
+		return 0, tooManySessions(full, owner).err()
+	}
+	defer n.sessions.end(m.Peer)
+	stream, err := n.openSession(ctx, m)
 	if err != nil {
 		return 0, err
 	}
@@ -357,19 +409,20 @@ func (n *Node) reach(name string) (*core.MemberView, error) {
 	return &members[at], nil
 }
 
-func (n *Node) openSession(ctx context.Context, owner string) (p2p.Stream, error) {
-	m, err := n.reach(owner)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+func (n *Node) openSession(ctx context.Context, m *core.MemberView) (p2p.Stream, error) {
+	opening, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
-	stream, err := n.mesh.Open(ctx, m.Peer, sessionProtocol)
-	if err != nil {
-		n.log.Warn("cannot open a session", "node", owner, "error", err)
-		return nil, fmt.Errorf("%w: %s does not answer", api.ErrUnreachable, owner)
+	stream, err := n.mesh.Open(opening, m.Peer, sessionProtocol)
+	switch {
+	case err == nil:
+		return stream, nil
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case opening.Err() != nil, errors.Is(err, p2p.ErrUnreachable):
+		n.log.Warn("cannot open a session", "node", m.Name, "error", err) // a page of addresses that were tried
+		return nil, fmt.Errorf("%w: %s does not answer", api.ErrUnreachable, m.Name)
 	}
-	return stream, nil
+	return nil, fmt.Errorf("cannot ask %s: %w", m.Name, err)
 }
 
 func (r sessionResult) err() error {
@@ -378,6 +431,9 @@ func (r sessionResult) err() error {
 	}
 	if r.Denied {
 		return fmt.Errorf("%w: %s", api.ErrDenied, r.Error)
+	}
+	if r.Busy {
+		return fmt.Errorf("%w: %s", api.ErrBusy, r.Error)
 	}
 	if r.Kind == runtime.NotFound {
 		return fmt.Errorf("%w: %s", api.ErrNotFound, r.Error)
