@@ -111,9 +111,10 @@ func (t *Table) Look(name string) Answer {
 	return Answer{Ours: true}
 }
 
-// named finds the Service of the labels name and namespace.
+// named finds the Service of the labels name and namespace. Neither can have an underscore, but the names in Compose
+// files do: my_db finds my-db.
 func (t *Table) named(labels []string) (*network.Service, bool) {
-	s, ok := t.services[[2]string{labels[1], labels[0]}]
+	s, ok := t.services[[2]string{strings.ReplaceAll(labels[1], "_", "-"), strings.ReplaceAll(labels[0], "_", "-")}]
 	return s, ok
 }
 
