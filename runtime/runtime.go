@@ -288,6 +288,8 @@ type Mount struct {
 	Path     string // absolute path in the container
 	SubPath  string
 	ReadOnly bool
+	// Populate: while the volume is empty, it first gets what the image has at Path.
+	Populate bool `json:",omitempty"`
 }
 
 // Status is what a runtime sees of one pod.

@@ -10,6 +10,8 @@ import (
 // image and the runtime say.
 type Security struct {
 	User, Group *int64 `json:",omitempty"` // nil: the image's
+	// Name is USER or USER:GROUP, and takes the place of what the image says.
+	Name string `json:",omitempty"`
 	// NonRoot refuses, with BadConfig, to run as root or as nobody knows whom.
 	NonRoot bool    `json:",omitempty"`
 	Groups  []int64 `json:",omitempty"` // besides Group
@@ -50,6 +52,9 @@ func (s *Security) CheckUser(container, image string) error {
 // UserSpec is the user as image configurations have it: user, user:group, or empty for
 // the image's. A group alone goes with the image's user.
 func (s *Security) UserSpec(image string) string {
+	if s.User == nil && s.Group == nil {
+		return s.Name
+	}
 	user := ""
 	if s.User != nil {
 		user = strconv.FormatInt(*s.User, 10)

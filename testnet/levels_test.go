@@ -129,3 +129,15 @@ func TestWhoHasLeftIsNotWaitedFor(t *testing.T) {
 	s.ask(s.node(1), core.EvictMember{Member: "n3"})
 	s.within(time.Minute, "the pod with it", func() bool { return s.serving(s.uid(web), "newer") == 1 })
 }
+
+// A node of level 4 would start such a pod with an empty volume, or as another user.
+func TestAnnotationsOfComposeWaitForOlderMembers(t *testing.T) {
+	s := newStage(t, 2)
+	s.downgrade(2, state.PoliciesLevel)
+	for _, name := range []string{"populate", "user"} {
+		spec := hostNetwork("app")
+		spec["template"].(map[string]any)["metadata"].(map[string]any)["annotations"] = map[string]any{"holon.dev/" + name: "app"}
+		s.put(s.node(1), deployment(name), map[string]any{"spec": spec})
+	}
+	s.within(10*time.Second, "both wait for n2", func() bool { return slices.Equal(s.waiting(s.node(1)), []string{"n2", "n2"}) })
+}

@@ -12,7 +12,7 @@ import (
 // honours a field of pods that the one before passes over: such a node would run the pod
 // without it. FirstLevel is that of a node which does not say.
 const (
-	Level      = 4
+	Level      = 5
 	FirstLevel = 1
 	// VolumesLevel is that from which on nodes know the PersistentVolumes that users write. Others
 	// would start the pods of their claims with empty ones.
@@ -21,12 +21,15 @@ const (
 	PoliciesLevel = 4
 )
 
-// honoured since names fields of a pod's spec, by the level that brought them. A value that
+// honoured since names fields of a pod, by the level that brought them. A value that
 // is false or absent asks for nothing.
 var honouredSince = map[string]int{
-	"/hostNetwork": 2,
-	"/hostPID":     2,
-	"/hostIPC":     2,
+	"/spec/hostNetwork": 2,
+	"/spec/hostPID":     2,
+	"/spec/hostIPC":     2,
+
+	"/metadata/annotations/holon.dev~1populate": 5,
+	"/metadata/annotations/holon.dev~1user":     5,
 }
 
 // kindSince are the kinds of workloads that later levels brought.
@@ -53,7 +56,7 @@ func LevelOf(resource string, registers map[string]crdt.Register) (level int, fi
 		_, kind := KindOf(resource)
 		fields = append(fields, "the kind "+kind)
 	}
-	at := podSpecAt(resource)
+	at := strings.TrimSuffix(podSpecAt(resource), "/spec")
 	for field, since := range honouredSince {
 		if v := registers[at+field].Value; v != nil && string(v) != "false" {
 			level = max(level, since)

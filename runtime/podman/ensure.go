@@ -182,6 +182,9 @@ func (r *Runtime) runAttempt(ctx context.Context, spec runtime.Spec, index, numb
 	if err := r.secure(ctx, s, c); err != nil {
 		return err
 	}
+	if err := r.populate(ctx, &spec, c, s.Image, pod); err != nil {
+		return err
+	}
 	if err := r.showOwn(ctx, s, &spec, c, number, ip); err != nil {
 		return typed(op, err)
 	}

@@ -16,8 +16,8 @@ import (
 // user only if that matters.
 func (r *Runtime) secure(ctx context.Context, s *specgen.SpecGenerator, c runtime.Container) error {
 	of := &c.Security
-	user := ""
-	if of.User == nil && (of.NonRoot || of.Group != nil) {
+	user := of.Name
+	if user == "" && of.User == nil && (of.NonRoot || of.Group != nil) {
 		err := r.look(ctx, "read the user of image "+c.Image, func(ctx context.Context) error {
 			image, err := images.GetImage(ctx, s.Image, nil)
 			if err == nil {

@@ -30,6 +30,10 @@ func identityOf(c *runtime.Container, dir string) (id identity, notes []string, 
 	if err := s.CheckUser(c.Name, fmt.Sprint(self)); err != nil {
 		return id, nil, err
 	}
+	if s.Name != "" && s.User == nil {
+		return id, nil, &runtime.Error{Kind: runtime.BadConfig, Op: "start container " + c.Name,
+			Err: fmt.Errorf("it should run as its image's user %s, but this node runs no images", s.Name), Next: "give the user's number"}
+	}
 	id.NoNewPrivs = s.NoNewPrivs
 	lacks := func(is bool, what string) {
 		if is {

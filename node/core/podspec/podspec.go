@@ -79,6 +79,7 @@ func (p *Pod) Spec() (*runtime.Spec, []SealedUse, error) {
 	for i := range all {
 		container := p.fixedPart(i, &all[i])
 		container.Security = securityOf(p.Template.Spec.SecurityContext, all[i].SecurityContext)
+		p.annotate(&container, spec.Volumes)
 		if container.Waits = !p.Begun[i]; !container.Waits {
 			container.Env = p.links()
 			uses, err := p.variables(&all[i], &container)
