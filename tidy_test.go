@@ -59,10 +59,10 @@ var imports = map[string][]string{
 	"node/core/edits":       {"crdt", "crdt/state"},
 	"node/core/carried":     {"crdt/state", "node/network"},
 	"node/core/subnets":     {"crdt", "crdt/state", "node/network"},
-	"node/core/steady":      {"p2p"},                                                         // of it the ID of a peer
-	"node/core/pressure":    {"crdt/state", "runtime"},                                       // of runtime a data type
-	"node/core/podspec":     {"crdt", "crdt/state", "node/names", "node/network", "runtime"}, // of the last two the data types
-	"node/core/autoscale":   {"crdt/state", "crdt/state/valid"},                              // of state what is said of a look
+	"node/core/steady":      {"p2p"},                                                                             // of it the ID of a peer
+	"node/core/pressure":    {"crdt/state", "runtime"},                                                           // of runtime a data type
+	"node/core/podspec":     {"crdt", "crdt/state", "crdt/state/valid", "node/names", "node/network", "runtime"}, // of the last two the data types
+	"node/core/autoscale":   {"crdt/state", "crdt/state/valid"},                                                  // of state what is said of a look
 	"node/core": { // of runtime, p2p and node/network the data types
 		"node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/core/rollout", "node/core/steady", "node/network",
 		"node/core/clone", "node/core/subnets", "crdt", "crdt/seal", "crdt/state", "scheduler", "p2p", "p2p/cert", "p2p/swim", "runtime",
@@ -124,11 +124,15 @@ var imports = map[string][]string{
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/term", "crdt", "crdt/badger", "crdt/snapshot", "crdt/state", "node", "node/api", "node/api/kinds",
 	},
 	"cmd/holon": {
-		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/snapshot", "cmd/holon/term", "cmd/holon/testnet",
+		"cmd/holon/client", "cmd/holon/compose", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/snapshot", "cmd/holon/term", "cmd/holon/testnet",
 		"crdt/state", "crdt/state/schema", "node/api", "node/api/cache", "node/api/access", "node/api/kinds", "node/core", "node/image", "p2p/cert", "runtime", "runtime/process",
 		"p2p/libp2p", "p2p/pairing", // to find a machine that wants to join
 		"crdt", "crdt/snapshot", // for the node of its tests
 	},
+
+	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/term", "node/api", "runtime"},
+	"cmd/holon/compose/convert": {"crdt/state/valid", "node/api/fields"}, // in its test: what a node would warn of
+
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
 	"testnet": {
 		"crdt", "crdt/state", "crdt/state/valid", "scheduler", "node/core", "node/network", "p2p", "p2p/cert", "p2p/swim",
@@ -159,7 +163,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument.
-var pure = []string{"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy"}
+var pure = []string{"cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.
@@ -200,6 +204,7 @@ var pureLibraries = map[string]string{
 	"google.golang.org/protobuf/encoding/protowire": "the wire format alone, no reflection",
 	"golang.org/x/crypto/chacha20poly1305":          "an AEAD, its nonces an argument",
 	"github.com/gtank/ristretto255":                 "a prime-order group",
+	"github.com/compose-spec/compose-go/v2/types":   "a loaded Compose project",
 	"github.com/tidwall/btree":                      "ordered map with copy-on-write snapshots",
 }
 

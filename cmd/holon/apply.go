@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
+	"strings"
 
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -92,24 +93,30 @@ func newApplyCommand(a *app) *cobra.Command {
 
 Fields that others have set stay as they are. Fields that an earlier apply set
 and that are no longer in the file are removed. All files are read and checked
-before anything is sent.
+before anything is sent. A Compose file is run as by 'holon compose up'.
 
 With --server-side the node merges the fields and records who owns each one. A
 field that somebody else owns is reported as a conflict and not overwritten.`,
 		Example: `  holon apply -f web.yaml
+  holon apply -f compose.yaml
   holon apply -f manifests/ -R
   cat web.yaml | holon apply -f -
   holon apply -f web.yaml --dry-run=server   # show what would change
   holon apply -f web.yaml --server-side --field-manager team`,
-		Args: term.NoArgs,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return term.Usagef("each file needs -f: holon apply -f %s", strings.Join(append(o.files, args...), " -f "))
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := onServer.check(o.dryRun); err != nil {
 				return err
 			}
 			if onServer.on {
-				return a.eachManifest(cmd.Context(), &o, onServer.apply)
+				return a.applyFiles(cmd.Context(), &o, onServer.apply)
 			}
-			return a.eachManifest(cmd.Context(), &o, a.applyOne)
+			return a.applyFiles(cmd.Context(), &o, a.applyOne)
 		},
 	}
 	o.addFlags(c)
@@ -132,7 +139,15 @@ func (a *app) eachManifest(ctx context.Context, o *applyOptions, write writer) e
 	if err := o.normalize(); err != nil {
 		return err
 	}
-	docs, err := a.readManifests(ctx, o.files, o.recursive)
+	files, err := a.openSources(ctx, o.files, o.recursive)
+	if err != nil {
+		return err
+	}
+	return a.writeManifests(ctx, o, files, write)
+}
+
+func (a *app) writeManifests(ctx context.Context, o *applyOptions, files []manifestFile, write writer) error {
+	docs, err := parseManifests(o.files, files)
 	if err != nil {
 		return err
 	}

@@ -38,6 +38,16 @@ func parseManifest(name string, data []byte) ([]document, error) {
 	return all, nil
 }
 
+// checkSyntax says where a file stops being YAML.
+func checkSyntax(name string, text []byte) error {
+	for _, chunk := range splitDocuments(text) {
+		if _, err := yaml.YAMLToJSON(chunk.text); err != nil {
+			return chunk.locate(name, err)
+		}
+	}
+	return nil
+}
+
 // chunk is the text of one YAML document and the line it starts on.
 type chunk struct {
 	line int

@@ -31,22 +31,39 @@ type document struct {
 // "-" for stdin. Lists are taken apart. Nothing is returned unless all of it
 // can be read, so that a typo at the end does not leave half a manifest applied.
 func (a *app) readManifests(ctx context.Context, sources []string, recursive bool) ([]document, error) {
+	files, err := a.openSources(ctx, sources, recursive)
+	if err != nil {
+		return nil, err
+	}
+	return parseManifests(sources, files)
+}
+
+func (a *app) openSources(ctx context.Context, sources []string, recursive bool) ([]manifestFile, error) {
 	if len(sources) == 0 {
 		return nil, term.Usagef("specify a file: -f FILE, -f DIRECTORY, or -f - for stdin")
 	}
-	var all []document
+	var all []manifestFile
 	for _, source := range sources {
 		files, err := a.openSource(ctx, source, recursive)
 		if err != nil {
 			return nil, err
 		}
-		for _, f := range files {
-			docs, err := parseManifest(f.name, f.data)
-			if err != nil {
-				return nil, err
+		all = append(all, files...)
+	}
+	return all, nil
+}
+
+func parseManifests(sources []string, files []manifestFile) ([]document, error) {
+	var all []document
+	for _, f := range files {
+		docs, err := parseManifest(f.name, f.data)
+		if err != nil {
+			if isCompose(f) {
+				err = fmt.Errorf("%s is a Compose file; use 'holon compose -f %[1]s' with up, down or config", f.name)
 			}
-			all = append(all, docs...)
+			return nil, err
 		}
+		all = append(all, docs...)
 	}
 	if len(all) == 0 {
 		return nil, fmt.Errorf("no objects in %s", strings.Join(sources, ", "))

@@ -89,7 +89,7 @@ func newRootCommand(a *app) *cobra.Command {
 		newCredentialCommand(a), newDownCommand(a), newNodeCommand(a), newUninstallCommand(a))
 	addGrouped(root, groupWorkloads, newApplyCommand(a), newGetCommand(a), newDescribeCommand(a), newLogsCommand(a), newExecCommand(a),
 		newScaleCommand(a), newDeleteCommand(a), newCreateCommand(a), newLabelCommand(a), newAnnotateCommand(a), newPatchCommand(a),
-		newRolloutCommand(a), newWaitCommand(a))
+		newRolloutCommand(a), newWaitCommand(a), newComposeCommand(a))
 	addGrouped(root, groupCluster, newStatusCommand(a), newWhyCommand(a), newEventsCommand(a), newTopCommand(a),
 		newCordonCommand(a), newDrainCommand(a), newUncordonCommand(a), newRebalanceCommand(a), newWhatIfCommand(a),
 		newImageCommand(a), newVolumeCommand(a), snapshot.NewCommand(&a.App), newSecretsCommand(a),

@@ -1,0 +1,138 @@
+package convert
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"holon/crdt/state/valid"
+)
+
+var (
+	constraintSyntax = regexp.MustCompile(`^\s*(\S+?)\s*(==|!=)\s*(.*?)\s*$`)
+	attributeLabels  = map[string]string{
+		"node.hostname": corev1.LabelHostname, "node.platform.os": corev1.LabelOSStable, "node.platform.arch": corev1.LabelArchStable,
+	}
+	goArchitectures = map[string]string{"x86_64": "amd64", "aarch64": "arm64", "armv7l": "arm"}
+)
+
+// placement keeps on the project's node what a Compose file expects to be on one host, unless the file says where it goes.
+func (s *service) placement() {
+	var nodes corev1.NodeAffinity
+	required, home := s.constraints(), labelIs(corev1.LabelHostname, s.c.Node.Name)
+	tied := s.usesHost || len(s.c.sharers(s.Name)) > 1
+	switch {
+	case s.placesItself():
+	case s.c.Node.Name == "":
+		if tied {
+			s.warn("volumes", "", "these mounts belong on one node; name it with --node")
+		}
+	case tied:
+		required = append(required, home)
+	case s.publishes() || s.hasClaims:
+		term := corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{home}}
+		nodes.PreferredDuringSchedulingIgnoredDuringExecution = []corev1.PreferredSchedulingTerm{{Weight: 100, Preference: term}}
+		s.pod.Spec.Affinity = &corev1.Affinity{NodeAffinity: &nodes}
+	}
+	if parts := strings.Split(s.Platform, "/"); len(parts) > 1 {
+		required = append(required, labelIs(corev1.LabelArchStable, parts[1]))
+	}
+	if len(required) > 0 {
+		terms := []corev1.NodeSelectorTerm{{MatchExpressions: required}}
+		nodes.RequiredDuringSchedulingIgnoredDuringExecution = &corev1.NodeSelector{NodeSelectorTerms: terms}
+		s.pod.Spec.Affinity = &corev1.Affinity{NodeAffinity: &nodes}
+	}
+	s.spread()
+}
+
+func (s *service) global() bool { return valid.Deref(s.Deploy).Mode == "global" }
+
+func (s *service) placesItself() bool { return s.global() || len(s.constraints()) > 0 }
+
+// constraints are the service's own and those of its sharers: the first of them to start decides where the data is.
+func (s *service) constraints() (required []corev1.NodeSelectorRequirement) {
+	for _, name := range s.c.sharers(s.Name) {
+		for _, text := range valid.Deref(s.c.all[name].Deploy).Placement.Constraints {
+			switch parts := constraintSyntax.FindStringSubmatch(text); {
+			case parts != nil && nodeLabel(parts[1]) != "":
+				requirement := labelIs(nodeLabel(parts[1]), parts[3])
+				if parts[2] == "!=" {
+					requirement.Operator = corev1.NodeSelectorOpNotIn
+				}
+				required = append(required, requirement)
+			case name != s.Name:
+			case parts != nil && parts[1] == "node.role":
+				s.warn("deploy.placement.constraints", text, "%q is ignored: all nodes have the same role", text)
+			default:
+				s.refuse("deploy.placement.constraints", text,
+					"%q is not understood; compare node.hostname, node.labels.NAME or node.platform.arch with == or !=", text)
+			}
+		}
+	}
+	return required
+}
+
+// sharers lists a service and all that volumes tie to it, directly or through others.
+func (c *converter) sharers(service string) []string {
+	volumesOf := func(service string) (names []string) {
+		for _, m := range c.mountsOf(service) {
+			if m.Type == types.VolumeTypeVolume {
+				names = append(names, m.Source)
+			}
+		}
+		return names
+	}
+	group := []string{service}
+	for i := 0; i < len(group); i++ {
+		volumes := volumesOf(group[i])
+		for other := range c.all {
+			if !slices.Contains(group, other) && overlap(volumes, volumesOf(other)) {
+				group = append(group, other)
+			}
+		}
+	}
+	slices.Sort(group)
+	return group
+}
+
+func (s *service) spread() {
+	spec, placement := &s.pod.Spec, valid.Deref(s.Deploy).Placement
+	replicas := &metav1.LabelSelector{MatchLabels: s.labels()}
+	for _, preference := range placement.Preferences {
+		if nodeLabel(preference.Spread) == "" {
+			s.warn("deploy.placement.preferences", preference.Spread, "%s is ignored: spread over node.labels.NAME", preference.Spread)
+			continue
+		}
+		spec.TopologySpreadConstraints = append(spec.TopologySpreadConstraints, corev1.TopologySpreadConstraint{
+			MaxSkew: 1, TopologyKey: nodeLabel(preference.Spread), WhenUnsatisfiable: corev1.ScheduleAnyway, LabelSelector: replicas,
+		})
+	}
+	switch {
+	case placement.MaxReplicas == 1:
+		apart := []corev1.PodAffinityTerm{{LabelSelector: replicas, TopologyKey: corev1.LabelHostname}}
+		spec.Affinity = cmp.Or(spec.Affinity, &corev1.Affinity{})
+		spec.Affinity.PodAntiAffinity = &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: apart}
+	case placement.MaxReplicas > 1:
+		s.warn("deploy.placement.max_replicas_per_node", "", "ignored: only a limit of 1 can be enforced")
+	}
+}
+
+// nodeLabel is the label that stands for one of Swarm's node attributes; empty if none does.
+func nodeLabel(attribute string) string {
+	if label, ok := strings.CutPrefix(attribute, "node.labels."); ok {
+		return label
+	}
+	return attributeLabels[attribute]
+}
+
+func labelIs(label, value string) corev1.NodeSelectorRequirement {
+	if label == corev1.LabelArchStable {
+		value = cmp.Or(goArchitectures[value], value)
+	}
+	return corev1.NodeSelectorRequirement{Key: label, Operator: corev1.NodeSelectorOpIn, Values: []string{value}}
+}

@@ -1,0 +1,214 @@
+package convert
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"holon/crdt/state/valid"
+)
+
+// claimSize is there because a claim must have one. It is not enforced.
+const claimSize = "1Gi"
+
+// onEveryNode are host paths that do not tie a service to a node.
+var onEveryNode = []string{"/etc/localtime", "/etc/timezone"}
+
+// mount is an entry of a service's volumes.
+type mount struct {
+	types.ServiceVolumeConfig
+	anonymous bool // Source is made up
+}
+
+// mountsOf lists a service's mounts with those of volumes_from, in which the loader allows no cycles.
+func (c *converter) mountsOf(service string) (mounts []mount) {
+	add := func(m mount) {
+		mounts = append(slices.DeleteFunc(mounts, func(earlier mount) bool { return earlier.Target == m.Target }), m)
+	}
+	for _, from := range c.project.Services[service].VolumesFrom {
+		other, mode, _ := strings.Cut(from, ":")
+		if strings.HasPrefix(from, types.ContainerPrefix) {
+			continue
+		}
+		for _, m := range c.mountsOf(other) {
+			m.ReadOnly = m.ReadOnly || mode == "ro"
+			add(m)
+		}
+	}
+	for _, v := range c.all[service].Volumes {
+		m := mount{v, v.Type == types.VolumeTypeVolume && v.Source == ""}
+		if m.anonymous {
+			m.Source = service + "-" + digest(v.Target)
+		}
+		add(m)
+	}
+	return mounts
+}
+
+func (s *service) mounts() {
+	for _, from := range s.VolumesFrom {
+		if strings.HasPrefix(from, types.ContainerPrefix) {
+			s.refuse("volumes_from", from, "%s is outside the project; use an external volume", from)
+		}
+	}
+	for _, m := range s.c.mountsOf(s.Name) {
+		at := corev1.VolumeMount{MountPath: m.Target, ReadOnly: m.ReadOnly, SubPath: valid.Deref(m.Volume).Subpath}
+		switch m.Type {
+		case types.VolumeTypeVolume:
+			s.volume(m, at)
+		case types.VolumeTypeBind:
+			s.bind(m, at)
+		case types.VolumeTypeTmpfs:
+			s.memory(at, valid.Deref(m.Tmpfs).Size)
+		default:
+			s.refuse("volumes", m.Target, "mounts of type %s are not supported; use volume, bind or tmpfs", m.Type)
+		}
+	}
+	for _, entry := range s.Tmpfs {
+		s.tmpfs(entry)
+	}
+	if s.ShmSize > 0 {
+		s.memory(corev1.VolumeMount{MountPath: "/dev/shm"}, s.ShmSize)
+	}
+	for _, device := range s.Devices {
+		if s.Privileged && device.Source == cmp.Or(device.Target, device.Source) && path.IsAbs(device.Source) {
+			s.usesHost = true
+		} else {
+			s.warn("devices", device.Source, "%s is ignored: only a privileged container sees devices, at the host's paths", device.Source)
+		}
+	}
+}
+
+// attach mounts a volume, and returns its name in the pod.
+func (s *service) attach(at corev1.VolumeMount, source corev1.VolumeSource) string {
+	volumes := &s.pod.Spec.Volumes
+	same := slices.IndexFunc(*volumes, func(v corev1.Volume) bool { return reflect.DeepEqual(v.VolumeSource, source) })
+	if same >= 0 && source.EmptyDir == nil {
+		at.Name = (*volumes)[same].Name
+	} else {
+		at.Name = Name(strings.Trim(at.MountPath, "/"))
+		if slices.ContainsFunc(*volumes, func(v corev1.Volume) bool { return v.Name == at.Name }) {
+			at.Name = Name(at.Name + "-" + digest(at.MountPath))
+		}
+		*volumes = append(*volumes, corev1.Volume{Name: at.Name, VolumeSource: source})
+	}
+	s.container.VolumeMounts = append(s.container.VolumeMounts, at)
+	return at.Name
+}
+
+func (s *service) volume(m mount, at corev1.VolumeMount) {
+	declared := s.c.project.Volumes[m.Source]
+	var source corev1.VolumeSource
+	switch options := declared.DriverOpts; {
+	case overlap(strings.Split(options["o"], ","), []string{"bind", "rbind"}):
+		s.hostPath(options["device"], corev1.HostPathDirectory, at)
+		return
+	case len(options) > 0 || cmp.Or(declared.Driver, "local") != "local":
+		text := "a volume is a directory of a node; mount this storage on the node, and use a bind mount"
+		s.c.note(Note{Path: []string{"volumes", m.Source}, Text: text, Fatal: true})
+		return
+	case m.anonymous && (s.GetScale() > 1 || s.global()): // each replica has its own
+		source.EmptyDir = &corev1.EmptyDirVolumeSource{}
+	case s.global():
+		s.refuse("volumes", m.Target, "the volume %s is on one node, and a global service on all; use a bind mount", m.Source)
+		return
+	default:
+		source.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: s.claim(m.Source, declared)}
+	}
+	if name := s.attach(at, source); !valid.Deref(m.Volume).NoCopy {
+		list := strings.TrimPrefix(s.pod.Annotations[valid.PopulateAnnotation]+","+name, ",")
+		metav1.SetMetaDataAnnotation(&s.pod.ObjectMeta, valid.PopulateAnnotation, list)
+	}
+}
+
+// claim adds the claim of a volume, unless that is external, and returns its name.
+func (s *service) claim(key string, declared types.VolumeConfig) string {
+	s.hasClaims = true
+	written := cmp.Or(declared.Name, key)
+	name := claimName(s.c.project, written)
+	if other, taken := s.c.claims[name]; taken && other != key && s.c.project.Volumes[other].Name != written {
+		s.c.note(collision("volumes", key, other))
+	}
+	s.c.claims[name] = key
+	if declared.External {
+		return name
+	}
+	meta := s.placedMeta(name)
+	delete(meta.Labels, ServiceLabel) // data outlives the services that use it
+	s.add("PersistentVolumeClaim", &corev1.PersistentVolumeClaim{ObjectMeta: meta, Spec: corev1.PersistentVolumeClaimSpec{
+		AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
+		Resources:   corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse(claimSize)}},
+	}})
+	return name
+}
+
+// claimName drops the prefix that Compose gives a volume: the namespace does its job.
+func claimName(project *types.Project, volume string) string {
+	return Name(strings.TrimPrefix(volume, project.Name+"_"))
+}
+
+func (s *service) bind(m mount, at corev1.VolumeMount) {
+	source, kind := path.Clean(m.Source), corev1.HostPathUnset
+	if path.Ext(source) == ".sock" {
+		kind = corev1.HostPathSocket // a directory in place of a missing socket would break its server
+	}
+	if path.Base(source) == "docker.sock" {
+		s.warn("volumes", m.Target, "%s must exist on the node, and Docker does not see holon's containers", source)
+	}
+	relative, inProject := strings.CutPrefix(source+"/", s.c.project.WorkingDir+"/")
+	elsewhere := s.c.Node.Remote || s.placesItself()
+	info, err := fs.Stat(s.c.Files, inFS(source))
+	switch {
+	case elsewhere && inProject:
+		if err == nil && (m.ReadOnly || info.Mode().IsRegular()) && s.copyOf(source, at) {
+			return
+		}
+		s.warn("volumes", m.Target, "./%s is not copied from this machine: the container gets %s of its node", path.Clean(relative), source)
+	case !elsewhere && errors.Is(err, fs.ErrNotExist) && (m.Bind == nil || !bool(m.Bind.CreateHostPath)):
+		s.refuse("volumes", m.Target, "%s does not exist; create it, or set bind.create_host_path", source)
+	}
+	s.hostPath(source, kind, at)
+}
+
+func (s *service) hostPath(source string, kind corev1.HostPathType, at corev1.VolumeMount) {
+	s.usesHost = s.usesHost || !slices.Contains(onEveryNode, source)
+	volume := &corev1.HostPathVolumeSource{Path: source}
+	if kind != corev1.HostPathUnset {
+		volume.Type = &kind
+	}
+	s.attach(at, corev1.VolumeSource{HostPath: volume})
+}
+
+// tmpfs mounts an entry such as /run:size=64m.
+func (s *service) tmpfs(entry string) {
+	target, options, _ := strings.Cut(entry, ":")
+	var size types.UnitBytes
+	var ignored []string
+	for option := range strings.SplitSeq(options, ",") {
+		text, isSize := strings.CutPrefix(option, "size=")
+		if option != "" && option != "rw" && (!isSize || size.DecodeMapstructure(text) != nil) {
+			ignored = append(ignored, option)
+		}
+	}
+	if ignored != nil {
+		s.warn("tmpfs", entry, "%s of %s is ignored: every user may write there", strings.Join(ignored, ","), target)
+	}
+	s.memory(corev1.VolumeMount{MountPath: target}, size)
+}
+
+func (s *service) memory(at corev1.VolumeMount, size types.UnitBytes) {
+	dir := &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMediumMemory}
+	if size > 0 {
+		dir.SizeLimit = resource.NewQuantity(int64(size), resource.BinarySI)
+	}
+	s.attach(at, corev1.VolumeSource{EmptyDir: dir})
+}

@@ -1,0 +1,164 @@
+package convert
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/compose-spec/compose-go/v2/types"
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"holon/crdt/state/valid"
+)
+
+// retriesMax is the greatest backoffLimit that a Job may have.
+const retriesMax = 1000
+
+func (s *service) workload() *unstructured.Unstructured {
+	deploy, meta := valid.Deref(s.Deploy), s.placedMeta(Name(s.Name))
+	s.annotate(&meta, "deploy.labels", deploy.Labels)
+	s.annotate(&s.pod.ObjectMeta, "labels", s.Labels)
+	s.annotate(&s.pod.ObjectMeta, "annotations", s.Annotations)
+	policy, retries := s.restartPolicy()
+	s.pod.Labels, s.pod.Spec.Containers, s.pod.Spec.RestartPolicy = s.labels(), []corev1.Container{s.container}, policy
+
+	replicas, selector := clamp(s.GetScale()), &metav1.LabelSelector{MatchLabels: s.labels()}
+	stamp := func(more ...any) {
+		metav1.SetMetaDataAnnotation(&s.pod.ObjectMeta, RevisionAnnotation, digest(s.pod, s.follows, more))
+	}
+	delay := seconds(time.Duration(valid.Deref(deploy.UpdateConfig).Delay))
+	switch {
+	case s.global():
+		stamp("global")
+		return s.manifest("apps/v1", "DaemonSet", &appsv1.DaemonSet{ObjectMeta: meta, Spec: appsv1.DaemonSetSpec{
+			Selector: selector, Template: s.pod, MinReadySeconds: delay, UpdateStrategy: s.daemonStrategy(),
+		}})
+	case policy != corev1.RestartPolicyAlways:
+		stamp(replicas, retries)
+		return s.manifest("batch/v1", "Job", &batchv1.Job{ObjectMeta: meta, Spec: batchv1.JobSpec{
+			Completions: &replicas, Parallelism: &replicas, BackoffLimit: &retries, Template: s.pod,
+		}})
+	}
+	stamp()
+	return s.manifest("apps/v1", "Deployment", &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{
+		Replicas: &replicas, Selector: selector, Template: s.pod, MinReadySeconds: delay, Strategy: s.strategy(),
+	}})
+}
+
+// annotate keeps Docker's labels as annotations, whose values may be any text.
+func (s *service) annotate(meta *metav1.ObjectMeta, field string, labels map[string]string) {
+	for _, key := range sortedKeys(labels) {
+		switch {
+		case strings.HasPrefix(key, "traefik."):
+			s.warn(field, "", "Traefik's labels are ignored; write an Ingress")
+		case len(validation.IsQualifiedName(strings.ToLower(key))) > 0:
+			s.warn(field, key, "%s is ignored: an annotation cannot have this name", key)
+		default:
+			metav1.SetMetaDataAnnotation(meta, key, labels[key])
+		}
+	}
+}
+
+// restartPolicy keeps a service running, as Swarm does, unless the file shows that it is meant to end.
+func (s *service) restartPolicy() (policy corev1.RestartPolicy, retries int32) {
+	deploy, field := valid.Deref(s.Deploy), "restart"
+	condition, count, _ := strings.Cut(s.Restart, ":")
+	attempts, err := strconv.ParseUint(cmp.Or(count, "0"), 10, 64)
+	if err != nil {
+		condition = s.Restart
+	}
+	if p := deploy.RestartPolicy; p != nil {
+		field, condition, attempts = "deploy.restart_policy", cmp.Or(p.Condition, "any"), valid.Deref(p.MaxAttempts)
+	}
+	ends := deploy.Mode == "replicated-job" || s.awaitedToComplete()
+	if !ends && !s.global() && cmp.Or(deploy.Mode, "replicated") != "replicated" {
+		s.refuse("deploy.mode", "", "%s is not supported; use replicated, replicated-job or global", deploy.Mode)
+	}
+	policy = corev1.RestartPolicyAlways
+	switch condition {
+	case "", "no", "none":
+		if ends || condition != "" {
+			policy = corev1.RestartPolicyNever
+		}
+	case "on-failure", "always", "unless-stopped", "any":
+		if ends || condition == "on-failure" {
+			policy, retries = corev1.RestartPolicyOnFailure, int32(min(cmp.Or(attempts, retriesMax), retriesMax))
+		} else if attempts > 0 {
+			s.warn(field, "", "the number of attempts is ignored: it counts with on-failure only")
+		}
+	default:
+		s.refuse(field, "", "%q is not a restart policy; use no, always, on-failure[:N] or unless-stopped", condition)
+	}
+	if s.global() && policy != corev1.RestartPolicyAlways {
+		s.warn(field, "", "ignored: a global service is always restarted")
+		return corev1.RestartPolicyAlways, 0
+	}
+	return policy, retries
+}
+
+func (s *service) awaitedToComplete() bool {
+	for _, other := range s.c.all {
+		if other.DependsOn[s.Name].Condition == Completed {
+			return true
+		}
+	}
+	return false
+}
+
+// strategy stops a container before its successor starts, as Compose does: two databases must not share one directory.
+func (s *service) strategy() appsv1.DeploymentStrategy {
+	surge, unavailable := s.pace()
+	if s.GetScale() <= 1 && *surge == intstr.FromInt32(0) {
+		return appsv1.DeploymentStrategy{Type: appsv1.RecreateDeploymentStrategyType}
+	}
+	rolling := &appsv1.RollingUpdateDeployment{MaxSurge: surge, MaxUnavailable: unavailable}
+	return appsv1.DeploymentStrategy{Type: appsv1.RollingUpdateDeploymentStrategyType, RollingUpdate: rolling}
+}
+
+func (s *service) daemonStrategy() appsv1.DaemonSetUpdateStrategy {
+	surge, unavailable := s.pace()
+	rolling := &appsv1.RollingUpdateDaemonSet{MaxSurge: surge, MaxUnavailable: unavailable}
+	return appsv1.DaemonSetUpdateStrategy{Type: appsv1.RollingUpdateDaemonSetStrategyType, RollingUpdate: rolling}
+}
+
+func (s *service) pace() (surge, unavailable *intstr.IntOrString) {
+	update := valid.Deref(valid.Deref(s.Deploy).UpdateConfig)
+	none, some := intstr.FromInt32(0), intstr.FromInt32(1)
+	if update.Parallelism != nil {
+		some = cmp.Or(intstr.FromInt32(clamp(*update.Parallelism)), intstr.FromString("100%"))
+	}
+	if update.Order == "start-first" {
+		if !s.publishes() {
+			return &some, &none
+		}
+		s.warn("deploy.update_config.order", "", "ignored: the old container must release its ports first")
+	}
+	return &none, &some
+}
+
+// dependencies converts the active services that this one depends on, and returns them.
+func (s *service) dependencies() types.DependsOnConfig {
+	active := types.DependsOnConfig{}
+	for _, name := range sortedKeys(s.DependsOn) {
+		other, ok := s.c.project.Services[name]
+		if !ok {
+			continue
+		}
+		dependency := s.DependsOn[name]
+		if dependency.Condition == Healthy && healthCommand(valid.Deref(other.HealthCheck)) == nil {
+			s.warn("depends_on."+name, "", "only its start is awaited: an image's HEALTHCHECK is not run; give %s a healthcheck", name)
+		}
+		if converted := s.c.convert(name); dependency.Restart {
+			s.follows = append(s.follows, revision(converted.Workload))
+		}
+		active[name] = dependency
+	}
+	return active
+}

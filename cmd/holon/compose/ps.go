@@ -1,0 +1,90 @@
+package compose
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+
+	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/term"
+)
+
+func (c *commands) psCommand() *cobra.Command {
+	var output string
+	cmd := &cobra.Command{
+		Use:   "ps [SERVICE...]",
+		Short: "List the containers, their nodes and their published ports",
+		Example: `  holon compose ps
+  holon compose ps -o wide web`,
+		RunE: func(cmd *cobra.Command, services []string) error {
+			k, err := c.open(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if err := k.checkServices(cmd.Context(), services); err != nil {
+				return err
+			}
+			return c.ps(cmd.Context(), k, services, output)
+		},
+	}
+	term.AddOutputFlag(cmd, &output, "wide", "json", "yaml")
+	cmd.Flags().BoolP("all", "a", false, "no effect: containers that have exited are always listed")
+	return cmd
+}
+
+func (c *commands) ps(ctx context.Context, k *cluster, services []string, output string) error {
+	pods, err := k.pods(ctx, services...)
+	switch {
+	case err != nil:
+		return err
+	case output == "json" || output == "yaml":
+		list := corev1.PodList{Items: pods}
+		list.APIVersion, list.Kind = "v1", "PodList"
+		return term.Print(c.Out, output, list)
+	case len(pods) == 0:
+		term.Fprintf(c.Err, "Project %s has no containers; 'holon compose up' starts them.\n", k.project)
+		return nil
+	}
+	header := []string{"SERVICE", "STATUS", "NODE", "PORTS"}
+	if output == "wide" {
+		header = append(header, "POD", "IMAGE")
+	}
+	var rows [][]string
+	for i := range pods {
+		pod := &pods[i]
+		state, trouble := convert.PodState(pod)
+		if state == "restarting (0)" {
+			trouble = `it ends and is restarted; to run it once, write restart: "no"`
+		}
+		if trouble != "" {
+			c.Warn(serviceOf(pod) + ": " + trouble)
+		}
+		row := []string{serviceOf(pod), state, pod.Spec.NodeName, "", pod.Name, pod.Spec.Containers[0].Image}[:len(header)]
+		rows = append(rows, row)
+		for n, port := range publishedPorts(pod) { // one to a line, to fit a terminal
+			if n > 0 {
+				row = make([]string, len(header))
+				rows = append(rows, row)
+			}
+			row[3] = port
+		}
+	}
+	term.PrintTable(c.Out, header, rows)
+	return nil
+}
+
+func publishedPorts(pod *corev1.Pod) (ports []string) {
+	for _, p := range pod.Spec.Containers[0].Ports {
+		if p.HostPort != 0 {
+			address := net.JoinHostPort(cmp.Or(p.HostIP, pod.Status.HostIP), strconv.Itoa(int(p.HostPort)))
+			ports = append(ports, fmt.Sprintf("%s->%d/%s", address, p.ContainerPort, strings.ToLower(string(p.Protocol))))
+		}
+	}
+	return ports
+}

@@ -1,0 +1,133 @@
+package compose
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/compose/convert"
+)
+
+// starter applies the services of a plan, each as soon as its dependencies allow.
+type starter struct {
+	*commands
+	cluster *cluster
+	plan    *convert.Plan
+	before  convert.Live
+	applied convert.Live
+	since   map[trouble]time.Time
+
+	// Of the present round:
+	workloads convert.Live
+	pods      []corev1.Pod
+	begun     convert.Live // what had been applied when these were read
+	awaited   []string
+}
+
+// trouble is one way in which a service fails a condition.
+type trouble struct {
+	service, condition string
+	patience           time.Duration
+}
+
+func (s *starter) run(ctx context.Context, o upOptions) error {
+	ctx, cancel := client.WithTimeout(ctx, o.timeout)
+	defer cancel()
+	goal, status := convert.Started, "the services"
+	if o.wait {
+		goal = convert.Healthy
+	}
+	progress := s.StartProgress("waiting for %s", status)
+	defer progress.Stop()
+	err := poll(ctx, func() (bool, error) {
+		done, err := s.round(ctx, goal)
+		if slices.Sort(s.awaited); err == nil && len(s.awaited) > 0 {
+			status = strings.Join(slices.Compact(s.awaited), ", ")
+			progress.Update("waiting for %s", status)
+		}
+		return done, err
+	})
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("still waiting for %s after %v; see 'holon events -n %s', then run this again", status, o.timeout, s.cluster.Namespace)
+	}
+	return err
+}
+
+// round looks at the cluster once, starts what may start, and reports whether all services have reached the goal.
+func (s *starter) round(ctx context.Context, goal string) (done bool, err error) {
+	s.begun, s.awaited = s.applied, nil
+	if s.workloads, err = s.cluster.list(ctx, workloadKinds); err != nil {
+		return false, err
+	}
+	if s.pods, err = s.cluster.pods(ctx); err != nil {
+		return false, err
+	}
+	for i := range s.plan.Services {
+		if err := s.start(ctx, &s.plan.Services[i]); err != nil {
+			return false, err
+		}
+	}
+	done = true
+	var failures []error
+	for i := range s.plan.Services {
+		met, err := s.meets(&s.plan.Services[i], goal)
+		done, failures = done && (met || err != nil), append(failures, err)
+	}
+	if !done { // a service that nobody depends on holds nobody up
+		return false, nil
+	}
+	return true, errors.Join(failures...)
+}
+
+func (s *starter) start(ctx context.Context, service *convert.Service) error {
+	if convert.Find(s.applied, service.Workload) != nil {
+		return nil
+	}
+	for i := range s.plan.Services {
+		other := &s.plan.Services[i]
+		dependency, depends := service.DependsOn[other.Name]
+		if !depends {
+			continue
+		}
+		switch met, err := s.meets(other, dependency.Condition); {
+		case err != nil && dependency.Required:
+			return fmt.Errorf("cannot start %s, which depends on %w", service.Name, err)
+		case err != nil:
+			s.Warn(fmt.Sprintf("%s starts without %v", service.Name, err))
+		case !met:
+			return nil
+		}
+	}
+	if err := s.remove(ctx, s.cluster, s.before.Replaced(service)); err != nil {
+		return err
+	}
+	return s.apply(ctx, append(slices.Clone(service.Objects), service.Workload)...)
+}
+
+// meets reports whether a service meets a condition, and fails when there is no more hope of that.
+func (s *starter) meets(service *convert.Service, condition string) (bool, error) {
+	if convert.Find(s.begun, service.Workload) == nil {
+		return false, nil
+	}
+	p := service.Progress(condition, convert.Find(s.workloads, service.Workload), s.pods)
+	if p.Met {
+		return true, nil
+	}
+	key := trouble{service.Name, condition, p.Patience}
+	if s.since[key].IsZero() {
+		s.since[key] = time.Now()
+	}
+	if p.Failed || p.Patience > 0 && time.Since(s.since[key]) > p.Patience {
+		return false, fmt.Errorf("service %s: %s; see 'holon compose -p %s logs %[1]s' and 'holon events -n %[4]s'",
+			service.Name, p.State, s.cluster.project, s.cluster.Namespace)
+	}
+	state, _, _ := strings.Cut(p.State, ": ")
+	s.awaited = append(s.awaited, service.Name+" ("+state+")")
+	return false, nil
+}
