@@ -3,6 +3,7 @@ package image
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -166,11 +167,10 @@ func bubble(t *testing.T, n int, f func(t *testing.T, w *world)) {
 
 // noise is incompressible content of a size.
 func noise(seed uint64, n int) []byte {
-	r := rand.New(rand.NewPCG(seed, 0))
+	var key [32]byte
+	binary.LittleEndian.PutUint64(key[:], seed)
 	b := make([]byte, n)
-	for i := range b {
-		b[i] = byte(r.Uint32())
-	}
+	_, _ = rand.NewChaCha8(key).Read(b) // never fails
 	return b
 }
 
@@ -319,9 +319,9 @@ func TestBrokenStream(t *testing.T) {
 			cuts = append(cuts, i)
 		}
 	}
-	bubble(t, 2, func(t *testing.T, w *world) {
-		a, b := w.nodes[0], w.nodes[1]
-		for _, cut := range cuts {
+	for _, cut := range cuts {
+		bubble(t, 2, func(t *testing.T, w *world) {
+			a, b := w.nodes[0], w.nodes[1]
 			content := noise(uint64(cut), 300)
 			ref := fmt.Sprintf("app:%d", cut)
 			id := a.images.Add(ref, content)
@@ -341,8 +341,8 @@ func TestBrokenStream(t *testing.T) {
 				t.Fatalf("cut after %d: %d bytes instead of %d", cut, r.Bytes, whole)
 			}
 			w.has(b, ref, id)
-		}
-	})
+		})
+	}
 }
 
 func archiveOf(t *testing.T, o *node, id string) []byte {
