@@ -46,7 +46,7 @@ func (d *daemon) invite(out io.Writer, createToken func() (string, error)) {
 		}
 	}
 	term.Fprintf(out, "\nTo add a machine, run this on it as root within an hour:\n\n  %s --join %s\n\n"+
-		"The token works once; 'holon token create' makes more. On this LAN, 'holon join'\nneeds no token.\n", command, token)
+		"The token works once; 'holon token create' makes more.\nOn this LAN, 'holon join' needs no token.\n", command, token)
 }
 
 // inviteFromTerminal invites on behalf of a new cluster, unless the output is a log: others read that, and it is kept.

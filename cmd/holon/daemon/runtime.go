@@ -51,7 +51,7 @@ func (d *daemon) chooseRuntime(ctx context.Context) error {
 	case o.runtime == "auto" && keep:
 		o.runtime = kept
 	case o.runtime == "auto":
-		o.runtime = d.tryPodman(ctx)
+		o.runtime, kept = d.tryPodman(ctx), "" // it has said why, so "as before" would mislead
 	}
 	if ctx.Err() != nil { // an interrupted trial says nothing about Podman
 		return ctx.Err()
