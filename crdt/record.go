@@ -18,7 +18,7 @@ const (
 var (
 	ErrDead      = errors.New("object is deleted for good; make a new one under another UID")
 	ErrNoObject  = errors.New("no such object in this record")
-	ErrTooLarge  = errors.New("record is too large; split the object")
+	ErrTooLarge  = errors.New("the object is too large; split it")
 	ErrReused    = errors.New("dot is not newer than the replica's last write to this record; take the next one")
 	ErrOutranked = errors.New("stamp is not greater than the register's; witness the record's Time, and raise the rank of a ranked register")
 	ErrReplica   = errors.New("write is malformed; its dot and stamp carry one replica, and numbers from 1 to CounterMax and TimeMax")
@@ -269,14 +269,14 @@ func (r *Record) Set(uid UID, w Write, values map[string][]byte) (*Record, error
 		next.Registers[path] = g.overwrite(w, value)
 	}
 	if n := len(next.Registers); n > RegistersMax && n > len(old) {
-		return nil, fmt.Errorf("set %s: %d registers, at most %d (removed ones count): %w", uid, n, RegistersMax, ErrTooLarge)
+		return nil, fmt.Errorf("%d fields and keys, at most %d (removed ones count): %w", n, RegistersMax, ErrTooLarge)
 	}
 	out := r.with(next, w)
 	if out.sizeHint() < RecordBytesMax/2 {
 		return out, nil
 	}
 	if size := len(out.Encode()); size > RecordBytesMax && size > len(r.Encode()) {
-		return nil, fmt.Errorf("set %s: %d bytes, at most %d: %w", uid, size, RecordBytesMax, ErrTooLarge)
+		return nil, fmt.Errorf("%d bytes, at most %d: %w", size, RecordBytesMax, ErrTooLarge)
 	}
 	return out, nil
 }

@@ -76,7 +76,7 @@ func (m *members) known(peer p2p.PeerID) bool {
 func (m *members) complain(c *Core, from p2p.PeerID, err error) {
 	m.complaints[from]++
 	if n := m.complaints[from]; n <= complaintsMax {
-		c.fact(true, "", "BadFrame", "dropped a frame from peer %s: %v", from, err)
+		c.fact(true, "", "BadFrame", "ignored a message from peer %s: %v", from, err)
 	}
 }
 

@@ -26,6 +26,9 @@ const (
 
 	// maxResponseBytes bounds an answer that is read as a whole.
 	maxResponseBytes = 256 << 20
+	// maxQueryBytes leaves room for other headers in the 64 KiB that a node reads. Beyond
+	// those HTTP/2 drops the connection, which would look like a node that is down.
+	maxQueryBytes = 63 << 10
 )
 
 // Request is one call of the API.
@@ -77,6 +80,10 @@ func (c *Client) Open(ctx context.Context, r Request) (io.ReadCloser, error) {
 	req.Header.Set("Accept", cmp.Or(r.Accept, AcceptJSON))
 	if r.Body != nil {
 		req.Header.Set("Content-Type", cmp.Or(r.ContentType, "application/json"))
+	}
+	if len(u.RawQuery) > maxQueryBytes {
+		return nil, fmt.Errorf("the selector or other options are too long (%d KiB, at most %d); use fewer terms",
+			len(u.RawQuery)>>10, maxQueryBytes>>10)
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {

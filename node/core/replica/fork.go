@@ -52,7 +52,7 @@ func (r *Replica) loadIdentity() {
 			s.context.AddVector(e.vector())
 		}
 		r.fact(true, "", "ReplicaRenewed",
-			"the database is in doubt (%s): from now on this node writes as replica %s instead of %s",
+			"the database is in doubt (%s): from now on this node writes under the ID %s instead of %s",
 			r.cfg.Doubt, r.cfg.ID, r.cfg.Former)
 	}
 	s.own.last = s.dots.Last(s.own.replica)
@@ -137,7 +137,7 @@ func (r *Replica) fork(why string) {
 	r.persist(diskReplica, s.own.replica[:])
 	r.count.Forks++
 	r.fact(true, "", "ReplicaForked",
-		"%s: this database was rolled back or copied; from now on it is replica %s instead of %s",
+		"%s: this database was rolled back or copied; from now on its ID is %s instead of %s",
 		why, s.own.replica, old)
 	s.context.Forget(old)
 	// What pulls were asked for, they were not told to send again.

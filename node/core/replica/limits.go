@@ -13,7 +13,7 @@ const (
 	bytesPerSecond, bytesBurst   = 32 << 20, 128 << 20
 )
 
-var errTooFast = errors.New("it sends more than this node accepts; frames are dropped")
+var errTooFast = errors.New("it sends more than this node accepts; some messages are ignored")
 
 // bucket is a token bucket as a value: tokens at an instant.
 type bucket struct {

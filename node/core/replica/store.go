@@ -253,7 +253,7 @@ func (r *Replica) write(key state.Key, change func(rec *crdt.Record, w crdt.Writ
 }
 
 // errExhausted cannot happen in the life of a cluster: 63 bits of counters.
-var errExhausted = errors.New("this replica has used up its counters: join again with an empty data directory")
+var errExhausted = errors.New("this database has run out of IDs for writes: join again with an empty data directory")
 
 // Reserved is the highest counter that a batch reserves, for a shell that keeps
 // it outside the store too; false if it reserves none.
@@ -284,7 +284,7 @@ func encodeMarks(m crdt.Marks) []byte {
 }
 
 // errJump refuses a Lamport time that no honest peer can have reached.
-var errJump = errors.New("record's Lamport time is too far ahead of ours")
+var errJump = errors.New("the object's change counter is implausibly far ahead of this node's")
 
 // timeJumpMax is how far a peer may be ahead: more writes than a cluster makes
 // in years.
@@ -346,7 +346,7 @@ func (r *Replica) setAside(key state.Key, before, after *crdt.Record) {
 	}
 	if len(lost) > 0 {
 		r.count.Superseded += len(lost)
-		r.quarantine(key, before.Only(lost).Encode(), "deleted elsewhere and purged there")
+		r.quarantine(key, before.Only(lost).Encode(), "deleted for good on another node")
 	}
 }
 

@@ -76,7 +76,7 @@ func (r *Replica) compare(from p2p.PeerID, d digestBody) {
 	}
 	s.differs[from] = r.now
 	r.count.Divergences++
-	r.fact(true, "", "StoreDivergence", "peer %s has the same writes but different records; comparing and merging them", from)
+	r.fact(true, "", "StoreDivergence", "peer %s has the same history but different objects; comparing and merging them", from)
 	r.send(from, kindTree, treeBody{Context: r.store.context.Hash(), Sums: r.store.tree.encode()})
 }
 
