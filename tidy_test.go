@@ -116,6 +116,8 @@ var imports = map[string][]string{
 		"cmd/holon/client", "cmd/holon/local", "cmd/holon/term", "node/api", "runtime", "runtime/podman", "runtime/process",
 		"node/names", "node/network", "node/network/agent", "node/network/nft", "node/network/route",
 	},
+	"cmd/holon/explain": {"cmd/holon/client", "cmd/holon/term", "node/api/openapi"},
+	"cmd/holon/foreign": {"cmd/holon/client", "cmd/holon/local", "cmd/holon/term"},
 	"cmd/holon/daemon": {
 		"cmd/holon/local", "cmd/holon/term", "crdt/badger", "crdt/state", "node", "node/api", "node/api/cache", "node/api/access", "node/core", "p2p", "p2p/cert", "p2p/hostaddr",
 		"cmd/holon/client", "node/network", "node/network/agent", "p2p/libp2p", "p2p/pairing", "p2p/swim", "runtime", "runtime/podman", "runtime/process",
@@ -127,6 +129,7 @@ var imports = map[string][]string{
 		"cmd/holon/client", "cmd/holon/compose", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/snapshot", "cmd/holon/term", "cmd/holon/testnet",
 		"crdt/state", "crdt/state/schema", "node/api", "node/api/cache", "node/api/access", "node/api/kinds", "node/core", "node/image", "p2p/cert", "runtime", "runtime/process",
 		"p2p/libp2p", "p2p/pairing", // to find a machine that wants to join
+		"cmd/holon/explain", "cmd/holon/foreign",
 		"crdt", "crdt/snapshot", // for the node of its tests
 	},
 

@@ -136,9 +136,8 @@ For a Service, show which pods get its connections.
 			if err != nil {
 				return err
 			}
-			var why api.Why
-			path := strings.Join([]string{client.GroupPath, "why", r.GroupResource(), cmp.Or(c.NamespaceOf(r), "-"), name}, "/")
-			if err := c.Get(cmd.Context(), path, nil, &why); err != nil {
+			why, err := askWhy(cmd.Context(), c, r, c.NamespaceOf(r), name)
+			if err != nil {
 				return err
 			}
 			if output != "" {

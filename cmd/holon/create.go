@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"net/http"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -21,9 +20,7 @@ func newCreateCommand(a *app) *cobra.Command {
   holon create namespace staging`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return term.Usagef("holon only creates namespaces and objects from files; to generate a file: "+
-					"kubectl create %s --dry-run=client -o yaml",
-					strings.Join(args, " "))
+				return term.Usagef("files are named with -f: %s", term.CommandLine("holon", "create", "-f", args[0]))
 			}
 			return nil
 		},

@@ -3,24 +3,27 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
 )
 
 // drainOptions are the flags of drain.
 type drainOptions struct {
 	timeout time.Duration
 	dryRun  bool
+	wait    bool
 	output  string
 }
 
@@ -37,8 +40,8 @@ if the drained one is unreachable, and it stays in effect until
 'holon uncordon', even if this command is interrupted.
 
 Some pods stay. Bare Pods and Deployments annotated holon.dev/stand-in: never
-must not run twice, and other pods may fit on no other node. After the timeout
-these pods are listed with the reason.
+must not run twice, and other pods may fit on no other node. When only such pods
+are left, the command lists them with the reason and fails.
 
 Pods of a StatefulSet must not run twice either, but they do move: each one
 stops first and then starts elsewhere, one pod of a set at a time. Pods of
@@ -55,6 +58,7 @@ its replacement is ready.`,
 	}
 	c.Flags().DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait; the drain goes on after that; 0: no limit")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only list the pods that run on the node")
+	c.Flags().BoolVar(&o.wait, "wait", false, "wait until the timeout even if no pod can move")
 	term.AddOutputFlag(c, &o.output, "json", "yaml")
 	return c
 }
@@ -99,43 +103,58 @@ func (a *app) drain(ctx context.Context, args []string, o drainOptions) error {
 		return err
 	}
 	d.look(pods)
-	late := false
+	gaveUp := ""
 	if !o.dryRun {
-		if late, err = d.empty(ctx, c, found[0]); err != nil {
+		if gaveUp, err = d.empty(ctx, c, found[0]); err != nil {
 			return err
 		}
 	}
 	d.progress.Stop()
-	return d.finish(ctx, c, late)
+	return d.finish(ctx, c, gaveUp)
 }
 
-// empty writes the wish and waits until nothing is left, or for too long.
-func (d *drain) empty(ctx context.Context, c *client.Client, node client.Item) (late bool, err error) {
+// empty writes the wish and waits until nothing is left, or says why it gave up.
+func (d *drain) empty(ctx context.Context, c *client.Client, node client.Item) (gaveUp string, err error) {
 	patch := map[string]any{
 		"spec":     map[string]any{"unschedulable": true},
 		"metadata": map[string]any{"annotations": map[string]any{state.DrainAnnotation: "true"}},
 	}
 	body, err := json.Marshal(patch)
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	if _, err := c.DoObject(ctx, client.Request{
 		Method: http.MethodPatch, Path: node.Path(), ContentType: string(types.MergePatchType), Body: body,
 	}); err != nil {
-		return false, err
+		return "", err
 	}
 	d.say("node/%s cordoned", d.report.Node)
 	waiting, cancel := client.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	err = followPods(waiting, c, d.look)
-	if err != nil && waiting.Err() != nil && ctx.Err() == nil {
-		return true, nil
+	both, following := errgroup.WithContext(waiting)
+	both.Go(func() error {
+		defer cancel()
+		return followPods(following, c, d.look)
+	})
+	if !d.wait {
+		both.Go(func() error { return d.awaitStuck(following, c) })
 	}
-	return false, err
+	switch err := both.Wait(); {
+	case err == nil || ctx.Err() != nil:
+		return "", err
+	case len(d.left) == 0 && errors.Is(err, errStuck): // the last one went at that moment
+		return "", nil
+	case errors.Is(err, errStuck):
+		return "that cannot move now", nil
+	case errors.Is(waiting.Err(), context.DeadlineExceeded):
+		return fmt.Sprintf("after %v", d.timeout), nil
+	default:
+		return "", err
+	}
 }
 
 // finish says what is left and why, or that nothing is.
-func (d *drain) finish(ctx context.Context, c *client.Client, late bool) error {
+func (d *drain) finish(ctx context.Context, c *client.Client, gaveUp string) error {
 	for _, key := range sortedKeys(d.left) {
 		p := d.left[key]
 		left := drainLeft{Namespace: p.namespace, Pod: p.name}
@@ -152,10 +171,10 @@ func (d *drain) finish(ctx context.Context, c *client.Client, late bool) error {
 			return err
 		}
 	}
-	if late {
-		return fmt.Errorf("%s left on %s after %v; the drain goes on and they move as soon as they can: to wait, run 'holon drain "+
-			"%s' again; to cancel, run 'holon uncordon %s'",
-			term.Plural(len(d.left), "pod"), d.report.Node, d.timeout, d.report.Node, d.report.Node)
+	if gaveUp != "" {
+		return fmt.Errorf("%s left on %s %s; the drain goes on and they move as soon as they can: to wait, run 'holon drain "+
+			"%s --wait'; to cancel, run 'holon uncordon %s'",
+			term.Plural(len(d.left), "pod"), d.report.Node, gaveUp, d.report.Node, d.report.Node)
 	}
 	if !d.dryRun {
 		d.say("node/%s drained", d.report.Node)
@@ -165,18 +184,11 @@ func (d *drain) finish(ctx context.Context, c *client.Client, late bool) error {
 
 // whyStays is what the node that is asked says of the slot of a pod.
 func whyStays(ctx context.Context, c *client.Client, p drainPod) string {
-	var why api.Why
-	path := strings.Join([]string{client.GroupPath, "why", "pods", p.namespace, p.name}, "/")
-	if err := c.Get(ctx, path, nil, &why); err != nil {
+	slot, err := slotOf(ctx, c, p)
+	if err != nil {
 		return client.ErrorText(err)
 	}
-	index := p.slot[strings.LastIndexByte(p.slot, '-')+1:]
-	for _, s := range why.Slots {
-		if fmt.Sprint(s.Index) == index && len(s.Reasons) > 0 {
-			return strings.Join(s.Reasons, "; ")
-		}
-	}
-	return strings.Join(why.Reasons, "; ")
+	return strings.Join(slot.Reasons, "; ")
 }
 
 // drain follows how a node gets empty.
@@ -184,7 +196,8 @@ type drain struct {
 	drainOptions
 	a        *app
 	report   drainReport
-	left     map[string]drainPod // what still runs there
+	left     map[string]drainPod        // what still runs there
+	idle     atomic.Pointer[[]drainPod] // idlePods of the last look
 	progress *term.Progress
 }
 
@@ -220,6 +233,7 @@ func (d *drain) look(pods map[string]drainPod) bool {
 		}
 	}
 	d.left = left
+	d.idle.Store(new(idlePods(pods, left)))
 	d.progress.Update("%s left on %s", term.Plural(len(left), "pod"), d.report.Node)
 	return len(left) == 0
 }

@@ -1,13 +1,20 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/cmd/holon/client"
+	"holon/node/api"
 )
 
 var podsPath = client.MustResource("pods").Path("", "")
@@ -18,7 +25,12 @@ type drainPod struct {
 	ready                       bool
 	done                        bool // its work is over, or it comes with the node
 	lost                        bool // its node is out of reach
+	finite                      bool // it may end by itself
+	stopping                    bool
 }
+
+// workload is the pod's slot without its index.
+func (p drainPod) workload() string { return p.slot[:strings.LastIndexByte(p.slot, '-')+1] }
 
 func drainPodOf(o *unstructured.Unstructured) drainPod {
 	v := objectView{o}
@@ -30,7 +42,9 @@ func drainPodOf(o *unstructured.Unstructured) drainPod {
 	phase := text("status", "phase")
 	return drainPod{
 		namespace: o.GetNamespace(), name: o.GetName(), slot: o.GetAnnotations()["holon.dev/slot"], node: text("spec", "nodeName"),
-		ready: ready == "True", done: phase == "Succeeded" || phase == "Failed" || ofDaemonSet(o), lost: text("status", "reason") == "NodeUnreachable",
+		ready: ready == "True", done: phase == "Succeeded" || phase == "Failed" || ofDaemonSet(o),
+		lost: text("status", "reason") == "NodeUnreachable", stopping: o.GetDeletionTimestamp() != nil,
+		finite: cmp.Or(text("spec", "restartPolicy"), "Always") != "Always",
 	}
 }
 
@@ -103,4 +117,78 @@ func followPods(ctx context.Context, c *client.Client, fn func(map[string]drainP
 			return err
 		}
 	}
+}
+
+// A drain gives up when nothing could move at so many looks in a row. One would not do: the
+// scheduler may be on another node, and needs a moment to hear of the drain.
+const (
+	stuckLooks    = 4
+	stuckInterval = time.Second
+)
+
+var errStuck = errors.New("no pod can move")
+
+// awaitStuck returns errStuck once waiting is pointless, or nil when ctx ends.
+func (d *drain) awaitStuck(ctx context.Context, c *client.Client) error {
+	for looks := 0; looks < stuckLooks; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(stuckInterval):
+		}
+		looks++
+		if idle := d.idle.Load(); !noneHasAPlace(ctx, c, *idle) || len(*d.idle.Load()) != len(*idle) {
+			looks = 0
+		}
+	}
+	return errStuck
+}
+
+// idlePods lists the pods that are left, unless something is under way that may end one of them
+// or let it move.
+func idlePods(all, left map[string]drainPod) (idle []drainPod) {
+	for _, p := range left {
+		if p.finite || p.stopping {
+			return nil
+		}
+		for _, other := range all {
+			if other.node == p.node || other.node == "" || other.lost || other.done {
+				continue
+			}
+			if other.stopping || other.workload() == p.workload() && (other.slot == p.slot || !other.ready) {
+				return nil
+			}
+		}
+		idle = append(idle, p)
+	}
+	return idle
+}
+
+// awaitsTurn is what nodes say of a StatefulSet's pod while another one of the set goes first.
+const awaitsTurn = "moves once all other replicas are ready"
+
+// noneHasAPlace reports whether there are pods, and the scheduler has no other node for any of them.
+func noneHasAPlace(ctx context.Context, c *client.Client, pods []drainPod) bool {
+	stuck := map[string]bool{} // by workload: those that await their turn behind a stuck pod are stuck, too
+	for _, p := range pods {
+		slot, err := slotOf(ctx, c, p)
+		if err != nil || cmp.Or(slot.StandIn, slot.Home, p.node) != p.node {
+			return false
+		}
+		if !strings.Contains(strings.Join(slot.Reasons, " "), awaitsTurn) {
+			stuck[p.workload()] = true
+		}
+	}
+	return len(pods) > 0 && !slices.ContainsFunc(pods, func(p drainPod) bool { return !stuck[p.workload()] })
+}
+
+// slotOf is what the node says of a pod's slot, or else of its workload.
+func slotOf(ctx context.Context, c *client.Client, p drainPod) (api.WhySlot, error) {
+	why, err := askWhy(ctx, c, client.MustResource("pods"), p.namespace, p.name)
+	for _, s := range why.Slots {
+		if fmt.Sprint(p.workload(), s.Index) == p.slot && len(s.Reasons) > 0 {
+			return s, nil
+		}
+	}
+	return api.WhySlot{Reasons: why.Reasons}, err
 }

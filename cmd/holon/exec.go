@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	xterm "golang.org/x/term"
 	"k8s.io/apimachinery/pkg/util/httpstream"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/tools/remotecommand"
 	utilexec "k8s.io/client-go/util/exec"
 
@@ -58,15 +59,24 @@ func (a *app) exec(ctx context.Context, o execOptions, podName string, command [
 	if err != nil {
 		return err
 	}
-	container, err := a.pickContainer(pod, o.container)
-	if err != nil {
+	if o.container, err = a.pickContainer(pod, o.container); err != nil {
 		return err
 	}
-	if o.tty && !term.IsTerminal(a.In) {
+	o.tty = a.usableTTY(o.tty)
+	return a.stream(ctx, c, o, podPath(pod)+"/exec", command)
+}
+
+func (a *app) usableTTY(wanted bool) bool {
+	if wanted && !term.IsTerminal(a.In) {
 		term.Fprintf(a.Err, "Unable to use a TTY - input is not a terminal\n")
-		o.tty = false
+		return false
 	}
-	q := url.Values{"container": {container}, "command": command, "stdout": {"true"}}
+	return wanted
+}
+
+// stream connects this process to the exec or attach subresource at path.
+func (a *app) stream(ctx context.Context, c *client.Client, o execOptions, path string, command []string) error {
+	q := url.Values{"container": {o.container}, "command": command, "stdout": {"true"}}
 	if o.stdin {
 		q.Set("stdin", "true")
 	}
@@ -81,7 +91,7 @@ func (a *app) exec(ctx context.Context, o execOptions, podName string, command [
 	if o.stdin {
 		streams.Stdin = a.In
 	}
-	executor, err := c.Executor(client.MustResource("pods").Path(pod.Namespace, pod.Name)+"/exec", q)
+	executor, err := c.Executor(path, q)
 	if err != nil {
 		return err
 	}
@@ -92,6 +102,15 @@ func (a *app) exec(ctx context.Context, o execOptions, podName string, command [
 		streams.TerminalSizeQueue = sizes
 		return execResult(c, executor.StreamWithContext(ctx, streams))
 	})
+}
+
+// onStreamError takes the errors that client-go's streams do not return, but log in a format of their own.
+func onStreamError(handle func(error)) {
+	utilruntime.ErrorHandlers = []utilruntime.ErrorHandler{func(_ context.Context, err error, _ string, _ ...any) {
+		if err != nil {
+			handle(err)
+		}
+	}}
 }
 
 func execResult(c *client.Client, err error) error {

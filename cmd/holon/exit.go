@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,8 +21,10 @@ func (e runError) Error() string { return e.err.Error() }
 
 func (e runError) Unwrap() error { return e.err }
 
-// errUnplaced ends what-if with term.ExitUnplaced after it has said everything.
-var errUnplaced = errors.New("some pods would have nowhere to run")
+// quietExit ends a command with an exit code after it has said everything.
+type quietExit int
+
+func (e quietExit) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
 func markRunErrors(cmd *cobra.Command) {
 	if run := cmd.RunE; run != nil {
@@ -45,6 +46,7 @@ func (a *app) exitCode(ctx context.Context, cmd *cobra.Command, err error) int {
 		remote term.CommandExit
 		usage  term.UsageError
 		lost   term.PermanentError
+		quiet  quietExit
 		ran    runError
 	)
 	switch {
@@ -55,8 +57,8 @@ func (a *app) exitCode(ctx context.Context, cmd *cobra.Command, err error) int {
 		return int(remote)
 	case errors.Is(err, term.ErrPrinted):
 		return term.ExitFailed
-	case errors.Is(err, errUnplaced):
-		return term.ExitUnplaced
+	case errors.As(err, &quiet):
+		return int(quiet)
 	case errors.As(err, &usage):
 		a.PrintError(withHelpHint(usage.Error(), cmd))
 		return term.ExitUsage
@@ -89,9 +91,6 @@ func unknownRootCommand(root *cobra.Command, err error) string {
 	if _, scan := fmt.Sscanf(err.Error(), "unknown command %q", &name); scan != nil {
 		return err.Error()
 	}
-	if !root.HasParent() && slices.Contains(kubectlOnly, name) {
-		return fmt.Sprintf("holon has no %q, but kubectl has, and it works with every node: see 'holon kubeconfig --help'", name)
-	}
 	return term.UnknownCommand(root, name).Error()
 }
 
@@ -112,11 +111,4 @@ func flagError(cmd *cobra.Command, err error) error {
 		hint = term.Suggest("--"+name, names)
 	}
 	return term.Usagef("%v%s", err, hint)
-}
-
-// kubectlOnly are commands that people know of kubectl, that work with it against holon, and
-// that holon has not.
-var kubectlOnly = []string{
-	"api-resources", "api-versions", "attach", "auth", "config", "cp", "diff", "edit", "explain", "expose", "kustomize",
-	"port-forward", "proxy", "replace", "run", "set", "taint",
 }

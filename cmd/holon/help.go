@@ -25,7 +25,7 @@ const glossary = `  slot       one replica of a workload, whichever pod runs it
 func newWordsTopic() *cobra.Command {
 	return &cobra.Command{
 		Use:     "words",
-		Short:   "What slot, home and stand-in mean",
+		Short:   "Explain slot, home, stand-in and other terms",
 		Long:    "Words in holon's output that Kubernetes does not have:\n\n" + glossary,
 		Example: "  holon why deploy/web   # shows all of them for one workload",
 	}

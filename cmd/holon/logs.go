@@ -169,13 +169,19 @@ func podRank(p *corev1.Pod) int {
 	if p.Status.Phase == corev1.PodRunning {
 		rank++
 	}
-	for _, c := range p.Status.Conditions {
-		if c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue {
-			rank++
-		}
+	if podReady(p) {
+		rank++
 	}
 	return rank
 }
+
+func podReady(p *corev1.Pod) bool {
+	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+}
+
+func podPath(p *corev1.Pod) string { return client.MustResource("pods").Path(p.Namespace, p.Name) }
 
 func podsOf(ctx context.Context, c *client.Client, selector string) ([]corev1.Pod, error) {
 	var list corev1.PodList

@@ -121,7 +121,7 @@ The exit code is 0 if every pod would run, and 3 if not.`,
 				a.printWhatIf(answer)
 			}
 			if err == nil && !answer.Fits {
-				return errUnplaced
+				return quietExit(term.ExitUnplaced)
 			}
 			return err
 		},

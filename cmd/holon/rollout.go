@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -67,9 +69,7 @@ func rolloutStatusCommand(a *app) *cobra.Command {
 		Args:              client.OneTargetArg,
 		ValidArgsFunction: a.CompleteTargets,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, cancel := client.WithTimeout(cmd.Context(), timeout)
-			defer cancel()
-			return client.TimeoutCause(ctx, a.rolloutStatus(ctx, args, watch))
+			return a.rolloutStatus(cmd.Context(), args, watch, timeout)
 		},
 	}
 	c.Flags().BoolVarP(&watch, "watch", "w", true, "wait until the rollout is done; false: only print its current state")
@@ -77,7 +77,7 @@ func rolloutStatusCommand(a *app) *cobra.Command {
 	return c
 }
 
-func (a *app) rolloutStatus(ctx context.Context, args []string, watch bool) error {
+func (a *app) rolloutStatus(ctx context.Context, args []string, watch bool, timeout time.Duration) error {
 	c, err := a.Connect()
 	if err != nil {
 		return err
@@ -90,8 +90,12 @@ func (a *app) rolloutStatus(ctx context.Context, args []string, watch bool) erro
 	if progress == nil {
 		return term.Usagef("%s have no rollouts; only deployments, statefulsets and daemonsets do", r.Plural)
 	}
-	said := ""
-	return waitObject(ctx, c, r, c.NamespaceOf(r), name, func(event string, o *objectView) (bool, error) {
+	waiting, cancel := client.WithTimeout(ctx, timeout)
+	defer cancel()
+	var teller sync.WaitGroup
+	teller.Go(func() { a.tellReasons(waiting, c, r, name) })
+	said, complete := "", false
+	err = waitObject(waiting, c, r, c.NamespaceOf(r), name, func(event string, o *objectView) (bool, error) {
 		if o == nil || event == "DELETED" {
 			return false, fmt.Errorf("%s %q not found", r.GroupResource(), name)
 		}
@@ -103,8 +107,22 @@ func (a *app) rolloutStatus(ctx context.Context, args []string, watch bool) erro
 			said = text
 			term.Fprintf(a.Out, "%v\n", text)
 		}
+		complete = done
 		return done || !watch, nil
 	})
+	err = client.TimeoutCause(waiting, err)
+	cancel()
+	teller.Wait()
+	switch {
+	case complete || errors.Is(err, client.ErrUnreachable):
+		return err
+	case err != nil:
+		return withReasons(ctx, c, r, name, err)
+	}
+	for _, reason := range askReasons(ctx, c, r, name) {
+		term.Fprintf(a.Err, "  %s\n", reason)
+	}
+	return nil
 }
 
 // deploymentProgress says how far a rollout is, in kubectl's words.
@@ -143,7 +161,7 @@ func rolloutRestartCommand(a *app) *cobra.Command {
 		ValidArgsFunction: a.CompleteTargets,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			// Only has to differ from the last one: no clock decides anything by it.
-			stamp := map[string]any{"kubectl.kubernetes.io/restartedAt": time.Now().Format(time.RFC3339)}
+			stamp := map[string]any{"kubectl.kubernetes.io/restartedAt": time.Now().Format(time.RFC3339Nano)}
 			patch := map[string]any{"spec": map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": stamp}}}}
 			return a.eachRolledOut(cmd.Context(), args, func(c *client.Client, p client.Item) error {
 				return a.patchOne(cmd.Context(), c, p, types.MergePatchType, patch, output, "restarted")
@@ -152,6 +170,41 @@ func rolloutRestartCommand(a *app) *cobra.Command {
 	}
 	term.AddOutputFlag(c, &output, "name", "json", "yaml")
 	return c
+}
+
+// newRestartCommand is 'rollout restart' where users of Docker look for it. They give a bare name.
+func newRestartCommand(a *app) *cobra.Command {
+	c := rolloutRestartCommand(a)
+	c.Use, c.Example = "restart NAME | KIND/NAME...", "  holon restart web\n  holon restart statefulset/db"
+	c.Short = "Replace all pods of a workload, a few at a time"
+	restart := c.RunE
+	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if len(args) == 1 && !strings.Contains(args[0], "/") {
+			if args[0], err = a.workloadCalled(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+		}
+		return restart(cmd, args)
+	}
+	return c
+}
+
+// workloadCalled finds KIND/NAME for a name.
+func (a *app) workloadCalled(ctx context.Context, name string) (string, error) {
+	c, err := a.Connect()
+	if err != nil {
+		return "", err
+	}
+	found, _, err := new(selection).pick(ctx, c, []string{"deployment/" + name, "statefulset/" + name, "daemonset/" + name})
+	switch {
+	case err != nil:
+		return "", err
+	case len(found) == 0:
+		return "", fmt.Errorf("namespace %s has no deployment, statefulset or daemonset %q; see 'holon get all'", c.Namespace, name)
+	case len(found) > 1:
+		return "", term.Usagef("specify %s or %s", found[0].Name(name), found[1].Name(name))
+	}
+	return found[0].Name(name), nil
 }
 
 // labelSelector reads spec.selector, which is a LabelSelector or a plain map.

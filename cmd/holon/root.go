@@ -2,11 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/daemon"
+	"holon/cmd/holon/explain"
+	"holon/cmd/holon/foreign"
 	"holon/cmd/holon/snapshot"
 	"holon/cmd/holon/term"
 	"holon/cmd/holon/testnet"
@@ -58,6 +61,12 @@ func (a *app) execute(ctx context.Context, args []string) int {
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
 	cmd, err := root.ExecuteContextC(ctx)
+	if err != nil && (!errors.As(err, new(runError)) || errors.As(err, new(term.UsageError))) {
+		if hint := foreign.Hint(&a.App, root, args); hint != "" {
+			a.PrintError(hint)
+			return term.ExitUsage
+		}
+	}
 	code := a.exitCode(ctx, cmd, err)
 	if out, ok := a.Out.(*term.Stdout); ok && out.Err() != nil && code == 0 {
 		a.PrintError("cannot write the output: " + out.Err().Error())
@@ -90,6 +99,8 @@ func newRootCommand(a *app) *cobra.Command {
 	addGrouped(root, groupWorkloads, newApplyCommand(a), newGetCommand(a), newDescribeCommand(a), newLogsCommand(a), newExecCommand(a),
 		newScaleCommand(a), newDeleteCommand(a), newCreateCommand(a), newLabelCommand(a), newAnnotateCommand(a), newPatchCommand(a),
 		newRolloutCommand(a), newWaitCommand(a), newComposeCommand(a))
+	addGrouped(root, groupWorkloads, newRunCommand(a), newEditCommand(a), newDiffCommand(a), newSetCommand(a), newRestartCommand(a),
+		newCopyCommand(a), newPortForwardCommand(a), explain.NewCommand(&a.App))
 	addGrouped(root, groupCluster, newStatusCommand(a), newWhyCommand(a), newEventsCommand(a), newTopCommand(a),
 		newCordonCommand(a), newDrainCommand(a), newUncordonCommand(a), newRebalanceCommand(a), newWhatIfCommand(a),
 		newImageCommand(a), newVolumeCommand(a), snapshot.NewCommand(&a.App), newSecretsCommand(a),

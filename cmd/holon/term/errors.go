@@ -46,7 +46,7 @@ var ErrPrinted = errors.New("failed")
 
 // Suggest is `, did you mean "x"?` if something near enough is known.
 func Suggest(word string, known []string) string {
-	best, distance := "", len(word)/2+1
+	best, distance := "", (len(word)+1)/2 // less than half of it may be wrong
 	sort.Strings(known)
 	for _, k := range known {
 		d := editDistance(word, k)

@@ -20,10 +20,10 @@ func TestTablesAreAlignedAsKubectls(t *testing.T) {
 }
 
 func TestSuggestions(t *testing.T) {
-	known := []string{"get", "delete", "describe", "--namespace", "--selector"}
+	known := []string{"up", "get", "delete", "describe", "--namespace", "--selector"}
 	for word, want := range map[string]string{
 		"gte": `, did you mean "get"?`, "descr": `, did you mean "describe"?`, "--namespce": `, did you mean "--namespace"?`,
-		"frobnicate": "", "x": "",
+		"frobnicate": "", "x": "", "cp": "",
 	} {
 		if got := Suggest(word, known); got != want {
 			t.Errorf("%q: %q, want %q", word, got, want)
