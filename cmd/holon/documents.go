@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,6 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
+
+	"holon/cmd/holon/term"
 )
 
 // parseManifest takes a file apart into objects.
@@ -103,6 +106,9 @@ var yamlLine = regexp.MustCompile(`line (\d+): `)
 // locate puts the file and its line before a parser's error, and the cure behind it.
 func (c chunk) locate(name string, err error) error {
 	at, text := c.first(), err.Error()
+	if strings.Contains(text, "exceeded max depth") { // the parsers' own limit
+		return fmt.Errorf("%s:%d: %w", name, at, errTooDeep)
+	}
 	if m := yamlLine.FindStringSubmatch(text); m != nil {
 		if n, convErr := strconv.Atoi(m[1]); convErr == nil {
 			at = c.line + n - 1
@@ -151,6 +157,9 @@ func parseDocument(text []byte) ([]*unstructured.Unstructured, error) {
 	if err == nil || !errors.As(err, &syntax) {
 		return objects, err
 	}
+	if err := checkSize(text); err != nil {
+		return nil, err
+	}
 	data, yamlErr := yaml.YAMLToJSONStrict(text) // YAML's flow style looks nearly like JSON
 	switch {
 	case yamlErr == nil:
@@ -171,10 +180,16 @@ func parseJSON(text []byte) ([]*unstructured.Unstructured, error) {
 		} else if err != nil {
 			return nil, err
 		}
+		if err := checkSize(raw); err != nil {
+			return nil, err
+		}
 		var value any
 		doubled, err := kjson.UnmarshalStrict(raw, &value, kjson.DisallowDuplicateFields)
 		if err := errors.Join(append(doubled, err)...); err != nil {
 			return nil, err
+		}
+		if deeperThan(nestingMax, value) {
+			return nil, errTooDeep
 		}
 		objects, err := objectsOf(value, "", "")
 		if err != nil {
@@ -223,4 +238,30 @@ func objectsOf(value any, apiVersion, kind string) ([]*unstructured.Unstructured
 		all = append(all, objects...)
 	}
 	return all, nil
+}
+
+const (
+	// documentBytesMax is well above the 3 MiB that a node accepts, to allow for comments and
+	// indentation. Parsing takes many times a text's size in memory, so this is checked first.
+	documentBytesMax = 8 << 20
+	// nestingMax is far deeper than any kind goes.
+	nestingMax = 200
+)
+
+var errTooDeep = fmt.Errorf("lists or maps are nested more than %d deep; check what generated this file", nestingMax)
+
+// checkSize refuses a text that is too large for one object, unless it may be a List of many.
+func checkSize(text []byte) error {
+	if len(text) <= documentBytesMax || bytes.Contains(text, []byte("items:")) || bytes.Contains(text, []byte(`"items"`)) {
+		return nil
+	}
+	return fmt.Errorf("%s is too large for one object; put large data into an image or a volume", term.FormatBytes(int64(len(text))))
+}
+
+func deeperThan(levels int, value any) bool {
+	children, _ := value.([]any)
+	if fields, ok := value.(map[string]any); ok {
+		children = slices.Collect(maps.Values(fields))
+	}
+	return slices.ContainsFunc(children, func(child any) bool { return levels == 0 || deeperThan(levels-1, child) })
 }
