@@ -77,9 +77,6 @@ func (a *app) get(ctx context.Context, o getOptions, args []string) error {
 	if o.allNamespaces {
 		c.Namespace = ""
 	}
-	if o.output == "wide" {
-		term.Widen(a.Out)
-	}
 	switch {
 	case o.watch:
 		return a.getWatch(ctx, c, o, targets[0])

@@ -71,6 +71,9 @@ func AddOutputFlag(c *cobra.Command, output *string, formats ...string) {
 		if kind == "jsonpath" && !strings.Contains(*output, "=") {
 			return Usagef("-o jsonpath needs a template, such as -o jsonpath='{.metadata.name}'")
 		}
+		if kind == "wide" {
+			Widen(cmd.OutOrStdout())
+		}
 		if previous != nil {
 			return previous(cmd, args)
 		}
@@ -84,10 +87,10 @@ func AddTableFlag(c *cobra.Command, output *string, formats ...string) {
 	AddOutputFlag(c, output, append([]string{"wide"}, formats...)...)
 	check := c.PreRunE
 	c.PreRunE = func(cmd *cobra.Command, args []string) error {
+		err := check(cmd, args)
 		if *output == "wide" {
 			*output = ""
-			Widen(cmd.OutOrStdout())
 		}
-		return check(cmd, args)
+		return err
 	}
 }

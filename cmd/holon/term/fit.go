@@ -7,7 +7,7 @@ var (
 	// minorColumns are left out of a table that is too wide, in this order.
 	minorColumns = []string{
 		"LOG", "PID", "VOLUMEATTRIBUTESCLASS", "ALLOWVOLUMEEXPANSION", "PREEMPTIONPOLICY", "NODE SELECTOR", "TIMEZONE", "ADDRESSTYPE",
-		"ACCESS MODES", "STORAGECLASS", "RECLAIM POLICY", "CLASS", "PEER", "RUNTIME", "CURRENT", "SOURCE", "REASON", "AGE", "TAKEN",
+		"ACCESS MODES", "STORAGECLASS", "RECLAIM POLICY", "CLASS", "PEER", "RUNTIME", "CURRENT", "REASON", "AGE", "TAKEN",
 	}
 	// proseColumns are wrapped instead of shortened if they come last.
 	proseColumns = []string{"MESSAGE", "WHY", "CHANGE-CAUSE", "LABELS", "NODES"}
