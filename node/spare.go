@@ -30,7 +30,7 @@ func spareOf(root string, dirs []string) (s core.Spare) {
 		var fs unix.Statfs_t
 		if dir != "" && unix.Statfs(dir, &fs) == nil && fs.Blocks > 0 && !seen[fs.Fsid] {
 			seen[fs.Fsid] = fs.Fsid != unix.Fsid{}
-			s.Disks = append(s.Disks, core.Gauge{Free: int64(fs.Bavail) * fs.Bsize, Total: int64(fs.Blocks) * fs.Bsize})
+			s.Disks = append(s.Disks, core.Gauge{Free: int64(fs.Bavail * uint64(fs.Bsize)), Total: int64(fs.Blocks * uint64(fs.Bsize))})
 		}
 	}
 	return s

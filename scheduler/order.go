@@ -53,7 +53,7 @@ type seed uint64
 
 const fnvOffset, fnvPrime = 14695981039346656037, 1099511628211
 
-func seedOf(workload crdt.UID, index int) seed {
+func seedOf(workload crdt.UID, index int64) seed {
 	h := uint64(fnvOffset)
 	for _, b := range workload {
 		h = (h ^ uint64(b)) * fnvPrime

@@ -1,6 +1,7 @@
 package testnet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -137,7 +138,7 @@ func (s *stage) runningSlots(uid crdt.UID) []live {
 			}
 		}
 	}
-	slices.SortStableFunc(found, func(a, b live) int { return a.slot.Index - b.slot.Index })
+	slices.SortStableFunc(found, func(a, b live) int { return cmp.Compare(a.slot.Index, b.slot.Index) })
 	return found
 }
 
@@ -156,7 +157,7 @@ func (s *stage) whole(key state.Key, n int) func() bool {
 	return func() bool {
 		found := s.running(key)
 		for i := range found {
-			if found[i].slot.Index != i {
+			if found[i].slot.Index != int64(i) {
 				return false
 			}
 		}
@@ -166,7 +167,7 @@ func (s *stage) whole(key state.Key, n int) func() bool {
 
 // slot is a slot as a node knows it.
 func (s *stage) slot(n *Node, key state.Key, index int) state.Slot {
-	name := state.SlotKey("default", state.SlotID{Workload: s.uid(key), Index: index})
+	name := state.SlotKey("default", state.SlotID{Workload: s.uid(key), Index: int64(index)})
 	slot, _, err := state.DecodeSlot(name, n.seen[name])
 	if err != nil {
 		s.t.Fatal(err)

@@ -119,7 +119,7 @@ func describePods(
 }
 
 // slotName names a slot; those of DaemonSets are told by their homes.
-func slotName(index int) string {
+func slotName(index int64) string {
 	if index >= state.ReplicasMax {
 		return "Slot of its node"
 	}

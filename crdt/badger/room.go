@@ -26,7 +26,7 @@ func (s *Store) roomFor(need int64) error {
 	if fs.Blocks == 0 {
 		return nil // a file system that does not count its blocks
 	}
-	if free := int64(fs.Bavail) * fs.Bsize; free < need {
+	if free := int64(fs.Bavail * uint64(fs.Bsize)); free < need {
 		return &DiskFullError{s.dir, free, need}
 	}
 	return nil

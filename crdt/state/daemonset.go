@@ -18,17 +18,17 @@ const daemonBits = 48
 
 // DaemonIndex is the index of the slots of DaemonSets on a node, above those that are
 // counted.
-func DaemonIndex(node string) int {
+func DaemonIndex(node string) int64 {
 	sum := hash("daemon", node)
-	index := 0
+	var index int64
 	for _, b := range sum[:daemonBits/8] {
-		index = index<<8 | int(b)
+		index = index<<8 | int64(b)
 	}
 	return ReplicasMax + index
 }
 
 // slotIndexMax bounds the index of a slot.
-const slotIndexMax = ReplicasMax + 1<<daemonBits
+const slotIndexMax int64 = ReplicasMax + 1<<daemonBits
 
 // Daemon reports whether w is a DaemonSet. Its slots never leave their nodes.
 func (w *Workload) Daemon() bool { return w.Key.Resource() == DaemonSets }

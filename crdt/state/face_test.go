@@ -3,6 +3,7 @@ package state
 import (
 	stdjson "encoding/json"
 	"fmt"
+	"math"
 	"reflect"
 	"strings"
 	"testing"
@@ -320,7 +321,7 @@ func TestFacesOfNonsense(t *testing.T) {
 	s := fullStatus()
 	run := &s.Runs[0]
 	run.Started, run.Phase, run.Containers[0].State = "yesterday", "Sleeping", "hovering"
-	run.Containers[0].Started, run.Containers[0].Restarts, run.Containers[0].ExitCode = "", 1<<40, -1<<40
+	run.Containers[0].Started, run.Containers[0].Restarts, run.Containers[0].ExitCode = "", math.MaxInt, math.MinInt
 	pod := strict(t, StrayFace("n1", run, false)).(*corev1.Pod)
 	if pod.DeletionTimestamp == nil || pod.Status.ContainerStatuses[0].State.Waiting == nil {
 		t.Errorf("%+v", pod)

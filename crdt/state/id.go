@@ -16,10 +16,10 @@ import (
 // SlotID is the identity of one replica, the same on both sides of a partition.
 type SlotID struct {
 	Workload crdt.UID `cbor:"1,keyasint"`
-	Index    int      `cbor:"2,keyasint,omitempty"`
+	Index    int64    `cbor:"2,keyasint,omitempty"` // of a DaemonSet it has 48 bits
 }
 
-func (s SlotID) String() string { return s.Workload.String() + "-" + strconv.Itoa(s.Index) }
+func (s SlotID) String() string { return s.Workload.String() + "-" + strconv.FormatInt(s.Index, 10) }
 
 // ParseSlotID is the inverse of SlotID.String. It accepts no other spelling, so
 // that a slot has one key.
@@ -32,7 +32,7 @@ func ParseSlotID(text string) (SlotID, error) {
 	if err != nil {
 		return SlotID{}, fmt.Errorf("slot %q: %w", text, err)
 	}
-	index, err := strconv.Atoi(text[cut+1:])
+	index, err := strconv.ParseInt(text[cut+1:], 10, 64)
 	if err != nil || index < 0 || index >= slotIndexMax {
 		return SlotID{}, fmt.Errorf("slot %q: index is not in [0, %d)", text, slotIndexMax)
 	}

@@ -17,7 +17,7 @@ func (w *Workload) Set() bool { return w.Key.Resource() == StatefulSets }
 func (w *Workload) OneName() bool { return w.Bare() || w.Set() }
 
 // SetPodName is the name of a StatefulSet's pod.
-func SetPodName(set string, ordinal int) string { return set + "-" + strconv.Itoa(ordinal) }
+func SetPodName(set string, ordinal int64) string { return set + "-" + strconv.FormatInt(ordinal, 10) }
 
 func (w *Workload) fromStatefulSet(value map[string]any) error {
 	var s appsv1.StatefulSet
@@ -25,9 +25,9 @@ func (w *Workload) fromStatefulSet(value map[string]any) error {
 		return err
 	}
 	if o := s.Spec.Ordinals; o != nil {
-		w.First = min(max(int(o.Start), 0), ReplicasMax)
+		w.First = min(max(int64(o.Start), 0), ReplicasMax)
 	}
-	w.Replicas = min(replicasOf(s.Spec.Replicas), ReplicasMax-w.First)
+	w.Replicas = min(replicasOf(s.Spec.Replicas), ReplicasMax-int(w.First))
 	w.Template, w.Generation, w.Created = &s.Spec.Template, s.Generation, creation(value)
 	w.readPolicy(s.Annotations)
 	w.readRollout(s.Annotations, s.Spec.MinReadySeconds, s.Spec.RevisionHistoryLimit)
@@ -45,7 +45,7 @@ func (w *Workload) fromStatefulSet(value map[string]any) error {
 		return nil
 	}
 	if r.Partition != nil {
-		w.Partition = max(int(*r.Partition), 0)
+		w.Partition = max(int64(*r.Partition), 0)
 	}
 	if r.MaxUnavailable == nil {
 		return nil

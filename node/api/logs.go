@@ -3,6 +3,7 @@ package api
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"strconv"
@@ -74,7 +75,7 @@ func logOptionsOf(r *http.Request) (opts LogOptions, limit int64, err error) {
 		return value, err == nil
 	}
 	if tail, there := number("tailLines", 0); there {
-		opts.Tail = int(tail)
+		opts.Tail = int(min(tail, math.MaxInt32))
 	}
 	limit = -1
 	if bytes, there := number("limitBytes", 1); there {

@@ -90,7 +90,7 @@ type Why struct {
 
 // WhySlot explains one slot of a workload.
 type WhySlot struct {
-	Index   int      `json:"index"`
+	Index   int64    `json:"index"`
 	Home    string   `json:"home,omitempty"`
 	Term    uint64   `json:"term,omitempty"`
 	StandIn string   `json:"standIn,omitempty"` // while it stands in
@@ -110,7 +110,7 @@ type Move struct {
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
-	Slot      int    `json:"slot"`
+	Slot      int64  `json:"slot"`
 	From      string `json:"from"`
 	To        string `json:"to"`
 	Why       string `json:"why"`
@@ -132,7 +132,7 @@ type Fate struct {
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
-	Slot      int    `json:"slot"`
+	Slot      int64  `json:"slot"`
 	From      string `json:"from"`
 	To        string `json:"to,omitempty"`
 	StandIn   bool   `json:"standIn,omitempty"` // and not for good

@@ -67,9 +67,9 @@ func (c *Core) explain(w *state.Workload) Explanation {
 }
 
 // whyPlaced is what the last plan said of a slot; empty: it was not planned yet.
-func (c *Core) whyPlaced(w *state.Workload, slot int) string {
+func (c *Core) whyPlaced(w *state.Workload, slot int64) string {
 	reasons := c.sched.reasons[w.UID]
-	at := slot - w.First // of a DaemonSet it is elsewhere
+	at := int(slot - w.First) // of a DaemonSet it is elsewhere
 	if at < 0 || at >= len(reasons) || reasons[at].Slot.Index != slot {
 		at = slices.IndexFunc(reasons, func(r scheduler.Reason) bool { return r.Slot.Index == slot })
 	}

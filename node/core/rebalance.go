@@ -12,7 +12,7 @@ import (
 // Move is a home that Rebalance moves, or would.
 type Move struct {
 	Key      state.Key // of the workload
-	Slot     int
+	Slot     int64
 	From, To string
 	Why      string
 }

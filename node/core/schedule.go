@@ -315,7 +315,7 @@ func (c *Core) place(view *scheduler.View, w *state.Workload, slots []state.Slot
 	}
 	plan := scheduler.Place(view, w, open)
 	plan.Reasons = slices.Concat(plan.Reasons, held)
-	slices.SortFunc(plan.Reasons, func(a, b scheduler.Reason) int { return a.Slot.Index - b.Slot.Index })
+	slices.SortFunc(plan.Reasons, func(a, b scheduler.Reason) int { return cmp.Compare(a.Slot.Index, b.Slot.Index) })
 	return plan
 }
 

@@ -128,7 +128,7 @@ func (m *Machine) add(id ID) {
 	}
 	m.counts[Unreachable]++
 	if m.intervalAt == Never && !m.left {
-		m.intervalAt = m.now + Instant(m.rand.below(int(m.cfg.ProbeInterval)))
+		m.intervalAt = m.now + Instant(m.rand.next()%uint64(m.cfg.ProbeInterval))
 	}
 	m.hurry(mem)
 }
