@@ -47,7 +47,7 @@ func Listen(at netip.AddrPort, hostConfig string, log *slog.Logger) (*Server, er
 	if err != nil {
 		return nil, err
 	}
-	streams, err := listen.Beside.Listen(context.Background(), "tcp", at.String())
+	streams, err := listen.TCP(context.Background(), listen.Beside, at.String())
 	if err != nil {
 		return nil, errors.Join(err, packets.Close())
 	}

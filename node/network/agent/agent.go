@@ -18,7 +18,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -65,7 +64,7 @@ type (
 
 // Run serves until the socket is not its own any more, or ctx ends.
 func Run(ctx context.Context, cfg Config) error {
-	l, own, err := takeSocket(cfg.Socket)
+	l, err := listenControl(cfg.Socket)
 	if err != nil {
 		return err
 	}
@@ -83,10 +82,11 @@ func Run(ctx context.Context, cfg Config) error {
 			if err != nil {
 				return
 			}
-			conns.Go(func() { p.serve(ctx, c) })
+			conns.Go(func() { p.serve(ctx, c, l) })
 		}
 	})
-	replaced := watch(ctx, cfg.Socket, own, p.keepEnforcing)
+	err = l.await(ctx)
+	replaced := err != nil || watch(ctx, cfg.Socket, l.file, p.keepEnforcing)
 	_ = l.Close()
 	if replaced {
 		stop()
@@ -96,31 +96,7 @@ func Run(ctx context.Context, cfg Config) error {
 		stop() // now whoever waits for the end hears of it
 	}
 	conns.Wait()
-	return nil
-}
-
-// takeSocket takes the socket's place, whoever had it before.
-func takeSocket(socket string) (*net.UnixListener, os.FileInfo, error) {
-	fresh := strings.TrimSuffix(socket, filepath.Ext(socket)) + ".new" // not longer: the kernel bounds the path
-	if err := os.Remove(fresh); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, nil, err
-	}
-	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: fresh, Net: "unix"})
-	if err != nil {
-		return nil, nil, err
-	}
-	l.SetUnlinkOnClose(false)
-	if err = os.Chmod(fresh, 0o600); err == nil {
-		err = os.Rename(fresh, socket)
-	}
-	var own os.FileInfo
-	if err == nil {
-		own, err = os.Stat(socket)
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, l.Close())
-	}
-	return l, own, nil
+	return err
 }
 
 // watch returns once the socket is not the agent's own, and whether there is another one. Until then it calls tend with each look.
@@ -161,7 +137,7 @@ type path struct {
 	filter nft.Policies
 }
 
-func (p *path) serve(ctx context.Context, c net.Conn) {
+func (p *path) serve(ctx context.Context, c net.Conn, socket *control) {
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	out, in := json.NewEncoder(c), json.NewDecoder(c)
@@ -177,6 +153,7 @@ func (p *path) serve(ctx context.Context, c net.Conn) {
 		if errors.Is(err, errEnds) {
 			return // who has something to say finds the next agent, or starts one
 		}
+		socket.takeOver(overlap)
 		said := answer{Problems: problems, Path: p.describe()}
 		if err != nil {
 			said.Error = err.Error()

@@ -97,8 +97,8 @@ func (c *Client) connect(ctx context.Context) error {
 	defer cancel()
 	started := false
 	for {
-		err := c.greet(ctx)
-		if err == nil {
+		err := c.greet(ctx, c.Socket)
+		if err == nil || c.greet(ctx, freshSocket(c.Socket)) == nil {
 			return nil
 		}
 		if !started {
@@ -115,8 +115,8 @@ func (c *Client) connect(ctx context.Context) error {
 	}
 }
 
-func (c *Client) greet(ctx context.Context) error {
-	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", c.Socket)
+func (c *Client) greet(ctx context.Context, socket string) error {
+	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", socket)
 	if err != nil {
 		return err
 	}

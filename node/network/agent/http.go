@@ -55,7 +55,7 @@ func (p *pages) apply(ctx context.Context, u *network.Update, place *network.Pla
 		if p.listeners[at] != nil {
 			continue
 		}
-		l, err := listen.Beside.Listen(ctx, "tcp", at.String())
+		l, err := listen.TCP(ctx, listen.Beside, at.String())
 		if err != nil {
 			problems = append(problems, network.Problem{Ingress: true, Text: fmt.Sprintf("cannot listen on %s: %v", at, listen.Reason(err))})
 			continue

@@ -57,7 +57,7 @@ func Listen(port uint16, seed [32]byte, serve func(context.Context, net.Conn)) (
 	}
 	config := listen.Beside
 	config.KeepAliveConfig = alive
-	l, err := config.Listen(context.Background(), "tcp", fmt.Sprint(":", port))
+	l, err := listen.TCP(context.Background(), config, fmt.Sprint(":", port))
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen on TCP port %d (--tunnel-port): %w", port, listen.Reason(err))
 	}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+	"time"
 )
 
 type socket interface {
@@ -59,5 +60,37 @@ func TestAPortIsNotSharedWithAnotherProgram(t *testing.T) {
 				t.Errorf("beside another program: %v", err)
 			}
 		})
+	}
+}
+
+func TestClosingTheFormerListenerResetsNobody(t *testing.T) {
+	former, err := Beside.Listen(t.Context(), "tcp", "127.0.0.1:0") // as released versions do
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { former.Close() }()
+	const versions, clients = 3, 20
+	for range versions {
+		next, err := TCP(t.Context(), Beside, former.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range clients {
+			c, err := net.Dial("tcp", next.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+		}
+		former.Close()
+		former = next
+		next.(*net.TCPListener).SetDeadline(time.Now().Add(10 * time.Second))
+		for i := range clients {
+			c, err := next.Accept()
+			if err != nil {
+				t.Fatalf("only %d of %d clients arrive: %v", i, clients, err)
+			}
+			c.Close()
+		}
 	}
 }

@@ -184,7 +184,7 @@ func (p *Proxy) doorsOf(s *network.Service, each func(entry, target)) {
 }
 
 func (p *Proxy) listen(at netip.AddrPort, to target, turn uint32) (door, error) {
-	inner, err := listen.Beside.Listen(p.ctx, "tcp", at.String())
+	inner, err := listen.TCP(p.ctx, listen.Beside, at.String())
 	if err != nil {
 		return nil, err
 	}
