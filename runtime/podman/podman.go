@@ -157,6 +157,14 @@ func ping(ctx context.Context) error {
 	return resp.Process(nil)
 }
 
+// missingControllers lists the resources that containers cannot be limited in. On cgroups v1, Podman drops such limits itself.
+func missingControllers(host *define.HostInfo) []string {
+	if host == nil || host.CgroupsVersion != "v2" {
+		return nil
+	}
+	return slices.DeleteFunc([]string{"cpu", "memory"}, func(name string) bool { return slices.Contains(host.CgroupControllers, name) })
+}
+
 func describe(host *define.Info) runtime.Info {
 	info := runtime.Info{Name: "podman", OwnFiles: true, Version: host.Version.Version}
 	if host.Host == nil {
@@ -164,6 +172,9 @@ func describe(host *define.Info) runtime.Info {
 	}
 	if oci := host.Host.OCIRuntime; oci != nil {
 		info.Notes = append(info.Notes, fmt.Sprintf("OCI runtime %s, cgroups %s", oci.Name, host.Host.CgroupsVersion))
+	}
+	for _, name := range missingControllers(host.Host) {
+		info.Notes = append(info.Notes, fmt.Sprintf("Podman has no %s cgroup controller: pods that need it for their resources fail here", name))
 	}
 	if host.Host.Security.Rootless {
 		info.Notes = append(info.Notes, "Podman is rootless: pods can only be reached through hostPorts, not at their own address")

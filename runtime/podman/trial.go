@@ -16,6 +16,7 @@ import (
 
 	"github.com/containers/podman/v5/pkg/bindings/containers"
 	"github.com/containers/podman/v5/pkg/bindings/pods"
+	"github.com/containers/podman/v5/pkg/bindings/system"
 	"github.com/containers/podman/v5/pkg/domain/entities/types"
 	"github.com/containers/podman/v5/pkg/specgen"
 	"github.com/opencontainers/runtime-spec/specs-go"
@@ -30,7 +31,7 @@ const (
 )
 
 // TrialContainer runs a container on the service at url as a pod would run it:
-// in a pod with a network, with limits on cpu and memory, on the pause image
+// in a pod with a network, with limits if the host can set them, on the pause image
 // that Podman builds itself. Nothing is left of it. The error says what does
 // not work.
 func TrialContainer(ctx context.Context, url string) error {
@@ -70,12 +71,18 @@ func trialIn(ctx context.Context, pod *types.PodInspectReport, name string) erro
 	if err := containers.Start(ctx, infra.ID, nil); err != nil {
 		return err
 	}
+	info, err := system.Info(ctx, nil)
+	if err != nil {
+		return err
+	}
 	s := specgen.NewSpecGenerator(infra.Image, false)
 	s.Name, s.Pod = name+"-container", pod.ID // pods and containers share their names
 	s.Entrypoint = append([]string{infra.Path}, "--version")
-	s.ResourceLimits = &specs.LinuxResources{
-		CPU:    &specs.LinuxCPU{Period: ptr(uint64(cpuPeriod)), Quota: ptr(int64(cpuPeriod))},
-		Memory: memoryLimit(trialMemory),
+	if len(missingControllers(info.Host)) == 0 {
+		s.ResourceLimits = &specs.LinuxResources{
+			CPU:    &specs.LinuxCPU{Period: ptr(uint64(cpuPeriod)), Quota: ptr(int64(cpuPeriod))},
+			Memory: memoryLimit(trialMemory),
+		}
 	}
 	made, err := containers.CreateWithSpec(ctx, s, nil)
 	if err != nil {
