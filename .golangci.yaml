@@ -8,6 +8,7 @@ run:
     - exclude_graphdriver_btrfs
     - containers_image_openpgp
     - grpcnotrace
+    - install # the tests of testnet/install
 
 linters:
   default: none

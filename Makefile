@@ -54,10 +54,13 @@ COMMANDS := podman busybox ip iptables nft gcc curl
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
+# $(call build-holon,FILE,VERSION): every copy of the program is built by this line.
+build-holon = go build $(GOTAGS) -ldflags "-s -w -X main.version=$(2)" -o $(1) ./cmd/holon
+
 .PHONY: build
 build: ## write bin/holon: static, stripped, no C
 	@mkdir -p bin
-	go build $(GOTAGS) -ldflags "-s -w -X main.version=$(VERSION)" -o bin/holon ./cmd/holon
+	$(call build-holon,bin/holon,$(VERSION))
 
 .PHONY: web
 web: ## write bin/web: the server of examples/web.yaml
@@ -158,6 +161,9 @@ test-long: needs deps build web ## the same with far more seeds, histories and c
 	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
 	go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
+	@$(MAKE) --no-print-directory test-install test-arm
+
+include packaging/packaging.mk
 
 .PHONY: lint
 lint: ## golangci-lint on every module, tests included
@@ -176,4 +182,5 @@ bench: deps build web bin/nginx ## benchmarks of the parts, then of the whole be
 
 .PHONY: clean
 clean: ## remove what the other targets made
-	rm -rf bin $(NODE_CLIENTS)/dist $(NODE_CLIENTS)/node_modules
+	$(if $(wildcard $(ROOTS)*),$(SUDO) rm -rf --one-file-system $(ROOTS) $(ROOTS).new)
+	rm -rf bin dist $(NODE_CLIENTS)/dist $(NODE_CLIENTS)/node_modules

@@ -122,6 +122,8 @@ var imports = map[string][]string{
 		"cmd/holon/local", "cmd/holon/term", "crdt/badger", "crdt/state", "node", "node/api", "node/api/cache", "node/api/access", "node/core", "p2p", "p2p/cert", "p2p/hostaddr",
 		"cmd/holon/client", "node/network", "node/network/agent", "p2p/libp2p", "p2p/pairing", "p2p/swim", "runtime", "runtime/podman", "runtime/process",
 	},
+	"cmd/holon/dist":   {"cmd/holon/daemon", "cmd/holon/term"},
+	"cmd/holon/update": {"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/term", "node/api"},
 	"cmd/holon/snapshot": {
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/term", "crdt", "crdt/badger", "crdt/snapshot", "crdt/state", "node", "node/api", "node/api/kinds",
 	},
@@ -131,6 +133,7 @@ var imports = map[string][]string{
 		"p2p/libp2p", "p2p/pairing", // to find a machine that wants to join
 		"cmd/holon/explain", "cmd/holon/foreign",
 		"crdt", "crdt/snapshot", // for the node of its tests
+		"cmd/holon/dist", "cmd/holon/update",
 	},
 
 	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/term", "node/api", "runtime"},
@@ -147,6 +150,7 @@ var imports = map[string][]string{
 	"testnet/registry":     {},
 	"testnet/live":         {"testnet/live/hosts", "testnet/story"},
 	"testnet/live/hosts":   {},
+	"testnet/install":      {},
 	"testnet/story":        {},
 	"testnet/kube":         {}, // modules of its own: what clients of Kubernetes need
 	"testnet/kube/kubectl": {},

@@ -133,6 +133,7 @@ func (n *Node) Status(context.Context) (api.ClusterStatus, error) {
 		info := api.MemberInfo{Name: m.Name, Peer: string(m.Peer), State: m.State, Since: (n.now() - m.Since).Round(time.Second).String(), Addrs: m.Addrs}
 		if m.Status != nil {
 			info.Runtime, info.Server = m.Status.Runtime, m.Status.Server
+			info.Level = max(m.Status.Level, state.FirstLevel)
 		}
 		if m.State == "unreachable" {
 			lost = append(lost, m.Name)

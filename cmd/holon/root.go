@@ -8,11 +8,13 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/daemon"
+	"holon/cmd/holon/dist"
 	"holon/cmd/holon/explain"
 	"holon/cmd/holon/foreign"
 	"holon/cmd/holon/snapshot"
 	"holon/cmd/holon/term"
 	"holon/cmd/holon/testnet"
+	"holon/cmd/holon/update"
 )
 
 // app has the methods that commands share besides those of client.App.
@@ -60,6 +62,7 @@ func (a *app) execute(ctx context.Context, args []string) int {
 	root.SetIn(a.In)
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
+	dist.AddCompletion(root)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err != nil && (!errors.As(err, new(runError)) || errors.As(err, new(term.UsageError))) {
 		if hint := foreign.Hint(&a.App, root, args); hint != "" {
@@ -95,7 +98,7 @@ func newRootCommand(a *app) *cobra.Command {
 	)
 	a.addGlobalFlags(root)
 	addGrouped(root, groupNode, daemon.NewUpCommand(a.Version), newJoinCommand(a), newTokenCommand(a), newKubeconfigCommand(a),
-		newCredentialCommand(a), newDownCommand(a), newNodeCommand(a), newUninstallCommand(a))
+		newCredentialCommand(a), newDownCommand(a), newNodeCommand(a), update.NewCommand(&a.App), newUninstallCommand(a))
 	addGrouped(root, groupWorkloads, newApplyCommand(a), newGetCommand(a), newDescribeCommand(a), newLogsCommand(a), newExecCommand(a),
 		newScaleCommand(a), newDeleteCommand(a), newCreateCommand(a), newLabelCommand(a), newAnnotateCommand(a), newPatchCommand(a),
 		newRolloutCommand(a), newWaitCommand(a), newComposeCommand(a))
@@ -106,7 +109,7 @@ func newRootCommand(a *app) *cobra.Command {
 		newImageCommand(a), newVolumeCommand(a), snapshot.NewCommand(&a.App), newSecretsCommand(a),
 		newConflictsCommand(a), newCompactCommand(a), newSyncCommand(a))
 	addGrouped(root, groupTestnet, testnet.NewCommand(&a.App))
-	root.AddCommand(newVersionCommand(a))
+	root.AddCommand(newVersionCommand(a), dist.NewCommand(a.Version))
 	root.SetFlagErrorFunc(flagError)
 	markRunErrors(root)
 	root.SetHelpFunc(printHelp)

@@ -301,6 +301,7 @@ type MemberInfo struct {
 	Runtime string   `json:"runtime,omitempty"`
 	Server  string   `json:"server,omitempty"`
 	Addrs   []string `json:"addrs,omitempty"`
+	Level   int      `json:"level,omitempty"` // what it understands, see state.Level; 0: not heard from
 }
 
 // TokenInfo describes a join token without its secret.

@@ -1,0 +1,48 @@
+# Packages, installation, and the tests of both. The Makefile includes this.
+PREFIX ?= /usr/local
+DIST   := dist
+# Debian's names. armhf is ARMv7, unless GOARM=6 is set.
+ARCHS  := amd64 arm64 armhf
+
+.PHONY: FORCE
+bin/holon-%: FORCE
+	GOARCH=$(*:armhf=arm) $(call build-holon,$@,$(VERSION))
+
+.PHONY: deb tarball install uninstall
+deb: ## write Debian packages to dist/, for ARCHS="amd64 arm64 armhf"
+tarball: ## write archives for other distributions to dist/, likewise
+deb tarball: build $(ARCHS:%=bin/holon-%)
+	for arch in $(ARCHS); do packaging/pack.sh $@ bin/holon-$$arch $$arch $(VERSION) $(DIST); done
+
+install: ## install program, unit, completion and man pages below PREFIX=/usr/local
+uninstall: ## remove them again
+install uninstall: build
+	@PREFIX="$(PREFIX:~/%=$(HOME)/%)" DESTDIR="$(DESTDIR)" packaging/pack.sh $@ bin/holon
+
+# The versions that updates are tested from, built from the history of this clone.
+RELEASED := 2738428 ca05d78
+bin/released/%:
+	dir=$$(mktemp -d) && trap 'rm -r $$dir' EXIT && git archive $* | tar -x -C $$dir && cd $$dir && $(call build-holon,$(CURDIR)/$@,$*)
+
+# The underscore keeps the go command out of these.
+ROOTS := bin/_debian
+$(ROOTS): testnet/install/roots.sh packaging/debian/control
+	$(SUDO) $< $@
+
+# INSTALL_FLAGS="-run TestUpdate" for a part of them.
+INSTALL_TEST = go test -tags install $(LIVE_FLAGS) -v ./testnet/install
+.PHONY: test-install test-arm
+test-install: ## install, update and remove holon on Debian machines with systemd; on amd64
+	@$(MAKE) --no-print-directory needs deps DEBIAN="mmdebstrap systemd-container iproute2 procps busybox-static" COMMANDS="mmdebstrap systemd-nspawn"
+	@$(MAKE) --no-print-directory $(ROOTS) $(RELEASED:%=bin/released/%)
+	$(call build-holon,bin/next/holon,$(VERSION)-next)
+	@$(MAKE) --no-print-directory deb tarball ARCHS=amd64
+	packaging/pack.sh deb bin/next/holon amd64 $(VERSION)-next bin/next
+	$(INSTALL_TEST) -skip TestARM $(INSTALL_FLAGS)
+
+EMULATED := $(filter-out .,$(PURE))
+test-arm: ## a node from each ARM package, and the tests of the pure packages, under qemu-user
+	@$(MAKE) --no-print-directory needs deps deb DEBIAN="qemu-user-static iproute2" COMMANDS="qemu-arm-static qemu-aarch64-static"
+	$(INSTALL_TEST) -run TestARM
+	GOARCH=arm go test $(GOTAGS) -vet=off -timeout 2h -exec qemu-arm-static $(EMULATED)
+	GOARCH=arm64 go test $(GOTAGS) -vet=off -timeout 2h -exec qemu-aarch64-static $(EMULATED)
