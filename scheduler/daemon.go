@@ -37,7 +37,7 @@ func (v *View) Hosts(w *state.Workload, n *Node, placed bool) (why string) {
 
 // DaemonSlots lists the slots of a DaemonSet, one per node that gets one, by the name of
 // the node. have are those that were written.
-func (v *View) DaemonSlots(w *state.Workload, have map[int64]state.Slot) []state.Slot {
+func (v *View) DaemonSlots(w *state.Workload, have map[state.SlotIndex]state.Slot) []state.Slot {
 	slots := make([]state.Slot, 0, len(v.Nodes))
 	for _, n := range v.Nodes {
 		s, ok := have[n.Daemon]

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holon/crdt"
+	"holon/crdt/state"
 )
 
 // Order is the rendezvous order of a workload over nodes (Thaler and Ravishankar,
@@ -53,7 +54,7 @@ type seed uint64
 
 const fnvOffset, fnvPrime = 14695981039346656037, 1099511628211
 
-func seedOf(workload crdt.UID, index int64) seed {
+func seedOf(workload crdt.UID, index state.SlotIndex) seed {
 	h := uint64(fnvOffset)
 	for _, b := range workload {
 		h = (h ^ uint64(b)) * fnvPrime

@@ -165,7 +165,7 @@ func (s *story) workload(fields []string) error {
 	slices.SortFunc(s.workloads, func(a, b *state.Workload) int { return strings.Compare(a.Name, b.Name) })
 	slots := s.slots[name]
 	for i := len(slots); i < w.Replicas; i++ {
-		slots = append(slots, state.Slot{ID: state.SlotID{Workload: w.UID, Index: int64(i)}})
+		slots = append(slots, state.Slot{ID: state.SlotID{Workload: w.UID, Index: state.SlotIndex(i)}})
 	}
 	s.slots[name] = slots[:w.Replicas]
 	return nil
@@ -177,7 +177,7 @@ func (s *story) refuse(fields []string) error {
 	if err != nil {
 		return err
 	}
-	r := refusal{state.SlotID{Workload: state.DerivedUID("scenario", name), Index: int64(i)}, fields[1]}
+	r := refusal{state.SlotID{Workload: state.DerivedUID("scenario", name), Index: state.SlotIndex(i)}, fields[1]}
 	delete(s.refusals, r)
 	if len(fields) > 2 {
 		s.refusals[r] = fields[2]
@@ -205,7 +205,7 @@ func (s *story) place(majority bool) {
 
 // tell prints a plan, a line per slot, and carries it out.
 func (s *story) tell(w *state.Workload, plan scheduler.Plan) {
-	decided := map[int64]string{}
+	decided := map[state.SlotIndex]string{}
 	for _, d := range plan.Decisions {
 		slot := &s.slots[w.Name][d.Slot.Index]
 		if d.Home != nil {

@@ -49,13 +49,13 @@ type Node struct {
 	Taints        []corev1.Taint
 	Unschedulable bool // cordoned: keeps what it has, takes nothing new
 	Health        Health
-	Since         time.Duration // of Health, where it is Lost or Unfit
-	Daemon        int64         // index of the slots that DaemonSets have here
-	Silent        bool          // out of reach, whatever Health says
-	Unknown       bool          // has not said yet what it is
-	Unsteady      bool          // comes and goes: gets a slot only where nobody else fits
-	Expels        []Expulsion   // NoExecute taints, which are among Taints, too
-	Level         int           // what it understands of workloads, see state.Level
+	Since         time.Duration   // of Health, where it is Lost or Unfit
+	Daemon        state.SlotIndex // index of the slots that DaemonSets have here
+	Silent        bool            // out of reach, whatever Health says
+	Unknown       bool            // has not said yet what it is
+	Unsteady      bool            // comes and goes: gets a slot only where nobody else fits
+	Expels        []Expulsion     // NoExecute taints, which are among Taints, too
+	Level         int             // what it understands of workloads, see state.Level
 	HostPortsOnly bool
 	Enforces      bool // NetworkPolicies
 	Allocatable   state.Resources

@@ -220,7 +220,7 @@ func drawWorkload(t *rapid.T, name string) *state.Workload {
 }
 
 func drawSlot(t *rapid.T, x *world, index int) state.Slot {
-	s := state.Slot{ID: state.SlotID{Workload: x.w.UID, Index: int64(index)}, Namespace: "default", Owner: x.w.Key}
+	s := state.Slot{ID: state.SlotID{Workload: x.w.UID, Index: state.SlotIndex(index)}, Namespace: "default", Owner: x.w.Key}
 	somewhere := func(what string) string { return oneOf(t, what, "n1", "n2", "n3", "n4", "n5", "stranger") }
 	if !oneIn(t, 3, "unplaced") {
 		s.Home = state.Home{Node: somewhere("home"), Term: oneOf[uint64](t, "term", 1, 2, 3)}
@@ -257,7 +257,7 @@ func uniform(nodes, slots int) *world {
 		})
 	}
 	for i := range slots {
-		x.slots = append(x.slots, state.Slot{ID: state.SlotID{Workload: w.UID, Index: int64(i)}})
+		x.slots = append(x.slots, state.Slot{ID: state.SlotID{Workload: w.UID, Index: state.SlotIndex(i)}})
 	}
 	return x
 }

@@ -20,7 +20,7 @@ func TestRollingUpdateKeepsItsBounds(t *testing.T) {
 	old := s.slot(s.node(1), web, 0).Run.Revision
 	s.deploy(s.node(2), "web", "web:2", bounds)
 	inBounds := func() bool {
-		serving, runs := map[int64]bool{}, 0
+		serving, runs := map[state.SlotIndex]bool{}, 0
 		for _, p := range s.running(web) {
 			serving[p.slot.Index] = true
 			if !p.node.stopped[p.ID] {
@@ -199,7 +199,7 @@ func TestALabelledPodSurvivesAPowerCut(t *testing.T) {
 // a workload must serve somewhere.
 func (s *stage) emptied(n *Node, workload state.Key, replicas int) func() bool {
 	return func() bool {
-		serving := map[int64]bool{}
+		serving := map[state.SlotIndex]bool{}
 		for _, p := range s.running(workload) {
 			serving[p.slot.Index] = true
 		}

@@ -42,7 +42,7 @@ func TestEvictionsEmptyANodeWithoutAGap(t *testing.T) {
 		evict()
 		moving := 0
 		for i := range 6 {
-			if home := s.slot(s.node(3), web, i).Home.Node; !runsOn(s.running(web), int64(i), home) {
+			if home := s.slot(s.node(3), web, i).Home.Node; !runsOn(s.running(web), state.SlotIndex(i), home) {
 				moving++
 			}
 		}
@@ -57,7 +57,7 @@ func TestEvictionsEmptyANodeWithoutAGap(t *testing.T) {
 	s.always(2*time.Second, "six pods", s.whole(web, 6))
 }
 
-func runsOn(pods []live, slot int64, node string) bool {
+func runsOn(pods []live, slot state.SlotIndex, node string) bool {
 	for _, p := range pods {
 		if p.slot.Index == slot && p.node.name == node {
 			return true
@@ -78,7 +78,7 @@ func TestRebalanceFillsAnEmptyNodeWithoutAGap(t *testing.T) {
 	moved := 0
 	s.node(3).ask(core.Rebalance{Max: 100}, func(ack core.Ack) { moved = len(ack.Moves) })
 	s.within(20*time.Second, "three pods on each", func() bool {
-		serving, here := map[int64]bool{}, map[string]int{}
+		serving, here := map[state.SlotIndex]bool{}, map[string]int{}
 		for _, p := range s.running(web) {
 			serving[p.slot.Index] = true
 			here[p.node.name]++

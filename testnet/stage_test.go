@@ -157,7 +157,7 @@ func (s *stage) whole(key state.Key, n int) func() bool {
 	return func() bool {
 		found := s.running(key)
 		for i := range found {
-			if found[i].slot.Index != int64(i) {
+			if found[i].slot.Index != state.SlotIndex(i) {
 				return false
 			}
 		}
@@ -167,7 +167,7 @@ func (s *stage) whole(key state.Key, n int) func() bool {
 
 // slot is a slot as a node knows it.
 func (s *stage) slot(n *Node, key state.Key, index int) state.Slot {
-	name := state.SlotKey("default", state.SlotID{Workload: s.uid(key), Index: int64(index)})
+	name := state.SlotKey("default", state.SlotID{Workload: s.uid(key), Index: state.SlotIndex(index)})
 	slot, _, err := state.DecodeSlot(name, n.seen[name])
 	if err != nil {
 		s.t.Fatal(err)

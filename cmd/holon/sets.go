@@ -119,7 +119,7 @@ func describePods(
 }
 
 // slotName names a slot; those of DaemonSets are told by their homes.
-func slotName(index int64) string {
+func slotName(index state.SlotIndex) string {
 	if index >= state.ReplicasMax {
 		return "Slot of its node"
 	}

@@ -62,7 +62,7 @@ func (d *document) set(key Key, uid crdt.UID, registers map[string]string) {
 }
 
 func (d *document) key(index int) Key {
-	return SlotKey("default", SlotID{Workload: d.web.UID, Index: int64(index)})
+	return SlotKey("default", SlotID{Workload: d.web.UID, Index: SlotIndex(index)})
 }
 
 func (d *document) revision(hash string, template any, number int) {
@@ -74,7 +74,7 @@ func (d *document) revision(hash string, template any, number int) {
 
 // slot writes one as node/core does, and then what a test wants.
 func (d *document) slot(index int, more map[string]string) {
-	id := SlotID{Workload: d.web.UID, Index: int64(index)}
+	id := SlotID{Workload: d.web.UID, Index: SlotIndex(index)}
 	d.set(d.key(index), slotUID(id), map[string]string{SlotOwner: `"deployments.apps/default/web"`, SlotRun: fmt.Sprintf(`{"revision":%q}`, d.web.Revision)})
 	d.home(index, 1, `{"node":"n1","term":1}`)
 	if more != nil {
@@ -88,7 +88,7 @@ func slotUID(id SlotID) crdt.UID { return SlotUID(id, crdt.Dot{}) }
 func (d *document) home(index int, rank uint64, value string) {
 	d.t.Helper()
 	key := d.key(index)
-	rec, err := d.doc[key].SetRanked(slotUID(SlotID{Workload: d.web.UID, Index: int64(index)}), d.w.next(), SlotHome, rank, []byte(value))
+	rec, err := d.doc[key].SetRanked(slotUID(SlotID{Workload: d.web.UID, Index: SlotIndex(index)}), d.w.next(), SlotHome, rank, []byte(value))
 	if err != nil {
 		d.t.Fatal(err)
 	}

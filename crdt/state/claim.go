@@ -146,14 +146,14 @@ type ClaimTemplate struct {
 }
 
 // claimName names the claim of an ordinal, as Kubernetes does.
-func (t *ClaimTemplate) claimName(set string, ordinal int64) string {
+func (t *ClaimTemplate) claimName(set string, ordinal SlotIndex) string {
 	return t.Name + "-" + SetPodName(set, ordinal)
 }
 
 // Claims lists the claims that the slot of an index uses at a template, in the order of
 // the pod's volumes. Those of claim templates come last, and in the place of volumes of
 // the same name.
-func (w *Workload) Claims(t *corev1.PodTemplateSpec, index int64) (uses []ClaimUse) {
+func (w *Workload) Claims(t *corev1.PodTemplateSpec, index SlotIndex) (uses []ClaimUse) {
 	for i := range t.Spec.Volumes {
 		v := &t.Spec.Volumes[i]
 		if v.PersistentVolumeClaim != nil && !w.claimsFor(v.Name) {
@@ -179,7 +179,7 @@ func (w *Workload) claimsFor(volume string) bool {
 
 // PodSpec is what the pod of a slot is made from: of a StatefulSet with the volumes of
 // its claim templates.
-func (w *Workload) PodSpec(t *corev1.PodTemplateSpec, index int64) *corev1.PodSpec {
+func (w *Workload) PodSpec(t *corev1.PodTemplateSpec, index SlotIndex) *corev1.PodSpec {
 	if len(w.ClaimTemplates) == 0 {
 		return &t.Spec
 	}
@@ -255,7 +255,7 @@ func (w *Workload) readClaimTemplates(value map[string]any, labels map[string]st
 
 // ClaimKey is the key of the claim that a template makes for an ordinal, ClaimAt what it
 // says. Both sides of a split make one that says the same but for when it was made.
-func (w *Workload) ClaimKey(t *ClaimTemplate, ordinal int64) Key {
+func (w *Workload) ClaimKey(t *ClaimTemplate, ordinal SlotIndex) Key {
 	return MakeKey(Claims, w.Namespace, t.claimName(w.Name, ordinal))
 }
 

@@ -18,17 +18,17 @@ const daemonBits = 48
 
 // DaemonIndex is the index of the slots of DaemonSets on a node, above those that are
 // counted.
-func DaemonIndex(node string) int64 {
+func DaemonIndex(node string) SlotIndex {
 	sum := hash("daemon", node)
-	var index int64
+	var index SlotIndex
 	for _, b := range sum[:daemonBits/8] {
-		index = index<<8 | int64(b)
+		index = index<<8 | SlotIndex(b)
 	}
 	return ReplicasMax + index
 }
 
 // slotIndexMax bounds the index of a slot.
-const slotIndexMax int64 = ReplicasMax + 1<<daemonBits
+const slotIndexMax SlotIndex = ReplicasMax + 1<<daemonBits
 
 // Daemon reports whether w is a DaemonSet. Its slots never leave their nodes.
 func (w *Workload) Daemon() bool { return w.Key.Resource() == DaemonSets }

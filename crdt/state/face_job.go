@@ -75,7 +75,7 @@ func (j *Job) conditions() []any {
 
 // completedIndexes spells the slots that succeeded as Kubernetes does: 0-2,5.
 func (j *Job) completedIndexes() string {
-	text, first, last := "", int64(-1), int64(-1)
+	text, first, last := "", SlotIndex(-1), SlotIndex(-1)
 	flush := func() {
 		if first < 0 {
 			return
@@ -83,7 +83,7 @@ func (j *Job) completedIndexes() string {
 		if text != "" {
 			text += ","
 		}
-		switch text += strconv.FormatInt(first, 10); {
+		switch text += strconv.FormatInt(int64(first), 10); {
 		case last == first+1:
 			text += fmt.Sprintf(",%d", last)
 		case last > first:
@@ -109,7 +109,7 @@ func (p *PodFace) ofJob(meta, labels, notes map[string]any) {
 	w := p.Workload
 	meta["generateName"], meta["ownerReferences"] = w.Name+"-", ownerRef("batch/v1", "Job", w.Name, w.ObjectUID.String())
 	if w.Job.Indexed {
-		index := strconv.FormatInt(p.Slot.Index, 10)
+		index := strconv.FormatInt(int64(p.Slot.Index), 10)
 		meta["generateName"] = w.Name + "-" + index + "-"
 		labels[JobIndexLabel], notes[JobIndexLabel] = index, index
 	}

@@ -11,7 +11,7 @@ func RevisionName(w *Workload, revision string) string { return w.Name + "-" + r
 
 func (p *PodFace) ofSet(meta, labels map[string]any) {
 	labels[RevisionLabel] = RevisionName(p.Workload, p.Revision)
-	labels["apps.kubernetes.io/pod-index"] = strconv.FormatInt(p.Slot.Index, 10)
+	labels["apps.kubernetes.io/pod-index"] = strconv.FormatInt(int64(p.Slot.Index), 10)
 	labels["statefulset.kubernetes.io/pod-name"] = p.Name
 	meta["generateName"] = p.Workload.Name + "-"
 	meta["ownerReferences"] = ownerRef("apps/v1", "StatefulSet", p.Workload.Name, p.Workload.ObjectUID.String())

@@ -15,11 +15,13 @@ import (
 
 // SlotID is the identity of one replica, the same on both sides of a partition.
 type SlotID struct {
-	Workload crdt.UID `cbor:"1,keyasint"`
-	Index    int64    `cbor:"2,keyasint,omitempty"` // of a DaemonSet it has 48 bits
+	Workload crdt.UID  `cbor:"1,keyasint"`
+	Index    SlotIndex `cbor:"2,keyasint,omitempty"`
 }
 
-func (s SlotID) String() string { return s.Workload.String() + "-" + strconv.FormatInt(s.Index, 10) }
+func (s SlotID) String() string {
+	return s.Workload.String() + "-" + strconv.FormatInt(int64(s.Index), 10)
+}
 
 // ParseSlotID is the inverse of SlotID.String. It accepts no other spelling, so
 // that a slot has one key.
@@ -32,7 +34,7 @@ func ParseSlotID(text string) (SlotID, error) {
 	if err != nil {
 		return SlotID{}, fmt.Errorf("slot %q: %w", text, err)
 	}
-	index, err := strconv.ParseInt(text[cut+1:], 10, 64)
+	index, err := parseSlotIndex(text[cut+1:])
 	if err != nil || index < 0 || index >= slotIndexMax {
 		return SlotID{}, fmt.Errorf("slot %q: index is not in [0, %d)", text, slotIndexMax)
 	}
@@ -105,4 +107,9 @@ const podNameMax, podSuffix = 63, 5
 // PodUID is the UID of the Pod object that shows a run.
 func PodUID(slot SlotID, run RunID) crdt.UID {
 	return DerivedUID("pod", slot.String(), string(run))
+}
+
+func parseSlotIndex(text string) (SlotIndex, error) {
+	index, err := strconv.ParseInt(text, 10, 64)
+	return SlotIndex(index), err
 }

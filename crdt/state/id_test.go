@@ -16,7 +16,7 @@ func drawUID(t *rapid.T) crdt.UID {
 }
 
 func drawSlotID(t *rapid.T) SlotID {
-	return SlotID{Workload: drawUID(t), Index: rapid.Int64Range(0, ReplicasMax-1).Draw(t, "index")}
+	return SlotID{Workload: drawUID(t), Index: SlotIndex(rapid.IntRange(0, ReplicasMax-1).Draw(t, "index"))}
 }
 
 func TestSlotIDRoundTrip(t *testing.T) {
@@ -107,7 +107,7 @@ func TestIDsDoNotCollide(t *testing.T) {
 	const slots = 5_000
 	uids, runs := map[crdt.UID]bool{}, map[RunID]bool{}
 	for i := range slots {
-		slot := SlotID{Workload: crdt.UID{1}, Index: int64(i)}
+		slot := SlotID{Workload: crdt.UID{1}, Index: SlotIndex(i)}
 		for _, node := range []string{"n1", "n2"} {
 			run := MakeRunID(slot, "r", node, 0)
 			runs[run], uids[PodUID(slot, run)] = true, true

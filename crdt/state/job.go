@@ -42,7 +42,7 @@ type Job struct {
 	Succeeded, Failed int
 	State             JobState
 	Why               string // of JobFailed, in Kubernetes' words
-	open              map[int64]bool
+	open              map[SlotIndex]bool
 }
 
 // JobState is what a Job has come to.
@@ -57,14 +57,14 @@ const (
 
 // Attempt is how one run of a slot ended.
 type Attempt struct {
-	Index    int64  `json:"-"`
-	Run      RunID  `json:"-"`
-	OK       bool   `json:"ok,omitempty"`
-	Over     bool   `json:"over,omitempty"` // its restarts alone exceeded the limit
-	Node     string `json:"node"`
-	Nonce    uint64 `json:"nonce,omitempty"`
-	Finished string `json:"finished,omitempty"` // RFC 3339, display only
-	Evicted  string `json:"evicted,omitempty"`  // why its node has ended it; empty: it has not
+	Index    SlotIndex `json:"-"`
+	Run      RunID     `json:"-"`
+	OK       bool      `json:"ok,omitempty"`
+	Over     bool      `json:"over,omitempty"` // its restarts alone exceeded the limit
+	Node     string    `json:"node"`
+	Nonce    uint64    `json:"nonce,omitempty"`
+	Finished string    `json:"finished,omitempty"` // RFC 3339, display only
+	Evicted  string    `json:"evicted,omitempty"`  // why its node has ended it; empty: it has not
 }
 
 // The hidden registers of a Job.
@@ -81,8 +81,8 @@ func hiddenOfJob(path string) bool {
 }
 
 // AttemptPath is where the end of a run is written.
-func AttemptPath(index int64, run RunID) string {
-	return attemptPrefix + strconv.FormatInt(index, 10) + "/" + string(run)
+func AttemptPath(index SlotIndex, run RunID) string {
+	return attemptPrefix + strconv.FormatInt(int64(index), 10) + "/" + string(run)
 }
 
 // The labels and annotations of a Job's pods, Kubernetes' old names included.
@@ -171,7 +171,7 @@ func (j *Job) readEnds(key Key, o *crdt.Object) error {
 			continue
 		}
 		slot, run, _ := strings.Cut(rest, "/")
-		index, err := strconv.ParseInt(slot, 10, 64)
+		index, err := parseSlotIndex(slot)
 		if err != nil || index < 0 || index >= ReplicasMax || run == "" {
 			return fmt.Errorf("%q names no attempt", path)
 		}
@@ -191,7 +191,7 @@ func (j *Job) readEnds(key Key, o *crdt.Object) error {
 
 // conclude judges a Job of so many slots by how its attempts ended.
 func (j *Job) conclude(slots int) {
-	done, ended, over := map[int64]bool{}, map[int64]bool{}, false
+	done, ended, over := map[SlotIndex]bool{}, map[SlotIndex]bool{}, false
 	for i := range j.Attempts {
 		a := &j.Attempts[i]
 		ended[a.Index] = true
@@ -204,7 +204,7 @@ func (j *Job) conclude(slots int) {
 		}
 	}
 	left := 0
-	for i := range int64(slots) {
+	for i := range SlotIndex(slots) {
 		switch {
 		case done[i]:
 			j.Succeeded++
@@ -220,11 +220,11 @@ func (j *Job) conclude(slots int) {
 	case j.Expired:
 		j.State, j.Why = JobFailed, batchv1.JobReasonDeadlineExceeded
 	}
-	j.open = map[int64]bool{}
+	j.open = map[SlotIndex]bool{}
 	if j.State != JobOpen || j.Suspended {
 		return
 	}
-	for i := int64(0); i < int64(slots) && len(j.open) < j.Parallelism; i++ {
+	for i := SlotIndex(0); i < SlotIndex(slots) && len(j.open) < j.Parallelism; i++ {
 		if !done[i] && (!ended[i] || !j.Single || j.Succeeded == 0) {
 			j.open[i] = true
 		}
@@ -233,13 +233,13 @@ func (j *Job) conclude(slots int) {
 
 // Spent reports whether the run of a slot that a nonce stands for has ended, here or
 // elsewhere: it never starts again.
-func (j *Job) Spent(index int64, nonce uint64) bool {
+func (j *Job) Spent(index SlotIndex, nonce uint64) bool {
 	next, any := j.nextNonce(index)
 	return any && nonce < next
 }
 
 // nextNonce is the least that no ended attempt of a slot had; any is false if none has ended.
-func (j *Job) nextNonce(index int64) (next uint64, any bool) {
+func (j *Job) nextNonce(index SlotIndex) (next uint64, any bool) {
 	for i := range j.Attempts {
 		if a := &j.Attempts[i]; a.Index == index {
 			next, any = max(next, a.Nonce+1), true
@@ -249,7 +249,7 @@ func (j *Job) nextNonce(index int64) (next uint64, any bool) {
 }
 
 // Retry is the nonce with which a slot goes on after a failure, and how many there were.
-func (j *Job) Retry(index int64) (nonce uint64, failures int) {
+func (j *Job) Retry(index SlotIndex) (nonce uint64, failures int) {
 	nonce, _ = j.nextNonce(index)
 	for i := range j.Attempts {
 		if a := &j.Attempts[i]; a.Index == index && !a.OK {

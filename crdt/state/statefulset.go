@@ -17,7 +17,9 @@ func (w *Workload) Set() bool { return w.Key.Resource() == StatefulSets }
 func (w *Workload) OneName() bool { return w.Bare() || w.Set() }
 
 // SetPodName is the name of a StatefulSet's pod.
-func SetPodName(set string, ordinal int64) string { return set + "-" + strconv.FormatInt(ordinal, 10) }
+func SetPodName(set string, ordinal SlotIndex) string {
+	return set + "-" + strconv.FormatInt(int64(ordinal), 10)
+}
 
 func (w *Workload) fromStatefulSet(value map[string]any) error {
 	var s appsv1.StatefulSet
@@ -25,7 +27,7 @@ func (w *Workload) fromStatefulSet(value map[string]any) error {
 		return err
 	}
 	if o := s.Spec.Ordinals; o != nil {
-		w.First = min(max(int64(o.Start), 0), ReplicasMax)
+		w.First = min(max(SlotIndex(o.Start), 0), ReplicasMax)
 	}
 	w.Replicas = min(replicasOf(s.Spec.Replicas), ReplicasMax-int(w.First))
 	w.Template, w.Generation, w.Created = &s.Spec.Template, s.Generation, creation(value)
@@ -45,7 +47,7 @@ func (w *Workload) fromStatefulSet(value map[string]any) error {
 		return nil
 	}
 	if r.Partition != nil {
-		w.Partition = max(int64(*r.Partition), 0)
+		w.Partition = max(SlotIndex(*r.Partition), 0)
 	}
 	if r.MaxUnavailable == nil {
 		return nil

@@ -27,8 +27,8 @@ type Workload struct {
 	Birth      crdt.Dot // of the object
 	Name       string
 	Namespace  string
-	First      int64 // index of the first slot
-	Replicas   int   // a DaemonSet's follow from the nodes
+	First      SlotIndex // index of the first slot
+	Replicas   int       // a DaemonSet's follow from the nodes
 	Template   *corev1.PodTemplateSpec
 	Revision   string // RevisionHash(Template)
 	Generation int64
@@ -46,7 +46,7 @@ type Workload struct {
 	Governor                 string        // the Service below whose name the pods of a StatefulSet have theirs
 	OnDelete                 bool          // a slot gets the present template when its pod is deleted, and no sooner
 	// Partition is the first index of a StatefulSet that gets the present template.
-	Partition          int64
+	Partition          SlotIndex
 	surge, unavailable *intstr.IntOrString // of a DaemonSet, see Bounds
 	Object             map[string]any      // as stored, to show it
 	// Invalid says why the stored object, a merge, is not what runs: all above but
@@ -301,12 +301,12 @@ func Unstructured(from any) (map[string]any, error) {
 // Counts reports whether the slot of an index is among those that shall run: the replicas,
 // and of a Job the first that have not succeeded, as many as may run at once. Of a
 // DaemonSet the nodes decide.
-func (w *Workload) Counts(index int64) bool {
+func (w *Workload) Counts(index SlotIndex) bool {
 	if w.Stops {
 		return false
 	}
 	if w.Job != nil {
 		return w.Job.open[index]
 	}
-	return index >= w.First && index < w.First+int64(w.Replicas)
+	return index >= w.First && index < w.First+SlotIndex(w.Replicas)
 }

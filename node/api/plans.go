@@ -10,6 +10,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"holon/crdt/state"
 	"holon/node/api/cache"
 )
 
@@ -90,12 +91,12 @@ type Why struct {
 
 // WhySlot explains one slot of a workload.
 type WhySlot struct {
-	Index   int64    `json:"index"`
-	Home    string   `json:"home,omitempty"`
-	Term    uint64   `json:"term,omitempty"`
-	StandIn string   `json:"standIn,omitempty"` // while it stands in
-	Runs    []string `json:"runs"`              // "web-abc-x1y2z on n3: Running", and why what does not run does not
-	Reasons []string `json:"reasons"`
+	Index   state.SlotIndex `json:"index"`
+	Home    string          `json:"home,omitempty"`
+	Term    uint64          `json:"term,omitempty"`
+	StandIn string          `json:"standIn,omitempty"` // while it stands in
+	Runs    []string        `json:"runs"`              // "web-abc-x1y2z on n3: Running", and why what does not run does not
+	Reasons []string        `json:"reasons"`
 }
 
 // Rebalanced is the answer to `holon rebalance`.
@@ -107,13 +108,13 @@ type Rebalanced struct {
 
 // Move is a slot that gets another home.
 type Move struct {
-	Kind      string `json:"kind"`
-	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
-	Slot      int64  `json:"slot"`
-	From      string `json:"from"`
-	To        string `json:"to"`
-	Why       string `json:"why"`
+	Kind      string          `json:"kind"`
+	Namespace string          `json:"namespace"`
+	Name      string          `json:"name"`
+	Slot      state.SlotIndex `json:"slot"`
+	From      string          `json:"from"`
+	To        string          `json:"to"`
+	Why       string          `json:"why"`
 }
 
 // WhatIf is the answer to `holon what-if`.
@@ -129,13 +130,13 @@ type WhatIf struct {
 // Fate is what would become of a slot that a lost node runs. State is moves, waits
 // (nobody has room or fits), stays (with its lost home) or stopped.
 type Fate struct {
-	Kind      string `json:"kind"`
-	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
-	Slot      int64  `json:"slot"`
-	From      string `json:"from"`
-	To        string `json:"to,omitempty"`
-	StandIn   bool   `json:"standIn,omitempty"` // and not for good
-	State     string `json:"state"`
-	Why       string `json:"why"`
+	Kind      string          `json:"kind"`
+	Namespace string          `json:"namespace"`
+	Name      string          `json:"name"`
+	Slot      state.SlotIndex `json:"slot"`
+	From      string          `json:"from"`
+	To        string          `json:"to,omitempty"`
+	StandIn   bool            `json:"standIn,omitempty"` // and not for good
+	State     string          `json:"state"`
+	Why       string          `json:"why"`
 }

@@ -176,6 +176,8 @@ func (c *Core) isolated(w *state.Workload, slot state.SlotID, revision string) b
 // allIsolated is for the scheduler, which treats the slots of a workload alike. A policy that picks single pods by their
 // index is left to admission.
 func (c *Core) allIsolated(w *state.Workload) bool {
-	at := func(index int64) bool { return c.isolated(w, state.SlotID{Workload: w.UID, Index: index}, w.Revision) }
+	at := func(index state.SlotIndex) bool {
+		return c.isolated(w, state.SlotID{Workload: w.UID, Index: index}, w.Revision)
+	}
 	return at(w.First) && at(w.First+1)
 }

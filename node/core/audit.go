@@ -40,7 +40,7 @@ type sayer func(format string, args ...any)
 
 // auditIndex compares the sets of the index and of the statuses with a scan.
 func (c *Core) auditIndex(say sayer) {
-	x, strays, here := &c.index, map[crdt.UID]bool{}, map[crdt.UID]map[int64]bool{}
+	x, strays, here := &c.index, map[crdt.UID]bool{}, map[crdt.UID]map[state.SlotIndex]bool{}
 	for uid := range c.everything() {
 		if x.stray(uid) {
 			strays[uid] = true

@@ -170,7 +170,7 @@ func (c *Core) pledged(claim *state.Claim, but state.SlotID) (node string) {
 	return node
 }
 
-func uses(w *state.Workload, index int64, claim state.Key) bool {
+func uses(w *state.Workload, index state.SlotIndex, claim state.Key) bool {
 	for _, use := range w.Claims(w.Template, index) {
 		if use.Claim == claim {
 			return true
@@ -182,7 +182,7 @@ func uses(w *state.Workload, index int64, claim state.Key) bool {
 // misplaced reports whether a run must not be here: the data of one of its claims is on
 // another node, or its pod was made with data that was given up since, or that got lost and
 // that no claim names any more.
-func (c *Core) misplaced(w *state.Workload, t *corev1.PodTemplateSpec, index int64, id state.RunID) bool {
+func (c *Core) misplaced(w *state.Workload, t *corev1.PodTemplateSpec, index state.SlotIndex, id state.RunID) bool {
 	if c.cfg.Ablate == ClaimRule {
 		return false
 	}

@@ -362,7 +362,7 @@ func (c *Core) podFaces(w *state.Workload, runs []placedRun) []state.PodFace {
 		return []state.PodFace{c.heldPod(w)}
 	}
 	var faces []state.PodFace
-	bySlot := map[int64][]placedRun{}
+	bySlot := map[state.SlotIndex][]placedRun{}
 	for _, r := range runs {
 		bySlot[r.status.Slot.Index] = append(bySlot[r.status.Slot.Index], r)
 	}

@@ -51,7 +51,7 @@ func (c *Core) deriveSet(w *state.Workload, shown map[state.Key]bool) {
 // excess counts the slots that are not wanted any more and that some node in sight
 // still has.
 func (c *Core) excess(w *state.Workload) int {
-	slots := map[int64]bool{}
+	slots := map[state.SlotIndex]bool{}
 	for node, runs := range c.status.runs[w.UID] {
 		for _, r := range runs {
 			if c.live(node) && !c.wants(w, r.Slot.Index) {

@@ -67,7 +67,7 @@ func (c *Core) explain(w *state.Workload) Explanation {
 }
 
 // whyPlaced is what the last plan said of a slot; empty: it was not planned yet.
-func (c *Core) whyPlaced(w *state.Workload, slot int64) string {
+func (c *Core) whyPlaced(w *state.Workload, slot state.SlotIndex) string {
 	reasons := c.sched.reasons[w.UID]
 	at := int(slot - w.First) // of a DaemonSet it is elsewhere
 	if at < 0 || at >= len(reasons) || reasons[at].Slot.Index != slot {

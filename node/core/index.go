@@ -14,7 +14,7 @@ type index struct {
 	nodes      map[string]state.Node
 	workloads  map[crdt.UID]*state.Workload
 	byKey      map[state.Key]crdt.UID
-	slots      map[crdt.UID]map[int64]state.Slot
+	slots      map[crdt.UID]map[state.SlotIndex]state.Slot
 	revisions  map[crdt.UID]map[string]revision
 	podMeta    map[string]podMeta                    // by pod UID
 	budgets    map[string]map[string]*budget         // by namespace and name
@@ -37,7 +37,7 @@ type index struct {
 	// retired, as of the last plan.
 	strays map[crdt.UID]bool
 	// here are the slots whose home or stand-in is this node, by workload and index.
-	here map[crdt.UID]map[int64]bool
+	here map[crdt.UID]map[state.SlotIndex]bool
 	node string // this one
 
 	touched map[crdt.UID]bool // workloads to plan and derive again
@@ -63,9 +63,9 @@ type podMeta struct {
 
 func newIndex(node string) index {
 	return index{
-		node: node, lives: newLives(), strays: map[crdt.UID]bool{}, here: map[crdt.UID]map[int64]bool{},
+		node: node, lives: newLives(), strays: map[crdt.UID]bool{}, here: map[crdt.UID]map[state.SlotIndex]bool{},
 		nodes: map[string]state.Node{}, workloads: map[crdt.UID]*state.Workload{}, byKey: map[state.Key]crdt.UID{},
-		slots: map[crdt.UID]map[int64]state.Slot{}, revisions: map[crdt.UID]map[string]revision{},
+		slots: map[crdt.UID]map[state.SlotIndex]state.Slot{}, revisions: map[crdt.UID]map[string]revision{},
 		podMeta: map[string]podMeta{}, budgets: map[string]map[string]*budget{}, services: newServices(), claims: newClaims(), snapshots: snapshots{state.NewBearers(), map[state.Key]*state.Snapshot{}}, retired: map[crdt.UID]bool{}, losers: map[crdt.UID]state.Key{},
 		policies: map[string]map[string]labels.Selector{},
 		jobs:     jobTimes{}, crons: map[crdt.UID]*state.CronJob{}, owned: map[crdt.UID]map[crdt.UID]owned{}, touched: map[crdt.UID]bool{}, keys: map[state.Key]bool{},

@@ -27,10 +27,10 @@ const (
 type jobTimes map[crdt.UID]*jobTime
 
 type jobTime struct {
-	failed   map[int64]failedAt // by slot
-	elapsed  time.Duration      // that was noted
-	since    Instant            // when it was, or the Job became active; 0: it is not
-	finished Instant            // 0: it has not
+	failed   map[state.SlotIndex]failedAt // by slot
+	elapsed  time.Duration                // that was noted
+	since    Instant                      // when it was, or the Job became active; 0: it is not
+	finished Instant                      // 0: it has not
 }
 
 type failedAt struct {
@@ -49,10 +49,10 @@ func (t jobTimes) follow(before crdt.UID, w *state.Workload, now Instant) {
 	}
 	j, seen := w.Job, t[w.UID]
 	if seen == nil {
-		seen = &jobTime{failed: map[int64]failedAt{}}
+		seen = &jobTime{failed: map[state.SlotIndex]failedAt{}}
 		t[w.UID] = seen
 	}
-	for i := range int64(w.Replicas) {
+	for i := range state.SlotIndex(w.Replicas) {
 		if _, n := j.Retry(i); n > seen.failed[i].times {
 			seen.failed[i] = failedAt{n, now}
 		}
@@ -202,7 +202,7 @@ func withheld(w *state.Workload, r *state.RunStatus) *state.RunStatus {
 // jobPodName is <job>-<5 characters>, with the index between them if the Job has some.
 func jobPodName(w *state.Workload, slot state.SlotID, id state.RunID) string {
 	if w.Job.Indexed {
-		return state.PodName(w.Name+"-"+strconv.FormatInt(slot.Index, 10), id)
+		return state.PodName(w.Name+"-"+strconv.FormatInt(int64(slot.Index), 10), id)
 	}
 	return state.PodName(w.Name, id)
 }

@@ -12,7 +12,7 @@ import (
 // Move is a home that Rebalance moves, or would.
 type Move struct {
 	Key      state.Key // of the workload
-	Slot     int64
+	Slot     state.SlotIndex
 	From, To string
 	Why      string
 }

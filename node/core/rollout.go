@@ -112,7 +112,7 @@ func (c *Core) revise(w *state.Workload) []deed {
 }
 
 // firstRevision is what a slot runs that is made now.
-func (c *Core) firstRevision(w *state.Workload, index int64) string {
+func (c *Core) firstRevision(w *state.Workload, index state.SlotIndex) string {
 	if w.Set() && !w.OnDelete && index < w.Partition {
 		return c.currentRevision(w)
 	}

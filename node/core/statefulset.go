@@ -100,7 +100,7 @@ func (c *Core) lingers(w *state.Workload, r *run) bool {
 // one that has never run waits until all below it are ready. One that is ready and shall
 // move waits while any other is not, or moves: in between nobody runs it.
 func (c *Core) turns(view *scheduler.View, w *state.Workload, slots []state.Slot) []string {
-	why, waitsFor, unready := make([]string, len(slots)), int64(-1), 0
+	why, waitsFor, unready := make([]string, len(slots)), state.SlotIndex(-1), 0
 	for i := range slots {
 		s := &slots[i]
 		ready := s.Home.Node != "" && c.slotAvailable(s, s.Run.Revision)
@@ -130,7 +130,7 @@ func (c *Core) turns(view *scheduler.View, w *state.Workload, slots []state.Slot
 // currentRevision is the one that slots below the partition have: what the lowest
 // placed slot runs that has not got the present one.
 func (c *Core) currentRevision(w *state.Workload) string {
-	for i := range int64(w.Replicas) {
+	for i := range state.SlotIndex(w.Replicas) {
 		if s := c.index.slots[w.UID][w.First+i]; s.Run.Revision != "" && s.Run.Revision != w.Revision {
 			return s.Run.Revision
 		}
@@ -139,6 +139,6 @@ func (c *Core) currentRevision(w *state.Workload) string {
 }
 
 // nextInOrder reports whether all slots below one that was never placed have been.
-func (c *Core) nextInOrder(w *state.Workload, index int64) bool {
+func (c *Core) nextInOrder(w *state.Workload, index state.SlotIndex) bool {
 	return index == w.First || c.index.slots[w.UID][index-1].Home.Node != ""
 }

@@ -23,7 +23,7 @@ func (c *Core) wantedIn(view *scheduler.View, w *state.Workload) []state.Slot {
 		return nil // as long as it has rolled out nothing
 	}
 	slots := make([]state.Slot, 0, w.Replicas)
-	for index := w.First; index < w.First+int64(w.Replicas); index++ {
+	for index := w.First; index < w.First+state.SlotIndex(w.Replicas); index++ {
 		if !w.Counts(index) {
 			continue // done, or not yet: of a Job
 		}
@@ -38,7 +38,7 @@ func (c *Core) wantedIn(view *scheduler.View, w *state.Workload) []state.Slot {
 
 // wants reports whether a slot is among those wanted. Before the first plan nobody knows
 // of a DaemonSet's, and what runs goes on.
-func (c *Core) wants(w *state.Workload, index int64) bool {
+func (c *Core) wants(w *state.Workload, index state.SlotIndex) bool {
 	if !w.Daemon() || w.Stops {
 		return w.Counts(index)
 	}

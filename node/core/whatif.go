@@ -19,7 +19,7 @@ type Fates struct {
 // Fate is what would become of a slot if nodes were lost.
 type Fate struct {
 	Key   state.Key // of the workload
-	Slot  int64
+	Slot  state.SlotIndex
 	From  string // who runs it now
 	To    string // who would; empty: nobody
 	Home  bool   // it would belong there, sooner or later

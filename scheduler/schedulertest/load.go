@@ -78,7 +78,7 @@ func NewLoad(c Constraint, nodes, workloads, replicas int) *Load {
 		w := state.Workload{UID: crdt.UID{1, byte(i >> 8), byte(i)}, Name: "w", Namespace: fmt.Sprint(i), Template: template}
 		slots := make([]state.Slot, replicas)
 		for j := range slots {
-			slots[j].ID = state.SlotID{Workload: w.UID, Index: int64(j)}
+			slots[j].ID = state.SlotID{Workload: w.UID, Index: state.SlotIndex(j)}
 		}
 		l.workloads, l.slots = append(l.workloads, w), append(l.slots, slots)
 	}

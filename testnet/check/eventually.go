@@ -88,7 +88,7 @@ func ExactlyOnce(replicas []Replica, fits bool) []string {
 		}
 		if w.Job != nil {
 			for i := range w.Replicas { // see Jobs
-				delete(found, state.SlotID{Workload: w.UID, Index: int64(i)}.String())
+				delete(found, state.SlotID{Workload: w.UID, Index: state.SlotIndex(i)}.String())
 			}
 			continue
 		}

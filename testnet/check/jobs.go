@@ -31,7 +31,7 @@ func Jobs(replicas []Replica) []string {
 				bad = append(bad, fmt.Sprintf("eventually: %s is open on %s: %+v", key, r.Node, w.Job))
 			}
 			for i := range w.Replicas {
-				slot := state.SlotID{Workload: w.UID, Index: int64(i)}.String()
+				slot := state.SlotID{Workload: w.UID, Index: state.SlotIndex(i)}.String()
 				if runs := found[slot]; len(runs) > 0 && w.Job.State != state.JobOpen {
 					bad = append(bad, fmt.Sprintf("eventually: slot %d of %s runs, which has ended: %v", i, key, runs))
 				}
@@ -43,7 +43,7 @@ func Jobs(replicas []Replica) []string {
 
 // Redone reports an order that starts a slot of a Job that its node knows to have
 // succeeded.
-func Redone(node string, key state.Key, index int64, rec *crdt.Record) []string {
+func Redone(node string, key state.Key, index state.SlotIndex, rec *crdt.Record) []string {
 	w, err := state.DecodeWorkload(key, rec)
 	if err != nil || w == nil || w.Job == nil {
 		return nil

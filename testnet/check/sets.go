@@ -32,7 +32,7 @@ func wantedSlots(w *state.Workload, replicas []Replica) (slots []state.SlotID) {
 	}
 	if !w.Daemon() {
 		for i := range w.Replicas {
-			slots = append(slots, state.SlotID{Workload: w.UID, Index: w.First + int64(i)})
+			slots = append(slots, state.SlotID{Workload: w.UID, Index: w.First + state.SlotIndex(i)})
 		}
 		return slots
 	}

@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	logStreamsMax = 48       // a node serves 64 streams to other nodes
+	logStreamsMax = 48       // well below what two nodes carry between them
 	lineBytesMax  = 64 << 10 // longer lines are wrapped
 )
 

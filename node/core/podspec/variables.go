@@ -119,7 +119,7 @@ func (p *Pod) jobIndex() []runtime.Env {
 	if p.Workload.Job == nil || !p.Workload.Job.Indexed {
 		return nil
 	}
-	return []runtime.Env{{Name: "JOB_COMPLETION_INDEX", Value: strconv.FormatInt(p.Slot.Index, 10)}}
+	return []runtime.Env{{Name: "JOB_COMPLETION_INDEX", Value: strconv.FormatInt(int64(p.Slot.Index), 10)}}
 }
 
 // configMap decodes a ConfigMap on demand, or makes the one that each namespace is given;

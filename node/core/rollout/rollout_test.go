@@ -40,7 +40,7 @@ func TestARolloutKeepsItsBounds(t *testing.T) {
 		slots, see := make([]state.Slot, w.Replicas), make(seen, w.Replicas)
 		for i := range slots {
 			s := &slots[i]
-			s.ID.Index, s.Home.Node, see[i] = int64(i), "n", map[string]bool{}
+			s.ID.Index, s.Home.Node, see[i] = state.SlotIndex(i), "n", map[string]bool{}
 			s.Run.Revision = rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "revision")
 			if s.Run.Revision != "a" && rapid.Bool().Draw(t, "two") {
 				s.Run.Prev = "a"
