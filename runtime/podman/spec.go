@@ -74,12 +74,16 @@ func (c Config) podSpec(spec runtime.Spec) specgen.PodSpecGenerator {
 		p.SharedNamespaces = []string{"ipc", "net", "uts", "pid"}
 	}
 	if dns := spec.DNS; dns != nil {
-		for _, s := range dns.Servers {
-			p.DNSServer = append(p.DNSServer, net.ParseIP(s))
-		}
-		p.DNSSearch, p.DNSOption = dns.Searches, dns.Options
+		p.DNSServer, p.DNSSearch, p.DNSOption = nameServers(dns), dns.Searches, dns.Options
 	}
 	return p
+}
+
+func nameServers(dns *runtime.DNS) (addresses []net.IP) {
+	for _, s := range dns.Servers {
+		addresses = append(addresses, net.ParseIP(s))
+	}
+	return addresses
 }
 
 // hostsOwn is a namespace of the host in place of one for the pod.
@@ -133,6 +137,9 @@ func (c Config) containerSpec(spec runtime.Spec, index, attempt int, pod, podIP 
 	for _, e := range env {
 		name, value, _ := strings.Cut(e, "=")
 		s.Env[name] = value
+	}
+	if dns := spec.DNS; dns != nil && spec.HostNetwork { // it does not join the pod's network, so it does not get its resolver
+		s.DNSServers, s.DNSSearch, s.DNSOptions = nameServers(dns), dns.Searches, dns.Options
 	}
 	if spec.HostPID {
 		s.PidNS = hostsOwn

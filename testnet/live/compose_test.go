@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -18,6 +18,7 @@ services:
   reporter:
     build: .
     user: app
+    network_mode: host
     init: true
     env_file: reporter.env
     secrets: [password]
@@ -44,7 +45,8 @@ func TestComposeFileRuns(t *testing.T) {
 	holon("n2", "apply", "-f", "compose.yaml", "-f", "compose.override.yaml")
 	awaitPage := func(want string) {
 		t.Helper()
-		address := n.on("n1", "get", "pods", "-n", "hello", "-l", "compose.holon.dev/service=web", "-o", "jsonpath={.items[0].status.hostIP}")
+		address := n.on("n1", "get", "pods", "-n", "hello", "-l", "compose.holon.dev/service=web",
+			"-o", "jsonpath={.items[0].status.hostIP}")
 		eventually(t, "the page at the published port", func() error {
 			if page, err := get(address + ":8080"); err != nil || page != want {
 				return fmt.Errorf("got %q, %v; want %q", page, err, want)
@@ -62,7 +64,7 @@ func TestComposeFileRuns(t *testing.T) {
 	})
 
 	again := holon("n1", "compose", "up", "--wait") // another node is asked
-	if slices.ContainsFunc([]string{"created", "configured", "deleted", "image "}, func(s string) bool { return strings.Contains(again, s) }) {
+	if regexp.MustCompile(`created|configured|deleted|image `).MatchString(again) {
 		t.Errorf("a second up changed something:\n%s", again)
 	}
 
@@ -108,7 +110,8 @@ func (n *network) composeProject() func(node string, args ...string) string {
 	return func(node string, args ...string) string {
 		n.t.Helper()
 		r := execute(n.t, "", "env", append([]string{
-			"-C", n.at("project"), "CONTAINER_HOST=" + state.Podman, holonProgram, "--kubeconfig", n.at("net", "kubeconfig"), "--context", node,
+			"-C", n.at("project"), "CONTAINER_HOST=" + state.Podman,
+			holonProgram, "--kubeconfig", n.at("net", "kubeconfig"), "--context", node,
 		}, args...)...)
 		if r.code != 0 {
 			n.t.Fatalf("holon %v: %v", args, r)
