@@ -128,6 +128,9 @@ func (c chunk) locate(name string, err error) error {
 	return fmt.Errorf("%s:%d: %s", name, at, strings.TrimSpace(text))
 }
 
+// topKey is a key of the top level before a no-break space, which the parser notices any number of lines later.
+var topKey = regexp.MustCompile(`^\w+:\x{a0}`)
+
 // cureOf says what is wrong with a line of a document that cannot be read, where a parser's
 // words do not; before is how many lines later the parser stopped, and tab whether a tab can
 // be why. The text of a value may have tabs and no-break spaces, too.
@@ -140,7 +143,8 @@ func cureOf(line []byte, before int, tab bool) string {
 		return "this is a web page, not a manifest: use the address of the raw file"
 	case tab && before == 0 && bytes.ContainsRune(indent, '\t'):
 		return "this line is indented with a tab: YAML needs spaces"
-	case bytes.HasPrefix(line, []byte("\u00a0")), (before == 0 || before == 1) && bytes.Contains(line, []byte(":\u00a0")):
+	case bytes.HasPrefix(line, []byte("\u00a0")), (before == 0 || before == 1 || topKey.Match(line)) &&
+		bytes.Contains(line, []byte(":\u00a0")):
 		return "this line has a non-breaking space, probably copied from a web page: replace it by a normal space"
 	}
 	return ""

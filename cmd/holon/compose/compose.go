@@ -33,6 +33,16 @@ type commands struct {
 	files                       []File // read already, in place of sources
 }
 
+// otherVerbs are Compose's commands that holon spells differently.
+var otherVerbs = map[string]string{
+	"build":   "holon compose up --build",
+	"exec":    "holon exec -n PROJECT -it deploy/SERVICE -- COMMAND",
+	"pull":    "pull_policy: always, then holon rollout restart -n PROJECT deploy/SERVICE",
+	"restart": "holon rollout restart -n PROJECT deploy/SERVICE",
+	"start":   "holon compose up SERVICE",
+	"stop":    "holon compose down SERVICE",
+}
+
 // NewCommand returns `holon compose`.
 func NewCommand(app *client.App, verbs Verbs) *cobra.Command {
 	c := &commands{App: app, verbs: verbs}
@@ -48,6 +58,11 @@ directories above.`,
   holon compose -f shop.yaml config   # print the manifests
   holon compose down`,
 		c.upCommand(), c.psCommand(), c.logsCommand(), c.configCommand(), c.downCommand())
+	for verb, line := range otherVerbs {
+		group.AddCommand(&cobra.Command{Use: verb, Hidden: true, DisableFlagParsing: true, RunE: func(*cobra.Command, []string) error {
+			return term.Usagef("there is no 'compose %s'; use: %s", verb, line)
+		}})
+	}
 	f := group.PersistentFlags()
 	f.StringArrayVarP(&c.sources, "file", "f", nil, "Compose file; later ones override earlier ones")
 	f.StringVarP(&c.name, "project-name", "p", "", "project name (default: the directory's)")

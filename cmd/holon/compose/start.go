@@ -12,6 +12,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/term"
 )
 
 // starter applies the services of a plan, each as soon as its dependencies allow.
@@ -54,7 +55,8 @@ func (s *starter) run(ctx context.Context, o upOptions) error {
 		return done, err
 	})
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("still waiting for %s after %v; see 'holon events -n %s', then run this again", status, o.timeout, s.cluster.Namespace)
+		return fmt.Errorf("still waiting for %s after %v; see 'holon events -n %s', then run this again",
+			status, o.timeout, s.cluster.Namespace)
 	}
 	return err
 }
@@ -82,7 +84,13 @@ func (s *starter) round(ctx context.Context, goal string) (done bool, err error)
 	if !done { // a service that nobody depends on holds nobody up
 		return false, nil
 	}
-	return true, errors.Join(failures...)
+	for _, failure := range failures {
+		if failure != nil {
+			s.PrintError(failure.Error())
+			err = term.ErrPrinted
+		}
+	}
+	return true, err
 }
 
 func (s *starter) start(ctx context.Context, service *convert.Service) error {

@@ -25,7 +25,8 @@ const (
 // process says what the container runs.
 func (s *service) process() {
 	s.container = corev1.Container{
-		Name: Name(s.Name), Command: literals(s.Entrypoint), Args: literals(s.Command), WorkingDir: s.WorkingDir, Stdin: s.StdinOpen, TTY: s.Tty,
+		Name: Name(s.Name), Command: literals(s.Entrypoint), Args: literals(s.Command),
+		WorkingDir: s.WorkingDir, Stdin: s.StdinOpen, TTY: s.Tty,
 	}
 	s.container.Image, s.container.ImagePullPolicy = s.image()
 	switch {

@@ -155,7 +155,8 @@ func (s *service) copyOf(source string, at corev1.VolumeMount) bool {
 		s.warn("volumes", at.MountPath, "%s is a read-only copy: the service may run on another machine", at.MountPath)
 		at.ReadOnly = true
 	}
-	s.attach(at, corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: s.store("Secret", path.Base(source), data), Items: items}})
+	secret := s.store("Secret", path.Base(source), data)
+	s.attach(at, corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: secret, Items: items}})
 	return true
 }
 

@@ -157,7 +157,8 @@ func (c *converter) reviewNetworks() {
 		for _, b := range names[i+1:] {
 			ofA, ofB := sortedKeys(c.all[a].Networks), sortedKeys(c.all[b].Networks)
 			if len(ofA) > 0 && len(ofB) > 0 && !overlap(ofA, ofB) {
-				c.note(Note{Path: []string{"networks"}, Text: "networks do not isolate: " + a + " can reach " + b + "; a NetworkPolicy can forbid that"})
+				text := "networks do not isolate: " + a + " can reach " + b + "; a NetworkPolicy can forbid that"
+				c.note(Note{Path: []string{"networks"}, Text: text})
 				return
 			}
 		}

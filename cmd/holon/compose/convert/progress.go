@@ -86,6 +86,8 @@ func PodState(pod *corev1.Pod) (state, trouble string) {
 		return "running", ""
 	case now.Running != nil && status.Ready:
 		return "healthy", ""
+	case now.Running != nil && status.Started != nil && !*status.Started:
+		return "not healthy yet", ""
 	case now.Running != nil:
 		return "not healthy", ""
 	case now.Terminated != nil:

@@ -27,7 +27,7 @@ func TestProgress(t *testing.T) {
 		"started":         {Started, running, "", Progress{Met: true}},
 		"not yet healthy": {Healthy, running, "", Progress{State: "not healthy", Patience: 41 * time.Second}},
 		"healthy":         {Healthy, ready, "", Progress{Met: true}},
-		"an older pod":    {Healthy, ready + "\nmetadata: {annotations: {" + RevisionAnnotation + ": old}}", "", Progress{State: "starting"}},
+		"an older pod":    {Healthy, ready + "\nmetadata: {annotations: {" + RevisionAnnotation + ": x}}", "", Progress{State: "starting"}},
 		"a deleted pod":   {Healthy, ready + "\nmetadata: {deletionTimestamp: 2026-01-01T00:00:00Z}", "", Progress{State: "starting"}},
 		"still working":   {Completed, ready, "", Progress{State: "healthy"}},
 		"will be retried": {Completed, crashed, "", Progress{State: "exited (3)"}},

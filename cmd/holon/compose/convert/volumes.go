@@ -146,7 +146,9 @@ func (s *service) claim(key string, declared types.VolumeConfig) string {
 	delete(meta.Labels, ServiceLabel) // data outlives the services that use it
 	s.add("PersistentVolumeClaim", &corev1.PersistentVolumeClaim{ObjectMeta: meta, Spec: corev1.PersistentVolumeClaimSpec{
 		AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
-		Resources:   corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse(claimSize)}},
+		Resources: corev1.VolumeResourceRequirements{
+			Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse(claimSize)},
+		},
 	}})
 	return name
 }
