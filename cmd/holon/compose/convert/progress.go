@@ -94,7 +94,9 @@ func PodState(pod *corev1.Pod) (state, trouble string) {
 		return fmt.Sprintf("exited (%d)", now.Terminated.ExitCode), ""
 	case last != nil:
 		return fmt.Sprintf("restarting (%d)", last.ExitCode), ""
-	case now.Waiting != nil && strings.Contains(now.Waiting.Message, "hostPath "): // its reason is ContainerCreating, as during a pull
+	case now.Waiting != nil && now.Waiting.Reason == "Pulling":
+		return "pulling", ""
+	case now.Waiting != nil && strings.Contains(now.Waiting.Message, "hostPath "): // its reason is only ContainerCreating
 		return "FailedMount", now.Waiting.Message
 	case now.Waiting != nil && now.Waiting.Reason != "ContainerCreating":
 		return now.Waiting.Reason, now.Waiting.Message

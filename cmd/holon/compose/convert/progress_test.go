@@ -34,7 +34,7 @@ func TestProgress(t *testing.T) {
 		"failed":          {Completed, crashed, "Failed", Progress{State: "exited (3)", Failed: true}},
 		"completed":       {Completed, "", "Complete", Progress{Met: true}},
 		"a long pull": {
-			Started, "status: {containerStatuses: [{state: {waiting: {reason: ContainerCreating}}}]}", "", Progress{State: "starting"},
+			Started, "status: {containerStatuses: [{state: {waiting: {reason: Pulling, message: 3 MB}}}]}", "", Progress{State: "pulling"},
 		},
 		"no image": {
 			Started, "status: {containerStatuses: [{state: {waiting: {reason: ErrImagePull, message: denied}}}]}", "",
