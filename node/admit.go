@@ -105,6 +105,7 @@ const (
 func (n *Node) watchTokens(ctx context.Context) {
 	defer n.setDoor(false)
 	var closing core.Instant // when the door closes, if no new token comes
+	inviting := false
 	for {
 		expired, next := n.tokens.due(n.now())
 		for _, id := range expired {
@@ -113,9 +114,12 @@ func (n *Node) watchTokens(ctx context.Context) {
 			}
 		}
 		wait := tokensEvery
-		switch {
-		case n.cfg.Introduce && n.tokens.outstanding():
+		if inviting { // until now, however long ago the last look was
 			closing = n.now() + doorLinger
+		}
+		inviting = n.cfg.Introduce && n.tokens.outstanding()
+		switch {
+		case inviting:
 			n.setDoor(true)
 		case n.now() < closing:
 			wait = closing - n.now()

@@ -103,12 +103,16 @@ func (m *memory) breakWith(err error) {
 }
 
 // testMesh adds a door to the mesh in memory; nobody knocks here.
-type testMesh struct{ *p2ptest.Mesh }
+type testMesh struct {
+	*p2ptest.Mesh
+	open *atomic.Bool
+}
 
-func (testMesh) OpenDoor(func(context.Context, cert.JoinRequest) (cert.JoinGrant, error)) error {
+func (m testMesh) OpenDoor(func(context.Context, cert.JoinRequest) (cert.JoinGrant, error)) error {
+	m.open.Store(true)
 	return nil
 }
-func (testMesh) CloseDoor() error                 { return nil }
+func (m testMesh) CloseDoor() error               { m.open.Store(false); return nil }
 func (testMesh) DoorAddrs() []string              { return []string{"/ip4/127.0.0.1/tcp/1"} }
 func (testMesh) SetBlocked(func(p2p.PeerID) bool) {}
 
@@ -240,7 +244,7 @@ func (m *member) up() {
 			m.blocked = blocked
 			mesh := m.c.net.Join(m.id.Peer(), events)
 			mesh.SetMembers(members)
-			return tappedMesh{testMesh{mesh}, m.c.tap}, nil
+			return tappedMesh{testMesh{mesh, new(atomic.Bool)}, m.c.tap}, nil
 		},
 	}
 	if cfg.HostSpare = m.spare; m.spare == nil {
