@@ -15,27 +15,23 @@ fail() {
 	exit 1
 }
 
-files() { find bin lib share -type f; }
+files() { find lib share -type f; }
 
 # The configuration belongs to the machine, so a user's own installation has none.
 system_wide() { [ -n "$root" ] || [ "$(id -u)" = 0 ]; }
 
 systemd_runs() { [ -z "$root" ] && [ -d /run/systemd/system ]; }
 
-# By renaming, so that a running node never starts half a program.
-put() {
-	mode=644
-	[ ! -x "$1" ] || mode=755
-	install -D -m $mode "$1" "$2.new"
-	[ -n "$root" ] || sync "$2.new"
-	mv -f "$2.new" "$2"
-}
-
 add() {
-	for file in $(files); do put "$file" "$root$prefix/$file"; done
+	for file in $(files); do install -D -m 644 "$file" "$root$prefix/$file"; done
+	# By renaming, so that a running node never starts half a program.
+	program=$root$prefix/bin/holon
+	install -D bin/holon "$program.new"
+	sync "$program.new"
+	mv -f "$program.new" "$program"
 	sed -i "s|/usr/bin/holon|$prefix/bin/holon|" "$root$prefix/lib/systemd/system/holon.service"
-	if system_wide && [ ! -e "$root/$config" ]; then put $config "$root/$config"; fi
-	echo "Installed $root$prefix/bin/holon."
+	if system_wide && [ ! -e "$root/$config" ]; then install -D -m 644 $config "$root/$config"; fi
+	echo "Installed $program."
 	systemd_runs || return 0
 	if systemctl --quiet is-active holon; then
 		echo "To restart this machine's node with it: sudo holon update"
@@ -48,7 +44,7 @@ remove() {
 	if systemd_runs && systemctl --quiet is-active holon && systemctl show -p ExecStart holon | grep -qF "path=$prefix/bin/holon "; then
 		fail "the service still runs this program; run 'sudo holon uninstall' first"
 	fi
-	for file in $(files); do rm -f "$root$prefix/$file"; done
+	for file in bin/holon $(files); do rm -f "$root$prefix/$file"; done
 	rm -rf "$root$prefix/share/holon" "$root$prefix/share/doc/holon"
 	if system_wide && cmp -s $config "$root/$config"; then
 		rm "$root/$config"
