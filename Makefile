@@ -98,6 +98,31 @@ $(NODE_CLIENTS)/dist: $(wildcard $(addprefix $(NODE_CLIENTS)/,*.ts *.json eslint
 .PHONY: clients
 clients: bin/kubectl bin/helm bin/kubectl-debian $(NODE_CLIENTS)/dist ## make kubectl, Debian's old one, helm and clients in TypeScript, for the tests
 
+# The console's page. What `make console` writes is committed, so that `make build` needs no npm.
+CONSOLE       := node/web
+CONSOLE_TESTS := testnet/console
+%/node_modules: %/package-lock.json
+	cd $* && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error
+	@touch $@
+
+$(CONSOLE_TESTS)/dist: $(CONSOLE_TESTS)/node_modules $(wildcard $(CONSOLE_TESTS)/*.ts)
+	cd $(CONSOLE_TESTS) && npm run --silent build
+	@touch $@
+
+.PHONY: console lint-console test-console
+console: $(CONSOLE)/node_modules ## format node/web/src and build the console's page from it; needs npm
+	cd $(CONSOLE) && npm run --silent format && npm run --silent build
+
+lint-console: $(CONSOLE)/node_modules $(CONSOLE_TESTS)/node_modules
+	cd $(CONSOLE) && npm run --silent lint
+	cd $(CONSOLE_TESTS) && npm run --silent lint
+
+test-console: DEBIAN := chromium fonts-dejavu-core
+test-console: COMMANDS := chromium npm
+test-console: deps build $(CONSOLE)/node_modules $(CONSOLE_TESTS)/dist ## the console: unit tests, and Chromium on a testnet
+	cd $(CONSOLE) && npm run --silent test
+	cd $(CONSOLE_TESTS) && npm run --silent test
+
 .PHONY: deps
 deps: ## install the Debian packages that the tests and the demo need
 	@if ! command -v dpkg-query >/dev/null; then \
@@ -147,6 +172,7 @@ test-real:
 	cd testnet/kube && go vet ./... && go test -count=1 -timeout 30m ./...
 	cd testnet/clients && go vet ./... && go test -count=1 -timeout 30m -v ./...
 	cd testnet/bench && go vet ./... && go test ./...
+	@$(MAKE) --no-print-directory --assume-old=build test-console
 
 .PHONY: quick
 quick: ## a minute's check while you work: format, vet, the pure packages, a few histories; needs no root
@@ -166,17 +192,17 @@ test-long: needs deps build web ## the same with far more seeds, histories and c
 include packaging/packaging.mk
 
 .PHONY: lint
-lint: ## golangci-lint on every module, tests included
+lint: lint-console ## golangci-lint on every module, tests included; types and eslint of the console
 	for m in . $(MODULES); do (cd $$m && go run $(GOLANGCI) run ./...); done
 
 .PHONY: demo
-demo: deps build web ## five nodes, a power cut, a partition, a heal; tidies up after itself
-	$(SUDO) ./testnet/demo.sh
+demo: deps build web ## five nodes, a power cut, a partition, a heal; UI=1 waits for you to watch it in the console
+	$(SUDO) env UI=$(UI) ./testnet/demo.sh
 
 .PHONY: bench
-bench: DEBIAN := etcd-server dnsmasq-base
-bench: COMMANDS := etcd dnsmasq nginx
-bench: deps build web bin/nginx ## benchmarks of the parts, then of the whole beside etcd and others: docs/benchmarks.md
+bench: DEBIAN := etcd-server dnsmasq-base chromium $(if $(shell command -v npm),,npm)
+bench: COMMANDS := etcd dnsmasq nginx chromium npm
+bench: deps build web bin/nginx $(CONSOLE_TESTS)/dist ## benchmarks of the parts, then of the whole beside etcd and others: docs/benchmarks.md
 	go test $(GOTAGS) -run '^$$' -bench . -benchmem -p 1 $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
 	cd testnet/bench && go test . && go run . -bin ../../bin -manifest ../../examples/web.yaml -out ../../docs/benchmarks.md $(BENCH_FLAGS)
 
@@ -184,3 +210,4 @@ bench: deps build web bin/nginx ## benchmarks of the parts, then of the whole be
 clean: ## remove what the other targets made
 	$(if $(wildcard $(ROOTS)*),$(SUDO) rm -rf --one-file-system $(ROOTS) $(ROOTS).new)
 	rm -rf bin dist $(NODE_CLIENTS)/dist $(NODE_CLIENTS)/node_modules
+	rm -rf $(CONSOLE)/node_modules $(CONSOLE_TESTS)/dist $(CONSOLE_TESTS)/node_modules

@@ -2,6 +2,9 @@ module holon
 
 go 1.26.6
 
+// Some npm packages of the console contain Go files.
+ignore node_modules
+
 require (
 	github.com/cockroachdb/datadriven v1.0.2
 	github.com/compose-spec/compose-go/v2 v2.16.2

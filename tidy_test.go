@@ -95,10 +95,13 @@ var imports = map[string][]string{
 	"node/api/fields":      {"crdt/state/valid"},               // in its test: the defaults that need no word
 	"node/api/kinds":       {"crdt/state", "crdt/state/valid", "node/api/access", "node/api/cache", "node/api/fields", "node/api/rbac"},
 	"node/api/openapi":     {"node/api"}, // in its test: what is served
+	"node/api/view":        {"crdt", "crdt/state", "node/api/cache", "node/api/kinds"},
+	"node/web":             {"node/api/access"}, // how long a session lasts
 	"node/api/owners":      {"crdt/state/schema", "node/api/kinds"},
 	"node/api/encoding":    {"node/api/kinds"},
 	"node/api/openapi/gen": {"node/api", "node/api/openapi"}, // writes its schemas
 	"node/api": {
+		"node/api/view",
 		"crdt", "crdt/seal", // for a Backend of its tests
 		"crdt/state", "crdt/state/valid", "crdt/state/schema", "node/api/cache", "node/api/fields", "node/api/openapi", "node/api/rbac", "node/api/access", "node/api/kinds", "node/api/owners", "node/api/encoding",
 	},
@@ -106,7 +109,7 @@ var imports = map[string][]string{
 	"node/image/auth": {"runtime"}, // of it a data type
 	"node": {
 		"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "scheduler", "node/core", "node/api", "node/api/cache", "node/api/access", "node/api/kinds",
-		"node/network/policy",
+		"node/network/policy", "node/api/view",
 		"node/acme", "node/image", "node/image/auth", "node/ingress", "node/network", "node/network/agent", "node/network/datagram", "node/network/proxy", "node/network/trunk", "p2p", "p2p/cert", "runtime",
 	},
 	"cmd/holon/term":   {},                                                                                // streams and flags
@@ -118,7 +121,9 @@ var imports = map[string][]string{
 	},
 	"cmd/holon/explain": {"cmd/holon/client", "cmd/holon/term", "node/api/openapi"},
 	"cmd/holon/foreign": {"cmd/holon/client", "cmd/holon/local", "cmd/holon/term"},
+	"cmd/holon/ui":      {"cmd/holon/client", "cmd/holon/term", "node/api", "node/api/access", "node/api/view", "node/web"},
 	"cmd/holon/daemon": {
+		"node/web",
 		"cmd/holon/local", "cmd/holon/term", "crdt/badger", "crdt/state", "node", "node/api", "node/api/cache", "node/api/access", "node/core", "p2p", "p2p/cert", "p2p/hostaddr",
 		"cmd/holon/client", "node/network", "node/network/agent", "p2p/libp2p", "p2p/pairing", "p2p/swim", "runtime", "runtime/podman", "runtime/process",
 	},
@@ -134,6 +139,7 @@ var imports = map[string][]string{
 		"cmd/holon/explain", "cmd/holon/foreign",
 		"crdt", "crdt/snapshot", // for the node of its tests
 		"cmd/holon/dist", "cmd/holon/update",
+		"cmd/holon/ui", "node/api/view",
 	},
 
 	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/term", "node/api", "runtime"},

@@ -197,6 +197,8 @@ func (n *Node) release(ctx context.Context, b batch) {
 	for _, e := range b.send {
 		n.send(e)
 	}
+	n.views.noteMembers(b.view)
+	before := n.cfg.Cache.Now()
 	n.project(b.changed, b.derived)
 	n.carrier.tell(b.carry)
 	if b.view != nil {
@@ -206,6 +208,7 @@ func (n *Node) release(ctx context.Context, b batch) {
 	for _, e := range b.why {
 		n.reasons.Store(e.Key, e)
 	}
+	n.views.noteBatch(&b, before, n.cfg.Cache.Now())
 	n.asks.answer(b.acks)
 	for _, o := range b.run {
 		n.execute(ctx, o)

@@ -19,19 +19,26 @@ import (
 func (n *Node) noteConflicts(c core.Change) {
 	if found := state.Conflicts(c.Key, c.Record); len(found) > 0 {
 		n.conflicts.Store(c.Key, found)
-	} else {
-		n.conflicts.Delete(c.Key)
+	} else if _, had := n.conflicts.LoadAndDelete(c.Key); !had {
+		return
 	}
+	n.views.conflicts.Add(1)
 }
 
-// Conflicts lists what is in conflict in this node's replica.
-func (n *Node) Conflicts(context.Context) ([]kinds.ConflictSpec, error) {
+// writers names the members by the IDs under which they write.
+func (n *Node) writers() map[crdt.ReplicaID]string {
 	names := map[crdt.ReplicaID]string{}
 	for _, m := range n.view.Load().Members {
 		if m.Status != nil {
 			names[m.Status.Replica] = m.Name
 		}
 	}
+	return names
+}
+
+// Conflicts lists what is in conflict in this node's replica.
+func (n *Node) Conflicts(context.Context) ([]kinds.ConflictSpec, error) {
+	names := n.writers()
 	version := func(v state.Version) kinds.Version {
 		name, ok := names[v.Replica]
 		if !ok {

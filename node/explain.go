@@ -131,6 +131,7 @@ func (n *Node) Status(context.Context) (api.ClusterStatus, error) {
 	lost := []string{}
 	for _, m := range v.Members {
 		info := api.MemberInfo{Name: m.Name, Peer: string(m.Peer), State: m.State, Since: (n.now() - m.Since).Round(time.Second).String(), Addrs: m.Addrs}
+		info.SinceTime, info.LastHeard = n.views.history.Member(m.Name)
 		if m.Status != nil {
 			info.Runtime, info.Server = m.Status.Runtime, m.Status.Server
 			info.Level = max(m.Status.Level, state.FirstLevel)

@@ -127,6 +127,7 @@ type Node struct {
 	meter     *meter
 	carrier   carrier
 	policies  policies
+	views     views
 
 	evictedOnce sync.Once
 
@@ -187,6 +188,7 @@ func New(cfg Config) (*Node, error) {
 	}
 	n.host.current = cfg.Host
 	n.sayDoubt()
+	n.views.feed.Node, n.views.feed.Sections = cfg.Identity.Name, n.sections()
 	n.projectAll(c.Snapshot())
 	n.view.Store(c.View()) // Blocked is by name, and the mesh starts before the first step
 	return n, nil

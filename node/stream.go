@@ -31,6 +31,7 @@ const (
 	ownEventsProtocol = "/holon/events/1" // of earlier versions: a namespace, and the node's own Events
 	usageProtocol     = "/holon/usage/1"
 	volumesProtocol   = "/holon/volumes/1"
+	reachProtocol     = "/holon/reach/1"
 )
 
 const (
@@ -176,6 +177,7 @@ func (n *Node) serveStreams() {
 	})
 	answerPeers(n, usageProtocol, n.ownUsage)
 	answerPeers(n, volumesProtocol, n.answerVolumes)
+	answerPeers(n, reachProtocol, n.ownReach)
 }
 
 func (n *Node) serveSession(ctx context.Context, from p2p.PeerID, s p2p.Stream) {

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Five nodes, a web server, a power cut, a partition and a heal. `make demo` runs
-# it; RUNTIME=process or RUNTIME=podman chooses what runs the containers.
+# it; RUNTIME=process or RUNTIME=podman chooses what runs the containers. With UI=1
+# it waits for Enter before each fault and each repair, to be watched in the console.
 # Nothing is left behind, also after a failure or Ctrl-C.
 set -euo pipefail
 
@@ -25,6 +26,7 @@ tidy_up() {
   local code=$?
   trap - EXIT
   trap '' INT TERM
+  [ -z "${console:-}" ] || kill "$console" 2>/dev/null || true
   if [ -e "$dir/net/testnet.json" ]; then
     case $code in
       0 | 130 | 143) ;;
@@ -136,6 +138,23 @@ ask_around() {
   echo "$answered of $asked" >"$dir/asked"
 }
 
+# open_console NODE: serve the console until the demo ends, and print its link.
+open_console() {
+  local link
+  mkfifo "$dir/link"
+  holon --context "$1" ui --print --ttl 1h >"$dir/link" 2>"$dir/console.log" & console=$!
+  read -r link <"$dir/link" || fail "the console did not start: $(cat "$dir/console.log")"
+  printf '$ holon --context %s ui --print\n%s\n' "$1" "$link"
+  [ "${UI:-}" = 1 ] || echo "('make demo UI=1' waits for you at each step)"
+}
+
+# pause WHAT: with UI=1, wait for Enter; if there is no input, for long enough to look.
+pause() {
+  [ "${UI:-}" = 1 ] || return 0
+  printf '\n>> Press Enter to %s. ' "$1"
+  read -r || sleep 20
+}
+
 scheduler_of_web() { holon why deploy/web -o json | sed -n 's/^ *"scheduler": "\(.*\)",$/\1/p'; }
 
 # ---------------------------------------------------------------------------
@@ -165,11 +184,16 @@ run --context n3 scale deploy/web --replicas "$scaled"
 wait_pages n3 "$scaled"
 figure "from $first to $scaled replicas, all serving" "$(seconds_since "$at") s"
 
-title "Power cut of the node that schedules web"
 victim=$(scheduler_of_web)
 [ -n "$victim" ] || fail "nobody schedules web"
 witness=n1
 [ "$victim" != n1 ] || witness=n2
+
+title "Watch it in the console"
+open_console "$witness"
+pause "cut the power of $victim"
+
+title "Power cut of the node that schedules web"
 lost=$(ready_pods "$witness" | awk -v n="$victim" '$3 == n' | wc -l)
 echo "$victim schedules web and runs $lost of its pods"
 at=$(now)
@@ -184,12 +208,14 @@ figure "pages through the other four nodes meanwhile" "$(cat "$dir/asked")"
 figure "power cut of $victim, until $scaled replicas serve again" "$took s"
 run --context "$witness" get pods -o wide
 run --context "$witness" why deploy/web | sed -n '1,4p'
+pause "start $victim again"
 echo
 at=$(now)
 run testnet start "$victim" --dir "$dir/net"
 for n in n1 n2 n3 n4 n5; do wait_pages "$n" "$scaled" only; done
 figure "$victim is back, exactly $scaled replicas in all views" "$(seconds_since "$at") s"
 
+pause "cut the cluster in two"
 title "The cluster is cut in two, and both sides are edited"
 ready_pods n1 >"$dir/pods-before"
 pages <"$dir/pods-before" >"$dir/pages-before"
@@ -198,6 +224,8 @@ run --context n1 scale deploy/web --replicas "$final"
 run --context n4 label deploy/web edited-by=the-small-side
 run --context n2 patch configmap web --patch '{"data":{"colour":"blue"}}'
 run --context n5 patch configmap web --patch '{"data":{"size":"large"}}'
+run --context n3 patch configmap web --patch '{"data":{"greeting":"hello"}}'
+run --context n4 patch configmap web --patch '{"data":{"greeting":"ahoy"}}'
 at=$(now)
 wait_pages n1 "$final"
 wait_pages n4 "$scaled"
@@ -205,6 +233,7 @@ echo "each side serves all it wants by itself (a replica may run on both):"
 echo "  n1,n2,n3: $(ready_pods n1 | wc -l) replicas serve   n4,n5: $(ready_pods n4 | wc -l) replicas serve"
 figure "after the cut, until each side serves by itself" "$(seconds_since "$at") s"
 
+pause "heal the cut"
 title "Heal"
 at=$(now)
 run testnet heal --dir "$dir/net"
@@ -217,6 +246,7 @@ for n in n1 n2 n3 n4 n5; do wait_pages "$n" "$final" only; done
 figure "after the heal, until exactly $final replicas everywhere" "$(seconds_since "$at") s"
 run get deploy web --show-labels
 run get configmap web -o 'jsonpath=colour: {.data.colour}, size: {.data.size}{"\n"}'
+run conflicts
 run get pods -o wide
 ready_pods n1 >"$dir/pods-after"
 pages <"$dir/pods-after" >"$dir/pages-after"
@@ -224,6 +254,7 @@ restarted=$(comm -23 "$dir/pods-before" "$dir/pods-after")$(comm -23 "$dir/pages
 [ -z "$restarted" ] || fail "these pods did not live on from before the cut: $restarted"
 figure "pods that ran on through cut and heal, not restarted" "$(wc -l <"$dir/pods-before") of $scaled"
 
+pause "tidy up; until then you can settle the conflict in the console"
 title "Tidying up"
 holon testnet down --dir "$dir/net"
 total=$(seconds_since "$began")

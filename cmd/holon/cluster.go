@@ -15,6 +15,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/node/api"
+	"holon/node/api/view"
 )
 
 const (
@@ -26,6 +27,7 @@ const (
 
 func newStatusCommand(a *app) *cobra.Command {
 	var output string
+	var watch, all, full bool
 	c := &cobra.Command{
 		Use: "status",
 		Example: `  holon status
@@ -38,21 +40,20 @@ another node and compare.
 ` + glossary,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := a.Connect()
-			if err != nil {
-				return err
+			switch {
+			case all && (watch || full):
+				return term.Usagef("--all-nodes cannot be used with --watch or --full")
+			case all:
+				return show(cmd.Context(), a, client.StatusPath+"/all", output, false, printReach)
+			case full:
+				return show[view.Frame](cmd.Context(), a, client.GroupPath+"/view", cmp.Or(output, "json"), watch, nil)
 			}
-			var s api.ClusterStatus
-			if err := c.Get(cmd.Context(), client.StatusPath, nil, &s); err != nil {
-				return err
-			}
-			if output != "" {
-				return term.Print(a.Out, output, s)
-			}
-			printClusterStatus(a.Out, s)
-			return nil
+			return show(cmd.Context(), a, client.StatusPath, output, watch, printClusterStatus)
 		},
 	}
+	c.Flags().BoolVarP(&watch, "watch", "w", false, "keep running and print each change")
+	c.Flags().BoolVar(&all, "all-nodes", false, "ask every node whom it reaches")
+	c.Flags().BoolVar(&full, "full", false, "print the whole view that the console shows, as JSON")
 	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }
@@ -114,6 +115,7 @@ you to confirm.`,
 
 func newWhyCommand(a *app) *cobra.Command {
 	var output string
+	var all bool
 	c := &cobra.Command{
 		Use:   "why KIND/NAME",
 		Short: "Explain where pods run, or why they do not",
@@ -125,9 +127,17 @@ For a Service, show which pods get its connections.
   holon why pod web-6d4cf56db6-x7k2p -o json
   holon --context n3 why deploy/web     # as n3 sees it
   holon why service/web                 # who gets connections, and who does not`,
-		Args:              client.OneTargetArg,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if all {
+				return term.NoArgs(cmd, args)
+			}
+			return client.OneTargetArg(cmd, args)
+		},
 		ValidArgsFunction: a.CompleteTargets,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if all {
+				return show(cmd.Context(), a, client.GroupPath+"/why", output, false, printWhyList)
+			}
 			c, err := a.Connect()
 			if err != nil {
 				return err
@@ -147,6 +157,7 @@ For a Service, show which pods get its connections.
 			return nil
 		},
 	}
+	c.Flags().BoolVar(&all, "all", false, "explain all workloads of all namespaces")
 	term.AddTableFlag(c, &output, "json", "yaml")
 	return c
 }

@@ -14,6 +14,7 @@ import (
 	"holon/cmd/holon/snapshot"
 	"holon/cmd/holon/term"
 	"holon/cmd/holon/testnet"
+	"holon/cmd/holon/ui"
 	"holon/cmd/holon/update"
 )
 
@@ -104,7 +105,7 @@ func newRootCommand(a *app) *cobra.Command {
 		newRolloutCommand(a), newWaitCommand(a), newComposeCommand(a))
 	addGrouped(root, groupWorkloads, newRunCommand(a), newEditCommand(a), newDiffCommand(a), newSetCommand(a), newRestartCommand(a),
 		newCopyCommand(a), newPortForwardCommand(a), explain.NewCommand(&a.App))
-	addGrouped(root, groupCluster, newStatusCommand(a), newWhyCommand(a), newEventsCommand(a), newTopCommand(a),
+	addGrouped(root, groupCluster, newStatusCommand(a), ui.NewCommand(&a.App), newWhyCommand(a), newEventsCommand(a), newTopCommand(a),
 		newCordonCommand(a), newDrainCommand(a), newUncordonCommand(a), newRebalanceCommand(a), newWhatIfCommand(a),
 		newImageCommand(a), newVolumeCommand(a), snapshot.NewCommand(&a.App), newSecretsCommand(a),
 		newConflictsCommand(a), newCompactCommand(a), newSyncCommand(a))

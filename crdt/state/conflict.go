@@ -60,7 +60,7 @@ func Conflicts(key Key, rec *crdt.Record) []Conflict {
 		switch {
 		case strings.HasPrefix(path, conflictPrefix) && g.Value != nil:
 			found = append(found, objectConflict(path, live, g.Value, g.Stamp.Replica))
-		case len(g.Siblings) > 0 && usersWrite(path):
+		case len(g.Siblings) > 0 && UsersWrite(path):
 			found = append(found, fieldConflict(live, path, g))
 		}
 	}
@@ -79,8 +79,8 @@ func Conflicts(key Key, rec *crdt.Record) []Conflict {
 // Decided reports whether somebody has to decide what two sides wrote under a key.
 func Decided(key Key) bool { return !Look(key.Resource()).LastWins }
 
-// usersWrite reports whether a register is a field that users decide.
-func usersWrite(path string) bool {
+// UsersWrite reports whether a register is a field that users decide.
+func UsersWrite(path string) bool {
 	if Hidden(path) || strings.HasSuffix(path, orderSuffix) {
 		return false
 	}
@@ -226,7 +226,7 @@ func LostEdits(live, dead *crdt.Record, uid crdt.UID) []Conflict {
 	}
 	var lost []Conflict
 	for path, g := range o.Registers {
-		if usersWrite(path) && g.Dot.Counter > dead.Vector[g.Dot.Replica] {
+		if UsersWrite(path) && g.Dot.Counter > dead.Vector[g.Dot.Replica] {
 			lost = append(lost, Conflict{
 				Path: path, Field: FieldName(path), Winner: Version{Replica: tomb.Dead.Stamp.Replica}, Losers: []Version{{g.Value, g.Stamp.Replica}},
 			})

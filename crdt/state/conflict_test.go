@@ -34,7 +34,7 @@ func TestConflictsAreWhatBothSidesWroteDifferently(t *testing.T) {
 		here, there := Diff(base, mine), Diff(base, theirs)
 		for path := range here {
 			_, both := there[path]
-			want := both && !same(here[path], there[path]) && usersWrite(path)
+			want := both && !same(here[path], there[path]) && UsersWrite(path)
 			c, is := found[path]
 			if is != want {
 				t.Fatalf("%s: conflict %v, want %v: %s and %s", path, is, want, here[path], there[path])
@@ -70,7 +70,7 @@ func TestWhatIsNeverInConflict(t *testing.T) {
 		`/metadata/managedFields/[manager="a"]`: false, "/metadata/generation": false, "/metadata/resourceVersion": false,
 		"/metadata/creationTimestamp": false, "/metadata/annotations/kubectl.kubernetes.io~1last-applied-configuration": false,
 	} {
-		if usersWrite(path) != want {
+		if UsersWrite(path) != want {
 			t.Errorf("%s: %v", path, !want)
 		}
 	}

@@ -23,7 +23,7 @@ func Versions(key Key, rec *crdt.Record) []map[string]any {
 	}
 	add(live)
 	for _, path := range sortedPaths(live) {
-		if g := live.Registers[path]; usersWrite(path) {
+		if g := live.Registers[path]; UsersWrite(path) {
 			for _, lost := range g.Siblings {
 				add(withRegister(live, path, crdt.Register{Write: lost.Write, Value: lost.Value}))
 			}

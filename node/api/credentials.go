@@ -1,14 +1,18 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/node/api/access"
+	"holon/node/api/kinds"
 	"holon/node/api/rbac"
 )
 
@@ -41,5 +45,48 @@ func (s *Server) createCredential(w http.ResponseWriter, r *http.Request) error 
 	}
 	s.log.Info("credential issued", "user", c.User, "groups", c.Groups, "serial", c.Serial, "expires", c.Expires, "token", ask.Token, "by", access.NameOf(r.Context()))
 	writeJSON(w, r, http.StatusCreated, c)
+	return nil
+}
+
+// LinkRequest asks for a link to the console of a node; without a name, of the one that is asked.
+type LinkRequest struct {
+	Node       string `json:"node,omitempty"`
+	TTLSeconds int32  `json:"ttlSeconds,omitempty"`
+}
+
+// Link opens one session in the console, with the rights of the user who asked for it.
+type Link struct {
+	URL     string    `json:"url"`
+	Expires time.Time `json:"expires"`
+}
+
+func (s *Server) createLink(w http.ResponseWriter, r *http.Request) error {
+	ask := LinkRequest{TTLSeconds: int32(access.LinkLife / time.Second)}
+	if err := readAsk(w, r, &ask); err != nil {
+		return err
+	}
+	status, err := s.config.Backend.Status(r.Context())
+	if err != nil {
+		return ofBackend(err, holonResource("links"), "")
+	}
+	user, node := access.UserOf(r.Context()), cmp.Or(ask.Node, status.Node)
+	if node != status.Node { // the link tells that node's address
+		if err := s.access.Allows(user, rbac.Request{Verb: "get", Group: kinds.HolonGroup, Resource: "status"}); err != nil {
+			return err
+		}
+	}
+	server, err := status.ServerOf(node)
+	if err != nil {
+		return apierrors.NewBadRequest(err.Error())
+	}
+	token, expires, err := s.issuer.Link(user, node, time.Duration(ask.TTLSeconds)*time.Second)
+	switch {
+	case errors.Is(err, ErrInvalid):
+		return apierrors.NewBadRequest(strings.TrimPrefix(err.Error(), ErrInvalid.Error()+": "))
+	case err != nil:
+		return apierrors.NewServiceUnavailable(err.Error())
+	}
+	s.log.Info("console link issued", "user", user.Name, "for", node, "expires", access.Shown(expires))
+	writeJSON(w, r, http.StatusCreated, Link{URL: server + "/#link=" + token, Expires: expires})
 	return nil
 }

@@ -67,6 +67,10 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer s.requests.end()
+	if s.config.Console != nil && r.TLS != nil && s.config.Console.Claims(r) && s.checkHost(r) == nil {
+		s.serveConsole(w, r)
+		return
+	}
 	withoutLastSlash(r.URL)
 	seen := &statusRecorder{ResponseWriter: w}
 	start := time.Now()
@@ -122,6 +126,14 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s.noteStaleness(seen, r)
 	s.handler.ServeHTTP(seen, r.WithContext(ctx))
+}
+
+// serveConsole ends the console's streams from other nodes when the server closes.
+func (s *Server) serveConsole(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	defer context.AfterFunc(s.life, cancel)()
+	s.config.Console.ServeHTTP(w, r.WithContext(ctx))
 }
 
 // withoutLastSlash makes one path of the two spellings that clients have for a place: those

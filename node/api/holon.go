@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -69,7 +70,11 @@ type Progress struct {
 
 // holonRoutes serve what Kubernetes has no words for:
 //
-//	GET    status
+//	GET    status          GET status?watch=1   the latter in JSON lines
+//	GET    status/all                      a view.ReachList
+//	GET    view            GET view?watch=1     a view.Frame, or lines of them
+//	POST   links                           a LinkRequest; answers a Link
+//	GET    why                             a view.WhyList
 //	GET    why/RESOURCE/NAMESPACE/NAME     NAMESPACE "-" for none
 //	POST   conflicts/RESOURCE/NAMESPACE/NAME    a Settlement
 //	POST   compact/RESOURCE/NAMESPACE/NAME      a Compaction
@@ -115,6 +120,12 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 	handle("POST "+holonPath+"sync/confirm", s.withProgress(s.config.Backend.ConfirmSync))
 	handle("POST "+holonPath+"leave", s.withProgress(s.config.Backend.Leave))
 	handle("POST "+holonPath+"evict/{name}", s.evictMember)
+	handle("POST "+holonPath+"links", s.createLink)
+	if s.config.Viewer != nil {
+		handle("GET "+holonPath+"view", s.serveView)
+		handle("GET "+holonPath+"status/all", s.statusOfAll)
+		handle("GET "+holonPath+"why", s.whyAll)
+	}
 }
 
 // holonResources are what discovery shows of the group: clients take a group
@@ -133,6 +144,10 @@ func holonResource(name string) schema.GroupResource {
 }
 
 func (s *Server) clusterStatus(w http.ResponseWriter, r *http.Request) error {
+	if isTrue(r, "watch") && s.config.Viewer != nil {
+		s.watchStatus(w, r)
+		return nil
+	}
 	status, err := s.config.Backend.Status(r.Context())
 	if err != nil {
 		return ofBackend(err, holonResource("status"), "")
@@ -285,6 +300,16 @@ type ClusterStatus struct {
 	ServicePath string `json:"servicePath,omitempty"`
 }
 
+// ServerOf is the URL of a member's API.
+func (s *ClusterStatus) ServerOf(node string) (string, error) {
+	for _, m := range s.Members {
+		if m.Name == node && m.State != "left" && strings.HasPrefix(m.Server, "https://") {
+			return m.Server, nil
+		}
+	}
+	return "", fmt.Errorf("no address is known for a member named %q: see 'holon status'", node)
+}
+
 // MemberEviction says how a membership ends. Gone: only if the node is out of reach. Force: it
 // counts no more for a majority at once, though those who are left may be too few to say so.
 type MemberEviction struct {
@@ -302,6 +327,9 @@ type MemberInfo struct {
 	Server  string   `json:"server,omitempty"`
 	Addrs   []string `json:"addrs,omitempty"`
 	Level   int      `json:"level,omitempty"` // what it understands, see state.Level; 0: not heard from
+	// SinceTime is Since by this node's clock. LastHeard is when the member stopped answering, if it has.
+	SinceTime time.Time `json:"sinceTime,omitzero"`
+	LastHeard time.Time `json:"lastHeard,omitzero"`
 }
 
 // TokenInfo describes a join token without its secret.

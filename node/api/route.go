@@ -120,6 +120,9 @@ func lasts(r *http.Request, t *target) bool {
 		return isTrue(r, "watch") || slices.Contains(lasting, t.sub)
 	}
 	path := r.URL.Path
+	if path == holonPath+"status" || path == holonPath+"view" {
+		return isTrue(r, "watch")
+	}
 	return path == holonPath+"drain" || path == holonPath+"leave" || path == holonPath+"snapshot" ||
 		r.Method == http.MethodPost && strings.HasPrefix(path, holonPath+"images") || strings.HasPrefix(path, "/testnet/")
 }

@@ -51,6 +51,15 @@ type Config struct {
 	// Review returns advice on an object of a resource that somebody writes, to be
 	// sent as warnings: what this node's runtime will ignore. May be nil.
 	Review func(resource string, value map[string]any) []string
+	// Viewer serves the node's whole view, and Console the page that shows it. Either may be nil.
+	Viewer  Viewer
+	Console Console
+}
+
+// Console shares the API's port. It lets browsers in by itself, and calls the API with their users' credentials.
+type Console interface {
+	http.Handler
+	Claims(*http.Request) bool
 }
 
 // Server answers the Kubernetes API for one node.
@@ -171,6 +180,9 @@ func listenSocket(path string) (net.Listener, error) {
 	}
 	return l, nil
 }
+
+// Handler answers a request that came in on one of the server's own connections, with all checks.
+func (s *Server) Handler() http.Handler { return s.http.Handler }
 
 // Addr is the TCP address that is listened on, with the port the system chose; nil without one.
 func (s *Server) Addr() net.Addr {

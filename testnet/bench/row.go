@@ -42,6 +42,7 @@ var rows = []row{
 	{"API", "the Kubernetes API of one node that shows the objects of a hundred, over TLS and HTTP/2", kubernetesAPI},
 	{"start", "until a testnet is Ready", startTimes},
 	{"replace", "from a power cut or a dead container to the last served page", replacements},
+	{"console", "the page in headless Chromium, without a GPU", console},
 	{"size", "of the program", programSize},
 }
 

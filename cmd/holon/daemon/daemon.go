@@ -203,6 +203,7 @@ func (d *daemon) newAPI(cache *cache.Cache) error {
 	config := api.Config{
 		Backend: d.node, Cache: cache, Logger: d.log, CA: ca, Hosts: d.certificateHosts(*d.addresses.Load()), ServiceAddress: d.place.API(),
 		Listen: d.options.apiListen, SocketPath: filepath.Join(d.options.dataDir, local.SocketName),
+		Viewer: d.node, Console: d.newConsole(ca),
 	}
 	if d.options.runtime == "process" {
 		config.Review = reviewForProcesses

@@ -28,14 +28,15 @@ const apiAudience = "https://kubernetes.default.svc"
 // claims are what a token says (RFC 7519), of a user, or of a ServiceAccount as Kubernetes
 // writes it. Who signs them is a member, so they are believed.
 type claims struct {
-	Issuer   string   `json:"iss"`
-	Subject  string   `json:"sub"`
-	Audience []string `json:"aud"`
-	IssuedAt int64    `json:"iat,omitempty"`
-	Expires  int64    `json:"exp,omitempty"` // 0: never
-	Serial   string   `json:"jti"`           // as of a certificate, see Revocation
-	Groups   []string `json:"groups,omitempty"`
-	Account  *Bound   `json:"kubernetes.io,omitempty"`
+	Issuer   string     `json:"iss"`
+	Subject  string     `json:"sub"`
+	Audience []string   `json:"aud"`
+	IssuedAt int64      `json:"iat,omitempty"`
+	Expires  int64      `json:"exp,omitempty"` // 0: never
+	Serial   string     `json:"jti"`           // as of a certificate, see Revocation
+	Groups   []string   `json:"groups,omitempty"`
+	Account  *Bound     `json:"kubernetes.io,omitempty"`
+	Link     *linkClaim `json:"link,omitempty"`
 }
 
 // Bound are the objects that a ServiceAccount's token is bound to: it is good as long as they

@@ -77,6 +77,9 @@ func concat(lists ...[]rbacv1.PolicyRule) (all []rbacv1.PolicyRule) {
 var BasicRules = []rbacv1.PolicyRule{
 	{Verbs: []string{"create"}, APIGroups: []string{"authorization.k8s.io"}, Resources: []string{"selfsubjectaccessreviews", "selfsubjectrulesreviews"}},
 	{Verbs: []string{"create"}, APIGroups: []string{"authentication.k8s.io"}, Resources: []string{"selfsubjectreviews"}},
+	// A link passes on the rights of its maker, and a view has only what other rights let its reader see.
+	{Verbs: []string{"create"}, APIGroups: []string{"holon.dev"}, Resources: []string{"links"}},
+	{Verbs: []string{"get"}, APIGroups: []string{"holon.dev"}, Resources: []string{"view"}},
 	{Verbs: []string{"get"}, NonResourceURLs: []string{
 		"/", "/api", "/api/*", "/apis", "/apis/*", "/openapi", "/openapi/*", "/version", "/version/*", "/healthz", "/livez", "/readyz",
 	}},

@@ -1,0 +1,65 @@
+// The frame around every page.
+import type { FunctionComponent } from "preact";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useFeeds } from "./api/feed";
+import { home } from "./api/http";
+import { pages, parseRoute } from "./model/route";
+import type { Page } from "./model/route";
+import { Bar, NoAnswer } from "./parts/bar";
+import { Changes } from "./parts/changes";
+import type { PageProps } from "./parts/common";
+import { Footer, Header } from "./parts/header";
+import { SignedOut } from "./parts/signed-out";
+import { Compare } from "./views/compare";
+import { Conflicts } from "./views/conflicts";
+import { Data } from "./views/data";
+import { Islands } from "./views/islands";
+import { Rehearsal } from "./views/rehearsal";
+import { Services } from "./views/services";
+import { Timeline } from "./views/timeline";
+import { Why } from "./views/why";
+
+const components: Record<Page, FunctionComponent<PageProps>> = {
+  islands: Islands,
+  why: Why,
+  conflicts: Conflicts,
+  services: Services,
+  compare: Compare,
+  timeline: Timeline,
+  rehearsal: Rehearsal,
+  data: Data,
+};
+
+export function App({ writable }: { writable: boolean }) {
+  const [route, setRoute] = useState(() => parseRoute(location.hash));
+  const [{ view, failure } = {}] = useFeeds([route.as ?? home]);
+  const main = useRef<HTMLElement>(null);
+  useLayoutEffect(() => {
+    const follow = () => {
+      const next = parseRoute(location.hash);
+      if (next.page !== route.page || (next.page === "why" && next.of !== route.of)) {
+        main.current?.focus({ preventScroll: true });
+        scrollTo(0, 0);
+      }
+      setRoute(next);
+    };
+    addEventListener("hashchange", follow);
+    return () => removeEventListener("hashchange", follow);
+  }, [route]);
+  useEffect(() => {
+    document.title = [pages[route.page], view?.node, "holon"].filter(Boolean).join(" · ");
+  }, [route.page, view?.node]);
+
+  if (failure?.signedOut) return <SignedOut why={failure.message} />;
+  const Content = components[route.page];
+  return (
+    <Changes writable={writable}>
+      <Header view={view} route={route} skip={() => main.current?.focus()} />
+      {view && <Bar view={view} route={route} failure={failure} />}
+      <main ref={main} tabIndex={-1} class={view && failure ? "stale" : ""}>
+        {view ? <Content key={view.node} view={view} route={route} /> : <NoAnswer route={route} failure={failure} />}
+      </main>
+      <Footer />
+    </Changes>
+  );
+}

@@ -1,0 +1,217 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { compare, contrast } from "./compare";
+import { holdings } from "./data";
+import { divergences } from "./edits";
+import { locate } from "./field";
+import { brokenLinks, chooseWitnesses, doubledOn, islandsOf, namesOf } from "./islands";
+import { formatRoute, parseRoute } from "./route";
+import { indexOf, search } from "./search";
+import { entrancesOf, leftOut } from "./services";
+import { happenings, lanesOf } from "./timeline";
+import { applyFrame, keyOf, localTime } from "./view";
+import type { Edit, Frame, Member, Pod, View } from "./view";
+import { ranges } from "./words";
+
+const at = (seconds: number) => new Date(seconds * 1000).toISOString();
+const web = { kind: "Deployment", resource: "deployments.apps", namespace: "default", name: "web" };
+const nodes = ["n1", "n2", "n10"];
+const numbered = <T>(items: T[]) => Object.fromEntries(items.entries());
+const changed = (view: View, sections: Frame["sections"]) =>
+  applyFrame(view, { answeredBy: view.node, time: at(0), sections }, 0);
+
+function pod(slot: number, node: string, lost = false): Pod {
+  const state = { phase: "Running", ready: !lost, reason: lost ? "NodeUnreachable" : undefined, restarts: 0 };
+  const spec = { cpuMillis: 0, memoryBytes: 0, containers: [], labels: { app: "web" } };
+  return { namespace: "default", name: `web-${slot}-${node}`, workload: keyOf(web), slot, node, ...state, ...spec };
+}
+
+/** Each node is home to one slot, and the view's own node stands in for those that it lost at second 100. */
+function viewOf(node: string, ...lost: string[]): View {
+  const slots = nodes.map((home, index) => ({ index, home, standIn: lost.includes(home) ? node : undefined }));
+  const member = (name: string): Member => ({
+    name,
+    cpuMillis: 0,
+    memoryBytes: 0,
+    ...(lost.includes(name) ? { state: "unreachable", lastHeard: at(100) } : { state: "alive" }),
+  });
+  const sections = {
+    status: {
+      cluster: { cluster: "c", majorityView: lost.length < 2, counted: 3, reached: 3 - lost.length, records: 0, sentences: [] },
+    },
+    members: Object.fromEntries(nodes.map((name) => [name, member(name)])),
+    workloads: { [keyOf(web)]: { ...web, scheduler: "n1", standbys: [], slots } },
+    pods: numbered(slots.flatMap((s) => [pod(s.index, s.home, !!s.standIn), ...(s.standIn ? [pod(s.index, node)] : [])])),
+  };
+  return applyFrame(undefined, { answeredBy: node, time: at(105), sections }, 5000);
+}
+
+function edit(node: string, seconds: number, field: string, value?: string): Edit {
+  return { ...web, action: field ? "changed" : "deleted", field, value, node, write: `${node}:${seconds}`, seen: at(seconds) };
+}
+
+const [large, small] = [viewOf("n1", "n10"), viewOf("n10", "n1", "n2")];
+
+void test("a frame replaces only what it names, and times follow the browser's clock", () => {
+  const next = changed(large, { pods: { 0: null } });
+  assert.deepEqual([large.pods.size, next.pods.size], [4, 3]);
+  assert.equal(next.members, large.members);
+  assert.equal(localTime(next, at(100)), 0);
+});
+
+void test("without a witness the other side is silent, and its pods only perhaps doubled", () => {
+  const islands = islandsOf(large, []);
+  assert.deepEqual(islands.map(namesOf), [["n1", "n2"], ["n10"]]);
+  assert.deepEqual(
+    islands.flatMap((i) => i.hosts.flatMap((h) => h.blocks.map((b) => b.role))),
+    ["home", "stand-in", "home", "unheard"],
+  );
+  assert.deepEqual(doubledOn(islands), { surely: [], perhaps: [{ workload: keyOf(web), slots: [2] }] });
+});
+
+void test("a witness speaks for its island", () => {
+  const islands = islandsOf(small, [large]);
+  assert.deepEqual(
+    islands.map((i) => i.majority),
+    [false, true],
+  );
+  assert.deepEqual(doubledOn(islands), { surely: [{ workload: keyOf(web), slots: [0, 1, 2] }], perhaps: [] });
+});
+
+void test("a node that both sides reach is drawn once, and can tell of the broken link", () => {
+  assert.deepEqual(islandsOf(large, [viewOf("n10", "n1")]).map(namesOf), [["n1", "n2"], ["n10"]]);
+  const answers = [{ node: "n1", unreachable: ["n10"] }];
+  assert.deepEqual(brokenLinks(viewOf("n2"), answers), answers);
+  assert.deepEqual(brokenLinks(large, answers), []);
+});
+
+void test("one witness is asked for each island, and the next only if that one fails", () => {
+  assert.deepEqual(
+    chooseWitnesses(viewOf("n1"), () => undefined),
+    [],
+  );
+  assert.deepEqual(
+    chooseWitnesses(small, () => undefined),
+    ["n1"],
+  );
+  assert.deepEqual(
+    chooseWitnesses(small, () => large),
+    ["n1"],
+  );
+  assert.deepEqual(
+    chooseWitnesses(small, () => "failed"),
+    ["n1", "n2"],
+  );
+});
+
+void test("edits that one side lacks are told with what the heal makes of them", () => {
+  const outcomes = (ours: Edit[], theirs: Edit[]) =>
+    divergences([changed(large, { edits: numbered(ours) }), changed(small, { edits: numbered(theirs) })]).map(
+      (row) => row.outcome,
+    );
+  const [shared, ours] = [edit("n1", 99, "a", "0"), edit("n1", 101, "a", "1")];
+  assert.deepEqual(outcomes([edit("n1", 1, "old", "0"), shared], [shared]), []);
+  assert.deepEqual(outcomes([ours], [edit("n10", 102, "a", "2")]), ["conflict"]);
+  assert.deepEqual(outcomes([ours, edit("n2", 103, "a", "2")], [edit("n10", 102, "a", "2")]), ["merges"]);
+  assert.deepEqual(outcomes([ours], [edit("n10", 102, "b", "2")]), ["merges", "merges"]);
+  assert.deepEqual(outcomes([edit("n1", 101, "secret")], [edit("n10", 102, "secret")]), ["unsure"]);
+  assert.deepEqual(outcomes([ours], [edit("n10", 102, "")]), ["deleted", "deleted"]);
+});
+
+void test("edits count neither between nodes in reach of each other, nor from an earlier split", () => {
+  const edited = changed(large, { edits: numbered([edit("n1", 90, "a", "1")]) });
+  assert.equal(divergences([edited, small]).length, 1);
+  assert.deepEqual(divergences([edited, viewOf("n2", "n10")]), []);
+  assert.deepEqual(
+    divergences([changed(edited, { spans: numbered([{ node: "n10", from: at(80), until: at(95) }]) }), small]),
+    [],
+  );
+});
+
+void test("a comparison has only what differs", () => {
+  assert.deepEqual(contrast("runs on n1 now", "runs on n2 and n3 now"), ["runs on ", "n1", " now"]);
+  assert.deepEqual(compare(viewOf("n1"), viewOf("n2")), []);
+  const [members, pods] = compare(large, viewOf("n2"));
+  assert.deepEqual(members?.differences, [{ subject: "n10", left: "unreachable", right: "alive" }]);
+  assert.deepEqual(
+    pods?.differences.map((d) => d.right),
+    [undefined, "Ready on n10"],
+  );
+});
+
+void test("the timeline ends a split with a merge, stacks stand-ins and knows a rollout", () => {
+  const standIn = { node: "n1", workload: web, from: at(11) };
+  const spans = numbered([
+    { node: "n2", from: at(1), until: at(2) },
+    { node: "n10", from: at(10), until: at(20) },
+    standIn,
+    standIn,
+  ]);
+  const view = changed(large, { spans, edits: numbered([edit("n2", 30, "spec.template.spec.x", "1")]) });
+  const lanes = lanesOf(view, happenings(view, [], 15_000), 1000);
+  assert.deepEqual(
+    lanes.map((lane) => lane.items.map((i) => `${i.kind} ${i.row}`).join()),
+    ["stand-in 0,stand-in 1", "rollout 0", "split 0,merge 0"],
+  );
+});
+
+void test("a Service says why it leaves a pod out, and links only to plain hosts", () => {
+  const service = { ...web, spec: { selector: { app: "web" } } };
+  const endpoints = ["web-0-n1", "web-1-n2", "web-2-n1"].map((name) => ({ addresses: [], targetRef: { name } }));
+  const http = { paths: [{ backend: { service: web } }] };
+  const view = changed(large, {
+    endpointSlices: numbered([{ ...web, labels: { "kubernetes.io/service-name": "web" }, endpoints }]),
+    ingresses: numbered([
+      {
+        ...web,
+        spec: { tls: [{ hosts: ["*.example"] }], rules: ["a.example", "*.example", "a@b"].map((host) => ({ host, http })) },
+      },
+    ]),
+  });
+  assert.deepEqual(
+    leftOut(view, service).map(({ why }) => why),
+    ["its node is out of reach"],
+  );
+  assert.deepEqual(
+    entrancesOf(view, service).map(({ url }) => url),
+    ["https://a.example/", undefined, undefined],
+  );
+});
+
+void test("data with the fewest copies comes first", () => {
+  const found = holdings(
+    large,
+    [{ node: "n9", volume: "v", state: "lost", bytes: -1 }],
+    [{ id: "i", names: null, size: 1, nodes: ["n1"] }],
+  );
+  assert.deepEqual(
+    found.map((h) => `${h.kind} ${h.nodes.length}`),
+    ["Volume 0", "Image 1", "State 2"],
+  );
+});
+
+void test("a field is found by its name, or not at all", () => {
+  const object = {
+    labels: { "a.io/b": "x" },
+    ports: [
+      { port: 53, protocol: "TCP" },
+      { port: 53, protocol: "UDP" },
+    ],
+  };
+  assert.deepEqual(locate(object, "labels[a.io/b]"), { parent: object.labels, key: "a.io/b" });
+  assert.equal(locate(object, "ports[port=53,protocol=UDP].name")?.parent, object.ports[1]);
+  for (const field of ["ports[port=53]", "spec.replicas", "__proto__.x", "constructor.prototype"])
+    assert.equal(locate(object, field), undefined);
+});
+
+void test("search, routes and ranges", () => {
+  assert.deepEqual(
+    search(indexOf(large), "APP=web n10").map((hit) => hit.name),
+    ["web-2-n10"],
+  );
+  assert.equal(search(indexOf(large), "n1")[0]?.kind, "Node");
+  const route = { page: "why", as: "n2", of: keyOf(web), pod: "a&b?" } as const;
+  assert.deepEqual(parseRoute(formatRoute(route)), route);
+  assert.equal(parseRoute("#constructor").page, "islands");
+  assert.equal(ranges([10, 0, 2, 1]), "#0–2, #10");
+});

@@ -1,0 +1,54 @@
+// Finds anything in a view by parts of its name, kind, labels or state.
+import { pages } from "./route";
+import type { Page, Route } from "./route";
+import { entrancesOf } from "./services";
+import { all, keyOf } from "./view";
+import type { Named, View } from "./view";
+import { nameOf, plural, podState } from "./words";
+
+export interface Hit {
+  kind: string;
+  name: string;
+  detail: string;
+  route: Route;
+  words: string;
+}
+
+const hitsMax = 30;
+
+function hit(kind: string, name: string, detail: string, route: Route, labels?: Named["labels"]): Hit {
+  const words = [kind, name, detail, ...Object.entries(labels ?? {}).map((label) => label.join("="))].join(" ").toLowerCase();
+  return { kind, name, detail, route, words };
+}
+
+export function indexOf(view: View): Hit[] {
+  return [
+    ...Object.entries(pages).map(([page, title]) => hit("Page", title, "", { page: page as Page })),
+    ...all(view.workloads).map((w) => hit(w.kind, nameOf(w), plural(w.slots.length, "replica"), { page: "why", of: keyOf(w) })),
+    ...all(view.members).map((m) => hit("Node", m.name, m.state, { page: "islands", of: m.name })),
+    ...[...view.services].flatMap(([of, s]) => [
+      hit("Service", nameOf(s), s.spec.clusterIP ?? "", { page: "services", of }, s.labels),
+      ...entrancesOf(view, s).map(({ text }) => hit("Ingress", text, nameOf(s), { page: "services", of })),
+    ]),
+    ...all(view.conflicts).map((c) => hit("Conflict", nameOf(c), c.field, { page: "conflicts" })),
+    ...all(view.claims).map((c) => hit("Volume", nameOf(c), "", { page: "data" }, c.labels)),
+    ...all(view.snapshots).map((s) => hit("Snapshot", s.name, "", { page: "data" }, s.labels)),
+    ...all(view.pods).map((p) =>
+      hit("Pod", nameOf(p), `${podState(p)} on ${p.node ?? "no node"}`, { page: "why", of: p.workload, pod: p.name }, p.labels),
+    ),
+    ...all(
+      new Map(
+        all(view.edits).map((e) => [keyOf(e), hit("Edit", nameOf(e), `${e.kind} ${e.field ?? e.action}`, { page: "timeline" })]),
+      ),
+    ),
+  ];
+}
+
+export function search(index: Hit[], query: string): Hit[] {
+  const terms = query.toLowerCase().split(/\s+/);
+  const exact = ({ name }: Hit) => Number(terms.includes(name.toLowerCase()));
+  return index
+    .filter(({ words }) => terms.every((term) => words.includes(term)))
+    .sort((a, b) => exact(b) - exact(a))
+    .slice(0, hitsMax);
+}

@@ -1,0 +1,64 @@
+import { useEffect, useState } from "preact/hooks";
+import { call, home, session } from "../api/http";
+import { pages } from "../model/route";
+import type { Page, Route } from "../model/route";
+import type { View } from "../model/view";
+import { useChanges } from "./changes";
+import { linkTo } from "./common";
+import { Icon } from "./icon";
+import { Search } from "./search";
+import { switchTheme } from "./theme";
+
+export function Header({ view, route, skip }: { view?: View; route: Route; skip: () => void }) {
+  const { writable, toggle } = useChanges();
+  return (
+    <header class="top">
+      <button class="skip" onClick={skip}>
+        Skip to the content
+      </button>
+      <a class="brand" href={linkTo({ page: "islands" })}>
+        <img src="/console/assets/icon.svg" alt="" width={26} height={26} />
+        holon
+      </a>
+      <nav aria-label="Pages">
+        {Object.entries(pages).map(([page, title]) => (
+          <a key={page} href={linkTo({ page: page as Page })} aria-current={page === route.page ? "page" : undefined}>
+            {title}
+            {page === "conflicts" && !!view?.conflicts.size && <span class="count">{view.conflicts.size}</span>}
+          </a>
+        ))}
+      </nav>
+      <div class="row">
+        {view && <Search view={view} />}
+        <button class={writable ? "warn" : ""} onClick={toggle} title={writable ? "Make the console read-only" : "Allow changes"}>
+          <Icon name={writable ? "unlocked" : "locked"} />
+          {writable ? "Unlocked" : "Read-only"}
+        </button>
+        <button onClick={switchTheme} aria-label="Switch between dark and light">
+          <Icon name="theme" />
+        </button>
+      </div>
+    </header>
+  );
+}
+
+async function whoAmI(): Promise<string> {
+  const body = { apiVersion: "authentication.k8s.io/v1", kind: "SelfSubjectReview" };
+  const path = `/apis/${body.apiVersion}/selfsubjectreviews`;
+  return (await call<{ status: { userInfo: { username: string } } }>(home, path, { method: "POST", body })).status.userInfo
+    .username;
+}
+
+export function Footer() {
+  const [user, setUser] = useState("");
+  useEffect(() => void whoAmI().then(setUser, () => setUser("")), []);
+  return (
+    <footer class="bottom">
+      {user && <span>Signed in as {user}</span>}
+      <button class="plain" onClick={() => void session("DELETE").finally(() => location.reload())}>
+        Sign out
+      </button>
+      <a href="/console/assets/licences.txt">Licences</a>
+    </footer>
+  );
+}

@@ -1,0 +1,106 @@
+// What would run where without some nodes. The node's own scheduler answers, and nothing changes.
+import { useAsk } from "../api/ask";
+import { holon } from "../api/http";
+import { all, groupBy, isFinished, isLost, memberNames } from "../model/view";
+import { list, nameOf, plural } from "../model/words";
+import { Badge, Empty, Fact, Heading, Panel, Problem, Table, linkTo } from "../parts/common";
+import type { PageProps } from "../parts/common";
+
+interface Fate {
+  kind: string;
+  namespace: string;
+  name: string;
+  slot: number;
+  from: string;
+  to?: string;
+  standIn?: boolean;
+  why: string;
+}
+interface WhatIf {
+  majorityView: boolean;
+  slots: Fate[];
+}
+
+const replica = (fate: Fate) => nameOf(fate) + (["DaemonSet", "Pod"].includes(fate.kind) ? "" : ` #${fate.slot}`);
+
+function Outcome({ majorityView, slots }: WhatIf) {
+  const [nowhere, moving] = [slots.filter((fate) => !fate.to), slots.filter((fate) => fate.to)];
+  return (
+    <>
+      <dl class="facts" aria-live="polite">
+        <Fact name="Majority" value={majorityView ? "Holds" : "Lost"}>
+          {majorityView ? "Pods could move for good." : "Stand-ins would run, but no pod would move for good."}
+        </Fact>
+        <Fact name="Would run elsewhere" value={plural(moving.length, "pod")}>
+          {list(moving.map(replica))}
+        </Fact>
+        <Fact name="Would run nowhere" value={plural(nowhere.length, "pod")}>
+          {list(nowhere.map(replica))}
+        </Fact>
+      </dl>
+      {slots.length > 0 && (
+        <Panel title="Pod by pod">
+          <Table
+            label="Fates"
+            items={[...nowhere, ...moving]}
+            columns={[
+              { head: "Replica", cell: (fate) => <b>{replica(fate)}</b> },
+              { head: "Now on", cell: (fate) => fate.from },
+              {
+                head: "Then",
+                cell: ({ to, standIn }) => (
+                  <Badge tone={to ? "good" : "bad"}>
+                    {to ?? "Nowhere"}
+                    {standIn && ", as a stand-in"}
+                  </Badge>
+                ),
+              },
+              { head: "Why", class: "prose", cell: (fate) => fate.why },
+            ]}
+          />
+        </Panel>
+      )}
+    </>
+  );
+}
+
+export function Rehearsal({ view, route }: PageProps) {
+  const away = route.of?.split(",").filter((name) => view.members.has(name)) ?? [];
+  const path = away.length ? `${holon}/whatif?${away.map((name) => `lose=${name}`).join("&")}` : undefined;
+  const { value, error } = useAsk<WhatIf>(view.node, path, [view.workloads, view.members]);
+  const podsOn = groupBy(
+    all(view.pods).filter((pod) => !isFinished(pod)),
+    (pod) => pod.node ?? "",
+  );
+  const arriving = groupBy(value?.slots ?? [], (fate) => fate.to ?? "");
+  const toggle = (name: string) => {
+    const next = away.includes(name) ? away.filter((other) => other !== name) : [...away, name];
+    location.replace(linkTo({ page: "rehearsal", of: next.join() }));
+  };
+  return (
+    <>
+      <Heading
+        title={away.length ? `What if ${list(away)} failed?` : "Rehearse a failure"}
+        lead="Click nodes away. This is only a calculation: the cluster is not touched."
+      />
+      <div class="sea stage" role="group" aria-label="Nodes to lose">
+        {memberNames(view).map((name) => (
+          <button key={name} aria-pressed={away.includes(name)} onClick={() => toggle(name)}>
+            <b>{name}</b>
+            <small>
+              {away.includes(name) ? "gone" : isLost(view, name) ? "out of reach" : plural(podsOn.get(name)?.length ?? 0, "pod")}
+            </small>
+            {arriving.has(name) && <span class="copies">+{arriving.get(name)?.length}</span>}
+          </button>
+        ))}
+      </div>
+      <Problem text={error} />
+      {value && <Outcome {...value} />}
+      {away.length === 0 && (
+        <Empty title="Which nodes could you afford to lose?">
+          <p>Choose one or more above.</p>
+        </Empty>
+      )}
+    </>
+  );
+}
