@@ -153,6 +153,7 @@ var imports = map[string][]string{
 	"testnet/check":        {"crdt", "crdt/state", "scheduler", "node/core", "runtime"},
 	"examples/web":         {}, // the server of examples/web.yaml
 	"testnet/golden":       {},
+	"testnet/manual":       {},
 	"testnet/registry":     {},
 	"testnet/live":         {"testnet/live/hosts", "testnet/story"},
 	"testnet/live/hosts":   {},
@@ -169,7 +170,7 @@ var imports = map[string][]string{
 
 // testPackages hold property tests and conformance suites. Test files of any
 // package may import them; only they may import "testing" outside a test file.
-var testPackages = []string{"testnet/golden", "testnet/registry", "crdt/crdttest", "p2p/p2ptest", "runtime/runtimetest", "scheduler/schedulertest", "node/network/networktest"}
+var testPackages = []string{"testnet/golden", "testnet/manual", "testnet/registry", "crdt/crdttest", "p2p/p2ptest", "runtime/runtimetest", "scheduler/schedulertest", "node/network/networktest"}
 
 // testLibraries are for test files and testPackages only.
 var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpeppe/go-internal", "github.com/stretchr/testify", "github.com/google/go-containerregistry"}

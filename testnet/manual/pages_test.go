@@ -1,0 +1,140 @@
+package manual
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+const (
+	readme         = "README.md"
+	readmeLinesMax = 120
+)
+
+var (
+	sourceDirs = []string{"cmd", "crdt", "examples", "node", "p2p", "runtime", "scheduler", "testnet"}
+	sourcePath = regexp.MustCompile(`^(` + strings.Join(sourceDirs, "|") + `)/[a-z0-9_./-]+$`)
+	pageInCode = regexp.MustCompile(`\bdocs/[\w-]+\.md(#[\w-]+)?`)
+)
+
+// checker collects what is wrong with the pages of one tree.
+type checker struct {
+	root     fs.FS
+	pages    []Page
+	problems []string
+}
+
+func problemsOf(t *testing.T, root fs.FS) []string {
+	t.Helper()
+	pages, err := Read(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := checker{root: root, pages: pages}
+	for _, p := range pages {
+		c.page(p)
+	}
+	if err := fs.WalkDir(root, ".", c.source); err != nil {
+		t.Fatal(err)
+	}
+	return c.problems
+}
+
+func (c *checker) reportf(format string, args ...any) {
+	c.problems = append(c.problems, fmt.Sprintf(format, args...))
+}
+
+func (c *checker) page(p Page) {
+	for _, link := range p.Links {
+		if strings.HasPrefix(link, "#") {
+			c.reference(p.Path, p.Path+link)
+		} else if !strings.Contains(link, "://") {
+			c.reference(p.Path, path.Join(path.Dir(p.Path), link))
+		}
+	}
+	for _, span := range p.Spans {
+		if sourcePath.MatchString(span) {
+			c.reference(p.Path, path.Clean(span))
+		}
+	}
+	if _, err := p.Session(); err != nil {
+		c.reportf("%v", err)
+	}
+	if p.Path == readme {
+		c.frontPage(p)
+	}
+}
+
+func (c *checker) frontPage(front Page) {
+	if n := bytes.Count(front.Source, []byte("\n")); n > readmeLinesMax {
+		c.reportf("%s has %d lines, more than %d: move details to docs", readme, n, readmeLinesMax)
+	}
+	for _, p := range c.pages {
+		if p.Path != readme && !slices.Contains(front.Links, p.Path) {
+			c.reportf("%s does not link to %s", readme, p.Path)
+		}
+	}
+}
+
+// source checks the pages that help texts, messages and comments refer to.
+func (c *checker) source(name string, d fs.DirEntry, err error) error {
+	switch {
+	case err != nil:
+		return err
+	case d.IsDir() && (d.Name() == "node_modules" || name == ".git"):
+		return fs.SkipDir
+	case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
+		return nil
+	}
+	text, err := fs.ReadFile(c.root, name)
+	for _, target := range pageInCode.FindAll(text, -1) {
+		c.reference(name, string(target))
+	}
+	return err
+}
+
+func (c *checker) reference(from, target string) {
+	file, anchor, _ := strings.Cut(target, "#")
+	if _, err := fs.Stat(c.root, file); err != nil {
+		c.reportf("%s: there is no file %s", from, file)
+	} else if anchor != "" && !slices.ContainsFunc(c.pages, func(p Page) bool { return p.Path == file && p.Anchors[anchor] }) {
+		c.reportf("%s: there is no heading %s", from, target)
+	}
+}
+
+func TestPages(t *testing.T) {
+	for _, problem := range problemsOf(t, os.DirFS("../..")) {
+		t.Error(problem)
+	}
+}
+
+func TestPlantedMistakesAreCaught(t *testing.T) {
+	for _, c := range []struct{ file, text, want string }{
+		{readme, "[b](docs/b.md)", "no file docs/b.md"},
+		{readme, "![b](docs/b.png)", "no file docs/b.png"},
+		{readme, "[b](#backup)", "no heading README.md#backup"},
+		{readme, "`node/gone.go`", "no file node/gone.go"},
+		{readme, strings.Repeat("\n", readmeLinesMax), "has 121 lines"},
+		{"docs/a.md", "[b](../README.md#b)", "no heading README.md#b"},
+		{"docs/a.md", "```console\n$ holon up\n```", "not played"},
+		{"docs/b.md", "# B", "does not link to docs/b.md"},
+		{"node/a.go", "// See docs/a.md#b.", "no heading docs/a.md#b"},
+	} {
+		files := map[string]string{readme: "[a](docs/a.md) [b](docs/a.md#at-3-am-1)\n", "docs/a.md": "# At 3 a.m.\n## At `3` a.m.\n"}
+		files[c.file] += c.text
+		tree := fstest.MapFS{}
+		for name, text := range files {
+			tree[name] = &fstest.MapFile{Data: []byte(text)}
+		}
+		if got := problemsOf(t, tree); len(got) != 1 || !strings.Contains(got[0], c.want) {
+			t.Errorf("%q in %s: got %q, want %q", c.text, c.file, got, c.want)
+		}
+	}
+}
