@@ -38,7 +38,7 @@ func TestManual(t *testing.T) {
 func playSession(t *testing.T, page string, session manual.Session) {
 	dir := sessionDir(t, session.Files)
 	// Each session has its own "testnet started last", and finds no node of this machine.
-	setup := `exec 2>&1; cd "$1" || exit; export XDG_STATE_HOME=$PWD/state HOLON_DATA_DIR=$PWD/data; unset COLUMNS` + "\n"
+	setup := `exec 2>&1; cd "$1" || exit; export XDG_STATE_HOME=$PWD/state HOLON_DATA_DIR=$PWD/data COLUMNS=80` + "\n"
 	for _, step := range session.Steps {
 		at := fmt.Sprintf("%s:%d: %s", page, step.Line, step.Command)
 		run := func() error {
