@@ -40,7 +40,8 @@ func (p Page) Session() (Session, error) {
 	s := Session{Files: map[string]string{}}
 	for _, b := range p.Blocks {
 		if b.Language == "" || (b.Language == "console") != strings.HasPrefix(b.Text, prompt) {
-			return Session{}, fmt.Errorf("%s:%d: name the block's language: console if it starts with a $ prompt, or sh, yaml, text", p.Path, b.Line)
+			return Session{}, fmt.Errorf("%s:%d: name the block's language: console if it starts with a $ prompt, or sh, yaml, text",
+				p.Path, b.Line)
 		}
 		if m := fileName.FindStringSubmatch(b.Text); m != nil {
 			s.Files[m[1]] = b.Text
