@@ -132,6 +132,12 @@ To stop only the daemon and leave its pods running, press Ctrl-C on 'holon up'.
 'holon down' can still stop those pods afterwards.`,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if where.DataDir == "" && a.Socket != "" {
+				where.DataDir = filepath.Dir(a.Socket)
+			}
+			if where.DataDir == "" && a.Context != "" {
+				return term.Usagef("down stops a node of this machine, not that of --context; use --data-dir, or 'holon drain NODE' for another")
+			}
 			n, err := where.Find()
 			if err != nil {
 				return err
