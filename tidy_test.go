@@ -512,7 +512,7 @@ func treeFiles() ([]string, error) {
 	// git's reads are hidden from go test, which would replay a cached pass
 	// after a file was added; walking the directories shows them to it.
 	err = fs.WalkDir(os.DirFS("."), ".", func(name string, d fs.DirEntry, err error) error {
-		if name == ".git" || name == "bin" {
+		if name == ".git" || name == "bin" || path.Base(name) == "node_modules" {
 			return fs.SkipDir
 		}
 		return err

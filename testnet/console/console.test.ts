@@ -1,6 +1,6 @@
 // The console in Chromium. The tests share one testnet and tell one story, so they run in order.
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Page } from "playwright-core";
@@ -223,7 +223,10 @@ step("a node serves the console itself, and so does its socket", async () => {
   await sees(other, "Deployment api");
   await press(other, "Sign out");
   await sees(other, "You are not signed in");
-  await other.goto((await net.follow("ui --print --socket", socket))[0]);
+  await net.follow("ui --socket", socket);
+  const file = () => join(net.root, readdirSync(net.root).find((name) => name.endsWith(".html")) ?? "");
+  await eventually(() => assert.match(readFileSync(file(), "utf8"), /#link=/));
+  await other.goto(`file://${file()}`, { waitUntil: "commit" });
   await ask(other, "n2");
   await sees(other, "As n2 sees it");
   await other.close();

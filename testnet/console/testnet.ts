@@ -48,7 +48,8 @@ export class Testnet {
 
   /** Starts a command that keeps running, and gives its lines so far once there is one. */
   async follow(line: string, ...rest: string[]): Promise<[string, ...string[]]> {
-    const child = spawn(program, [...line.split(" "), ...rest], { env: this.env, stdio: ["ignore", "pipe", "inherit"] });
+    const env = { ...this.env, BROWSER: "true", TMPDIR: this.root }; // the test opens what a browser would be given
+    const child = spawn(program, [...line.split(" "), ...rest], { env, stdio: ["ignore", "pipe", "inherit"] });
     this.children.push(child);
     return new Promise((found, fail) => {
       child.once("exit", (code) => fail(new Error(`holon ${line} has ended with ${String(code)}`)));

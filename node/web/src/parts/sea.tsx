@@ -3,7 +3,7 @@ import { Component, Fragment } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { namesOf } from "../model/islands";
 import type { Block, Host, Island } from "../model/islands";
-import { statusOf } from "../model/view";
+import { all, statusOf } from "../model/view";
 import type { View } from "../model/view";
 import { list, plural } from "../model/words";
 import { Legend, PodBlock } from "./block";
@@ -12,6 +12,8 @@ import { Tethers } from "./tethers";
 
 /** Beyond these, blocks are drawn small and without names. */
 const roomy = { hosts: 16, blocks: 160 };
+/** All blocks make room for the longest name, up to this length, so that their widths stay comparable. */
+const lettersMax = 10;
 
 interface HostProps {
   host: Host;
@@ -139,10 +141,15 @@ function useGlide(shape: string) {
 export function Sea({ view, islands }: { view: View; islands: Island[] }) {
   const hosts = islands.flatMap((island) => island.hosts);
   const small = hosts.length > roomy.hosts || hosts.reduce((sum, host) => sum + host.blocks.length, 0) > roomy.blocks;
+  const letters = small ? 0 : Math.max(3, ...all(view.workloads).map(({ name }) => name.length));
   const chart = useGlide(islands.map(namesOf).join("|"));
   return (
     <div class="sea">
-      <div ref={chart} class={`chart ${small ? "dense" : "roomy"} ${islands.length > 1 ? "apart" : ""}`}>
+      <div
+        ref={chart}
+        style={{ "--letters": Math.min(letters, lettersMax), "--rifts": islands.length - 1 }}
+        class={`chart ${small ? "dense" : "roomy"} ${islands.length > 1 ? "apart" : ""}`}
+      >
         {islands.map((island, i) => (
           <Fragment key={i}>
             {i > 0 && (
