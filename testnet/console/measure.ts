@@ -38,7 +38,9 @@ async function medianDelay(page: Page, text: (i: number) => string, change: (i: 
 }
 
 async function load(url: string, text: string) {
-  const page = await visit(browser, url);
+  const page = await visit(browser, "about:blank");
+  await sleep(5000); // Chromium is still busy starting the profile
+  await page.goto(url);
   const drawn = (await painted(page, text)) - (await page.evaluate(() => performance.timeOrigin));
   return { page, drawn };
 }
