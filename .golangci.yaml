@@ -80,6 +80,8 @@ linters:
         linters: [errcheck, bodyclose] # a test asserts what it is about; clean-up may fail
       - text: corev1\.Endpoint\w+ is deprecated # in favour of EndpointSlices, and still in many manifests
         linters: [staticcheck]
+      - source: SlotIndex\(|int\(.*w\.First\) # a state.SlotIndex is an int on 64-bit processors only
+        linters: [unconvert]
 
 formatters:
   enable:
