@@ -29,7 +29,9 @@ export function PodBlock({ block, as, small }: { block: Block; as?: string; smal
   const shared = {
     class: `block ${hueOf(pod.workload)} ${role}${pod.ready || isFinished(pod) || role === "unheard" ? "" : " unready"}`,
     style: { "--cpu": scaled(pod.cpuMillis, 10), "--memory": scaled(pod.memoryBytes, 16 << 20) },
-    title: `${pod.name}: ${podState(pod)}${standsIn ? `, stands in for ${standsIn}` : ""}, ${pod.cpuMillis}m CPU, ${bytes(pod.memoryBytes)}`,
+    title:
+      `${pod.name}: ${podState(pod)}${standsIn ? `, stands in for ${standsIn}` : ""}, ` +
+      `${pod.cpuMillis}m CPU, ${bytes(pod.memoryBytes)}`,
     "data-slot": slotKey(pod),
     "data-home": standsIn,
   };
