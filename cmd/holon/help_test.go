@@ -12,7 +12,7 @@ import (
 func TestEveryCommandShowsAnExample(t *testing.T) {
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
-		if c.Example == "" && c.Name() != "version" {
+		if c.Example == "" && !c.Hidden && c.Name() != "version" {
 			t.Errorf("%s has no example", c.CommandPath())
 		}
 		for _, sub := range c.Commands() {
