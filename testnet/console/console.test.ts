@@ -186,6 +186,8 @@ step("timeline, rehearsal, data and search", async () => {
   await inspect(page, "data");
   await page.keyboard.press("/");
   await page.getByRole("option").first().waitFor();
+  await page.getByRole("combobox", { name: "Search" }).fill("event started db-0");
+  await sees(page.getByRole("option").first(), "started container");
   await inspect(page, "search");
   await page.keyboard.press("Escape");
   await press(page, "Unlocked");

@@ -6,7 +6,7 @@ import { divergences } from "./edits";
 import { locate } from "./field";
 import { brokenLinks, chooseWitnesses, doubledOn, islandsOf, namesOf } from "./islands";
 import { formatRoute, parseRoute } from "./route";
-import { indexOf, search } from "./search";
+import { indexOf, indexOfAsked, search } from "./search";
 import { entrancesOf, leftOut } from "./services";
 import { happenings, lanesOf } from "./timeline";
 import { applyFrame, keyOf, localTime } from "./view";
@@ -210,6 +210,8 @@ void test("search, routes and ranges", () => {
     ["web-2-n10"],
   );
   assert.equal(search(indexOf(large), "n1")[0]?.kind, "Node");
+  const image = { id: "1", names: ["shop:2"], size: 1, nodes: ["n1"] };
+  assert.equal(search(indexOfAsked([image], []), "image shop")[0]?.route.page, "data");
   const route = { page: "why", as: "n2", of: keyOf(web), pod: "a&b?" } as const;
   assert.deepEqual(parseRoute(formatRoute(route)), route);
   assert.equal(parseRoute("#constructor").page, "islands");

@@ -1,7 +1,9 @@
 // Finds anything in a view by parts of its name, kind, labels or state.
+import type { Image } from "./data";
 import { pages } from "./route";
 import type { Page, Route } from "./route";
 import { entrancesOf } from "./services";
+import type { ClusterEvent } from "./timeline";
 import { all, keyOf } from "./view";
 import type { Named, View } from "./view";
 import { nameOf, plural, podState } from "./words";
@@ -41,6 +43,18 @@ export function indexOf(view: View): Hit[] {
         all(view.edits).map((e) => [keyOf(e), hit("Edit", nameOf(e), `${e.kind} ${e.field ?? e.action}`, { page: "timeline" })]),
       ),
     ),
+  ];
+}
+
+/** Images and Events are on the pages too, but not in a view. */
+export function indexOfAsked(images: Image[], events: ClusterEvent[]): Hit[] {
+  return [
+    ...images.flatMap(({ id, names, nodes }) =>
+      (names ?? [id]).map((name) => hit("Image", name, `on ${plural(nodes.length, "node")}`, { page: "data" })),
+    ),
+    ...events
+      .map((e) => hit("Event", e.reason ?? "", `${e.involvedObject.name}: ${e.message ?? ""}`, { page: "timeline" }))
+      .reverse(),
   ];
 }
 

@@ -1,6 +1,10 @@
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import { indexOf, search } from "../model/search";
+import { useAsk } from "../api/ask";
+import { holon } from "../api/http";
+import type { Image } from "../model/data";
+import { indexOf, indexOfAsked, search } from "../model/search";
 import type { Hit } from "../model/search";
+import type { ClusterEvent } from "../model/timeline";
 import type { View } from "../model/view";
 import { Dialog, linkTo } from "./common";
 import { Icon } from "./icon";
@@ -32,7 +36,10 @@ export function Search({ view }: { view: View }) {
 function Palette({ view, close }: { view: View; close: () => void }) {
   const index = useMemo(() => indexOf(view), []); // as of now, so that no hit moves under the cursor
   const [{ query, at }, setState] = useState({ query: "", at: 0 });
-  const hits = search(index, query);
+  const images = useAsk<{ items: Image[] | null }>(view.node, `${holon}/images`, []).value?.items;
+  const events = useAsk<{ items: ClusterEvent[] }>(view.node, "/api/v1/events", []).value?.items;
+  const asked = useMemo(() => indexOfAsked(images ?? [], events ?? []), [images, events]);
+  const hits = search([...index, ...asked], query);
   useLayoutEffect(() => {
     document.getElementById(`hit-${at}`)?.scrollIntoView({ block: "nearest" });
   }, [at]);
@@ -70,7 +77,7 @@ function Palette({ view, close }: { view: View; close: () => void }) {
             </li>
           ))}
         </ul>
-        {hits.length === 0 && <p role="status">{view.node} knows nothing like that.</p>}
+        {hits.length === 0 && <p role="status">Nothing on these pages matches.</p>}
       </div>
     </Dialog>
   );
