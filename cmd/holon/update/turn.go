@@ -30,7 +30,7 @@ const (
 func (u *updater) takeTurn(ctx context.Context, self string) error {
 	progress := u.app.StartProgress("checking that no other node is being updated")
 	defer progress.Stop()
-	last, since := "", time.Now()
+	last, since, claimed := "", time.Now(), false
 	for {
 		holder, err := u.holder(ctx)
 		if holder != last {
@@ -38,10 +38,10 @@ func (u *updater) takeTurn(ctx context.Context, self string) error {
 		}
 		switch {
 		case err != nil:
-		case holder == self:
+		case holder == self, u.force && claimed: // a forced update does not fight for the Lease
 			return nil
 		case holder == "":
-			err = u.claim(ctx, self)
+			claimed, err = true, u.claim(ctx, self)
 		case u.force:
 			err = u.endTurn(ctx, holder)
 		case time.Since(since) > u.timeout:

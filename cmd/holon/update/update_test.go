@@ -85,6 +85,7 @@ func TestUpdate(t *testing.T) {
 		"another node is stuck":  {node: fakeNode{holder: "n2"}, holder: "n2", err: "n2 has not finished"},
 		"and is passed over":     {node: fakeNode{holder: "n2"}, force: true, restarts: 1},
 		"a rival wins the merge": {node: fakeNode{rival: "n2"}, holder: "n2", err: "n2 has not finished"},
+		"force does not fight":   {node: fakeNode{rival: "n2"}, force: true, restarts: 1, holder: "n2"},
 		"it does not start":      {node: fakeNode{restarted: down}, restarts: 1, holder: "n1", err: "journalctl"},
 		"it stays NotReady":      {node: fakeNode{restarted: notReady}, restarts: 1, holder: "n1", err: "NotReady"},
 		"a pod breaks":           {node: fakeNode{restarted: badPod}, restarts: 1, holder: "n1", err: "web is no longer ready"},
