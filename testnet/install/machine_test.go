@@ -128,17 +128,16 @@ func overlay(t *testing.T, of, at string) {
 	t.Cleanup(func() { host(t, `umount --lazy "$1"`, at) })
 }
 
-// cgroup makes a group in each hierarchy that systemd keeps its units in, and lists them.
+// cgroup makes a group in each hierarchy that systemd keeps its units in, and lists them. nspawn uses one name in all.
 func cgroup(t *testing.T, name string) string {
 	t.Helper()
 	groups := host(t, `for at in /sys/fs/cgroup{,/unified,/systemd}; do
-		[ ! -e $at/cgroup.procs ] || mktemp -d $at/holon-$1-XXXXXX; done`, name)
+		[ ! -e $at/cgroup.procs ] || { mkdir $at/holon-$1-$$; echo $at/holon-$1-$$; }; done`, name)
 	t.Cleanup(func() {
 		await(t, "", func() (string, error) {
 			return output("sh", "-ec", `for g in $0; do [ ! -e $g ] || find $g -type d -delete; done`, groups)
 		})
 	})
-	host(t, `chmod 755 $1`, groups)
 	return groups
 }
 
