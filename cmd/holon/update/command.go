@@ -47,6 +47,7 @@ come back, the others stay as they are.`,
 	}
 	c.Flags().BoolVar(&check, "check", false, "only list the version of each node")
 	c.Flags().BoolVar(&u.force, "force", false, "do not wait for the node whose turn it is")
+	term.AddTableFlag(c, new(string))
 	c.Flags().DurationVar(&u.timeout, "timeout", 5*time.Minute, "how long to wait for any one node")
 	return c
 }
