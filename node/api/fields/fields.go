@@ -46,7 +46,7 @@ type Table map[string]rule
 
 // at mounts rules at a path.
 func (r rules) at(prefix string) Table {
-	t := Table{}
+	t := make(Table, len(r.honoured)+len(r.filled)+len(r.warned)+len(r.refused))
 	add := func(path string, rule rule) {
 		rule.harmless = r.harmless[path]
 		t[strings.TrimPrefix(prefix+"."+path, ".")] = rule
@@ -66,9 +66,13 @@ func (r rules) at(prefix string) Table {
 	return t
 }
 
-// merged joins tables that do not overlap.
+// merged joins tables that do not overlap. Every command builds them as it starts, so no map has to grow.
 func merged(tables ...Table) Table {
-	all := Table{}
+	size := 0
+	for _, t := range tables {
+		size += len(t)
+	}
+	all := make(Table, size)
 	for _, t := range tables {
 		maps.Copy(all, t)
 	}

@@ -23,7 +23,7 @@ var jobRules = rules{
 
 var Job = merged(
 	typeRules.at(""), metadataRules.at("metadata"), jobRules.at("spec"),
-	templateMetadataRules.at("spec.template.metadata"), podSpecTable("spec.template.spec"),
+	templateMetadataRules.at("spec.template.metadata"), templateSpec,
 )
 
 // cronJobRules classify batchv1.CronJobSpec, but for the Job in it.

@@ -183,18 +183,18 @@ var hookRules = rules{
 
 // containerTable is a container at a path, with its probes and hooks.
 func containerTable(at string) Table {
-	all := merged(containerRules.at(at), rules{
+	all := []Table{containerRules.at(at), rules{
 		honoured: []string{"lifecycle"},
 		warned:   map[string]string{"lifecycle.stopSignal": "not supported yet: containers are stopped with SIGTERM"},
 		harmless: map[string][]any{"lifecycle.stopSignal": {"SIGTERM"}},
-	}.at(at))
+	}.at(at)}
 	for _, probe := range []string{".livenessProbe", ".readinessProbe", ".startupProbe"} {
-		all = merged(all, Table{at + probe: {handling: honoured}}, probeRules.at(at+probe))
+		all = append(all, Table{at + probe: {handling: honoured}}, probeRules.at(at+probe))
 	}
 	for _, hook := range []string{".lifecycle.postStart", ".lifecycle.preStop"} {
-		all = merged(all, Table{at + hook: {handling: honoured}}, hookRules.at(at+hook))
+		all = append(all, Table{at + hook: {handling: honoured}}, hookRules.at(at+hook))
 	}
-	return all
+	return merged(all...)
 }
 
 // downwardRules classify a file of the downward API.
@@ -211,6 +211,8 @@ func podSpecTable(at string) Table {
 		downwardRules.at(at+".volumes[].projected.sources[].downwardAPI.items[]"), affinityTable(at+".affinity"),
 		rules{honoured: selectorFields("labelSelector")}.at(at+".topologySpreadConstraints[]"), containerTable(at+".containers[]"), inits)
 }
+
+var templateSpec = podSpecTable("spec.template.spec")
 
 // podMetadataRules differ: a pod with an owner is one that holon derives; see
 // validatePodCreate and validatePodUpdate.

@@ -18,7 +18,7 @@ var deploymentRules = rules{
 
 var Deployment = merged(
 	typeRules.at(""), metadataRules.at("metadata"), deploymentRules.at("spec"),
-	templateMetadataRules.at("spec.template.metadata"), podSpecTable("spec.template.spec"),
+	templateMetadataRules.at("spec.template.metadata"), templateSpec,
 )
 
 var (
@@ -29,7 +29,7 @@ var (
 func replicasFields(template ...string) Table {
 	spec := rules{honoured: append([]string{"replicas", "minReadySeconds"}, template...)}
 	return merged(typeRules.at(""), metadataRules.at("metadata"), spec.at("spec"),
-		templateMetadataRules.at("spec.template.metadata"), podSpecTable("spec.template.spec"))
+		templateMetadataRules.at("spec.template.metadata"), templateSpec)
 }
 
 // statefulSetRules classify appsv1.StatefulSetSpec.
@@ -54,7 +54,7 @@ var StatefulSet = merged(
 	typeRules.at(""), metadataRules.at("metadata"), statefulSetRules.at("spec"),
 	rules{filled: []string{"apiVersion", "kind", "status"}}.at("spec.volumeClaimTemplates[]"),
 	claimMetadataRules.at("spec.volumeClaimTemplates[].metadata"), claimRules.at("spec.volumeClaimTemplates[].spec"),
-	templateMetadataRules.at("spec.template.metadata"), podSpecTable("spec.template.spec"),
+	templateMetadataRules.at("spec.template.metadata"), templateSpec,
 )
 
 // daemonSetRules classify appsv1.DaemonSetSpec.
@@ -68,5 +68,5 @@ var daemonSetRules = rules{
 
 var DaemonSet = merged(
 	typeRules.at(""), metadataRules.at("metadata"), daemonSetRules.at("spec"),
-	templateMetadataRules.at("spec.template.metadata"), podSpecTable("spec.template.spec"),
+	templateMetadataRules.at("spec.template.metadata"), templateSpec,
 )
