@@ -14,7 +14,8 @@ SUDO    := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 # and with C comes the SQLite of Podman's libraries, which nothing here runs and which takes minutes to optimise.
 export CGO_ENABLED := 0
 export GOFLAGS     := $(strip $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath)
-RACE := CGO_ENABLED=1 CGO_CFLAGS=-O0
+# The detector sleeps for a second at each exit, and the scripts run hundreds of commands.
+RACE := CGO_ENABLED=1 CGO_CFLAGS=-O0 GORACE=atexit_sleep_ms=0
 
 # Two packages at a time: each of the heavier tests already uses all cores.
 TEST_FLAGS := -race -p 2 -timeout 40m
