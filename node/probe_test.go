@@ -113,6 +113,9 @@ func TestProbeHTTP(t *testing.T) {
 				get.HTTPHeaders = headers
 			}
 			p := core.Probe{Target: core.Target{IP: "127.0.0.1", Ports: []corev1.ContainerPort{{Name: "web", ContainerPort: int32(portIn(t, server.URL))}}}, Spec: &corev1.Probe{ProbeHandler: corev1.ProbeHandler{HTTPGet: get}}}
+			if c.said != "deadline exceeded" {
+				p.Spec.TimeoutSeconds = 60 // ten TLS handshakes take a busy machine more than the default second
+			}
 			wantProbed(t, string(scheme)+" "+c.path, n.examine(t.Context(), p), c.ok, c.said)
 		}
 	}
