@@ -79,9 +79,12 @@ func (b Block) steps() []Step {
 // ReadOnly reports whether the command may be repeated until the cluster has caught up with the page.
 func (s Step) ReadOnly() bool { return readOnly.MatchString(s.Command) }
 
+// progress matches what a command prints only if it is slow, such as "stopping 3 nodes". Pages leave these lines out.
+var progress = regexp.MustCompile(`^[a-z]+ing | so far$`)
+
 // Check compares the result of the command with the page.
 func (s Step) Check(output string, exitCode int) error {
-	want, got := squeeze(s.Output), squeeze(strings.Split(output, "\n"))
+	want, got := squeeze(s.Output), slices.DeleteFunc(squeeze(strings.Split(output, "\n")), progress.MatchString)
 	wantFailure := slices.ContainsFunc(want, func(line string) bool { return strings.HasPrefix(line, "holon: ") })
 	// Lists are sorted by name, and the names of pods are random.
 	if wantFailure == (exitCode != 0) && matchLines(want, got, listing.MatchString(s.Command)) {

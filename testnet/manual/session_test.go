@@ -18,6 +18,8 @@ func TestOutputIsCompared(t *testing.T) {
 		{"another word", "holon status", "a b", "a c", 0, false},
 		{"a dot is a dot", "holon status", "a.b", "axb", 0, false},
 		{"extra line", "holon status", "a", "a\nb", 0, false},
+		{"a slow run", "holon down", "a", "stopping pods\na", 0, true},
+		{"a page that needs a slow run", "holon down", "stopping pods\na", "stopping pods\na", 0, false},
 		{"missing line", "holon status", "a\n...\nb", "a\nc", 0, false},
 		{"omitted lines", "holon status", "...\nb\n...", "a\na\nb", 0, true},
 		{"omitted words", "holon status", "a ... d ...", "a b c d", 0, true},
