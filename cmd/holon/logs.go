@@ -169,16 +169,10 @@ func podRank(p *corev1.Pod) int {
 	if p.Status.Phase == corev1.PodRunning {
 		rank++
 	}
-	if podReady(p) {
+	if client.PodReady(p) {
 		rank++
 	}
 	return rank
-}
-
-func podReady(p *corev1.Pod) bool {
-	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
 }
 
 func podPath(p *corev1.Pod) string { return client.MustResource("pods").Path(p.Namespace, p.Name) }

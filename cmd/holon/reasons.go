@@ -80,7 +80,7 @@ func askReasons(ctx context.Context, c *client.Client, r client.Resource, name s
 func obstacles(why api.Why, pods []corev1.Pod) (found []string) {
 	unready := map[string]bool{}
 	for i := range pods {
-		unready[pods[i].Name] = !podReady(&pods[i])
+		unready[pods[i].Name] = !client.PodReady(&pods[i])
 	}
 	seen := map[string]bool{}
 	add := func(subject, cause string) {

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -149,7 +148,7 @@ func (d *daemon) awaitReady(ctx context.Context, c *client.Client, started time.
 	defer cancel()
 	for {
 		var n corev1.Node
-		if c.Get(ctx, "/api/v1/nodes/"+d.identity.Name, nil, &n) == nil && slices.ContainsFunc(n.Status.Conditions, saysReady) {
+		if c.Get(ctx, "/api/v1/nodes/"+d.identity.Name, nil, &n) == nil && client.NodeReady(&n) {
 			return true, nil
 		}
 		active := d.systemd.is("active")
@@ -162,10 +161,6 @@ func (d *daemon) awaitReady(ctx context.Context, c *client.Client, started time.
 			return false, fmt.Errorf("the daemon stopped: %s", lastError(ctx, started))
 		}
 	}
-}
-
-func saysReady(c corev1.NodeCondition) bool {
-	return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 }
 
 // lastError is the sentence with which the service has ended.

@@ -119,31 +119,19 @@ func (u *updater) awaitRecovery(ctx context.Context, before *health) (*health, e
 
 // recovered says what is still missing. Pods that were not ready before, or have finished since, hold nothing up.
 func (h *health) recovered(before *health) error {
-	if !nodeReady(&h.node) {
+	if !client.NodeReady(&h.node) {
 		return errors.New("the node is NotReady")
 	}
 	for _, pod := range h.pods.Items {
 		ended := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 		wasReady := func(was corev1.Pod) bool {
-			return was.Namespace == pod.Namespace && was.Name == pod.Name && podReady(&was)
+			return was.Namespace == pod.Namespace && was.Name == pod.Name && client.PodReady(&was)
 		}
-		if !ended && !podReady(&pod) && slices.ContainsFunc(before.pods.Items, wasReady) {
+		if !ended && !client.PodReady(&pod) && slices.ContainsFunc(before.pods.Items, wasReady) {
 			return fmt.Errorf("pod %s/%s is no longer ready", pod.Namespace, pod.Name)
 		}
 	}
 	return nil
-}
-
-func nodeReady(n *corev1.Node) bool {
-	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	})
-}
-
-func podReady(p *corev1.Pod) bool {
-	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

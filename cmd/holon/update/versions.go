@@ -48,7 +48,7 @@ func printVersions(ctx context.Context, a *client.App) error {
 	var rows [][]string
 	for _, n := range nodes.Items {
 		state := "NotReady"
-		if nodeReady(&n) {
+		if client.NodeReady(&n) {
 			state = "Ready"
 		}
 		if n.Name == updating {
