@@ -72,7 +72,10 @@ type answerProxied struct {
 }
 
 func (a answerProxied) Error(err error) {
-	writeError(a.w, a.r, apierrors.NewServiceUnavailable("error trying to reach service: "+err.Error()))
+	if !apierrors.IsServiceUnavailable(err) { // the library says this itself, except of an upgrade
+		err = apierrors.NewServiceUnavailable("error trying to reach service: " + err.Error())
+	}
+	writeError(a.w, a.r, err)
 }
 
 // portOfPod finds the port that is meant: by its number or name, or the first one.
@@ -175,12 +178,23 @@ type podConn struct {
 
 func (c *podConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if err != nil {
-		select {
-		case <-c.ended:
-			err = cmp.Or(c.err, err)
-		default:
-		}
+	return n, c.cause(err)
+}
+
+func (c *podConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	return n, c.cause(err)
+}
+
+// cause replaces the pipe's error. An HTTP client reads and writes at once, and reports whichever fails first.
+func (c *podConn) cause(err error) error {
+	if err == nil {
+		return nil
 	}
-	return n, err
+	select {
+	case <-c.ended:
+		return cmp.Or(c.err, err)
+	default:
+		return err
+	}
 }

@@ -1,8 +1,10 @@
 package api
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -84,5 +86,17 @@ func TestProxy(t *testing.T) {
 	check(t, c.WriteMessage(websocket.TextMessage, []byte("hello")))
 	if _, text, err := c.ReadMessage(); err != nil || string(text) != "heard hello" {
 		t.Errorf("a WebSocket says %q, %v", text, err)
+	}
+}
+
+func TestAConnectionToAPodSaysWhyItFailed(t *testing.T) {
+	client, server := net.Pipe()
+	c := &podConn{Conn: client, ended: make(chan struct{}), err: errors.New("nothing listens")}
+	close(c.ended)
+	check(t, server.Close())
+	for name, use := range map[string]func([]byte) (int, error){"read": c.Read, "write": c.Write} {
+		if _, err := use(make([]byte, 1)); !errors.Is(err, c.err) {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
