@@ -38,7 +38,7 @@ func (b *bench) assigned(ctx context.Context, total int) (rate float64, err erro
 		began := time.Now()
 		err := sideBySide(ctx, batchSize, total, func(ctx context.Context, i int) error {
 			_, err := p.nodes[0].Mutate(ctx, api.Mutation{
-				Key: cache.Key{Resource: state.Pods, Namespace: "default", Name: fmt.Sprintf("p%06d", i)},
+				Key: podKey(i),
 				New: map[string]any{"spec": map[string]any{"containers": []any{map[string]any{"name": "app", "image": "app", "command": []any{"run"}}}}},
 			})
 			return err
@@ -47,9 +47,12 @@ func (b *bench) assigned(ctx context.Context, total int) (rate float64, err erro
 			return err
 		}
 		for i, n := range p.nodes {
+			next := 0 // decoding all pods at each look would take a core from the nodes
 			err := await(ctx, func() error {
-				if have := assignedPods(n.cache); have < total {
-					return fmt.Errorf("node %d shows %d of %d pods assigned", i, have, total)
+				for ; next < total; next++ {
+					if !isAssigned(n.cache, podKey(next)) {
+						return fmt.Errorf("node %d does not show pod %d of %d assigned", i, next, total)
+					}
 				}
 				return nil
 			})
@@ -63,14 +66,16 @@ func (b *bench) assigned(ctx context.Context, total int) (rate float64, err erro
 	return rate, err
 }
 
-func assignedPods(c *cache.Cache) int {
-	pods, _ := c.List(state.Pods, "default")
-	count := 0
-	for _, p := range pods {
-		spec, _ := p.Value()["spec"].(map[string]any)
-		if node, _ := spec["nodeName"].(string); node != "" {
-			count++
-		}
+func podKey(i int) cache.Key {
+	return cache.Key{Resource: state.Pods, Namespace: "default", Name: fmt.Sprintf("p%06d", i)}
+}
+
+func isAssigned(c *cache.Cache, key cache.Key) bool {
+	p, found := c.Get(key)
+	if !found {
+		return false
 	}
-	return count
+	spec, _ := p.Value()["spec"].(map[string]any)
+	node, _ := spec["nodeName"].(string)
+	return node != ""
 }
