@@ -2,10 +2,17 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 func (t *testnet) pids(ctx context.Context) ([]int, error) {
@@ -16,6 +23,23 @@ func (t *testnet) pids(ctx context.Context) ([]int, error) {
 	var pids []int
 	for _, n := range t.nodes {
 		pids = append(pids, all[n].PID)
+	}
+	return pids, nil
+}
+
+// networkPIDs lists the network processes of the nodes that have one.
+func (t *testnet) networkPIDs() ([]int, error) {
+	var pids []int
+	for _, node := range t.nodes {
+		text, err := os.ReadFile(filepath.Join(t.dir, node, "net.pid"))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		var process struct{ PID int }
+		if err := errors.Join(err, json.Unmarshal(text, &process)); err != nil {
+			return nil, fmt.Errorf("the network process of %s: %w", node, err)
+		}
+		pids = append(pids, process.PID)
 	}
 	return pids, nil
 }
@@ -42,28 +66,19 @@ func (c *child) family() ([]int, error) {
 	return pids, err
 }
 
-// cpuSeconds is what processes have used of the processor so far, in user and
-// kernel mode (proc(5), stat). Unlike wall time it hardly depends on what else
-// the machine does.
+// cpuSeconds is what processes have used of the processor so far, in user and kernel mode. Unlike wall time it hardly
+// depends on what else the machine does. It reads their clocks, as the ticks in /proc are too coarse for an idle process.
 func cpuSeconds(pids []int) (float64, error) {
-	const ticks = 100 // per second: USER_HZ on every architecture that Go runs on
-	total := 0.0
+	var total time.Duration
 	for _, pid := range pids {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if err != nil {
-			return 0, err
+		clock := int32(^pid<<3 | 2) // what clock_getcpuclockid(3) returns
+		var used unix.Timespec
+		if err := unix.ClockGettime(clock, &used); err != nil {
+			return 0, fmt.Errorf("processor time of process %d, which may have ended: %w", pid, err)
 		}
-		// The name, in parentheses, may hold anything.
-		fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-		for _, field := range fields[11:13] {
-			n, err := strconv.ParseFloat(field, 64)
-			if err != nil {
-				return 0, err
-			}
-			total += n / ticks
-		}
+		total += time.Duration(used.Nano())
 	}
-	return total, nil
+	return total.Seconds(), nil
 }
 
 // cpuOf returns the milliseconds of processor that all processes together need

@@ -21,6 +21,7 @@ import (
 var jobs = map[string]func(ctx context.Context, b *bench, job string) (any, error){
 	"wire":     wireJob,
 	"deaths":   deathsJob,
+	"idle":     idleJob,
 	"services": servicesJob,
 	"ready":    readyJob,
 	"far":      farJob,

@@ -109,7 +109,11 @@ func (t *tail) String() string {
 
 // await looks again and again until look returns nil.
 func await(ctx context.Context, look func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	return awaitEvery(ctx, lookEvery, patience, look)
+}
+
+func awaitEvery(ctx context.Context, interval, limit time.Duration, look func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
 		err := look()
@@ -119,7 +123,7 @@ func await(ctx context.Context, look func() error) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w; at last: %w", ctx.Err(), err)
-		case <-time.After(lookEvery):
+		case <-time.After(interval):
 		}
 	}
 }

@@ -41,6 +41,10 @@ var rows = []row{
 	{"ready", "until a Service leads to a new pod", newPods},
 	{"API", "the Kubernetes API of one node that shows the objects of a hundred, over TLS and HTTP/2", kubernetesAPI},
 	{"start", "until a testnet is Ready", startTimes},
+	{"nodes", "until a large testnet is Ready", manyNodes},
+	{"replicas", "until a large Deployment is ready, process runtime", manyReplicas},
+	{"shim", "memory that the process runtime adds to a container", shimMemory},
+	{"idle", "what a node without pods or clients uses", idleCost},
 	{"replace", "from a power cut or a dead container to the last served page", replacements},
 	{"console", "the page in headless Chromium, without a GPU", console},
 	{"size", "of the program", programSize},
@@ -86,6 +90,14 @@ type goal struct {
 
 func atMost(text string, bound float64) goal  { return goal{text: text, bound: bound} }
 func atLeast(text string, bound float64) goal { return goal{text: text, bound: bound, least: true} }
+
+// atFullSize is a goal that says nothing about the smaller cluster of -quick.
+func (b *bench) atFullSize(g goal) goal {
+	if b.quick {
+		return goal{}
+	}
+	return g
+}
 
 func (g goal) met(value float64) bool {
 	if g.least {

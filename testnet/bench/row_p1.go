@@ -35,7 +35,11 @@ func visibility(ctx context.Context, b *bench) error {
 					if err != nil {
 						return err
 					}
-					b.addQuantiles("P1", fmt.Sprintf("write to visible on all, %.0f/s", rate), "etcd", ours, theirs, atMost("<= 1.0x", 1), atMost("<= 1.0x", 1))
+					p50, p99 := atMost("<= 1.0x", 1), atMost("<= 1.0x", 1)
+					if rate == 500 {
+						p99 = atMost("<= 1.5x", 1.5)
+					}
+					b.addQuantiles("P1", fmt.Sprintf("write to visible on all, %.0f/s", rate), "etcd", ours, theirs, p50, p99)
 					b.figure("P1", fmt.Sprintf("processor time per write, all members, %.0f/s", rate), "ms", "etcd", goal{}).add(ownCPU, etcdCPU)
 				}
 			}

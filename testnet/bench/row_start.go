@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"time"
 )
 
 // startTimes measures `holon testnet up`.
@@ -22,6 +23,35 @@ func startTimes(ctx context.Context, b *bench) error {
 		}
 	}
 	return nil
+}
+
+// manyNodes is startTimes for large testnets, once each.
+func manyNodes(ctx context.Context, b *bench) error {
+	if err := b.largeStart(ctx, b.scaled(30, 4), atMost("<= 10 s", 10)); err != nil {
+		return err
+	}
+	return b.largeStart(ctx, b.scaled(100, 6), atLeast("all Ready", 0)) // otherwise there is no figure, and the row fails
+}
+
+func (b *bench) largeStart(ctx context.Context, n int, g goal) error {
+	return b.withProcessRuntime(ctx, n, func(t *testnet, took time.Duration) error {
+		b.figure("nodes", fmt.Sprintf("`testnet up`, %d nodes, until all see all Ready", n), "s", "", b.atFullSize(g)).add(took.Seconds(), 0)
+		pids, err := t.pids(ctx)
+		if err != nil {
+			return err
+		}
+		used, err := cpuSeconds(pids)
+		if err != nil {
+			return err
+		}
+		verdicts, err := t.verdicts()
+		if err != nil {
+			return err
+		}
+		b.figure("nodes", fmt.Sprintf("- processor time per daemon, N=%d", n), "s", "", goal{}).add(used/float64(n), 0)
+		b.figure("nodes", fmt.Sprintf("- false verdicts, N=%d", n), "", "", goal{}).add(float64(verdicts), 0)
+		return nil
+	})
 }
 
 func programSize(_ context.Context, b *bench) error {

@@ -25,6 +25,9 @@ type testnet struct {
 	page             http.Client
 }
 
+// patiencePerNode bounds the start of a large testnet.
+const patiencePerNode = 3 * time.Second
+
 // start brings up n nodes and returns how long that took.
 func (b *bench) start(ctx context.Context, n int) (*testnet, time.Duration, error) {
 	root, err := os.MkdirTemp("", "bench")
@@ -36,13 +39,36 @@ func (b *bench) start(ctx context.Context, n int) (*testnet, time.Duration, erro
 	for k := range n {
 		t.nodes = append(t.nodes, fmt.Sprintf("n%d", k+1))
 	}
-	began := time.Now()
-	_, err = t.run(ctx, "testnet", "up", "--nodes", fmt.Sprint(n), "--runtime", b.runtime, "--dir", t.dir)
+	began, limit := time.Now(), max(patience, time.Duration(n)*patiencePerNode)
+	_, err = t.run(ctx, "testnet", "up", "--nodes", fmt.Sprint(n), "--runtime", b.runtime, "--dir", t.dir, "--timeout", limit.String())
 	took := time.Since(began)
 	if err != nil {
 		return nil, 0, errors.Join(err, t.end())
 	}
 	return t, took, nil
+}
+
+// withProcessRuntime runs body on n nodes of the process runtime, whatever -runtime says, and tells it how long they took to start.
+func (b *bench) withProcessRuntime(ctx context.Context, n int, body func(t *testnet, took time.Duration) error) error {
+	plain := *b
+	plain.runtime = "process"
+	t, took, err := plain.start(ctx, n)
+	if err != nil {
+		return err
+	}
+	return errors.Join(body(t, took), t.end())
+}
+
+// verdicts counts how often a node has called another unreachable.
+func (t *testnet) verdicts() (count int, err error) {
+	for _, node := range t.nodes {
+		log, err := os.ReadFile(filepath.Join(t.dir, node, "daemon.log"))
+		if err != nil {
+			return 0, err
+		}
+		count += strings.Count(string(log), "reason=NodeUnreachable")
+	}
+	return count, nil
 }
 
 // webImage is the image of the manifest, where pods have one.

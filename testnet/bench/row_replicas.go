@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// sleepers is a Deployment whose program costs next to nothing, so that the figures are holon's own.
+const sleepers = `apiVersion: apps/v1
+kind: Deployment
+metadata: {name: sleepers}
+spec:
+  replicas: %d
+  selector: {matchLabels: {app: sleepers}}
+  template:
+    metadata: {labels: {app: sleepers}}
+    spec:
+      containers: [{name: sleep, image: none, command: [sleep, "86400"]}]
+`
+
+const (
+	sleepersPatience  = 7 * time.Minute
+	sleepersLookEvery = 250 * time.Millisecond
+)
+
+// manyReplicas times one Deployment, once, from before `holon apply` until every node shows all its replicas ready.
+func manyReplicas(ctx context.Context, b *bench) error {
+	nodes, pods := b.scaled(10, 3), b.scaled(1000, 30)
+	return b.withProcessRuntime(ctx, nodes, func(t *testnet, _ time.Duration) error {
+		pids, err := t.pids(ctx)
+		if err != nil {
+			return err
+		}
+		began := time.Now()
+		used, err := cpuOf(pids, float64(pods*nodes), func() error { return t.deploySleepers(ctx, pods) })
+		if err != nil {
+			return err
+		}
+		what := fmt.Sprintf("%d replicas on %d nodes, until all see all ready", pods, nodes)
+		b.figure("replicas", what, "s", "", b.atFullSize(atMost("<= 60 s", 60))).add(time.Since(began).Seconds(), 0)
+		b.figure("replicas", "- processor time of the daemons, per pod and node", "ms", "", goal{}).add(used, 0)
+		verdicts, err := t.verdicts()
+		if err != nil {
+			return err
+		}
+		b.figure("replicas", "- false verdicts", "", "", goal{}).add(float64(verdicts), 0)
+		return b.addShims(ctx, "replicas", t, pods, goal{})
+	})
+}
+
+// shimMemory has few pods: PSS divides shared pages among their users, so a thousand shims would hide the size of the program.
+func shimMemory(ctx context.Context, b *bench) error {
+	const pods = 10
+	return b.withProcessRuntime(ctx, 1, func(t *testnet, _ time.Duration) error {
+		if err := t.deploySleepers(ctx, pods); err != nil {
+			return err
+		}
+		return b.addShims(ctx, "shim", t, pods, atMost("<= 2 MiB", 2))
+	})
+}
+
+// deploySleepers returns when every node has shown want replicas ready. It reads only the Deployment, and from one node at a time.
+func (t *testnet) deploySleepers(ctx context.Context, want int) error {
+	file := filepath.Join(t.root, "sleepers.yaml")
+	if err := os.WriteFile(file, fmt.Appendf(nil, sleepers, want), 0o600); err != nil {
+		return err
+	}
+	if _, err := t.run(ctx, "--kubeconfig", filepath.Join(t.dir, "kubeconfig"), "apply", "-f", file); err != nil {
+		return err
+	}
+	late := t.nodes
+	return awaitEvery(ctx, sleepersLookEvery, sleepersPatience, func() error {
+		for ; len(late) > 0; late = late[1:] {
+			var d struct{ Status struct{ ReadyReplicas int } }
+			if err := t.api(ctx, late[0], "/apis/apps/v1/namespaces/default/deployments/sleepers", &d); err != nil {
+				return fmt.Errorf("%s does not say how many replicas are ready: %w", late[0], err)
+			}
+			if d.Status.ReadyReplicas < want {
+				return fmt.Errorf("%s shows %d of %d replicas ready", late[0], d.Status.ReadyReplicas, want)
+			}
+		}
+		return nil
+	})
+}
+
+// addShims checks that exactly want sleepers run, and records the memory of their shims.
+func (b *bench) addShims(ctx context.Context, row string, t *testnet, want int, g goal) error {
+	return awaitEvery(ctx, time.Second, patience, func() error {
+		pss := t.shimPSS()
+		if len(pss) != want {
+			return fmt.Errorf("%d sleep processes run under a shim, want %d", len(pss), want)
+		}
+		b.figure(row, fmt.Sprintf("PSS of a shim, median of %d", want), "MiB", "", g).add(pss.median(), 0)
+		return nil
+	})
+}
+
+// shimPSS is the proportional set size of each sleeper's parent, in MiB. Processes that end meanwhile are left out.
+func (t *testnet) shimPSS() (pss series) {
+	all, _ := filepath.Glob("/proc/[0-9]*")
+	for _, proc := range all {
+		if name, _ := os.ReadFile(proc + "/comm"); string(name) != "sleep\n" {
+			continue
+		}
+		if env, _ := os.ReadFile(proc + "/environ"); !strings.Contains(string(env), t.dir+"/") {
+			continue
+		}
+		shim := procNumber(proc+"/status", "PPid")
+		if kib := procNumber(fmt.Sprintf("/proc/%d/smaps_rollup", shim), "Pss"); kib > 0 {
+			pss = append(pss, float64(kib)/1024)
+		}
+	}
+	return pss
+}
+
+// procNumber reads one field of a file in /proc; 0 if it is not there.
+func procNumber(path, field string) (number int) {
+	scan(path, func(name, value string) {
+		if name == field {
+			_, _ = fmt.Sscan(value, &number)
+		}
+	})
+	return number
+}
