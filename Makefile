@@ -55,8 +55,17 @@ COMMANDS := podman busybox ip iptables nft gcc curl
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-# $(call build-holon,FILE,VERSION): every copy of the program is built by this line.
-build-holon = go build $(GOTAGS) -ldflags "-s -w -X main.version=$(2)" -o $(1) ./cmd/holon
+# $(call link-holon,FILE,VERSION,FLAGS): every copy of the program is built by this line.
+link-holon = go build $(GOTAGS) $(3) -ldflags "-s -w -X main.version=$(2)" -o $(1) ./cmd/holon
+
+# $(call build-holon,FILE,VERSION) first builds the process runtime's shim, and embeds it in place of an empty file. The overlay
+# leaves the tree as it is, so builds for several architectures can run at once.
+define build-holon
+tmp=$$(mktemp -d) && trap 'rm -r "$$tmp"' EXIT && \
+go build -buildvcs=false -ldflags "-s -w" -o "$$tmp/shim" ./runtime/process/shim/cmd && \
+printf '{"Replace": {"runtime/process/holon-shim.bin": "%s"}}' "$$tmp/shim" >"$$tmp/overlay" && \
+$(call link-holon,$(1),$(2),-overlay "$$tmp/overlay")
+endef
 
 .PHONY: build
 build: ## write bin/holon: static, stripped, no C

@@ -88,13 +88,14 @@ var decoders = map[string]string{
 	"p2p/libp2p openEnvelope":          "envelope",
 	"p2p/libp2p readJoin":              "joinframe",
 	"p2p/libp2p parseAnnouncement":     "announcement",
-	"runtime/process decodeFile":       "pod start state",
-	"runtime/process readHidden":       "- memory between a daemon and the shim that it starts",
-	"runtime/process Runtime.launch":   "- a pipe between a daemon and the shim that it starts",
-	"runtime/process logReader.record": "log",
 	"runtime/podman logFile.piece":     "- conmon's own log",
 	"runtime/podman Service.load":      "- a testnet's own Podman, gone with it",
 	"runtime/podman tracesOf":          "- what Podman orders of an OCI runtime",
+
+	"runtime/process/statefile Decode":     "pod start state",
+	"runtime/process/shim readSecrets":     "- memory between a daemon and the shim that it starts",
+	"runtime/process Runtime.launch":       "- a pipe between a daemon and the shim that it starts",
+	"runtime/process/crilog reader.record": "log",
 
 	"node/core/replica decodeMessage":          "put digest pull chunk",
 	"node/core/replica decodeNumber":           "stored",
@@ -145,7 +146,7 @@ var fuzzed = map[string]string{
 	"p2p/swim FuzzDecode":                "swim-ping swim-ack swim-pingreq swim-vouch swim-nack swim-gossip",
 	"runtime/podman FuzzLogFile":         "-",
 	"runtime/process FuzzFiles":          "pod start state",
-	"runtime/process FuzzLog":            "log",
+	"runtime/process/crilog FuzzLog":     "log",
 	"crdt/state/valid FuzzParseSchedule": "-",
 }
 
@@ -157,7 +158,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/replica", "node/image", "node/image/auth", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/podman"}
+var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/replica", "node/image", "node/image/auth", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {
@@ -304,7 +305,7 @@ func checkFuzzed(fsys fs.FS, listed map[string]bool) (problems []string, err err
 var fuzzTarget = regexp.MustCompile(`(?m)^func (Fuzz\w+)\(f \*testing\.F\)`)
 
 // outsideScan read bytes by hand, so no call betrays them.
-var outsideScan = []string{"crdt/seal KeyOf", "p2p/libp2p openEnvelope", "p2p/libp2p parseAnnouncement", "runtime/process logReader.record", "runtime/podman logFile.piece"}
+var outsideScan = []string{"crdt/seal KeyOf", "p2p/libp2p openEnvelope", "p2p/libp2p parseAnnouncement", "runtime/process/crilog reader.record", "runtime/podman logFile.piece"}
 
 func TestFormats(t *testing.T) {
 	problems, err := checkFormats(os.DirFS("."))

@@ -46,10 +46,11 @@ var imports = map[string][]string{
 	"p2p/p2ptest":           {"p2p"},
 	"p2p/libp2p":            {"p2p/hostaddr", "p2p", "p2p/cert", "p2p/pairing"},
 	"p2p/pairing":           {"p2p/cert"},
-	"runtime":               {},
+	"runtime":               {"runtime/termlog", "runtime/unmount"},
 	"runtime/runtimetest":   {"runtime"},
 	"runtime/podman":        {"runtime"},
-	"runtime/process":       {"runtime"},
+	"runtime/termlog":       {},
+	"runtime/unmount":       {},
 	"node/core/replica":     {"crdt", "crdt/state", "p2p"}, // of p2p the names of peers, and how much a frame carries
 	"node/core/pod":         {"crdt/state", "runtime"},     // of runtime the data types
 	"node/core/clone":       {"crdt/state"},
@@ -67,6 +68,15 @@ var imports = map[string][]string{
 		"node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/core/rollout", "node/core/steady", "node/network",
 		"node/core/clone", "node/core/subnets", "crdt", "crdt/seal", "crdt/state", "scheduler", "p2p", "p2p/cert", "p2p/swim", "runtime",
 	},
+
+	"runtime/process": {"runtime", "runtime/process/crilog", "runtime/process/proc", "runtime/process/shim", "runtime/process/statefile"},
+	"runtime/process/shim": { // not runtime, which would make every shim larger
+		"runtime/process/crilog", "runtime/process/proc", "runtime/process/statefile", "runtime/termlog", "runtime/unmount",
+	},
+	"runtime/process/shim/cmd":  {"runtime/process/shim"},
+	"runtime/process/crilog":    {},
+	"runtime/process/proc":      {},
+	"runtime/process/statefile": {},
 
 	"node/network":             {},
 	"node/network/networktest": {"node/network"},

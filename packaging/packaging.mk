@@ -6,7 +6,7 @@ ARCHS  := amd64 arm64 armhf
 
 .PHONY: FORCE
 bin/holon-%: FORCE
-	GOARCH=$(*:armhf=arm) $(call build-holon,$@,$(VERSION))
+	export GOARCH=$(*:armhf=arm) && $(call build-holon,$@,$(VERSION))
 
 .PHONY: deb tarball install uninstall
 deb: ## write Debian packages to dist/, for ARCHS="amd64 arm64 armhf"
@@ -22,7 +22,7 @@ install uninstall: build
 # The versions that updates are tested from, built from the history of this clone.
 RELEASED := 2738428 ca05d78
 bin/released/%:
-	dir=$$(mktemp -d) && trap 'rm -r $$dir' EXIT && git archive $* | tar -x -C $$dir && cd $$dir && $(call build-holon,$(CURDIR)/$@,$*)
+	dir=$$(mktemp -d) && trap 'rm -r $$dir' EXIT && git archive $* | tar -x -C $$dir && cd $$dir && $(call link-holon,$(CURDIR)/$@,$*)
 
 # The underscore keeps the go command out of these.
 ROOTS := bin/_debian

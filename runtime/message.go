@@ -6,13 +6,15 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"holon/runtime/termlog"
 )
 
 // What a program says of its end, with kubelet's bounds.
 const (
-	MessageMax      = 4 << 10 // bytes of what it left in its file: the last ones
-	LogMessageMax   = 2 << 10 // bytes of its log, in place of that
-	LogMessageLines = 80
+	MessageMax      = termlog.BytesMax
+	LogMessageMax   = termlog.TailBytesMax
+	LogMessageLines = termlog.TailLines
 )
 
 // Message names the file in which a container's program may say why it ends. The zero
@@ -47,31 +49,11 @@ func NewMessage(path string) error {
 }
 
 // ReadMessage returns the end of what is in the file, which its program still may write.
-func ReadMessage(f *os.File) (string, error) {
-	info, err := f.Stat()
-	if err != nil {
-		return "", err
-	}
-	text := make([]byte, MessageMax)
-	n, err := f.ReadAt(text, max(0, info.Size()-MessageMax))
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return string(text[:n]), err
-}
+func ReadMessage(f *os.File) (string, error) { return termlog.Read(f) }
 
 // LogMessage returns the end of the log that read writes.
 func LogMessage(read func(LogOptions, io.Writer) error) (string, error) {
-	var end tail
+	var end termlog.Tail
 	err := read(LogOptions{Tail: LogMessageLines}, &end)
 	return string(end), err
-}
-
-// tail keeps the last LogMessageMax bytes that are written to it.
-type tail []byte
-
-func (t *tail) Write(p []byte) (int, error) {
-	*t = append(*t, p[max(0, len(p)-LogMessageMax):]...)
-	*t = append((*t)[:0], (*t)[max(0, len(*t)-LogMessageMax):]...)
-	return len(p), nil
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"holon/runtime"
+	"holon/runtime/process/shim"
+	"holon/runtime/process/statefile"
 )
 
 // adopt reads the whole state directory into r.pods. A pod that cannot be
@@ -82,7 +84,7 @@ func sweepPod(dir string) error {
 
 func (r *Runtime) adoptPod(id runtime.RunID) (*pod, error) {
 	p := &pod{id: id, ready: true}
-	if err := readJSON(filepath.Join(p.dir(r), podFile), startFileBytesMax, &p.record); err != nil {
+	if err := statefile.Read(filepath.Join(p.dir(r), podFile), shim.StartFileBytesMax, &p.record); err != nil {
 		return nil, err
 	}
 	if p.record.Spec.ID != id {
@@ -141,13 +143,13 @@ func (r *Runtime) adoptContainer(p *pod, c *container) error {
 	}
 	if len(numbers) > 0 {
 		c.previous = r.attemptOf(p, c, numbers[len(numbers)-1])
-		c.previous.said = saidIn(c.previous.dir)
+		c.previous.said = shim.ReadMessage(c.previous.dir)
 		// Its end is for display only: without it the log is there all the same.
-		if err := readJSON(filepath.Join(c.previous.dir, stateFile), stateFileBytesMax, &c.previous.state); err != nil {
+		if err := statefile.Read(filepath.Join(c.previous.dir, shim.StateFile), shim.StateFileBytesMax, &c.previous.state); err != nil {
 			r.cfg.Logger.Warn("cannot read how the previous run of a container ended", "dir", c.previous.dir, "error", err)
 		}
 	}
-	if c.newest != nil && c.newest.state.Phase != exited {
+	if c.newest != nil && c.newest.state.Phase != shim.Exited {
 		return r.watch.add(c.newest)
 	}
 	return nil
@@ -167,15 +169,15 @@ func (r *Runtime) adoptAttempt(a *attempt) error {
 	deadline := time.Now().Add(startTimeout)
 	for {
 		held := locked(a.dir) // before reading: what a lock's end leaves is final
-		err := readJSON(filepath.Join(a.dir, stateFile), stateFileBytesMax, &a.state)
+		err := statefile.Read(filepath.Join(a.dir, shim.StateFile), shim.StateFileBytesMax, &a.state)
 		switch {
-		case errors.Is(err, errNewer):
+		case errors.Is(err, statefile.ErrNewer):
 			return err
-		case err == nil && a.state.Phase == exited:
-			a.said = saidIn(a.dir)
+		case err == nil && a.state.Phase == shim.Exited:
+			a.said = shim.ReadMessage(a.dir)
 			close(a.ended)
 			return nil
-		case err == nil && held && a.state.Phase == running:
+		case err == nil && held && a.state.Phase == shim.Running:
 			a.shim, a.main = a.state.Shim, a.state.Main
 			return nil
 		case errors.Is(err, fs.ErrNotExist) && !held:
@@ -192,13 +194,13 @@ func (r *Runtime) adoptAttempt(a *attempt) error {
 // buryAttempt writes the end of an attempt whose shim died without a word,
 // after making sure that nothing of it runs on.
 func (r *Runtime) buryAttempt(a *attempt) error {
-	_ = a.state.Main.signal(killSignal)
+	_ = a.state.Main.Signal(killSignal)
 	if err := r.killContainer(a); err != nil {
 		return err
 	}
-	a.state.Phase, a.state.ExitCode, a.state.FinishedAt = exited, 137, time.Now()
+	a.state.Phase, a.state.ExitCode, a.state.FinishedAt = shim.Exited, 137, time.Now()
 	a.state.Message = "killed together with its shim process, or by a power failure"
-	if err := writeJSON(filepath.Join(a.dir, stateFile), &a.state, durable); err != nil {
+	if err := statefile.Write(filepath.Join(a.dir, shim.StateFile), &a.state, statefile.Durable); err != nil {
 		r.cfg.Logger.Warn("cannot save how a container ended", "dir", a.dir, "error", err)
 	}
 	close(a.ended)

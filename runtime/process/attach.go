@@ -8,6 +8,8 @@ import (
 	"io/fs"
 
 	"holon/runtime"
+	"holon/runtime/process/crilog"
+	"holon/runtime/process/shim"
 )
 
 // Attach implements runtime.Runtime for output only, as the shim writes it to the log:
@@ -20,7 +22,7 @@ func (r *Runtime) Attach(ctx context.Context, id runtime.RunID, name string, opt
 	}
 	r.mu.Lock()
 	a := c.newest
-	runs := a != nil && a.state.Phase == running
+	runs := a != nil && a.state.Phase == shim.Running
 	r.mu.Unlock()
 	if !runs {
 		return &runtime.Error{Kind: runtime.Failed, Op: op, Err: errors.New("the container is not running"), Next: "check its status and logs"}
@@ -28,7 +30,7 @@ func (r *Runtime) Attach(ctx context.Context, id runtime.RunID, name string, opt
 	if opts.Stdin != nil {
 		return &runtime.Error{Kind: runtime.Failed, Op: op, Err: errors.New("the process runtime starts programs without standard input"), Next: "attach without -i, or use exec"}
 	}
-	err = readLog(ctx, a.dir, runtime.LogOptions{Follow: true}, orDiscard(opts.Stdout), orDiscard(opts.Stderr), a.hasEnded)
+	err = crilog.Read(ctx, a.dir, crilog.Options{Follow: true}, orDiscard(opts.Stdout), orDiscard(opts.Stderr), a.hasEnded)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // gone with its pod
 		return &runtime.Error{Kind: runtime.Failed, Op: op, Err: err}
 	}

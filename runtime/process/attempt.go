@@ -2,10 +2,8 @@ package process
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -15,6 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
+	"holon/runtime/process/proc"
+	"holon/runtime/process/shim"
+	"holon/runtime/process/statefile"
 )
 
 const killSignal = unix.SIGKILL
@@ -89,7 +90,7 @@ func (r *Runtime) follow(a *attempt, spec runtime.Container) error {
 			r.cfg.Logger.Warn("cannot remove an old log", "error", err)
 		}
 	}
-	if a.state.Phase == exited {
+	if a.state.Phase == shim.Exited {
 		return nil // found like this
 	}
 	return r.watch.add(a)
@@ -110,19 +111,19 @@ func (r *Runtime) record(change func()) {
 
 // plan resolves a container into what its shim runs, and the variables that no
 // file may hold.
-func (r *Runtime) plan(p *pod, spec runtime.Container, n int) (*startOrder, []string, error) {
+func (r *Runtime) plan(p *pod, spec runtime.Container, n int) (*shim.Order, []string, error) {
 	dir := workDir(p.dir(r), spec.Name)
 	base := []runtime.Env{
 		{Name: "PATH", Value: escape(pathOrDefault())},
 		{Name: "HOME", Value: escape(dir)},
 		{Name: "HOSTNAME", Value: escape(p.record.Spec.HostName())},
-		{Name: podDirEnv, Value: escape(dir)},
+		{Name: shim.PodDirEnv, Value: escape(dir)},
 		{Name: "POD_IP", PodIP: true},
 	}
 	resolved := spec
 	resolved.Env = append(base, spec.Env...)
 	command, args, env := resolved.Resolve(p.record.IP)
-	order := &startOrder{
+	order := &shim.Order{
 		Argv: append(command, args...), WorkingDir: dir, PodDir: dir, PodIP: p.record.IP,
 		Private: r.private, LogBytesMax: r.cfg.LogBytesMax,
 	}
@@ -191,27 +192,27 @@ func workingDir(podDir, wanted string) string {
 
 // makeAttempt makes the attempt's directory appear in one step, locked and
 // complete. An attempt that is there already is an error.
-func (r *Runtime) makeAttempt(a *attempt, order *startOrder) (lock *os.File, err error) {
+func (r *Runtime) makeAttempt(a *attempt, order *shim.Order) (lock *os.File, err error) {
 	parent := filepath.Dir(a.dir)
 	if err := os.MkdirAll(order.WorkingDir, 0o755); err != nil {
 		return nil, err
 	}
-	if err := order.Identity.own(order.PodDir); err != nil {
+	if err := order.Identity.Own(order.PodDir); err != nil {
 		return nil, err
 	}
 	if err := os.MkdirAll(parent, 0o711); err != nil {
 		return nil, err
 	}
-	temp, err := os.MkdirTemp(parent, newPrefix+strconv.Itoa(a.number)+"-")
+	temp, err := os.MkdirTemp(parent, statefile.NewPrefix+strconv.Itoa(a.number)+"-")
 	if err != nil {
 		return nil, err
 	}
 	if lock, err = takeLock(temp); err == nil {
-		if err = writeJSON(filepath.Join(temp, startFile), order, volatile); err == nil {
+		if err = statefile.Write(filepath.Join(temp, shim.StartFile), order, statefile.Volatile); err == nil {
 			err = os.Rename(temp, a.dir)
 		}
 		if err == nil {
-			err = syncDir(parent)
+			err = statefile.SyncDir(parent)
 		}
 		if err != nil {
 			lock.Close()
@@ -224,105 +225,19 @@ func (r *Runtime) makeAttempt(a *attempt, order *startOrder) (lock *os.File, err
 	return lock, nil
 }
 
-// launch runs the shim and waits for its answer. It is not given up with a
-// context: a shim that has begun must be known to us.
-func (r *Runtime) launch(a *attempt, lock *os.File, secrets []string) error {
-	defer lock.Close()
-	answers, reply, err := os.Pipe()
-	if err != nil {
-		return err
-	}
-	defer answers.Close()
-	words, err := os.OpenFile(filepath.Join(a.dir, shimFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	if err != nil {
-		reply.Close()
-		return err
-	}
-	defer words.Close()
-	hidden, err := hiddenFile(secrets)
-	if err != nil {
-		reply.Close()
-		return err
-	}
-	shim, err := r.spawnShim([]string{"run", a.dir}, words, lock, reply, hidden)
-	reply.Close()
-	hidden.Close()
-	if err != nil {
-		return &runtime.Error{Kind: runtime.Failed, Err: fmt.Errorf("run the shim %q: %w", r.cfg.Shim[0], err), Next: "check that this program still exists"}
-	}
-	_ = answers.SetReadDeadline(time.Now().Add(startTimeout))
-	var got answer
-	if err := json.NewDecoder(io.LimitReader(answers, 2*stateFileBytesMax)).Decode(&got); err != nil {
-		_ = shim.signal(killSignal)
-		_ = r.killContainer(a)
-		shim.awaitGone(killTimeout)
-		reap(shim.PID)
-		return &runtime.Error{Kind: runtime.Failed, Err: fmt.Errorf("the shim exited without reporting a result (%v): %s", err, lastWords(a.dir))}
-	}
-	if got.Error != "" {
-		shim.awaitGone(killTimeout)
-		reap(shim.PID)
-		return &runtime.Error{Kind: got.Kind, Err: errors.New(got.Error), Next: nextStep(got.Kind)}
-	}
-	a.state, a.shim, a.main = got.State, got.State.Shim, got.State.Main
-	return nil
-}
-
-func nextStep(kind runtime.Kind) string {
-	switch kind {
-	case runtime.BadSpec, runtime.BadCommand:
-		return "fix the pod: it runs as a process with the files of this host, not those of its image"
-	case runtime.PortTaken:
-		return "free the port or choose another"
-	}
-	return ""
-}
-
-// spawnShim starts a shim in a session of its own, so that no signal meant
-// for the daemon reaches it.
-func (r *Runtime) spawnShim(args []string, stderr, lock, reply, hidden *os.File) (processID, error) {
-	null, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
-	if err != nil {
-		return processID{}, err
-	}
-	defer null.Close()
-	p, err := os.StartProcess(r.cfg.Shim[0], append(append([]string{}, r.cfg.Shim...), args...), &os.ProcAttr{
-		Dir:   "/",
-		Env:   shimEnv(),
-		Files: []*os.File{null, stderr, stderr, lock, reply, hidden},
-		Sys:   &unix.SysProcAttr{Setsid: true},
-	})
-	if err != nil {
-		return processID{}, err
-	}
-	defer p.Release()
-	return identify(p.Pid) // our child, not reaped yet
-}
-
-// shimEnv keeps a shim small: one thread of Go code, an eager collector.
-func shimEnv() []string {
-	return []string{"PATH=" + pathOrDefault(), "GOMAXPROCS=1", "GOGC=25", "GOMEMLIMIT=8MiB"}
-}
-
-// lastWords returns the end of what a shim wrote to its stderr.
-func lastWords(dir string) string {
-	data, _ := os.ReadFile(filepath.Join(dir, shimFile))
-	return strings.TrimSpace(string(data[max(0, len(data)-shimNotesBytesMax):]))
-}
-
 // attemptEnded runs when the shim of an attempt is gone.
 func (r *Runtime) attemptEnded(a *attempt) {
-	said := saidIn(a.dir)
+	said := shim.ReadMessage(a.dir)
 	final := &attempt{pod: a.pod, container: a.container, number: a.number, dir: a.dir, state: a.state, ended: a.ended}
-	var onDisk attemptState
-	if err := readJSON(filepath.Join(a.dir, stateFile), stateFileBytesMax, &onDisk); err == nil {
+	var onDisk shim.State
+	if err := statefile.Read(filepath.Join(a.dir, shim.StateFile), shim.StateFileBytesMax, &onDisk); err == nil {
 		final.state = onDisk
 	}
-	if final.state.Phase == exited {
+	if final.state.Phase == shim.Exited {
 		defer close(a.ended)
 	} else if err := r.buryAttempt(final); err != nil {
 		r.cfg.Logger.Error("cannot kill the processes of a container", "dir", a.dir, "error", err)
-		final.state.Phase, final.state.ExitCode, final.state.FinishedAt = exited, 137, time.Now()
+		final.state.Phase, final.state.ExitCode, final.state.FinishedAt = shim.Exited, 137, time.Now()
 		final.state.Message = err.Error()
 		defer close(a.ended)
 	}
@@ -332,7 +247,7 @@ func (r *Runtime) attemptEnded(a *attempt) {
 // killContainer kills all processes of an attempt whose shim is gone.
 func (r *Runtime) killContainer(a *attempt) error {
 	if r.cgroups.track != "" {
-		return killCgroup(filepath.Join(r.cgroups.track, string(a.pod.id), groupOf(a.container.spec.Name, a.number)))
+		return proc.KillCgroup(filepath.Join(r.cgroups.track, string(a.pod.id), groupOf(a.container.spec.Name, a.number)))
 	}
 	return killMarked(workDir(a.pod.dir(r), a.container.spec.Name))
 }

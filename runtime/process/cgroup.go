@@ -17,6 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
+	"holon/runtime/process/proc"
+	"holon/runtime/process/shim"
 )
 
 // cgroups are the control groups of one node's pods. Each hierarchy in use
@@ -38,15 +40,6 @@ type cgroups struct {
 	memory string // v1
 	cpu    string // v1
 	notes  []string
-}
-
-// containerCgroups tell a shim where its container belongs.
-type containerCgroups struct {
-	Shims  string   // cgroup of the shim
-	Track  string   // cgroup whose processes are the container's
-	V2     bool     // Track is cgroup v2
-	V1     []string // further v1 cgroups to join
-	Events string   // file that counts OOM kills
 }
 
 const shimsGroup = ".shims"
@@ -142,7 +135,7 @@ func (c *cgroups) enable(dir string) error {
 			return err
 		}
 	}
-	return writeCgroup(dir, "cgroup.subtree_control", "+memory +cpu")
+	return proc.WriteCgroup(dir, "cgroup.subtree_control", "+memory +cpu")
 }
 
 func isCgroup(dir string) bool {
@@ -152,9 +145,9 @@ func isCgroup(dir string) bool {
 
 // attempt makes the groups of one attempt and sets its limits. The notes say
 // what is not enforced.
-func (c *cgroups) attempt(id runtime.RunID, spec runtime.Container, n int) (containerCgroups, []string) {
+func (c *cgroups) attempt(id runtime.RunID, spec runtime.Container, n int) (shim.Cgroups, []string) {
 	group := groupOf(spec.Name, n)
-	var out containerCgroups
+	var out shim.Cgroups
 	var notes []string
 	if c.track != "" {
 		pod := filepath.Join(c.track, string(id))
@@ -162,7 +155,7 @@ func (c *cgroups) attempt(id runtime.RunID, spec runtime.Container, n int) (cont
 		if err := errors.Join(os.MkdirAll(shims, 0o755), os.MkdirAll(own, 0o755)); err != nil {
 			notes = append(notes, fmt.Sprintf("not in a control group: %v", err))
 		} else {
-			out = containerCgroups{Shims: shims, Track: own, V2: c.v2}
+			out = shim.Cgroups{Shims: shims, Track: own, V2: c.v2}
 		}
 	}
 	if spec.MemLimit == 0 && spec.CPULimit == 0 && spec.CPURequest == 0 {
@@ -202,19 +195,19 @@ func (c *cgroups) attempt(id runtime.RunID, spec runtime.Container, n int) (cont
 }
 
 func limitMemoryV1(dir string, bytes int64) error {
-	err := writeCgroup(dir, "memory.limit_in_bytes", strconv.FormatInt(bytes, 10))
+	err := proc.WriteCgroup(dir, "memory.limit_in_bytes", strconv.FormatInt(bytes, 10))
 	// Without swap accounting there is no such file, and the limit is without swap.
-	_ = writeCgroup(dir, "memory.memsw.limit_in_bytes", strconv.FormatInt(bytes, 10))
+	_ = proc.WriteCgroup(dir, "memory.memsw.limit_in_bytes", strconv.FormatInt(bytes, 10))
 	return err
 }
 
 func limitCPUV1(dir string, spec runtime.Container) error {
 	var err error
 	if spec.CPURequest > 0 {
-		err = writeCgroup(dir, "cpu.shares", strconv.FormatInt(cpuShares(spec.CPURequest), 10))
+		err = proc.WriteCgroup(dir, "cpu.shares", strconv.FormatInt(cpuShares(spec.CPURequest), 10))
 	}
 	if spec.CPULimit > 0 {
-		err = errors.Join(err, writeCgroup(dir, "cpu.cfs_quota_us", strconv.FormatInt(cpuQuota(spec.CPULimit), 10)))
+		err = errors.Join(err, proc.WriteCgroup(dir, "cpu.cfs_quota_us", strconv.FormatInt(cpuQuota(spec.CPULimit), 10)))
 	}
 	return err
 }
@@ -222,16 +215,16 @@ func limitCPUV1(dir string, spec runtime.Container) error {
 func limitV2(dir string, spec runtime.Container) error {
 	var err error
 	if spec.MemLimit > 0 {
-		err = writeCgroup(dir, "memory.max", strconv.FormatInt(spec.MemLimit, 10))
-		_ = writeCgroup(dir, "memory.swap.max", "0")
+		err = proc.WriteCgroup(dir, "memory.max", strconv.FormatInt(spec.MemLimit, 10))
+		_ = proc.WriteCgroup(dir, "memory.swap.max", "0")
 	}
 	if spec.CPULimit > 0 {
-		err = errors.Join(err, writeCgroup(dir, "cpu.max", fmt.Sprintf("%d %d", cpuQuota(spec.CPULimit), cpuPeriodMicros)))
+		err = errors.Join(err, proc.WriteCgroup(dir, "cpu.max", fmt.Sprintf("%d %d", cpuQuota(spec.CPULimit), cpuPeriodMicros)))
 	}
 	if spec.CPURequest > 0 {
 		// The conversion of KEP-2254: shares [2,262144] to weight [1,10000].
 		weight := 1 + (cpuShares(spec.CPURequest)-2)*9999/262142
-		err = errors.Join(err, writeCgroup(dir, "cpu.weight", strconv.FormatInt(weight, 10)))
+		err = errors.Join(err, proc.WriteCgroup(dir, "cpu.weight", strconv.FormatInt(weight, 10)))
 	}
 	return err
 }
@@ -241,27 +234,6 @@ func cpuQuota(millicores int64) int64 {
 }
 
 func cpuShares(millicores int64) int64 { return min(max(millicores*1024/1000, 2), 262144) }
-
-func writeCgroup(dir, file, value string) error {
-	f, err := os.OpenFile(filepath.Join(dir, file), os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(value)
-	return errors.Join(err, f.Close())
-}
-
-// oomKills reads how often the kernel killed for memory, 0 if unknown.
-func oomKills(events string) int {
-	data, _ := os.ReadFile(events)
-	for line := range strings.Lines(string(data)) {
-		var n int
-		if _, err := fmt.Sscanf(line, "oom_kill %d", &n); err == nil {
-			return n
-		}
-	}
-	return 0
-}
 
 // forget removes the groups of an attempt that has ended.
 func (c *cgroups) forget(id runtime.RunID, container string, n int) error {
@@ -280,51 +252,6 @@ func (c cgroups) podPaths(id runtime.RunID) []string {
 			out = append(out, filepath.Join(base, string(id)))
 		}
 	}
-	return out
-}
-
-// killCgroup kills every process in a tree of groups until none is left. A
-// tree that is not there has none.
-//
-// It does not write cgroup.kill: Linux 6.18 then also kills, at birth, every
-// later process that is cloned from or into the tree where the two groups'
-// kill counts differ, so a pod could never start again (measured). What forks
-// faster than it is killed is frozen first; SIGKILL reaches frozen processes.
-func killCgroup(dir string) error {
-	deadline := time.Now().Add(killTimeout)
-	for round := 0; ; round++ {
-		left := cgroupProcesses(dir)
-		if len(left) == 0 {
-			return nil
-		}
-		if round == 1 && writeCgroup(dir, "cgroup.freeze", "1") == nil {
-			defer func() { _ = writeCgroup(dir, "cgroup.freeze", "0") }()
-		}
-		for _, pid := range left {
-			_ = unix.Kill(pid, unix.SIGKILL)
-		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("%d processes in %s cannot be killed", len(left), dir)
-		}
-		time.Sleep(5 * time.Millisecond) // several processes, none ours: nothing to wait on
-	}
-}
-
-// cgroupProcesses lists the processes in a tree of groups.
-func cgroupProcesses(dir string) []int {
-	var out []int
-	_ = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || !d.IsDir() {
-			return nil
-		}
-		data, _ := os.ReadFile(filepath.Join(path, "cgroup.procs"))
-		for field := range strings.FieldsSeq(string(data)) {
-			if pid, err := strconv.Atoi(field); err == nil && pid > 0 {
-				out = append(out, pid)
-			}
-		}
-		return nil
-	})
 	return out
 }
 

@@ -12,21 +12,10 @@ import (
 // Bounds of everything that could grow.
 const (
 	logBytesMaxDefault  = 10 << 20         // per log file; two files are kept
-	logLineBytesMax     = 16 << 10         // a longer line is split into partial records
-	logWriteBytes       = 32 << 10         // of records are written at once, roughly
 	startTimeout        = 30 * time.Second // for a shim to say that its program runs
-	killTimeout         = 5 * time.Second  // for a killed process to be gone
-	drainTimeout        = 2 * time.Second  // for output that a lost descendant holds open
-	quickExit           = 10 * time.Second // an exit this soon may be a taken port
-	followPoll          = 100 * time.Millisecond
-	forwardConnsMax     = 1024 // per forwarded TCP port
-	forwardSessionsMax  = 256  // per forwarded UDP port
-	forwardSessionIdle  = time.Minute
-	outputTailBytes     = 4 << 10 // kept by the shim to explain an exit
-	shimNotesBytesMax   = 4 << 10 // of a dead shim's own words in an error
-	stateFileBytesMax   = 4 << 10
-	startFileBytesMax   = 8 << 20 // environment and arguments, as JSON
-	watchEventsMax      = 64      // taken from the kernel at once
+	shimInstallRetry    = time.Hour        // after the embedded shim could not be written or run
+	shimNotesBytesMax   = 4 << 10          // of a dead shim's own words in an error
+	watchEventsMax      = 64               // taken from the kernel at once
 	cpuPeriodMicros     = 100_000
 	cpuQuotaMicrosMin   = 1_000
 	cgroupRemoveTimeout = time.Second
@@ -38,7 +27,7 @@ type Config struct {
 	Node    string   // the node's name, for logs
 	Cluster string   // the cluster's name, for logs
 	Version string   // of the program, which is its shims', too; empty: what the compiler knows
-	Shim    []string // argv prefix that runs Shim, e.g. {"/usr/bin/holon", "shim"}
+	Shim    []string // argv prefix that runs Shim where the embedded holon-shim cannot run, e.g. {"/usr/bin/holon", "shim"}
 	// Subnet gives each pod an address of its own from .2 up; every one must
 	// be local to this host, as 127.77.k.0/24 is. Zero: pods have HostIP.
 	Subnet      netip.Prefix

@@ -15,6 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
+	"holon/runtime/process/proc"
+	"holon/runtime/process/shim"
+	"holon/runtime/process/statefile"
 )
 
 // A daemon in another process is killed; its pods go on, and the next daemon
@@ -40,11 +43,11 @@ func TestDaemonIsKilled(t *testing.T) {
 	unix.Kill(-cmd.Process.Pid, unix.SIGKILL)
 	cmd.Wait()
 
-	read := func(container string) (state attemptState) {
-		readJSON(filepath.Join(attemptDir(podDir(dir, "daemonpod"), container, 0), stateFile), stateFileBytesMax, &state)
+	read := func(container string) (state shim.State) {
+		statefile.Read(filepath.Join(attemptDir(podDir(dir, "daemonpod"), container, 0), shim.StateFile), shim.StateFileBytesMax, &state)
 		return state
 	}
-	eventually(t, "the short container ends without a daemon", func() bool { return read("short").Phase == exited })
+	eventually(t, "the short container ends without a daemon", func() bool { return read("short").Phase == shim.Exited })
 
 	cfg := testConfig(t)
 	cfg.Dir = dir
@@ -78,12 +81,12 @@ func TestShimSurvivesSignals(t *testing.T) {
 	awaitLog(t, r, "a", "c0", "begun")
 	state := newestOf(t, r, "a", "c0")
 	for _, sig := range []unix.Signal{unix.SIGTERM, unix.SIGHUP, unix.SIGINT, unix.SIGQUIT} {
-		if err := state.Shim.signal(sig); err != nil {
+		if err := state.Shim.Signal(sig); err != nil {
 			t.Fatal(err)
 		}
 	}
 	// What the shim survives, its program is not made deaf to.
-	if err := state.Main.signal(unix.SIGTERM); err != nil {
+	if err := state.Main.Signal(unix.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	if c := awaitState(t, r, "a", 0, runtime.Exited); c.ExitCode != 0 {
@@ -103,7 +106,7 @@ func TestShimIsKilled(t *testing.T) {
 			r := open(t, cfg)
 			ensure(t, r, shPod("a", "setsid sleep 1000 & echo begun; sleep 1000"))
 			awaitLog(t, r, "a", "c0", "begun")
-			if err := newestOf(t, r, "a", "c0").Shim.signal(unix.SIGKILL); err != nil {
+			if err := newestOf(t, r, "a", "c0").Shim.Signal(unix.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
 			c := awaitState(t, r, "a", 0, runtime.Exited)
@@ -145,9 +148,9 @@ func TestHalfMadeAttempts(t *testing.T) {
 		}
 		return path
 	}
-	mkdir(filepath.Join(podsDir(cfg.Dir), newPrefix+"pod"))
+	mkdir(filepath.Join(podsDir(cfg.Dir), statefile.NewPrefix+"pod"))
 	mkdir(filepath.Join(podsDir(cfg.Dir), oldPrefix+"pod"))
-	half := mkdir(filepath.Join(container, newPrefix+"0-1"))
+	half := mkdir(filepath.Join(container, statefile.NewPrefix+"0-1"))
 	lock, err := takeLock(half) // before the rename
 	if err != nil {
 		t.Fatal(err)
@@ -185,8 +188,8 @@ func TestPowerCutWhileStarting(t *testing.T) {
 	if err := Kill(cfg.Dir); err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(attemptDir(podDir(cfg.Dir, "a"), "c0", 0), stateFile)
-	data, _ := json.Marshal(attemptState{Phase: starting, Shim: processID{1, 1}})
+	path := filepath.Join(attemptDir(podDir(cfg.Dir, "a"), "c0", 0), shim.StateFile)
+	data, _ := json.Marshal(shim.State{Phase: shim.Starting, Shim: proc.ID{PID: 1, Start: 1}})
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -211,11 +214,11 @@ func TestPIDReuse(t *testing.T) {
 	if err := bystander.Start(); err != nil {
 		t.Fatal(err)
 	}
-	id, err := identify(bystander.Process.Pid)
+	id, err := proc.Identify(bystander.Process.Pid)
 	if err != nil {
 		t.Fatal(err)
 	}
-	reused := processID{id.PID, id.Start - 1}
+	reused := proc.ID{PID: id.PID, Start: id.Start - 1}
 
 	cfg := testConfig(t)
 	cleaned(t, cfg.Dir)
@@ -225,22 +228,22 @@ func TestPIDReuse(t *testing.T) {
 	if err := Kill(cfg.Dir); err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(attemptDir(podDir(cfg.Dir, "a"), "c0", 0), stateFile)
-	if err := writeJSON(path, &attemptState{Phase: running, Shim: reused, Main: reused}, durable); err != nil {
+	path := filepath.Join(attemptDir(podDir(cfg.Dir, "a"), "c0", 0), shim.StateFile)
+	if err := statefile.Write(path, &shim.State{Phase: shim.Running, Shim: reused, Main: reused}, statefile.Durable); err != nil {
 		t.Fatal(err)
 	}
 	r = open(t, cfg)
 	awaitState(t, r, "a", 0, runtime.Exited)
 	stop(t, r, "a", 0)
-	if !id.alive() {
+	if !id.Alive() {
 		t.Error("a process that had nothing to do with the pod was killed")
 	}
 	// The check is real: with the right start time it is killed.
-	if err := id.signal(unix.SIGKILL); err != nil {
+	if err := id.Signal(unix.SIGKILL); err != nil {
 		t.Error(err)
 	}
 	bystander.Wait()
-	if id.alive() {
+	if id.Alive() {
 		t.Error("the process lives on")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"holon/runtime"
+	"holon/runtime/process/shim"
 )
 
 // Dial implements runtime.Runtime. A pod has no network of its own here, so that any other
@@ -25,12 +26,12 @@ func (r *Runtime) Dial(ctx context.Context, id runtime.RunID, port int) (net.Con
 		if err != nil {
 			return nil, &runtime.Error{Kind: runtime.BadSpec, Op: op, Err: err}
 		}
-		at := slices.IndexFunc(listens, func(l listenOrder) bool { return l.Protocol == "tcp" && l.Port == port })
+		at := slices.IndexFunc(listens, func(l shim.Listen) bool { return l.Protocol == "tcp" && l.Port == port })
 		if at < 0 {
 			continue
 		}
 		var dialer net.Dialer
-		conn, err := dialer.DialContext(ctx, "tcp", listens[at].address())
+		conn, err := dialer.DialContext(ctx, "tcp", listens[at].Address())
 		if err != nil {
 			return nil, &runtime.Error{Kind: runtime.Failed, Op: op, Err: err}
 		}

@@ -4,11 +4,12 @@
 // # Who owns what
 //
 // Each attempt of a container runs under a shim, a small process in its own
-// session (see Shim) that outlives the daemon, as conmon does. The shim owns
+// session (package shim) that outlives the daemon, as conmon does. The shim owns
 // the log, the forwarded host ports and the container's processes; it writes
 // what happens to disk. The daemon keeps no truth: a new one reads all of it
 // back from the state directory.
 //
+//	DIR/shim/holon-shim-HASH                    the shim's program, named by its content
 //	DIR/pods/RUN/pod.json                       the spec and the address
 //	DIR/pods/RUN/volumes/VOLUME/                shared by the pod's containers
 //	DIR/pods/RUN/containers/NAME/dir/           $HOLON_POD_DIR, kept over attempts

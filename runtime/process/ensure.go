@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"holon/runtime"
+	"holon/runtime/process/shim"
+	"holon/runtime/process/statefile"
 )
 
 // EnsurePod implements runtime.Runtime.
@@ -68,7 +70,7 @@ func (r *Runtime) StartContainer(ctx context.Context, spec runtime.Spec, name st
 	newest := -1
 	over := false
 	if c.newest != nil {
-		newest, over = c.newest.number, c.newest.state.Phase == exited
+		newest, over = c.newest.number, c.newest.state.Phase == shim.Exited
 	}
 	r.mu.Unlock()
 	switch {
@@ -128,7 +130,7 @@ func (r *Runtime) checkSpec(spec runtime.Spec) error {
 		return err
 	}
 	seen := map[string]bool{}
-	var listens []listenOrder
+	var listens []shim.Listen
 	for _, c := range spec.Containers {
 		if !nameRE.MatchString(c.Name) || seen[c.Name] {
 			return fmt.Errorf("container name %q is invalid or used twice", c.Name)
@@ -160,9 +162,9 @@ func (r *Runtime) checkSpec(spec runtime.Spec) error {
 	return nil
 }
 
-func addListen(all *[]listenOrder, l listenOrder) error {
+func addListen(all *[]shim.Listen, l shim.Listen) error {
 	for _, m := range *all {
-		if l.conflicts(m) {
+		if l.Conflicts(m) {
 			return fmt.Errorf("port %d/%s is declared twice in the pod", l.Port, l.Protocol)
 		}
 	}
@@ -177,7 +179,7 @@ func (r *Runtime) create(op string, spec runtime.Spec) (*pod, error) {
 		return nil, err
 	}
 	for _, l := range p.claims {
-		if err = l.tryListen(); err != nil {
+		if err = l.TryListen(); err != nil {
 			break
 		}
 	}
@@ -190,10 +192,7 @@ func (r *Runtime) create(op string, spec runtime.Spec) (*pod, error) {
 		}
 		err = diskError(op, r.cfg.Dir, err)
 	} else {
-		var e *runtime.Error
-		if errors.As(err, &e) {
-			e.Op, e.Next = op, nextStep(e.Kind)
-		}
+		err = shimError(op, shim.KindOf(err), err)
 	}
 	r.mu.Lock()
 	if err != nil {
@@ -222,7 +221,7 @@ func (r *Runtime) admit(op string, spec runtime.Spec) (*pod, error) {
 	for _, other := range r.pods {
 		for _, theirs := range other.claims {
 			for _, ours := range p.claims {
-				if ours.conflicts(theirs) {
+				if ours.Conflicts(theirs) {
 					name := other.record.Spec.Namespace + "/" + other.record.Spec.Name
 					return nil, &runtime.Error{Kind: runtime.PortTaken, Op: op, Next: nextStep(runtime.PortTaken),
 						Err: fmt.Errorf("port %d (%v) is used by pod %s", ours.Port, ours, name)}
@@ -255,7 +254,7 @@ func (r *Runtime) writePod(p *pod, volumes []runtime.Volume) error {
 	spec := p.record.Spec
 	spec.Volumes = volumes
 	parent := podsDir(r.cfg.Dir)
-	temp, err := os.MkdirTemp(parent, newPrefix)
+	temp, err := os.MkdirTemp(parent, statefile.NewPrefix)
 	if err != nil {
 		return err
 	}
@@ -266,13 +265,13 @@ func (r *Runtime) writePod(p *pod, volumes []runtime.Volume) error {
 		if err := r.writeVolumes(temp, spec); err != nil {
 			return err
 		}
-		if err := writeJSON(filepath.Join(temp, podFile), &p.record, durable); err != nil {
+		if err := statefile.Write(filepath.Join(temp, podFile), &p.record, statefile.Durable); err != nil {
 			return err
 		}
 		if err := os.Rename(temp, p.dir(r)); err != nil {
 			return err
 		}
-		return syncDir(parent)
+		return statefile.SyncDir(parent)
 	}()
 	if err != nil {
 		_ = runtime.RemoveAll(temp) // sweep tries again

@@ -14,6 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
+	"holon/runtime/process/proc"
+	"holon/runtime/process/shim"
 )
 
 // Exec implements runtime.Runtime. The command is the leader of a session of
@@ -30,7 +32,7 @@ func (r *Runtime) Exec(ctx context.Context, id runtime.RunID, name string, opts 
 	}
 	r.mu.Lock()
 	a := c.newest
-	runs := a != nil && a.state.Phase == running
+	runs := a != nil && a.state.Phase == shim.Running
 	r.mu.Unlock()
 	if !runs {
 		return 0, &runtime.Error{Kind: runtime.Failed, Op: op, Err: errors.New("the container is not running"), Next: "check its status and logs"}
@@ -51,15 +53,14 @@ func (r *Runtime) exec(ctx context.Context, a *attempt, opts runtime.ExecOptions
 		return 0, err
 	}
 	defer trouble.Close()
-	args := append([]string{}, r.cfg.Shim[1:]...)
-	args = append(args, "exec", a.dir, "--")
-	cmd := exec.CommandContext(ctx, r.cfg.Shim[0], append(args, opts.Command...)...)
+	argv := append(r.program.command("exec", a.dir, "--"), opts.Command...)
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Dir = "/"
 	cmd.Env = []string{"PATH=" + pathOrDefault()}
 	cmd.ExtraFiles = []*os.File{says}
 	cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true}
-	cmd.Cancel = func() error { killSession(cmd.Process.Pid); return nil }
-	cmd.WaitDelay = drainTimeout // a descendant may hold the streams open
+	cmd.Cancel = func() error { proc.KillSession(cmd.Process.Pid); return nil }
+	cmd.WaitDelay = shim.DrainTimeout // a descendant may hold the streams open
 	if opts.TTY {
 		err = execTTY(cmd, a, opts, says)
 	} else {
@@ -74,7 +75,7 @@ func (r *Runtime) exec(ctx context.Context, a *attempt, opts runtime.ExecOptions
 	}
 	var exit *exec.ExitError
 	if err == nil || errors.As(err, &exit) || errors.Is(err, exec.ErrWaitDelay) {
-		return exitCode(unix.WaitStatus(cmd.ProcessState.Sys().(syscall.WaitStatus))), nil
+		return proc.ExitCode(unix.WaitStatus(cmd.ProcessState.Sys().(syscall.WaitStatus))), nil
 	}
 	return 0, err
 }
@@ -112,7 +113,7 @@ func waitWith(cmd *exec.Cmd, a *attempt) error {
 	watch.Go(func() {
 		select {
 		case <-a.ended:
-			killSession(cmd.Process.Pid) // its number is not given again while it has members
+			proc.KillSession(cmd.Process.Pid) // its number is not given again while it has members
 		case <-over:
 		}
 	})
@@ -160,7 +161,7 @@ func execTTY(cmd *exec.Cmd, a *attempt, opts runtime.ExecOptions, says *os.File)
 	input.Wait()
 	drained := make(chan struct{})
 	go func() { output.Wait(); close(drained) }()
-	waitOr(drained, drainTimeout)
+	waitOr(drained, shim.DrainTimeout)
 	master.Close() // ends a copy that a lost descendant would hold up
 	<-drained
 	return err

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"holon/runtime"
+	"holon/runtime/process/proc"
+	"holon/runtime/process/shim"
 )
 
 const patience = 20 * time.Second
@@ -90,7 +92,7 @@ func awaitLog(t testing.TB, r *Runtime, id runtime.RunID, container, text string
 	return logOf(t, r, id, container)
 }
 
-func newestOf(t testing.TB, r *Runtime, id runtime.RunID, container string) attemptState {
+func newestOf(t testing.TB, r *Runtime, id runtime.RunID, container string) shim.State {
 	t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -112,9 +114,9 @@ func wantKind(t testing.TB, what string, err error, kind runtime.Kind, words ...
 // marked counts the processes that have dir in their environment.
 func marked(dir string) int {
 	n := 0
-	processes(func(s procStat) {
+	proc.Each(func(s proc.Stat) {
 		env, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", s.PID))
-		if err == nil && s.state != 'Z' && strings.Contains(string(env), dir) {
+		if err == nil && s.State != 'Z' && strings.Contains(string(env), dir) {
 			n++
 		}
 	})

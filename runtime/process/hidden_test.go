@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"holon/runtime"
+	"holon/runtime/process/crilog"
 )
 
 // TestSecretsAreOnNoDisk: the program and a command that joins it have its
@@ -36,7 +37,7 @@ func TestSecretsAreOnNoDisk(t *testing.T) {
 			}
 			found := map[string]bool{}
 			_ = filepath.WalkDir(r.cfg.Dir, func(path string, d fs.DirEntry, err error) error {
-				if err != nil || !d.Type().IsRegular() || filepath.Base(path) == logFile { // what the program itself prints is its own affair
+				if err != nil || !d.Type().IsRegular() || filepath.Base(path) == crilog.File { // what the program itself prints is its own affair
 					return nil
 				}
 				data, err := os.ReadFile(path)

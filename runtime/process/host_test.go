@@ -14,6 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
+	"holon/runtime/process/shim"
+	"holon/runtime/process/statefile"
 	"holon/runtime/runtimetest"
 )
 
@@ -120,7 +122,7 @@ func TestExecEndsWithContainer(t *testing.T) {
 			if _, err := io.ReadFull(said, make([]byte, 5)); err != nil {
 				t.Fatal(err)
 			}
-			if err := newestOf(t, r, "a", "c0").Main.signal(unix.SIGKILL); err != nil {
+			if err := newestOf(t, r, "a", "c0").Main.Signal(unix.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
 			select {
@@ -160,8 +162,8 @@ func TestLimits(t *testing.T) {
 	if next := statusOf(t, r, "a").Containers[0]; next.Last != c.Ended() {
 		t.Errorf("the next attempt says %+v of it, want %+v", next.Last, c.Ended())
 	}
-	var order startOrder
-	if err := readJSON(filepath.Join(attemptDir(podDir(r.cfg.Dir, "a"), "c1", 0), startFile), startFileBytesMax, &order); err != nil {
+	var order shim.Order
+	if err := statefile.Read(filepath.Join(attemptDir(podDir(r.cfg.Dir, "a"), "c1", 0), shim.StartFile), shim.StartFileBytesMax, &order); err != nil {
 		t.Fatal(err)
 	}
 	quota := ""
@@ -258,9 +260,9 @@ func TestBadCommands(t *testing.T) {
 
 // A shim program that is gone, or is none, is an error in words.
 func TestBadShim(t *testing.T) {
-	for name, shim := range map[string][]string{"gone": {"/no/such/holon", "shim"}, "silent": {"/bin/true"}} {
+	for name, argv := range map[string][]string{"gone": {"/no/such/holon", "shim"}, "silent": {"/bin/true"}} {
 		cfg := testConfig(t)
-		cfg.Shim = shim
+		cfg.Shim = argv
 		cleaned(t, cfg.Dir)
 		r := open(t, cfg)
 		wantKind(t, name, r.EnsurePod(ctx, shPod("a", "sleep 1000")), runtime.Failed, "shim")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"holon/runtime"
+	"holon/runtime/process/shim"
 )
 
 // TestDropped: what is added counts more, in any spelling.
@@ -24,7 +25,7 @@ func TestDropped(t *testing.T) {
 		var has []string
 		lacks := dropped(&runtime.Security{Drop: c.drop, Add: c.add})
 		for _, name := range []string{"CHOWN", "KILL", "NET_ADMIN"} {
-			if !slices.Contains(lacks, uint8(slices.Index(capabilityNames, name))) {
+			if !slices.Contains(lacks, uint8(slices.Index(shim.CapabilityNames, name))) {
 				has = append(has, name)
 			}
 		}

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,7 +11,12 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"holon/runtime"
+	"holon/runtime/process/proc"
+	"holon/runtime/process/shim"
+	"holon/runtime/process/statefile"
 )
 
 // Kill kills every process of every pod of the node with this state directory,
@@ -27,23 +33,23 @@ func Kill(dir string) error {
 	}
 	var all error
 	if track := findCgroups(dir).track; track != "" {
-		all = killCgroup(track)
+		all = proc.KillCgroup(track)
 	}
-	var shims []processID
+	var shims []proc.ID
 	var alive []string
 	err = eachAttempt(dir, func(path string) {
 		if locked(path) {
 			alive = append(alive, path)
 		}
-		var state attemptState
-		if readJSON(filepath.Join(path, stateFile), stateFileBytesMax, &state) == nil && state.Phase != exited {
-			all = errors.Join(all, state.Shim.signal(killSignal), state.Main.signal(killSignal))
+		var state shim.State
+		if statefile.Read(filepath.Join(path, shim.StateFile), shim.StateFileBytesMax, &state) == nil && state.Phase != shim.Exited {
+			all = errors.Join(all, state.Shim.Signal(killSignal), state.Main.Signal(killSignal))
 			shims = append(shims, state.Shim)
 		}
 	})
 	all = errors.Join(all, err, killShims(alive), killMarked(podsDir(dir)))
 	for _, s := range shims {
-		s.awaitGone(killTimeout)
+		s.AwaitGone(proc.KillTimeout)
 	}
 	return errors.Join(all, runtime.ForgetMemory(runtime.MemoryDir(dir), "")) // a power cut empties memory
 }
@@ -66,24 +72,25 @@ func Clean(dir string) error {
 		err = errors.Join(err, removeCgroup(tree))
 		os.Remove(filepath.Dir(tree)) // shared by all nodes of the host; the last one succeeds
 	}
-	return errors.Join(err, runtime.ForgetMemory(runtime.MemoryDir(real), ""), runtime.RemoveAll(podsDir(real)))
+	err = errors.Join(err, runtime.ForgetMemory(runtime.MemoryDir(real), ""))
+	return errors.Join(err, runtime.RemoveAll(podsDir(real)), runtime.RemoveAll(shimDir(real)))
 }
 
 // killShims kills what holds the locks of attempts. A shim that has just been started is in no
 // file yet, and what a daemon has forked may still be on its way to become one when the daemon
 // is dead: its arguments tell it as soon as it is, and its lock before.
 func killShims(attempts []string) error {
-	for deadline := time.Now().Add(killTimeout); ; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(proc.KillTimeout); ; time.Sleep(10 * time.Millisecond) {
 		if attempts = slices.DeleteFunc(attempts, func(dir string) bool { return !locked(dir) }); len(attempts) == 0 {
 			return nil
 		}
 		if time.Now().After(deadline) {
 			return fmt.Errorf("the process that manages %s cannot be killed", attempts[0])
 		}
-		processes(func(s procStat) {
+		proc.Each(func(s proc.Stat) {
 			args, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", s.PID))
 			if err == nil && slices.ContainsFunc(strings.Split(string(args), "\x00"), func(arg string) bool { return slices.Contains(attempts, arg) }) {
-				_ = s.signal(killSignal)
+				_ = s.Signal(killSignal)
 			}
 		})
 	}
@@ -121,5 +128,34 @@ func waitOr(done <-chan struct{}, limit time.Duration) {
 	select {
 	case <-done:
 	case <-timer.C:
+	}
+}
+
+// killMarked kills every process that has HOLON_POD_DIR in or under dir in
+// its environment, until a look finds none. It is the last resort where there
+// are no control groups: a program that has cleared its environment escapes.
+func killMarked(dir string) error {
+	marker := []byte("\x00" + shim.PodDirEnv + "=" + dir)
+	deadline := time.Now().Add(proc.KillTimeout)
+	for {
+		found := 0
+		proc.Each(func(s proc.Stat) {
+			env, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", s.PID))
+			if err != nil || s.PID == os.Getpid() {
+				return
+			}
+			_, after, marked := bytes.Cut(append([]byte{0}, env...), marker)
+			if marked && len(after) > 0 && (after[0] == 0 || after[0] == '/') && s.State != 'Z' {
+				_ = s.Signal(unix.SIGKILL)
+				found++
+			}
+		})
+		if found == 0 {
+			return nil
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("%d processes of %s cannot be killed", found, dir)
+		}
+		time.Sleep(10 * time.Millisecond) // several processes, none ours: nothing to wait on
 	}
 }

@@ -2,10 +2,8 @@ package process
 
 import (
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,28 +12,23 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
+	"holon/runtime/process/statefile"
 )
 
 // Names in the state directory; see the package comment.
 const (
-	podFile     = "pod.json"
-	startFile   = "start.json"
-	stateFile   = "state.json"
-	lockFile    = "lock"
-	logFile     = "log"
-	oldLogFile  = "log.1"
-	shimFile    = "shim.err"
-	failedFile  = "failed"
-	messageFile = "message"
-	newPrefix   = ".new-" // being made; removed at the next start
-	oldPrefix   = ".old-" // being removed
+	podFile    = "pod.json"
+	lockFile   = "lock"
+	shimFile   = "shim.err"
+	failedFile = "failed"
+	oldPrefix  = ".old-" // being removed
 )
 
+func shimDir(dir string) string                  { return filepath.Join(dir, "shim") }
 func podsDir(dir string) string                  { return filepath.Join(dir, "pods") }
 func podDir(dir string, id runtime.RunID) string { return filepath.Join(dir, "pods", string(id)) }
 func volumeDir(pod, name string) string          { return filepath.Join(pod, "volumes", name) }
@@ -58,122 +51,7 @@ type podRecord struct {
 	IP      string
 }
 
-// phase is where an attempt is: starting -> running -> exited.
-type phase string
-
-const (
-	starting phase = "starting"
-	running  phase = "running"
-	exited   phase = "exited"
-)
-
-// attemptState is state.json.
-type attemptState struct {
-	Version    int // filesVersion; 0 is 1
-	Phase      phase
-	Shim       processID
-	Main       processID // the container's first process
-	StartedAt  time.Time
-	FinishedAt time.Time
-	ExitCode   int
-	OOMKilled  bool
-	Message    string
-}
-
-// filesVersion is of pod.json, start.json and state.json. Within a version fields
-// may be added: a daemon, and shims that it or an older one started, read each
-// other's files and pass over what they do not know.
-const filesVersion = 1
-
-var errNewer = errors.New("it has version")
-
-// versioned is a file that says which version it is of.
-type versioned interface{ version() *int }
-
-func (p *podRecord) version() *int    { return &p.Version }
-func (s *attemptState) version() *int { return &s.Version }
-func (o *startOrder) version() *int   { return &o.Version }
-
-// readJSON reads a file of at most max bytes.
-func readJSON(path string, max int64, into versioned) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	if info.Size() > max {
-		return fmt.Errorf("%s has %d bytes; the limit is %d", path, info.Size(), max)
-	}
-	if err := decodeFile(f, into); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	return nil
-}
-
-func decodeFile(r io.Reader, into versioned) error {
-	if err := json.NewDecoder(r).Decode(into); err != nil {
-		return err
-	}
-	if v := *into.version(); v > filesVersion {
-		return fmt.Errorf("%w %d, but this version of holon only reads up to %d: install the version that wrote it", errNewer, v, filesVersion)
-	}
-	return nil
-}
-
-// durability says what a file must survive. What only matters while the host
-// is up (the pods die with it) need not be waited for.
-type durability bool
-
-const (
-	volatile durability = false // a crash of any process
-	durable  durability = true  // a power cut too
-)
-
-// writeJSON replaces a file whole or not at all.
-func writeJSON(path string, value versioned, keep durability) error {
-	*value.version() = filesVersion
-	data, err := json.Marshal(value)
-	if err != nil {
-		return err
-	}
-	temp := filepath.Join(filepath.Dir(path), newPrefix+rand.Text())
-	if err := writeFile(temp, data, keep); err != nil {
-		os.Remove(temp)
-		return err
-	}
-	if err := os.Rename(temp, path); err != nil {
-		os.Remove(temp)
-		return err
-	}
-	if keep == volatile {
-		return nil
-	}
-	return syncDir(filepath.Dir(path))
-}
-
-func writeFile(path string, data []byte, keep durability) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err == nil && keep == durable {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
-}
-
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
+func (p *podRecord) FileVersion() *int { return &p.Version }
 
 // removeDir makes a directory vanish in one step, then removes it.
 func removeDir(path string) error {
@@ -239,7 +117,7 @@ func sweep(dir string) error {
 	}
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
-		stale := strings.HasPrefix(e.Name(), oldPrefix) || strings.HasPrefix(e.Name(), newPrefix)
+		stale := strings.HasPrefix(e.Name(), oldPrefix) || strings.HasPrefix(e.Name(), statefile.NewPrefix)
 		if stale && !locked(path) {
 			err = errors.Join(err, runtime.RemoveAll(path))
 		}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 
 	"holon/runtime"
+	"holon/runtime/process/crilog"
 )
 
 // Logs implements runtime.Runtime.
@@ -33,7 +34,8 @@ func (r *Runtime) Logs(ctx context.Context, id runtime.RunID, name string, opts 
 		dir = newest.dir
 		ended = newest.hasEnded
 	}
-	err = readLog(ctx, dir, opts, w, nil, ended)
+	shown := crilog.Options{Follow: opts.Follow, Timestamps: opts.Timestamps, Tail: opts.Tail, Since: opts.Since}
+	err = crilog.Read(ctx, dir, shown, w, nil, ended)
 	if errors.Is(err, fs.ErrNotExist) {
 		return &runtime.Error{Kind: runtime.NotFound, Op: op, Err: errors.New("the log was removed together with its pod or attempt")}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"holon/runtime"
+	"holon/runtime/process/shim"
 )
 
 // The files by which programs look names up. A pod with names of its own sees its own ones in the
@@ -17,7 +18,7 @@ const (
 )
 
 // planNames writes what a pod is to see in place of the host's files, and says how it is shown.
-func planNames(pod, work string, spec *runtime.Spec, private bool) (mounts []mountOrder, note string, err error) {
+func planNames(pod, work string, spec *runtime.Spec, private bool) (mounts []shim.Mount, note string, err error) {
 	files := map[string]string{}
 	if spec.DNS != nil {
 		files[resolverFile] = spec.DNS.File()
@@ -48,7 +49,7 @@ func planNames(pod, work string, spec *runtime.Spec, private bool) (mounts []mou
 		if err := os.WriteFile(source, []byte(text), 0o644); err != nil {
 			return nil, "", err
 		}
-		mounts = append(mounts, mountOrder{Source: source, Target: filepath.Join(work, name), Host: place})
+		mounts = append(mounts, shim.Mount{Source: source, Target: filepath.Join(work, name), Host: place})
 	}
 	return mounts, "", nil
 }

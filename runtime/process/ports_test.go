@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"holon/runtime"
+	"holon/runtime/process/shim"
 )
 
 // freePort returns a port that is free on every address.
@@ -39,7 +40,7 @@ func TestWildcardCollision(t *testing.T) {
 	declared := runtime.Port{ContainerPort: port}
 	ensure(t, r, servePod(t, "good", fmt.Sprintf("$(POD_IP):%d", port), declared))
 	ip := statusOf(t, r, "good").IP
-	eventually(t, "the first pod listens", func() bool { return len(sockets("tcp", port)) == 1 })
+	eventually(t, "the first pod listens", func() bool { return len(shim.Sockets("tcp", port)) == 1 })
 
 	// Refused by the kernel: the program exits, the status says why.
 	ensure(t, r, servePod(t, "greedy", fmt.Sprintf("0.0.0.0:%d", port), declared))
@@ -163,12 +164,15 @@ func TestForwardUDPAndHalfClose(t *testing.T) {
 	}()
 	defer echo.Close()
 	to := echo.LocalAddr().(*net.UDPAddr)
-	f := forwardOrder{listenOrder{"udp", testHostIP, freePort(t)}, listenOrder{"udp", to.IP.String(), to.Port}}
-	if err := f.listen(); err != nil {
+	f := shim.Forward{
+		Listen: shim.Listen{Protocol: "udp", IP: testHostIP, Port: freePort(t)},
+		Target: shim.Listen{Protocol: "udp", IP: to.IP.String(), Port: to.Port},
+	}
+	if err := f.Start(); err != nil {
 		t.Fatal(err)
 	}
 	for client := range 3 {
-		c, err := net.Dial("udp", f.Listen.address())
+		c, err := net.Dial("udp", f.Listen.Address())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -183,24 +187,6 @@ func TestForwardUDPAndHalfClose(t *testing.T) {
 		}
 		c.Close()
 	}
-	wantKind(t, "a port that is taken", portError(f.Listen, f.listen()), runtime.PortTaken)
-}
-
-func TestParseProcAddress(t *testing.T) {
-	for in, want := range map[string]string{
-		"0100007F:1F90":                         "127.0.0.1:8080",
-		"00000000:0050":                         "0.0.0.0:80",
-		"0000000000000000FFFF00000100007F:0016": "127.0.0.1:22",
-		"00000000000000000000000001000000:0016": "[::1]:22",
-	} {
-		got, ok := parseProcAddress(in)
-		if !ok || netip.AddrPortFrom(got.Addr().Unmap(), got.Port()).String() != want {
-			t.Errorf("%s: %v, want %s", in, got, want)
-		}
-	}
-	for _, in := range []string{"", "x", "0100007F", "01:99999", "zz00007F:1F90"} {
-		if got, ok := parseProcAddress(in); ok {
-			t.Errorf("%q is read as %v", in, got)
-		}
-	}
+	err = shim.PortError(f.Listen, f.Start())
+	wantKind(t, "a port that is taken", shimError("listen", shim.KindOf(err), err), runtime.PortTaken)
 }

@@ -12,17 +12,22 @@ import (
 	goruntime "runtime"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
+	"holon/runtime/process/proc"
+	"holon/runtime/process/shim"
+	"holon/runtime/process/statefile"
 )
 
 // Runtime runs pods as host processes. See the package comment.
 type Runtime struct {
 	cfg     Config
+	program *shimProgram
 	cgroups cgroups
 	private bool   // containers get mount namespaces
 	memory  string // directory for the files of Secrets; empty: they lie on disk
@@ -40,7 +45,7 @@ type Runtime struct {
 type pod struct {
 	id         runtime.RunID
 	record     podRecord
-	claims     []listenOrder // listeners that no other pod may have
+	claims     []shim.Listen // listeners that no other pod may have
 	own        bool          // its address is its own, and not the node's
 	containers []*container
 	ready      bool
@@ -60,9 +65,9 @@ type attempt struct {
 	container *container
 	number    int
 	dir       string
-	shim      processID // these two never change once the attempt is known
-	main      processID
-	state     attemptState
+	shim      proc.ID // these two never change once the attempt is known
+	main      proc.ID
+	state     shim.State
 	said      string        // what its program said of its end
 	ended     chan struct{} // closed once state is final
 }
@@ -98,6 +103,7 @@ func New(ctx context.Context, cfg Config) (*Runtime, error) {
 	}
 	r := &Runtime{
 		cfg:     cfg,
+		program: newShimProgram(cfg),
 		locks:   podLocks{held: map[runtime.RunID]*podLock{}},
 		changes: make(chan struct{}, 1),
 		pods:    map[runtime.RunID]*pod{},
@@ -116,7 +122,8 @@ func New(ctx context.Context, cfg Config) (*Runtime, error) {
 		err = unix.EPERM
 	}
 	if err != nil {
-		r.notes = append(r.notes, fmt.Sprintf("volumes are only available under $%s, through symbolic links, and cannot be read-only: %v", podDirEnv, err))
+		r.notes = append(r.notes, fmt.Sprintf("volumes are only available under $%s, through symbolic links, and cannot be read-only: %v",
+			shim.PodDirEnv, err))
 	} else {
 		r.private = true
 	}
@@ -132,11 +139,11 @@ func New(ctx context.Context, cfg Config) (*Runtime, error) {
 
 // tryWrite proves that a directory can be written, to fail early in words.
 func tryWrite(dir string) error {
-	path := filepath.Join(dir, newPrefix+"probe")
+	path := filepath.Join(dir, statefile.NewPrefix+"probe")
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	err := writeFile(path, []byte("holon"), durable)
+	err := statefile.Create(path, []byte("holon"), statefile.Durable)
 	return errors.Join(err, ignoreMissing(os.Remove(path)))
 }
 
@@ -250,13 +257,13 @@ func (a *attempt) tell(s *runtime.ContainerStatus) {
 	s.StartedAt, s.FinishedAt = state.StartedAt, state.FinishedAt
 	s.ExitCode, s.OOMKilled = state.ExitCode, state.OOMKilled
 	if state.Main.PID != 0 {
-		s.ID = fmt.Sprintf("pid:%d", state.Main.PID)
+		s.ID = "pid:" + strconv.Itoa(state.Main.PID)
 	}
 	s.Message = cmp.Or(s.Message, a.said, state.Message)
 	switch state.Phase {
-	case running:
+	case shim.Running:
 		s.State = runtime.Running
-	case exited:
+	case shim.Exited:
 		s.State = runtime.Exited
 	}
 }

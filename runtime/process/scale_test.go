@@ -4,42 +4,26 @@ import (
 	"fmt"
 	"os"
 	goruntime "runtime"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"holon/runtime"
 )
 
-// rss returns the resident and the private resident memory of a process in KiB.
-func rss(t testing.TB, pid int) (all, anon int) {
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(data)) {
-		fmt.Sscanf(line, "VmRSS: %d kB", &all)
-		fmt.Sscanf(line, "RssAnon: %d kB", &anon)
-	}
-	return all, anon
-}
-
 // Many pods cost the daemon no goroutine each, and a list of them is cheap.
-// HOLON_TEST_PODS and HOLON_TEST_SHIM (a program whose subcommand "shim" is
-// Shim) measure others.
+// HOLON_TEST_PODS sets their number.
 func TestManyPods(t *testing.T) {
 	pods := 50
 	if n := os.Getenv("HOLON_TEST_PODS"); n != "" {
 		fmt.Sscan(n, &pods)
 	}
 	cfg := testConfig(t)
-	cfg.Shim = []string{self(t), "shim"}
-	if program := os.Getenv("HOLON_TEST_SHIM"); program != "" {
-		cfg.Shim[0] = program
-	}
 	cleaned(t, cfg.Dir)
 	r := open(t, cfg)
+	r.program.content = buildShim(t)
 	goroutines := goruntime.NumGoroutine()
 	start := time.Now()
 	each := func(do func(id string) error) {
@@ -71,16 +55,15 @@ func TestManyPods(t *testing.T) {
 		r.Pods(ctx)
 	}
 	perList := time.Since(start) / 100
-	var all, anon int
+	var pss int64
 	for _, p := range list {
 		if p.Containers[0].State != runtime.Running {
 			t.Errorf("%+v", p)
 		}
-		a, b := rss(t, newestOf(t, r, p.ID, "c0").Shim.PID)
-		all, anon = all+a, anon+b
+		pss += memoryOf(newestOf(t, r, p.ID, "c0").Shim.PID)
 	}
-	t.Logf("%d pods started in %v (%v each), shim RSS %d KiB of which private %d KiB, Pods %v",
-		pods, took.Round(time.Millisecond), (took / time.Duration(pods)).Round(time.Microsecond), all/pods, anon/pods, perList)
+	t.Logf("%d pods started in %v (%v each), shim PSS %d KiB, Pods %v",
+		pods, took.Round(time.Millisecond), (took / time.Duration(pods)).Round(time.Microsecond), pss>>10/int64(pods), perList)
 	r.Close()
 	start = time.Now()
 	r = open(t, cfg)
@@ -88,4 +71,40 @@ func TestManyPods(t *testing.T) {
 	start = time.Now()
 	each(func(id string) error { return r.StopPod(ctx, runtime.RunID(id), 0) })
 	t.Logf("stopped in %v", time.Since(start).Round(time.Millisecond))
+}
+
+// BenchmarkStart times EnsurePod, and reports what each shim has cost once its program runs. HOLON_TEST_SHIM names a holon
+// whose subcommand "shim" is measured instead of holon-shim.
+func BenchmarkStart(b *testing.B) {
+	cfg := testConfig(b)
+	cleaned(b, cfg.Dir)
+	r := open(b, cfg)
+	if program := os.Getenv("HOLON_TEST_SHIM"); program != "" {
+		r.program.fallback = []string{program, "shim"}
+	} else {
+		r.program.content = buildShim(b)
+	}
+	r.program.command()
+	var shims []int
+	before := cpuOf(os.Getpid())
+	for b.Loop() {
+		spec := shPod(fmt.Sprint("p", len(shims)), "exec sleep 1000")
+		spec.HostNetwork = true // the subnet has only so many addresses
+		ensure(b, r, spec)
+		shims = append(shims, newestOf(b, r, spec.ID, "c0").Shim.PID)
+	}
+	b.ReportMetric((cpuOf(os.Getpid())-before)/float64(b.N), "daemon-cpu-ms/op")
+	var cpu, pss float64
+	for _, pid := range shims {
+		cpu, pss = cpu+cpuOf(pid), pss+float64(memoryOf(pid)>>10)
+	}
+	b.ReportMetric(cpu/float64(b.N), "shim-cpu-ms/op")
+	b.ReportMetric(pss/float64(b.N), "shim-PSS-KiB/op")
+}
+
+// cpuOf returns the processor time of a process in milliseconds, from the clock that clock_getcpuclockid(3) would name.
+func cpuOf(pid int) float64 {
+	var used unix.Timespec
+	unix.ClockGettime(^int32(pid)<<3|2, &used)
+	return float64(used.Nano()) / 1e6
 }

@@ -10,6 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
+	"holon/runtime/process/proc"
+	"holon/runtime/process/shim"
 )
 
 // StopPod implements runtime.Runtime. While another order holds the pod for
@@ -48,11 +50,11 @@ func (r *Runtime) StopContainer(ctx context.Context, id runtime.RunID, container
 	for _, step := range []struct {
 		signal unix.Signal
 		wait   time.Duration
-	}{{unix.SIGTERM, grace}, {killSignal, killTimeout}} {
+	}{{unix.SIGTERM, grace}, {killSignal, proc.KillTimeout}} {
 		if step.wait <= 0 {
 			continue
 		}
-		if err := a.main.signal(step.signal); err != nil {
+		if err := a.main.Signal(step.signal); err != nil {
 			return &runtime.Error{Kind: runtime.Failed, Op: op, Err: err}
 		}
 		timer := time.NewTimer(step.wait)
@@ -77,7 +79,7 @@ func (r *Runtime) running(id runtime.RunID, container string, number int) *attem
 		return nil
 	}
 	c := p.find(container)
-	if c == nil || c.newest == nil || c.newest.number != number || c.newest.state.Phase == exited {
+	if c == nil || c.newest == nil || c.newest.number != number || c.newest.state.Phase == shim.Exited {
 		return nil
 	}
 	return c.newest
@@ -93,14 +95,14 @@ func (r *Runtime) end(ctx context.Context, p *pod, grace time.Duration) error {
 		}
 	}
 	r.signalAll(p, killSignal)
-	if err := r.awaitEnd(ctx, p, killTimeout); err != nil {
+	if err := r.awaitEnd(ctx, p, proc.KillTimeout); err != nil {
 		return &runtime.Error{Kind: runtime.Failed, Op: op, Err: err}
 	}
 	// Whatever is left: a shim that hangs, a command that was executed.
 	if err := r.killPod(p); err != nil {
 		return &runtime.Error{Kind: runtime.Failed, Op: op, Err: err, Next: "check what these processes are waiting for; holon will try again"}
 	}
-	if err := r.awaitEnd(ctx, p, killTimeout); err != nil {
+	if err := r.awaitEnd(ctx, p, proc.KillTimeout); err != nil {
 		return &runtime.Error{Kind: runtime.Failed, Op: op, Err: err}
 	}
 	var err error
@@ -123,7 +125,7 @@ func (r *Runtime) live(p *pod) []*attempt {
 	defer r.mu.Unlock()
 	var out []*attempt
 	for _, c := range p.containers {
-		if c.newest != nil && c.newest.state.Phase != exited {
+		if c.newest != nil && c.newest.state.Phase != shim.Exited {
 			out = append(out, c.newest)
 		}
 	}
@@ -134,7 +136,7 @@ func (r *Runtime) live(p *pod) []*attempt {
 // runtime; what they started ends with them.
 func (r *Runtime) signalAll(p *pod, sig unix.Signal) {
 	for _, a := range r.live(p) {
-		if err := a.main.signal(sig); err != nil {
+		if err := a.main.Signal(sig); err != nil {
 			r.cfg.Logger.Warn("cannot send a signal to a container", "run", p.id, "container", a.container.spec.Name, "error", err)
 		}
 	}
@@ -160,10 +162,10 @@ func (r *Runtime) awaitEnd(ctx context.Context, p *pod, limit time.Duration) err
 // killPod kills every process of a pod, shims too.
 func (r *Runtime) killPod(p *pod) error {
 	for _, a := range r.live(p) {
-		_ = a.shim.signal(killSignal)
+		_ = a.shim.Signal(killSignal)
 	}
 	if r.cgroups.track != "" {
-		return killCgroup(filepath.Join(r.cgroups.track, string(p.id)))
+		return proc.KillCgroup(filepath.Join(r.cgroups.track, string(p.id)))
 	}
 	return killMarked(p.dir(r))
 }

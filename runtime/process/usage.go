@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"holon/runtime"
+	"holon/runtime/process/proc"
+	"holon/runtime/process/shim"
 )
 
 // tick is the unit of time in /proc, on every architecture that Go knows.
@@ -20,19 +22,22 @@ const tick = time.Second / 100
 // of files is the host's cache. What Exec runs is the daemon's child and not in it.
 func (r *Runtime) Usage(context.Context) ([]runtime.PodUsage, error) {
 	type measured struct {
-		shim processID
+		shim proc.ID
 		use  *runtime.ContainerUsage
 	}
 	byPod := map[runtime.RunID][]measured{}
 	r.mu.Lock()
 	for id, p := range r.pods {
 		for _, c := range p.containers {
-			if a := c.newest; p.ready && a != nil && a.state.Phase == running {
+			if a := c.newest; p.ready && a != nil && a.state.Phase == shim.Running {
 				byPod[id] = append(byPod[id], measured{a.shim, &runtime.ContainerUsage{Name: c.spec.Name, Attempt: a.number}})
 			}
 		}
 	}
 	r.mu.Unlock()
+	if len(byPod) == 0 {
+		return nil, nil
+	}
 
 	tree := readTree()
 	var out []runtime.PodUsage
@@ -53,30 +58,30 @@ func (r *Runtime) Usage(context.Context) ([]runtime.PodUsage, error) {
 
 // processTree is who was there, and whose children.
 type processTree struct {
-	all      map[int]procStat
+	all      map[int]proc.Stat
 	children map[int][]int
 }
 
 func readTree() processTree {
-	t := processTree{map[int]procStat{}, map[int][]int{}}
-	processes(func(s procStat) {
+	t := processTree{map[int]proc.Stat{}, map[int][]int{}}
+	proc.Each(func(s proc.Stat) {
 		t.all[s.PID] = s
-		t.children[s.parent] = append(t.children[s.parent], s.PID)
+		t.children[s.Parent] = append(t.children[s.Parent], s.PID)
 	})
 	return t
 }
 
 // measure adds up what is below a shim, and reports whether that is there.
-func (t processTree) measure(shim processID, use *runtime.ContainerUsage) bool {
-	root := t.all[shim.PID]
-	if root.processID != shim || root.state == 'Z' {
+func (t processTree) measure(id proc.ID, use *runtime.ContainerUsage) bool {
+	root := t.all[id.PID]
+	if root.ID != id || root.State == 'Z' {
 		return false
 	}
-	ticks := root.waited
-	for below := slices.Clone(t.children[shim.PID]); len(below) > 0; {
+	ticks := root.Waited
+	for below := slices.Clone(t.children[id.PID]); len(below) > 0; {
 		s := t.all[below[0]]
 		below = append(below[1:], t.children[s.PID]...)
-		ticks += s.own + s.waited
+		ticks += s.Own + s.Waited
 		use.Memory += memoryOf(s.PID)
 	}
 	use.CPU = int64(ticks) * int64(tick)

@@ -51,7 +51,7 @@ func newWatcher(ended func(*attempt)) (*watcher, error) {
 // add watches the shim of an attempt; ended is called once, also if the shim
 // is gone already.
 func (w *watcher) add(a *attempt) error {
-	fd, err := a.shim.open()
+	fd, err := a.shim.Open()
 	if errors.Is(err, unix.ESRCH) {
 		reap(a.shim.PID)
 		w.loop.Go(func() { w.ended(a) })

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"holon/runtime/process/proc"
 )
 
 // A child that is being started holds copies of all descriptors for a moment. One of a
@@ -23,7 +25,7 @@ func TestADescriptorThatAChildStillHolds(t *testing.T) {
 	if err := program.Start(); err != nil {
 		t.Fatal(err)
 	}
-	shim, err := identify(program.Process.Pid)
+	shim, err := proc.Identify(program.Process.Pid)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // ShimVerb is the first argument of a shim: the process runtime starts this program as one for
-// each container.
+// each container, unless it can run the embedded holon-shim.
 const ShimVerb = "shim"
 
 // runtimeInfoTimeout is how long a start waits for the runtime of before, to say how it is.

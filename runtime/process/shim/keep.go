@@ -1,4 +1,4 @@
-package process
+package shim
 
 import (
 	"encoding/json"
@@ -9,19 +9,22 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"holon/runtime/process/proc"
+	"holon/runtime/process/statefile"
 )
 
 // keep waits for the program, ends what it leaves behind and writes how it
 // ended. A container is its first process: when that ends, all of it ends.
-func (s *shim) keep() error {
-	oomBefore := oomKills(s.order.Cgroups.Events)
+func (s *supervisor) keep() error {
+	oomBefore := proc.OOMKills(s.order.Cgroups.Events)
 	status, err := s.reapMain()
 	if err != nil {
 		return err
 	}
-	s.state.Phase, s.state.FinishedAt = exited, time.Now()
-	s.state.ExitCode = exitCode(status)
-	s.state.OOMKilled = oomKills(s.order.Cgroups.Events) > oomBefore
+	s.state.Phase, s.state.FinishedAt = Exited, time.Now()
+	s.state.ExitCode = proc.ExitCode(status)
+	s.state.OOMKilled = proc.OOMKills(s.order.Cgroups.Events) > oomBefore
 	var notes []string
 	if s.state.Message != "" {
 		notes = append(notes, s.state.Message)
@@ -36,7 +39,7 @@ func (s *shim) keep() error {
 	if note := s.explainExit(); note != "" {
 		notes = append(notes, note)
 	}
-	if note := s.log.close(); note != "" {
+	if note := s.log.Close(); note != "" {
 		notes = append(notes, note)
 	}
 	if err := s.keepMessage(); err != nil {
@@ -54,21 +57,14 @@ func joinNotes(notes []string) string {
 		}
 		out += n
 	}
-	if len(out) > stateFileBytesMax/2 {
-		out = out[:stateFileBytesMax/2]
+	if len(out) > StateFileBytesMax/2 {
+		out = out[:StateFileBytesMax/2]
 	}
 	return out
 }
 
-func exitCode(status unix.WaitStatus) int {
-	if status.Signaled() {
-		return 128 + int(status.Signal())
-	}
-	return status.ExitStatus()
-}
-
 // reapMain reaps, as subreaper, whatever ends until the first process does.
-func (s *shim) reapMain() (unix.WaitStatus, error) {
+func (s *supervisor) reapMain() (unix.WaitStatus, error) {
 	for {
 		var status unix.WaitStatus
 		pid, err := unix.Wait4(-1, &status, 0, nil)
@@ -85,10 +81,10 @@ func (s *shim) reapMain() (unix.WaitStatus, error) {
 // endDescendants kills what is left of the container. Every orphan becomes a
 // child of this subreaper, so killing children until there are none catches
 // all, also without control groups.
-func (s *shim) endDescendants() error {
+func (s *supervisor) endDescendants() error {
 	var err error
 	if s.order.Cgroups.Track != "" {
-		err = killCgroup(s.order.Cgroups.Track)
+		err = proc.KillCgroup(s.order.Cgroups.Track)
 	}
 	none := make(chan struct{})
 	go func() {
@@ -99,7 +95,7 @@ func (s *shim) endDescendants() error {
 			} else if pid > 0 || errors.Is(err, unix.EINTR) {
 				continue
 			}
-			killChildren(os.Getpid())
+			proc.KillChildren(os.Getpid())
 			if _, err := unix.Wait4(-1, nil, 0, nil); errors.Is(err, unix.ECHILD) {
 				return
 			}
@@ -108,31 +104,34 @@ func (s *shim) endDescendants() error {
 	select {
 	case <-none:
 		return err
-	case <-time.After(killTimeout):
-		return errors.Join(err, fmt.Errorf("some of its processes could not be killed within %v", killTimeout))
+	case <-time.After(proc.KillTimeout):
+		return errors.Join(err, fmt.Errorf("some of its processes could not be killed within %v", proc.KillTimeout))
 	}
 }
 
 // drain waits for the rest of the output.
-func (s *shim) drain() {
+func (s *supervisor) drain() {
 	done := make(chan struct{})
 	go func() { s.pipes.Wait(); close(done) }()
-	waitOr(done, drainTimeout)
+	select {
+	case <-done:
+	case <-time.After(DrainTimeout):
+	}
 }
 
 // explainExit says why a program that failed at once may have failed.
-func (s *shim) explainExit() string {
+func (s *supervisor) explainExit() string {
 	if s.state.ExitCode == 0 || s.state.FinishedAt.Sub(s.state.StartedAt) > quickExit {
 		return ""
 	}
-	return explainPorts(s.order.Listens, s.order.PodIP, s.log.tailText())
+	return explainPorts(s.order.Listens, s.order.PodIP, s.log.TailText())
 }
 
 // writeFinal writes state.json. On a full disk the file that is there is
 // overwritten in place, which needs no new block: an exit is never forgotten.
-func (s *shim) writeFinal() error {
-	path := filepath.Join(s.dir, stateFile)
-	err := writeJSON(path, &s.state, durable)
+func (s *supervisor) writeFinal() error {
+	path := filepath.Join(s.dir, StateFile)
+	err := statefile.Write(path, &s.state, statefile.Durable)
 	if err == nil {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package process
+package shim
 
 import (
 	"io"
@@ -7,23 +7,23 @@ import (
 	"time"
 )
 
-// forwardOrder is a host port that the shim carries to the pod's address for
+// Forward is a host port that the shim carries to the pod's address for
 // as long as the container runs.
-type forwardOrder struct {
-	Listen, Target listenOrder
+type Forward struct {
+	Listen, Target Listen
 }
 
-// listen begins to forward. The goroutines end with the shim.
-func (f forwardOrder) listen() error {
+// Start begins to forward. The goroutines end with the shim.
+func (f Forward) Start() error {
 	if f.Listen.Protocol == "udp" {
-		conn, err := net.ListenPacket("udp", f.Listen.address())
+		conn, err := net.ListenPacket("udp", f.Listen.Address())
 		if err != nil {
 			return err
 		}
 		go f.carryUDP(conn)
 		return nil
 	}
-	l, err := net.Listen("tcp", f.Listen.address())
+	l, err := net.Listen("tcp", f.Listen.Address())
 	if err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (f forwardOrder) listen() error {
 
 // carryTCP takes connections, at most forwardConnsMax at once: further ones
 // wait in the kernel's queue.
-func (f forwardOrder) carryTCP(l net.Listener) {
+func (f Forward) carryTCP(l net.Listener) {
 	slots := make(chan struct{}, forwardConnsMax)
 	for {
 		slots <- struct{}{}
@@ -51,9 +51,9 @@ func (f forwardOrder) carryTCP(l net.Listener) {
 	}
 }
 
-func (f forwardOrder) carryConn(client *net.TCPConn) {
+func (f Forward) carryConn(client *net.TCPConn) {
 	defer client.Close()
-	c, err := net.DialTimeout("tcp", f.Target.address(), 5*time.Second)
+	c, err := net.DialTimeout("tcp", f.Target.Address(), 5*time.Second)
 	if err != nil {
 		_ = client.SetLinger(0) // the client sees a reset, as from a closed port
 		return
@@ -71,7 +71,7 @@ func (f forwardOrder) carryConn(client *net.TCPConn) {
 }
 
 // carryUDP keeps one socket per client, so that answers find their way back.
-func (f forwardOrder) carryUDP(conn net.PacketConn) {
+func (f Forward) carryUDP(conn net.PacketConn) {
 	var mu sync.Mutex
 	sessions := map[string]net.Conn{}
 	buf := make([]byte, 64<<10)
@@ -85,7 +85,7 @@ func (f forwardOrder) carryUDP(conn net.PacketConn) {
 		mu.Lock()
 		server := sessions[key]
 		if server == nil && len(sessions) < forwardSessionsMax {
-			if server, err = net.Dial("udp", f.Target.address()); err == nil {
+			if server, err = net.Dial("udp", f.Target.Address()); err == nil {
 				sessions[key] = server
 				go func() {
 					answerUDP(conn, client, server)

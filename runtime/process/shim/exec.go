@@ -1,4 +1,4 @@
-package process
+package shim
 
 import (
 	"errors"
@@ -8,6 +8,9 @@ import (
 	goruntime "runtime"
 
 	"golang.org/x/sys/unix"
+
+	"holon/runtime/process/proc"
+	"holon/runtime/process/statefile"
 )
 
 // Exit codes of a command that could not be run, as in POSIX shells.
@@ -16,14 +19,14 @@ const (
 	codeNotFound      = 127
 )
 
-// execShim becomes a command in the container of an attempt: same groups,
+// execIn becomes a command in the container of an attempt: same groups,
 // mounts, environment and working directory. What keeps it from trying goes to
 // fd 3; a command that cannot be run is an exit code, as in a shell.
-func execShim(dir string, argv []string) int {
+func execIn(dir string, argv []string) int {
 	unix.CloseOnExec(lockFD)
 	trouble := os.NewFile(lockFD, "trouble")
 	goruntime.LockOSThread()
-	var order startOrder
+	var order Order
 	if err := enterContainer(dir, &order); err != nil {
 		fmt.Fprint(trouble, err)
 		return codeNotExecutable
@@ -35,18 +38,18 @@ func execShim(dir string, argv []string) int {
 	if err == nil {
 		err = unix.Exec(path, argv, order.Env)
 	}
-	fmt.Fprintln(os.Stderr, cause(badCommand(argv[0], err)))
+	fmt.Fprintln(os.Stderr, badCommand(argv[0], err))
 	if errors.Is(err, unix.EACCES) {
 		return codeNotExecutable
 	}
 	return codeNotFound
 }
 
-func enterContainer(dir string, order *startOrder) error {
-	var state attemptState
+func enterContainer(dir string, order *Order) error {
+	var state State
 	if err := errors.Join(
-		readJSON(filepath.Join(dir, startFile), startFileBytesMax, order),
-		readJSON(filepath.Join(dir, stateFile), stateFileBytesMax, &state),
+		statefile.Read(filepath.Join(dir, StartFile), StartFileBytesMax, order),
+		statefile.Read(filepath.Join(dir, StateFile), StateFileBytesMax, &state),
 	); err != nil {
 		return err
 	}
@@ -56,7 +59,7 @@ func enterContainer(dir string, order *startOrder) error {
 		groups = append(groups, order.Cgroups.Track)
 	}
 	for _, group := range groups {
-		if err := writeCgroup(group, "cgroup.procs", "0"); err != nil {
+		if err := proc.WriteCgroup(group, "cgroup.procs", "0"); err != nil {
 			return fmt.Errorf("enter control group: %w", err)
 		}
 	}
@@ -69,13 +72,13 @@ func enterContainer(dir string, order *startOrder) error {
 }
 
 // joinMounts moves the calling, locked thread to the mounts of a process.
-func joinMounts(main processID) error {
+func joinMounts(main proc.ID) error {
 	ns, err := os.Open(fmt.Sprintf("/proc/%d/ns/mnt", main.PID))
 	if err != nil {
 		return err
 	}
 	defer ns.Close()
-	if !main.alive() { // opened first: the namespace is that of a living main
+	if !main.Alive() { // opened first: the namespace is that of a living main
 		return errors.New("the container has exited")
 	}
 	// A thread that shares its root with others may not change namespace.

@@ -1,4 +1,4 @@
-package process
+package crilog
 
 import (
 	"bufio"
@@ -10,14 +10,22 @@ import (
 	"os"
 	"path/filepath"
 	"time"
-
-	"holon/runtime"
 )
 
-// logReader reads the log of one attempt, oldest record first.
-type logReader struct {
+const followPoll = 100 * time.Millisecond
+
+// Options select what Read shows.
+type Options struct {
+	Follow     bool
+	Timestamps bool          // prefix each line with its time
+	Tail       int           // the last n lines; negative: all
+	Since      time.Duration // 0: from the start
+}
+
+// reader reads the log of one attempt, oldest record first.
+type reader struct {
 	dir     string
-	opts    runtime.LogOptions
+	opts    Options
 	since   time.Time
 	out     io.Writer
 	errOut  io.Writer // what came on stderr; nil: to out
@@ -27,10 +35,10 @@ type logReader struct {
 	midline map[string]bool
 }
 
-// readLog shows a log and, if asked, follows it until ended says that nothing
+// Read shows a log and, if asked, follows it until ended says that nothing
 // more will be written, or ctx ends.
-func readLog(ctx context.Context, dir string, opts runtime.LogOptions, out, errOut io.Writer, ended func() bool) error {
-	r := &logReader{dir: dir, opts: opts, out: out, errOut: errOut, midline: map[string]bool{}}
+func Read(ctx context.Context, dir string, opts Options, out, errOut io.Writer, ended func() bool) error {
+	r := &reader{dir: dir, opts: opts, out: out, errOut: errOut, midline: map[string]bool{}}
 	if opts.Since > 0 {
 		r.since = time.Now().Add(-opts.Since)
 	}
@@ -71,7 +79,7 @@ func readLog(ctx context.Context, dir string, opts runtime.LogOptions, out, errO
 // openLogFiles opens the older file, nil if there is none, and the newest.
 func openLogFiles(dir string) (old, current *os.File, err error) {
 	for {
-		if current, err = os.Open(filepath.Join(dir, logFile)); err != nil {
+		if current, err = os.Open(filepath.Join(dir, File)); err != nil {
 			return nil, nil, err
 		}
 		if old, err = os.Open(filepath.Join(dir, oldLogFile)); err != nil {
@@ -92,7 +100,7 @@ func openLogFiles(dir string) (old, current *os.File, err error) {
 }
 
 // show writes what is in the files now.
-func (r *logReader) show(old, current *os.File) error {
+func (r *reader) show(old, current *os.File) error {
 	files := []*os.File{current}
 	if old != nil {
 		files = []*os.File{old, current}
@@ -108,7 +116,7 @@ func (r *logReader) show(old, current *os.File) error {
 	}
 	if r.opts.Tail >= 0 {
 		lines := 0
-		count := &logReader{since: r.since, out: io.Discard, midline: map[string]bool{}}
+		count := &reader{since: r.since, out: io.Discard, midline: map[string]bool{}}
 		for i, f := range files {
 			n, err := count.records(io.NewSectionReader(f, 0, limits[i]))
 			if err != nil {
@@ -130,15 +138,15 @@ func (r *logReader) show(old, current *os.File) error {
 	return err
 }
 
-func (r *logReader) unfinished() bool { return r.midline["stdout"] || r.midline["stderr"] }
+func (r *reader) unfinished() bool { return r.midline["stdout"] || r.midline["stderr"] }
 
 // catchUp writes what was written since, over rotations.
-func (r *logReader) catchUp() error {
+func (r *reader) catchUp() error {
 	for {
 		if _, err := r.records(r.file); err != nil {
 			return err
 		}
-		now, err := os.Open(filepath.Join(r.dir, logFile))
+		now, err := os.Open(filepath.Join(r.dir, File))
 		if err != nil {
 			return nil // between the steps of a rotation, or removed with its pod
 		}
@@ -159,7 +167,7 @@ func (r *logReader) catchUp() error {
 }
 
 // records shows all complete records of src and returns how many lines ended.
-func (r *logReader) records(src io.Reader) (lines int, err error) {
+func (r *reader) records(src io.Reader) (lines int, err error) {
 	in := bufio.NewReaderSize(src, 64<<10)
 	out := bufio.NewWriterSize(r.out, 32<<10)
 	outs := map[string]*bufio.Writer{"stdout": out, "stderr": out}
@@ -186,7 +194,7 @@ func (r *logReader) records(src io.Reader) (lines int, err error) {
 }
 
 // record shows one record and reports whether a line has ended with it.
-func (r *logReader) record(record []byte, outs map[string]*bufio.Writer) bool {
+func (r *reader) record(record []byte, outs map[string]*bufio.Writer) bool {
 	stamp, rest, ok1 := bytes.Cut(record, []byte{' '})
 	stream, rest, ok2 := bytes.Cut(rest, []byte{' '})
 	tag, text, ok3 := bytes.Cut(rest, []byte{' '})

@@ -1,4 +1,4 @@
-package process
+package crilog
 
 import (
 	"bytes"
@@ -10,14 +10,12 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
-
-	"holon/runtime"
 )
 
 // writeLog runs a stream of chunks through the shim's writer into dir.
-func writeLog(t testing.TB, dir string, max int64, chunks []string) *logWriter {
+func writeLog(t testing.TB, dir string, max int64, chunks []string) *Writer {
 	t.Helper()
-	w, err := openLog(dir, max)
+	w, err := Open(dir, max)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +24,7 @@ func writeLog(t testing.TB, dir string, max int64, chunks []string) *logWriter {
 		t.Fatal(err)
 	}
 	done := make(chan struct{})
-	go func() { w.copy("stdout", r); close(done) }()
+	go func() { w.Copy("stdout", r); close(done) }()
 	for _, c := range chunks {
 		if _, err := in.WriteString(c); err != nil {
 			t.Fatal(err)
@@ -37,10 +35,10 @@ func writeLog(t testing.TB, dir string, max int64, chunks []string) *logWriter {
 	return w
 }
 
-func readAll(t testing.TB, dir string, opts runtime.LogOptions) string {
+func readAll(t testing.TB, dir string, opts Options) string {
 	t.Helper()
 	var b bytes.Buffer
-	if err := readLog(ctx, dir, opts, &b, nil, func() bool { return true }); err != nil {
+	if err := Read(t.Context(), dir, opts, &b, nil, func() bool { return true }); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
@@ -64,9 +62,9 @@ func TestLogRoundTrip(t *testing.T) {
 			return rapid.StringMatching(`[a-z P\r\x00]{0,20}\n?`).Draw(rt, "line")
 		})
 		chunks := rapid.SliceOfN(line, 0, 20).Draw(rt, "chunks")
-		writeLog(t, dir, 1<<30, chunks).close()
+		writeLog(t, dir, 1<<30, chunks).Close()
 		want := strings.Join(chunks, "")
-		if got := readAll(t, dir, runtime.LogOptions{Tail: -1}); got != want {
+		if got := readAll(t, dir, Options{Tail: -1}); got != want {
 			rt.Fatalf("wrote %q, read %q", want, got)
 		}
 		lines := strings.SplitAfter(want, "\n")
@@ -75,7 +73,7 @@ func TestLogRoundTrip(t *testing.T) {
 		}
 		tail := rapid.IntRange(0, 25).Draw(rt, "tail")
 		wantTail := strings.Join(lines[max(0, len(lines)-tail):], "")
-		if got := readAll(t, dir, runtime.LogOptions{Tail: tail}); got != wantTail {
+		if got := readAll(t, dir, Options{Tail: tail}); got != wantTail {
 			rt.Fatalf("tail %d of %q is %q", tail, want, got)
 		}
 	})
@@ -89,8 +87,8 @@ func TestLogRotationIsBounded(t *testing.T) {
 		chunks = append(chunks, fmt.Sprintf("line %d\n", i))
 	}
 	const max = 20 << 10
-	writeLog(t, dir, max, chunks).close()
-	files, _ := filepath.Glob(filepath.Join(dir, logFile+"*"))
+	writeLog(t, dir, max, chunks).Close()
+	files, _ := filepath.Glob(filepath.Join(dir, File+"*"))
 	var size int64
 	for _, f := range files {
 		info, err := os.Stat(f)
@@ -102,7 +100,7 @@ func TestLogRotationIsBounded(t *testing.T) {
 	if len(files) != 2 || size > 2*(max+logWriteBytes) {
 		t.Errorf("%d files with %d bytes", len(files), size)
 	}
-	got := readAll(t, dir, runtime.LogOptions{Tail: -1})
+	got := readAll(t, dir, Options{Tail: -1})
 	if !strings.HasSuffix(strings.Join(chunks, ""), got) || len(got) < max/8 {
 		t.Errorf("what is left is not the end of the log: %.60q...", got)
 	}
@@ -112,7 +110,7 @@ func TestLogRotationIsBounded(t *testing.T) {
 // there for a moment.
 func TestFollowOverRotation(t *testing.T) {
 	dir := t.TempDir()
-	w, err := openLog(dir, 500)
+	w, err := Open(dir, 500)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +120,7 @@ func TestFollowOverRotation(t *testing.T) {
 	done := make(chan error, 1)
 	go func() {
 		first := true
-		done <- readLog(ctx, dir, runtime.LogOptions{Follow: true, Tail: -1}, &got, nil, func() bool {
+		done <- Read(t.Context(), dir, Options{Follow: true, Tail: -1}, &got, nil, func() bool {
 			if first {
 				close(begun)
 				first = false
@@ -156,16 +154,16 @@ func TestFollowOverRotation(t *testing.T) {
 func TestTornRecords(t *testing.T) {
 	dir := t.TempDir()
 	text := "2026-01-01T00:00:00Z stdout F one\ngarbage\n\n2026-01-01T00:00:01Z stdout F two\n2026-01-01T00:00:02Z std"
-	if err := os.WriteFile(filepath.Join(dir, logFile), []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, File), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := readAll(t, dir, runtime.LogOptions{Tail: -1}); got != "one\ntwo\n" {
+	if got := readAll(t, dir, Options{Tail: -1}); got != "one\ntwo\n" {
 		t.Errorf("read %q", got)
 	}
-	if got := readAll(t, dir, runtime.LogOptions{Tail: 1, Timestamps: true}); got != "2026-01-01T00:00:01Z two\n" {
+	if got := readAll(t, dir, Options{Tail: 1, Timestamps: true}); got != "2026-01-01T00:00:01Z two\n" {
 		t.Errorf("read %q", got)
 	}
-	if got := readAll(t, dir, runtime.LogOptions{Tail: -1, Since: time.Minute}); got != "" {
+	if got := readAll(t, dir, Options{Tail: -1, Since: time.Minute}); got != "" {
 		t.Errorf("read %q", got)
 	}
 }

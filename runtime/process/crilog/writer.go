@@ -1,4 +1,4 @@
-package process
+package crilog
 
 import (
 	"bytes"
@@ -11,11 +11,23 @@ import (
 	"time"
 )
 
-// logWriter writes the two streams of a program into one log in the format of
+// Files in the directory of a log.
+const (
+	File       = "log"
+	oldLogFile = "log.1"
+)
+
+const (
+	logLineBytesMax = 16 << 10 // a longer line is split into partial records
+	logWriteBytes   = 32 << 10 // of records are written at once, roughly
+	outputTailBytes = 4 << 10  // kept by the shim to explain an exit
+)
+
+// Writer writes the two streams of a program into one log in the format of
 // the Kubernetes CRI, "TIME STREAM TAG TEXT\n", where tag P marks a part of a
 // line that goes on in the stream's next record, and F its end. A file that
 // would exceed max is renamed to log.1, replacing the one before.
-type logWriter struct {
+type Writer struct {
 	dir string
 	max int64
 
@@ -27,17 +39,18 @@ type logWriter struct {
 	tail []byte // the last words, to explain an exit
 }
 
-func openLog(dir string, max int64) (*logWriter, error) {
-	f, err := os.OpenFile(filepath.Join(dir, logFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+// Open starts a log in dir.
+func Open(dir string, max int64) (*Writer, error) {
+	f, err := os.OpenFile(filepath.Join(dir, File), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	return &logWriter{dir: dir, max: max, file: f}, nil
+	return &Writer{dir: dir, max: max, file: f}, nil
 }
 
-// copy writes a stream to the log until its end. The program is never held up
+// Copy writes a stream to the log until its end. The program is never held up
 // by a log that cannot be written: such output is counted as lost.
-func (w *logWriter) copy(stream string, r *os.File) {
+func (w *Writer) Copy(stream string, r *os.File) {
 	defer r.Close()
 	buf := make([]byte, logLineBytesMax)
 	held := 0 // bytes of an unfinished line at the start of buf
@@ -76,7 +89,7 @@ func (w *logWriter) copy(stream string, r *os.File) {
 	}
 }
 
-func (w *logWriter) write(records []byte) {
+func (w *Writer) write(records []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(records) >= outputTailBytes {
@@ -98,15 +111,15 @@ func (w *logWriter) write(records []byte) {
 	}
 }
 
-func (w *logWriter) lose(n int, err error) {
+func (w *Writer) lose(n int, err error) {
 	w.lost += int64(n)
 	if w.why == nil {
 		w.why = err
 	}
 }
 
-func (w *logWriter) rotate() error {
-	path := filepath.Join(w.dir, logFile)
+func (w *Writer) rotate() error {
+	path := filepath.Join(w.dir, File)
 	if err := os.Rename(path, filepath.Join(w.dir, oldLogFile)); err != nil {
 		return err
 	}
@@ -119,15 +132,15 @@ func (w *logWriter) rotate() error {
 	return nil
 }
 
-// tailText returns the last output, with the records' prefixes.
-func (w *logWriter) tailText() string {
+// TailText returns the last output, with the records' prefixes.
+func (w *Writer) TailText() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return string(w.tail)
 }
 
-// close returns a sentence if output was lost.
-func (w *logWriter) close() string {
+// Close returns a sentence if output was lost.
+func (w *Writer) Close() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.file.Close()
