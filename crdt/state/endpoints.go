@@ -22,6 +22,7 @@ type Endpoint struct {
 	Ready, Ending  bool
 	// Ports are the pod's, in the order of the Service's; 0: it has none of that name.
 	Ports []int32
+	Slot  SlotIndex // of the pod in its workload
 }
 
 // Equal reports whether two endpoints are shown alike.
@@ -41,7 +42,7 @@ func (s *Service) Endpoint(p *PodFace) (e Endpoint, is bool) {
 		return e, false
 	}
 	e = Endpoint{
-		Pod: p.Name, UID: p.UID, Node: p.Node, Address: address, Ending: p.Status.Stopping,
+		Pod: p.Name, UID: p.UID, Node: p.Node, Address: address, Ending: p.Status.Stopping, Slot: p.Slot.Index,
 		// A replacement of a lost pod may bear its name, so that one is not published even where all are.
 		Ready: (p.Status.Ready && !p.Status.Stopping || s.Spec.PublishNotReadyAddresses) && !p.NodeLost,
 	}

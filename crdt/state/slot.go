@@ -35,6 +35,12 @@ type Slot struct {
 	Rivals []crdt.UID
 }
 
+// Equal reports whether two slots say the same.
+func (s Slot) Equal(o *Slot) bool {
+	return s.ID == o.ID && s.Namespace == o.Namespace && s.Owner == o.Owner && s.Home == o.Home && s.StandIn == o.StandIn &&
+		s.Run == o.Run && s.Born == o.Born && s.UID == o.UID && s.OwnerBirth == o.OwnerBirth && slices.Equal(s.Rivals, o.Rivals)
+}
+
 // Home is the node that a slot belongs to. An empty Node: not placed yet.
 type Home struct {
 	Node string `json:"node"`

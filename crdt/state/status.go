@@ -168,6 +168,29 @@ func (s *NodeStatus) Find(run RunID) *RunStatus {
 	return nil
 }
 
+// DiffRuns lists the runs that only one of two statuses has, either of which may be nil. A run that has changed is in both lists,
+// and so may others be unless the statuses are sorted by run.
+func DiffRuns(before, after *NodeStatus) (gone, come []*RunStatus) {
+	var was, is []RunStatus
+	if before != nil {
+		was = before.Runs
+	}
+	if after != nil {
+		is = after.Runs
+	}
+	for len(was)+len(is) > 0 {
+		switch {
+		case len(was) > 0 && len(is) > 0 && was[0].Equal(&is[0]):
+			was, is = was[1:], is[1:]
+		case len(is) == 0 || len(was) > 0 && was[0].Run <= is[0].Run:
+			gone, was = append(gone, &was[0]), was[1:]
+		default:
+			come, is = append(come, &is[0]), is[1:]
+		}
+	}
+	return gone, come
+}
+
 // RunsMax bounds the runs that one node may report.
 const RunsMax = 1024
 

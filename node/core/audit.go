@@ -30,6 +30,7 @@ func (c *Core) AuditPlan() (bad []string) {
 	if len(bad) == 0 { // or what follows is nothing but its consequence
 		c.auditPlans(say)
 		c.auditRuns(say)
+		c.auditSheets(say)
 		c.auditBudgets(say)
 		c.auditServices(say)
 	}
@@ -48,6 +49,9 @@ func (c *Core) auditIndex(say sayer) {
 	}
 	for uid, slots := range x.slots {
 		for i, s := range slots {
+			if x.contested[uid][i] != (len(s.Rivals) > 0) {
+				say("slot %s has the rivals %v, and is contested: %v", s.ID, s.Rivals, x.contested[uid][i])
+			}
 			if s.Home.Node == c.cfg.Node || s.HasStandIn() && s.StandIn.Node == c.cfg.Node {
 				setPart(here, uid, i, true)
 			}
@@ -67,8 +71,49 @@ func (c *Core) auditIndex(say sayer) {
 		fresh.move(node, nil, s)
 	}
 	fresh.move(c.cfg.Node, nil, c.status.own)
-	if !reflect.DeepEqual(fresh.runs, c.status.runs) {
+	if !reflect.DeepEqual(fresh.runs, c.status.runs) || !maps.EqualFunc(fresh.bySlot, c.status.bySlot, sameRuns) {
 		say("runs of all nodes are not those of their statuses")
+	}
+}
+
+func sameRuns(a, b []placedRun) bool { return slices.EqualFunc(a, b, placedRun.equal) }
+
+// auditSheets compares each sheet that claims to be up to date, and the pods that are shown by it, with a fresh one.
+func (c *Core) auditSheets(say sayer) {
+	if c.todo.has(toShow) {
+		return
+	}
+	for uid, kept := range c.index.sheets {
+		w := c.index.workloads[uid]
+		if len(kept.stale) > 0 || kept.placing != c.aboutToPlace(w) {
+			continue
+		}
+		fresh, keys := c.blankSheet(w), map[state.Key]bool{}
+		for index := range fresh.stale {
+			s := c.slotOf(w, index)
+			_, wanted := fresh.at[index]
+			r, pods := c.rowOf(w, &s, wanted)
+			fresh.put(index, r)
+			for i, key := range r.pods {
+				keys[key] = true
+				if is, ok := c.derived.pods[key]; !ok || !samePod(&is.face, &pods[i]) && !kept.namesakes[index] {
+					say("%s is %+v, shown is %+v", key, pods[i], is.face)
+				}
+			}
+		}
+		for key := range c.derived.objects[uid] {
+			if key.Resource() == state.Pods && !keys[key] {
+				say("%s is gone, and still shown", key)
+			}
+		}
+		for revision, t := range kept.byRevision {
+			if fresh.byRevision[revision] != t || fresh.total != kept.total {
+				say("%s counts %+v, kept is %+v", w.Key, fresh.byRevision, kept.byRevision)
+			}
+		}
+		if !slices.EqualFunc(fresh.explained, kept.explained, func(a, b SlotExplanation) bool { return a.equal(&b) }) {
+			say("%s is explained by %+v, kept is %+v", w.Key, fresh.explained, kept.explained)
+		}
 	}
 }
 
@@ -128,7 +173,7 @@ func (c *Core) auditPlans(say sayer) {
 		var plan scheduler.Plan
 		var deeds []deed
 		if w := c.index.workloads[uid]; w != nil {
-			plan, deeds = c.planIn(full.view, w)
+			plan, deeds = c.planIn(full.view, w, c.wantedIn(full.view, w))
 		}
 		if j := c.index.crons[uid]; j != nil {
 			deeds, _ = c.cronDeeds(j)

@@ -83,32 +83,27 @@ func (b *budget) weigh(uid crdt.UID, w *state.Workload, c *Core) bool {
 
 // healthOf counts the slots of a workload as budgets do.
 func (c *Core) healthOf(w *state.Workload) (n state.BudgetCounts) {
-	served := c.served(w.UID)
+	if sh := c.index.sheets[w.UID]; sh != nil && len(sh.stale) == 0 {
+		return state.BudgetCounts{Expected: sh.total.wanted, Healthy: sh.total.healthy, Moving: sh.total.moving}
+	}
 	for _, s := range c.wanted(w) {
-		n.Expected++
-		if s.Home.Node == "" || !served[s.ID] {
-			continue
-		}
-		n.Healthy++
-		if !c.availableOn(&s, c.assigned(&s)) {
-			n.Moving++
-		}
+		healthy, moving := c.slotHealth(&s)
+		n = n.Plus(state.BudgetCounts{Expected: 1, Healthy: healthy, Moving: moving})
 	}
 	return n
 }
 
-// served are the slots of a workload of which some live node has an available run, wherever
-// they belong now.
-func (c *Core) served(uid crdt.UID) map[state.SlotID]bool {
-	slots := map[state.SlotID]bool{}
-	for node, runs := range c.status.runs[uid] {
-		for _, r := range runs {
-			if !r.Stopping && c.available(node, r.Run) {
-				slots[r.Slot] = true
-			}
-		}
+// slotHealth counts a slot as healthy if it is served, and as moving too if that is not where it belongs.
+func (c *Core) slotHealth(s *state.Slot) (healthy, moving int) {
+	if s.Home.Node == "" || !c.served(s.ID) {
+		return 0, 0
 	}
-	return slots
+	return 1, count(!c.availableOn(s, c.assigned(s)))
+}
+
+// served reports whether some live node has an available run of a slot, wherever it belongs now.
+func (c *Core) served(slot state.SlotID) bool {
+	return slices.ContainsFunc(c.status.bySlot[slot], func(r placedRun) bool { return !r.status.Stopping && c.available(r.node, r.status.Run) })
 }
 
 func (c *Core) deriveBudget(key state.Key) {

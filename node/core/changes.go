@@ -11,6 +11,7 @@ type change uint8
 const (
 	aMember         change = iota // the record of one
 	whoIsThere                    // who is in reach, counts, bears a name, or is steady
+	aBearer                       // another member bears a name, and the former one's status is forgotten
 	aNode                         // the record of one, or what it says of itself
 	aWay                          // where a node is, or to whom it has no tunnel
 	aPriority                     // the record of a class
@@ -51,6 +52,7 @@ const (
 	toCopy                               // order files of Snapshots
 	toShow                               // show what has changed
 	toShowAll                            // look at all that is shown
+	toShowPods                           // derive every slot again, stale or not
 	toShowSnapshots                      // look at all of them
 	toShowAutoscalers                    // look at all of them
 	toClaim                              // find who has which subnet
@@ -61,11 +63,12 @@ const (
 var follows = [changes]stages{
 	aMember:         toAdmit | toCount | toPlan | toRun | toClaim | toRoute,
 	whoIsThere:      toPlan | toRoute,
+	aBearer:         toPlan | toRoute | toShowPods,
 	aWay:            toRoute,
 	aNode:           toPlan,
-	aPriority:       toPlan,
+	aPriority:       toPlan | toShowPods,
 	aNetworkPolicy:  toPlan | toRun,
-	aPodMark:        toPlan,
+	aPodMark:        toPlan | toShowPods,
 	aClaim:          toRun | toShow,
 	aSnapshot:       toCopy | toShow | toShowSnapshots | toTell,
 	aCopy:           toCopy | toTell,

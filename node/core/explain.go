@@ -13,6 +13,7 @@ import (
 func (c *Core) explained(uid crdt.UID, plan *scheduler.Plan) {
 	if !slices.Equal(c.sched.reasons[uid], plan.Reasons) {
 		c.derived.workloads[uid] = true
+		c.index.outdateReplanned(uid, c.sched.reasons[uid], plan.Reasons)
 		c.sayUnplaced(uid, plan.Reasons)
 	}
 	c.sched.reasons[uid] = plan.Reasons
@@ -50,18 +51,29 @@ func setOrDelete(set map[crdt.UID]bool, uid crdt.UID, in bool) {
 	}
 }
 
-// explain gives the reasons of a workload's slots, in words.
-func (c *Core) explain(w *state.Workload) Explanation {
-	e := Explanation{Key: w.Key, workload: w.UID, live: c.sched.booking.live, Majority: c.sched.booking.view != nil && c.sched.booking.view.Majority}
+// explain publishes why a workload is where it is.
+func (c *Core) explain(w *state.Workload, slots []SlotExplanation) {
+	b := &c.sched.booking
+	e := Explanation{Key: w.Key, Slots: slots, workload: w.UID, live: b.live, Majority: b.view != nil && b.view.Majority}
 	if w.Awaits > 0 {
 		e.TooOld = c.tooOld(w.Awaits)
 	}
-	for _, s := range c.wanted(w) {
-		slot := SlotExplanation{Slot: s, StandIn: c.standsIn(&s)}
-		if why := c.whyPlaced(w, s.ID.Index); why != "" {
-			slot.Reasons = []string{why}
-		}
-		e.Slots = append(e.Slots, slot)
+	c.out.Explained = append(c.out.Explained, e)
+}
+
+func (c *Core) explainSlots(w *state.Workload) []SlotExplanation {
+	slots := c.wanted(w)
+	explained := make([]SlotExplanation, len(slots))
+	for i := range slots {
+		explained[i] = c.explainSlot(w, &slots[i])
+	}
+	return explained
+}
+
+func (c *Core) explainSlot(w *state.Workload, s *state.Slot) SlotExplanation {
+	e := SlotExplanation{Slot: *s, StandIn: c.standsIn(s)}
+	if why := c.whyPlaced(w, s.ID.Index); why != "" {
+		e.Reasons = []string{why}
 	}
 	return e
 }
@@ -83,8 +95,8 @@ func (c *Core) whyPlaced(w *state.Workload, slot state.SlotIndex) string {
 type Explanation struct {
 	Key      state.Key
 	Majority bool
-	Slots    []SlotExplanation
-	TooOld   []string // the members that it waits for, as they would misread it
+	Slots    []SlotExplanation // shared: read only
+	TooOld   []string          // the members that it waits for, as they would misread it
 	workload crdt.UID
 	live     []string // shared
 }
@@ -97,6 +109,10 @@ type SlotExplanation struct {
 	Slot    state.Slot
 	StandIn string // who stands in now; Slot keeps the name when that is over
 	Reasons []string
+}
+
+func (e *SlotExplanation) equal(o *SlotExplanation) bool {
+	return e.StandIn == o.StandIn && slices.Equal(e.Reasons, o.Reasons) && e.Slot.Equal(&o.Slot)
 }
 
 // assigned is the node that runs a slot in the view of the last plan, or "".

@@ -39,9 +39,14 @@ type index struct {
 	// here are the slots whose home or stand-in is this node, by workload and index.
 	here map[crdt.UID]map[state.SlotIndex]bool
 	node string // this one
+	// contested are the slots that have rivals.
+	contested map[crdt.UID]map[state.SlotIndex]bool
 
 	touched map[crdt.UID]bool // workloads to plan and derive again
 	keys    map[state.Key]bool
+	// calm are the workloads whose last plan holds whatever their runs report, short of a refusal.
+	calm   map[crdt.UID]bool
+	sheets map[crdt.UID]*sheet
 }
 
 // revision is a stored pod template.
@@ -67,14 +72,27 @@ func newIndex(node string) index {
 		nodes: map[string]state.Node{}, workloads: map[crdt.UID]*state.Workload{}, byKey: map[state.Key]crdt.UID{},
 		slots: map[crdt.UID]map[state.SlotIndex]state.Slot{}, revisions: map[crdt.UID]map[string]revision{},
 		podMeta: map[string]podMeta{}, budgets: map[string]map[string]*budget{}, services: newServices(), claims: newClaims(), snapshots: snapshots{state.NewBearers(), map[state.Key]*state.Snapshot{}}, retired: map[crdt.UID]bool{}, losers: map[crdt.UID]state.Key{},
-		policies: map[string]map[string]labels.Selector{},
-		jobs:     jobTimes{}, crons: map[crdt.UID]*state.CronJob{}, owned: map[crdt.UID]map[crdt.UID]owned{}, touched: map[crdt.UID]bool{}, keys: map[state.Key]bool{},
+		policies: map[string]map[string]labels.Selector{}, calm: map[crdt.UID]bool{}, sheets: map[crdt.UID]*sheet{},
+		contested: map[crdt.UID]map[state.SlotIndex]bool{},
+		jobs:      jobTimes{}, crons: map[crdt.UID]*state.CronJob{}, owned: map[crdt.UID]map[crdt.UID]owned{}, touched: map[crdt.UID]bool{}, keys: map[state.Key]bool{},
 	}
 }
 
 func (x *index) touch(key state.Key) { x.keys[key] = true }
 
-func (x *index) touchWorkload(uid crdt.UID) { x.touched[uid] = true }
+// touchWorkload has all of a workload planned and derived again.
+func (x *index) touchWorkload(uid crdt.UID) {
+	x.touched[uid] = true
+	delete(x.calm, uid)
+	delete(x.sheets, uid)
+}
+
+// touchSlot has a workload planned again, and one of its slots derived.
+func (x *index) touchSlot(id state.SlotID) {
+	x.touched[id.Workload] = true
+	delete(x.calm, id.Workload)
+	x.outdate(id)
+}
 
 // reindex follows a changed record, nil if nothing is left of it. A record that does not make sense changes
 // nothing that runs: the last good meaning stays, and it is said.
@@ -232,7 +250,10 @@ func (x *index) reindexSlot(key state.Key, rec *crdt.Record) error {
 	if err != nil {
 		return err
 	}
-	x.touchWorkload(id.Workload)
+	x.touchSlot(id)
+	if dropPart(x.contested, id.Workload, id.Index); len(s.Rivals) > 0 {
+		setPart(x.contested, id.Workload, id.Index, true)
+	}
 	if !ok {
 		dropPart(x.slots, id.Workload, id.Index)
 		dropPart(x.here, id.Workload, id.Index)

@@ -155,7 +155,7 @@ func (c *Core) renameMembers() {
 	for name, b := range c.members.byName {
 		if was := before[name]; was != nil && was != b { // what the other one said is not this one's word
 			c.status.forget(name)
-			c.changed(whoIsThere)
+			c.changed(aBearer)
 		}
 	}
 	c.noticeShadow()

@@ -86,7 +86,7 @@ func (c *Core) noteRefusals() {
 			continue
 		}
 		r.lifted = true
-		c.index.touchWorkload(key.slot.Workload)
+		c.index.touchSlot(key.slot)
 	}
 }
 
@@ -105,7 +105,7 @@ func (c *Core) noteRun(s *state.NodeStatus, run *state.RunStatus) {
 	_, before := c.refusedBy(run.Slot, s.Node)
 	defer func() {
 		if _, now := c.refusedBy(run.Slot, s.Node); now != before {
-			c.index.touchWorkload(run.Slot.Workload)
+			c.index.touchSlot(run.Slot)
 		}
 	}()
 	switch {

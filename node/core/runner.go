@@ -133,6 +133,16 @@ func (n *runner) put(r *run, s state.Slot) {
 	n.stirred[r.id] = true
 }
 
+// has reports whether a run of a slot is here.
+func (n *runner) has(slot state.SlotID) bool {
+	for _, r := range n.of[slot.Workload] {
+		if r.slot.ID == slot {
+			return true
+		}
+	}
+	return false
+}
+
 func (n *runner) drop(r *run) {
 	delete(n.runs, r.id)
 	dropPart(n.of, r.slot.ID.Workload, r.id)

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/rollout"
 	"holon/p2p/swim"
 	"holon/scheduler"
 )
@@ -21,7 +23,7 @@ import (
 // A plan goes through the workloads that are due: those that were touched, whose
 // turn has come, or that wait for room where some was left behind. All others need
 // nothing that they did not need in the plan before: a workload's plan depends on
-// its own records and the statuses of its runs (touched), on nodes and their
+// its own records and the statuses of its runs (touched, unless it is calm), on nodes and their
 // liveness (toPlan), on refusals (noteRefusals touches), on room, and, for those
 // that heed them, on the pods of others.
 type schedule struct {
@@ -119,6 +121,7 @@ func (c *Core) handOn() (touched map[crdt.UID]bool) {
 // not here is always looked at: the context alone may say that it is gone.
 func (c *Core) due(touched map[crdt.UID]bool, all bool) map[crdt.UID]bool {
 	due := touched
+	maps.DeleteFunc(due, func(uid crdt.UID, _ bool) bool { return c.index.calm[uid] })
 	maps.Copy(due, c.index.strays)
 	if all {
 		c.sched.turn = 0
@@ -172,8 +175,9 @@ func (c *Core) everything() map[crdt.UID]bool {
 func (c *Core) planOne(uid crdt.UID) {
 	x, s := &c.index, &c.sched
 	var deeds []deed
+	calm := false
 	if w := x.workloads[uid]; w != nil {
-		deeds = c.planWorkload(w)
+		deeds, calm = c.planWorkload(w)
 	} else {
 		delete(s.reasons, uid)
 		delete(s.waiting, uid)
@@ -192,6 +196,7 @@ func (c *Core) planOne(uid crdt.UID) {
 	if x.stray(uid) {
 		x.strays[uid] = true
 	}
+	setOrDelete(x.calm, uid, calm && s.settled && len(deeds) == 0 && !x.touched[uid])
 	if s.settled {
 		c.perform(uid, deeds)
 	}
@@ -224,10 +229,12 @@ func (c *Core) perform(uid crdt.UID, deeds []deed) {
 		delete(c.sched.undone, uid)
 		return
 	}
-	what := ""
+	var all strings.Builder
 	for _, d := range deeds {
-		what += d.what + ";"
+		all.WriteString(d.what)
+		all.WriteByte(';')
 	}
+	what := all.String()
 	due, ok := c.sched.undone[uid]
 	if !ok || due.what != what {
 		due = undone{what: what, since: c.now}
@@ -259,7 +266,7 @@ func sortedUIDs[V any](m map[crdt.UID]V) []crdt.UID {
 // of a partition.
 func (c *Core) rivals(uid crdt.UID) []deed {
 	var deeds []deed
-	for _, i := range slices.Sorted(maps.Keys(c.index.slots[uid])) {
+	for _, i := range slices.Sorted(maps.Keys(c.index.contested[uid])) {
 		s := c.index.slots[uid][i]
 		for _, rival := range s.Rivals {
 			key := state.SlotKey(s.Namespace, s.ID)
@@ -271,19 +278,19 @@ func (c *Core) rivals(uid crdt.UID) []deed {
 	return deeds
 }
 
-// planWorkload says what is to be written for one workload now, and books it.
-func (c *Core) planWorkload(w *state.Workload) []deed {
-	plan, deeds := c.planIn(c.sched.booking.view, w)
+// planWorkload says what is to be written for one workload now, and books it. calm: the plan did not depend on how its runs are.
+func (c *Core) planWorkload(w *state.Workload) (deeds []deed, calm bool) {
+	slots := c.wanted(w)
+	plan, deeds := c.planIn(c.sched.booking.view, w, slots)
 	c.sched.booking.choose(w, plan.Booked)
 	c.sched.alarms.set(w.UID, plan.Again)
 	c.explained(w.UID, &plan)
-	return deeds
+	return deeds, !w.Set() && w.Job == nil && !w.Deleting && !w.Keeps() && !plan.Heeds && rollout.Done(w, slots)
 }
 
 // planIn plans one workload in a view and changes nothing but that.
-func (c *Core) planIn(view *scheduler.View, w *state.Workload) (plan scheduler.Plan, deeds []deed) {
+func (c *Core) planIn(view *scheduler.View, w *state.Workload, slots []state.Slot) (plan scheduler.Plan, deeds []deed) {
 	deeds = append(c.revise(w), c.rivals(w.UID)...)
-	slots := c.wantedIn(view, w)
 	deeds = append(deeds, c.claimDeeds(w, slots)...)
 	plan = c.place(view, w, slots)
 	for i := range plan.Decisions {
@@ -419,4 +426,53 @@ func byUrgency[V any](c *Core, set map[crdt.UID]V) []crdt.UID {
 	}
 	slices.SortStableFunc(uids, func(a, b crdt.UID) int { return cmp.Compare(priority[b], priority[a]) })
 	return uids
+}
+
+// wanted lists the slots of a workload, one per replica in index order, or one per node
+// of a DaemonSet, those that were never written included.
+func (c *Core) wanted(w *state.Workload) []state.Slot {
+	return c.wantedIn(c.sched.booking.view, w)
+}
+
+// wantedIn is wanted in another view than the one that is kept.
+func (c *Core) wantedIn(view *scheduler.View, w *state.Workload) []state.Slot {
+	if w.Daemon() {
+		if view == nil || w.Stops {
+			return nil
+		}
+		return view.DaemonSlots(w, c.index.slots[w.UID])
+	}
+	if w.Paused && c.pausedRevision(w) == "" {
+		return nil // as long as it has rolled out nothing
+	}
+	slots := make([]state.Slot, 0, w.Replicas)
+	for index := w.First; index < w.First+state.SlotIndex(w.Replicas); index++ {
+		if !w.Counts(index) {
+			continue // done, or not yet: of a Job
+		}
+		slots = append(slots, c.slotOf(w, index))
+	}
+	return slots
+}
+
+// slotOf is a slot of a workload; one that was never written has no home.
+func (c *Core) slotOf(w *state.Workload, index state.SlotIndex) state.Slot {
+	if s, ok := c.index.slots[w.UID][index]; ok {
+		return s
+	}
+	return state.Slot{ID: state.SlotID{Workload: w.UID, Index: index}, Namespace: w.Namespace, Owner: w.Key}
+}
+
+// wants reports whether a slot is among those wanted. Before the first plan nobody knows
+// of a DaemonSet's, and what runs goes on.
+func (c *Core) wants(w *state.Workload, index state.SlotIndex) bool {
+	if !w.Daemon() || w.Stops {
+		return w.Counts(index)
+	}
+	s, ok := c.index.slots[w.UID][index]
+	if !ok {
+		s.ID = state.SlotID{Workload: w.UID, Index: index}
+	}
+	view := c.sched.booking.view
+	return view == nil || view.DaemonWants(w, &s)
 }

@@ -1,9 +1,11 @@
 package core
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
+	"sort"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -96,14 +98,39 @@ func (c *Core) serve(uid crdt.UID, w *state.Workload, pods []state.PodFace) {
 	}
 }
 
-// weigh reports whether what is behind the Service of a workload has changed.
-func (s *service) weigh(uid crdt.UID, pods []state.PodFace) bool {
-	var now []state.Endpoint
-	for i := range pods {
-		if e, is := s.Endpoint(&pods[i]); is {
-			now = append(now, e)
+// serveSlot is serve for the pods of one slot.
+func (c *Core) serveSlot(w *state.Workload, index state.SlotIndex, pods []state.PodFace) {
+	x := &c.index.services
+	for _, s := range x.byName[w.Namespace] {
+		if s.parts == nil {
+			continue
+		}
+		part := s.parts[w.UID]
+		from := sort.Search(len(part), func(i int) bool { return part[i].Slot >= index })
+		to := sort.Search(len(part), func(i int) bool { return part[i].Slot > index })
+		if now := s.behind(pods); !sameEndpoints(part[from:to], now) {
+			x.changed[s.Key] = true
+			if s.parts[w.UID] = slices.Replace(part, from, to, now...); len(s.parts[w.UID]) == 0 {
+				delete(s.parts, w.UID)
+			}
 		}
 	}
+}
+
+// behind lists those of some pods that are behind the Service, by slot.
+func (s *service) behind(pods []state.PodFace) (endpoints []state.Endpoint) {
+	for i := range pods {
+		if e, is := s.Endpoint(&pods[i]); is {
+			endpoints = append(endpoints, e)
+		}
+	}
+	slices.SortStableFunc(endpoints, func(a, b state.Endpoint) int { return cmp.Compare(a.Slot, b.Slot) })
+	return endpoints
+}
+
+// weigh reports whether what is behind the Service of a workload has changed.
+func (s *service) weigh(uid crdt.UID, pods []state.PodFace) bool {
+	now := s.behind(pods)
 	before := s.parts[uid]
 	if s.parts[uid] = now; len(now) == 0 {
 		delete(s.parts, uid)
@@ -242,7 +269,7 @@ func (c *Core) lookBehind(s *service) {
 	s.parts = map[crdt.UID][]state.Endpoint{}
 	for _, uid := range sortedUIDs(c.index.workloads) {
 		if w := c.index.workloads[uid]; w.Namespace == s.namespace() {
-			s.weigh(uid, c.podFaces(w, c.runsOf(uid)))
+			s.weigh(uid, c.podFaces(w, c.shownRuns(uid)))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -28,20 +29,21 @@ type statuses struct {
 	fresh map[string]bool
 	// runs are those of all statuses, by workload and node.
 	runs   map[crdt.UID]map[string][]*state.RunStatus
-	heard  map[string]bool // nodes whose status has changed since noteRefusals
-	ripens Instant         // when it will, because a run has been ready for long enough; 0: not
+	bySlot map[state.SlotID][]placedRun // copies of the same, sorted by node and run
+	heard  map[string]bool              // nodes whose status has changed since noteRefusals
+	ripens Instant                      // when it will, because a run has been ready for long enough; 0: not
 	sent   Instant
 }
 
 func newStatuses() statuses {
 	return statuses{
 		own: &state.NodeStatus{}, byNode: map[string]*state.NodeStatus{}, fresh: map[string]bool{},
-		runs: map[crdt.UID]map[string][]*state.RunStatus{}, heard: map[string]bool{},
+		runs: map[crdt.UID]map[string][]*state.RunStatus{}, bySlot: map[state.SlotID][]placedRun{}, heard: map[string]bool{},
 	}
 }
 
-// move keeps runs when a node's status is replaced; nil: none.
-func (s *statuses) move(node string, before, after *state.NodeStatus) {
+// move keeps runs when a node's status is replaced; nil: none. It returns those that differ, as they were and as they are.
+func (s *statuses) move(node string, before, after *state.NodeStatus) []*state.RunStatus {
 	s.heard[node] = true
 	if before != nil {
 		for i := range before.Runs {
@@ -54,6 +56,23 @@ func (s *statuses) move(node string, before, after *state.NodeStatus) {
 			setPart(s.runs, r.Slot.Workload, node, append(s.runs[r.Slot.Workload][node], r))
 		}
 	}
+	gone, come := state.DiffRuns(before, after)
+	for _, r := range gone {
+		runs := s.bySlot[r.Slot]
+		if at := slices.IndexFunc(runs, placedRun{node, r}.equal); at >= 0 {
+			runs = slices.Delete(runs, at, at+1)
+		}
+		if s.bySlot[r.Slot] = runs; len(runs) == 0 {
+			delete(s.bySlot, r.Slot)
+		}
+	}
+	for _, r := range come {
+		s.bySlot[r.Slot] = append(s.bySlot[r.Slot], placedRun{node, new(*r)})
+		slices.SortFunc(s.bySlot[r.Slot], func(a, b placedRun) int {
+			return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.status.Run, b.status.Run))
+		})
+	}
+	return append(gone, come...)
 }
 
 // forget drops what a node said.
@@ -116,15 +135,13 @@ func (c *Core) receiveStatus(from p2p.PeerID, s *state.NodeStatus) {
 	}
 	c.heardLevel(from, s.Level)
 	c.status.byNode[s.Node], c.status.fresh[s.Node] = s, true
-	c.status.move(s.Node, have, s)
+	c.touchRuns(c.status.move(s.Node, have, s))
 	c.clocks.Hear(s.Node, s.Wall, c.now)
 	c.touchNode(s.Node, have, s, !fresh)
 	c.unsettleHeld()
 }
 
-// touchNode marks what depends on a node's status: the node itself, and the
-// workloads of the runs that have changed, or of all if how they are to be read
-// has.
+// touchNode marks what depends on a node's status: the node itself, and its runs if how they are to be read has changed.
 func (c *Core) touchNode(node string, before, after *state.NodeStatus, all bool) {
 	x := &c.index
 	x.touch(state.MakeKey(state.Nodes, "", node))
@@ -146,22 +163,31 @@ func (c *Core) touchNode(node string, before, after *state.NodeStatus, all bool)
 	if !slices.EqualFunc(before.Scaled, after.Scaled, state.Scaled.Equal) {
 		c.changed(anAutoscaler)
 	}
-	old, new, j := before.Runs, after.Runs, 0
-	all = all || before.HostIP != after.HostIP
-	for i := range old { // both are sorted by run, or else more is touched
-		for ; j < len(new) && new[j].Run < old[i].Run; j++ {
-			x.touchWorkload(new[j].Slot.Workload)
-		}
-		same := j < len(new) && new[j].Run == old[i].Run
-		if all || !same || !old[i].Equal(&new[j]) {
-			x.touchWorkload(old[i].Slot.Workload)
-		}
-		if same {
-			j++
+	c.noteStanding(node)
+	if all || before.HostIP != after.HostIP {
+		for i := range after.Runs {
+			c.touchRun(&after.Runs[i])
 		}
 	}
-	for ; j < len(new); j++ {
-		x.touchWorkload(new[j].Slot.Workload)
+}
+
+func (c *Core) touchRuns(runs []*state.RunStatus) {
+	for _, r := range runs {
+		c.touchRun(r)
+	}
+}
+
+// touchRun marks what depends on the status of a run. In a calm workload that is only its own slot.
+func (c *Core) touchRun(r *state.RunStatus) {
+	x, uid := &c.index, r.Slot.Workload
+	if !x.calm[uid] || r.Refused != "" {
+		x.touchSlot(r.Slot)
+		return
+	}
+	x.touched[uid] = true
+	x.outdate(r.Slot)
+	if x.here[uid][r.Slot.Index] || c.runner.has(r.Slot) {
+		c.runner.unsure[uid] = true
 	}
 }
 
@@ -217,7 +243,7 @@ func (c *Core) publishStatus() {
 	before := s.own
 	s.own, s.sent = next, c.now
 	c.todo.take(toTell)
-	c.status.move(c.cfg.Node, before, next)
+	c.touchRuns(c.status.move(c.cfg.Node, before, next))
 	c.touchNode(c.cfg.Node, before, next, false)
 	c.sendStatus(c.members.reachablePeers()...)
 	c.wake(c.now + time.Millisecond) // what was touched is planned and derived

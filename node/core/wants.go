@@ -64,7 +64,9 @@ func (c *Core) unsettleRuns(workloads map[crdt.UID]bool) {
 	n := &c.runner
 	for uid := range workloads {
 		if len(c.index.here[uid])+len(n.of[uid]) > 0 {
-			n.unsure[uid] = true
+			if !c.index.calm[uid] { // or touchRun has decided
+				n.unsure[uid] = true
+			}
 			c.changed(aWorkload)
 		}
 	}

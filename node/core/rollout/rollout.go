@@ -21,12 +21,25 @@ type Step struct {
 	Run  state.Run
 }
 
+// Done reports whether every slot that has a home runs the present template and no other.
+func Done(w *state.Workload, slots []state.Slot) bool {
+	for i := range slots {
+		if s := &slots[i]; s.Home.Node != "" && (s.Run.Revision != w.Revision || s.Run.Prev != "") {
+			return false
+		}
+	}
+	return true
+}
+
 // Next moves slots to the present template within the workload's bounds: at
 // most MaxSurge slots execute two runs, at most MaxUnavailable have none that is
 // available. A slot that serves nobody moves at no cost, and one whose template was
 // forgotten on the other side of a split must, though the rollout is paused. slots
 // are those wanted.
 func Next(w *state.Workload, slots []state.Slot, see Sight) (steps []Step) {
+	if Done(w, slots) {
+		return nil
+	}
 	if w.Set() {
 		return nextOfSet(w, slots, see)
 	}
