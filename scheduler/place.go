@@ -85,6 +85,8 @@ func (p *planner) reconsider(slots []state.Slot) {
 	p.plan.Heeds = p.plan.Waits && p.heeds()
 }
 
+const atHome = "assigned to its home node "
+
 // place decides one slot, or leaves it as it is.
 //
 //	this side runs it no more, or not yet      -> nothing
@@ -95,6 +97,10 @@ func (p *planner) reconsider(slots []state.Slot) {
 //	nobody runs it, the home may move          -> home, next term
 //	nobody runs it, the home may not move      -> stand-in, if the kind gets one
 func (p *planner) place(s *state.Slot) {
+	if s.StandIn.Node == "" && !p.w.Daemon() && p.v.untroubled(p.w, s) {
+		p.explain(s, false, atHome+s.Home.Node)
+		return
+	}
 	p.turns(s)
 	v, runner, placed := p.v, p.v.Assigned(p.w, s), s.Home.Node != ""
 	moves := placed && runner != s.Home.Node && p.homeMoves(s)
@@ -110,7 +116,7 @@ func (p *planner) place(s *state.Slot) {
 	case runner != "" && runner == s.Home.Node && v.healthFor(p.w, runner) != Serving:
 		p.explain(s, false, "home "+runner+" is "+v.whyNot(p.w, s)+", but the pod stays because its volume is there")
 	case runner != "" && runner == s.Home.Node:
-		p.explain(s, false, "assigned to its home node "+runner)
+		p.explain(s, false, atHome+runner)
 	case runner != "" && !moves:
 		p.explain(s, false, runner+" stands in: home "+s.Home.Node+" is "+v.whyNot(p.w, s)+v.whyStays(p.w, s))
 	case runner != "":

@@ -157,8 +157,21 @@ func (v *View) whyNot(w *state.Workload, s *state.Slot) string {
 	return "refusing it (" + reason + ")"
 }
 
+// untroubled reports the common case: the home of a slot runs it, and time alone will not change that.
+func (v *View) untroubled(w *state.Workload, s *state.Slot) bool {
+	n := v.Node(s.Home.Node)
+	if n == nil || n.Health != Serving || len(n.Expels) > 0 || w.StopWhenAlone != 0 || w.Keeps() {
+		return false
+	}
+	_, refused := v.refused(s.ID, n.Name)
+	return !refused
+}
+
 // Assigned is the node that runs a slot of a workload in this view, or "".
 func (v *View) Assigned(w *state.Workload, s *state.Slot) string {
+	if v.untroubled(w, s) {
+		return s.Home.Node
+	}
 	if v.Stopped(w) || v.replacedAt(w, s) > v.Now {
 		return ""
 	}

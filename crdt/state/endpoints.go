@@ -23,6 +23,32 @@ type Endpoint struct {
 	// Ports are the pod's, in the order of the Service's; 0: it has none of that name.
 	Ports []int32
 	Slot  SlotIndex // of the pod in its workload
+
+	faces *endpointFaces // see Freeze
+}
+
+// endpointFaces are the entries of an endpoint in an EndpointSlice and in Endpoints; nil: not made yet.
+type endpointFaces struct{ inSlice, inSubset map[string]any }
+
+// Freeze says that the endpoint will not change any more, so that its entries are made once and shared by all objects that list it.
+func (e *Endpoint) Freeze() { e.faces = &endpointFaces{} }
+
+func (e *Endpoint) entries(namespace string) *endpointFaces {
+	f := e.faces
+	if f == nil {
+		f = &endpointFaces{}
+	}
+	if f.inSlice == nil {
+		address := e.Address.String()
+		f.inSubset = map[string]any{"ip": address}
+		f.inSlice = map[string]any{
+			"addresses":  []any{address},
+			"conditions": map[string]any{"ready": e.Ready, "serving": e.Ready, "terminating": e.Ending},
+		}
+		e.describe(f.inSubset, namespace)
+		e.describe(f.inSlice, namespace)
+	}
+	return f
 }
 
 // Equal reports whether two endpoints are shown alike.
@@ -126,15 +152,9 @@ func (s *Service) slice(key Key, uid string, endpoints []Endpoint) map[string]an
 	if first.Address.Is6() {
 		family = discoveryv1.AddressTypeIPv6
 	}
-	var list []any
+	list := make([]any, len(endpoints))
 	for i := range endpoints {
-		e := &endpoints[i]
-		shown := map[string]any{
-			"addresses":  []any{e.Address.String()},
-			"conditions": map[string]any{"ready": e.Ready, "serving": e.Ready, "terminating": e.Ending},
-		}
-		e.describe(shown, namespace)
-		list = append(list, shown)
+		list[i] = endpoints[i].entries(namespace).inSlice
 	}
 	v := AddMeta(key, uid, map[string]any{"addressType": string(family), "endpoints": list, "ports": s.portsOf(first)})
 	meta := object(v, "metadata")

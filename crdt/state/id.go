@@ -20,7 +20,11 @@ type SlotID struct {
 }
 
 func (s SlotID) String() string {
-	return s.Workload.String() + "-" + strconv.FormatInt(int64(s.Index), 10)
+	text, u := make([]byte, 0, 64), &s.Workload
+	for _, part := range [...][]byte{u[:4], u[4:6], u[6:8], u[8:10], u[10:]} {
+		text = append(hex.AppendEncode(text, part), '-')
+	}
+	return string(strconv.AppendInt(text, int64(s.Index), 10))
 }
 
 // ParseSlotID is the inverse of SlotID.String. It accepts no other spelling, so

@@ -61,11 +61,11 @@ func readyFirst(a, b bool) int {
 	return 1
 }
 
-// subsets are endpoints by their ports.
+// subsets are endpoints by their ports. Those that are alike in ports and readiness must be next to each other.
 func (s *Service) subsets(namespace string, endpoints []Endpoint) (list []any) {
 	var ports [][]int32
-	for i := range endpoints {
-		e := &endpoints[i]
+	for len(endpoints) > 0 {
+		e := &endpoints[0]
 		at := slices.IndexFunc(ports, func(p []int32) bool { return slices.Equal(p, e.Ports) })
 		if at < 0 {
 			at = len(ports)
@@ -76,14 +76,15 @@ func (s *Service) subsets(namespace string, endpoints []Endpoint) (list []any) {
 			}
 			list = append(list, subset)
 		}
-		address := map[string]any{"ip": e.Address.String()}
-		e.describe(address, namespace)
-		subset, field := list[at].(map[string]any), "notReadyAddresses"
+		var addresses []any
+		for ; len(endpoints) > 0 && endpoints[0].Ready == e.Ready && slices.Equal(endpoints[0].Ports, e.Ports); endpoints = endpoints[1:] {
+			addresses = append(addresses, endpoints[0].entries(namespace).inSubset)
+		}
+		field := "notReadyAddresses"
 		if e.Ready {
 			field = "addresses"
 		}
-		of, _ := subset[field].([]any)
-		subset[field] = append(of, address)
+		list[at].(map[string]any)[field] = addresses
 	}
 	return list
 }

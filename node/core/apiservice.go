@@ -3,6 +3,7 @@ package core
 import (
 	"net/netip"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -56,7 +57,16 @@ func (c *Core) apiHere() network.Service {
 	return s
 }
 
-var apiKey = state.MakeKey(state.Services, metav1.NamespaceDefault, state.APIService)
+var (
+	apiKey       = state.MakeKey(state.Services, metav1.NamespaceDefault, state.APIService)
+	apiNamespace = state.MakeKey(state.Namespaces, "", metav1.NamespaceDefault)
+)
+
+// apiServer is where a node in reach has its API.
+type apiServer struct {
+	url      string
+	endpoint state.Endpoint // zero: the URL has no address
+}
 
 // serveAPI has the data path hear of the API, unless a user has stored a Service of that name.
 func (c *Core) serveAPI() {
@@ -64,31 +74,74 @@ func (c *Core) serveAPI() {
 	if x.of(apiKey) != nil {
 		return
 	}
+	moved, due := c.findAPIServers(), c.todo.take(toShowAPI)
+	if !moved && !due && x.api.Name != "" && !c.index.keys[apiNamespace] {
+		return
+	}
 	if now := c.apiService(); !now.Equal(&x.api) {
 		x.api = now
 		x.news = append(x.news, now)
 	}
+	if c.now < x.apiNext {
+		x.delayed[apiKey] = x.apiNext
+		c.wake(x.apiNext)
+		return
+	}
+	c.deriveService(apiKey)
+}
+
+// With more than apiPaceMin nodes, the objects that list their APIs follow in batches. The data path never waits.
+const (
+	apiPaceMin     = 16
+	apiPacePerNode = 50 * time.Millisecond
+)
+
+// showAPI publishes the Endpoints and EndpointSlices of the API.
+func (c *Core) showAPI() {
+	if x := &c.index.services; len(x.servers) > apiPaceMin {
+		x.apiNext = c.now + time.Duration(len(x.servers))*apiPacePerNode
+	}
 	c.showBehind(apiKey, c.facesOfAPI())
+}
+
+// findAPIServers notes where the nodes in reach have their APIs, and reports whether that has changed.
+func (c *Core) findAPIServers() (changed bool) {
+	servers := c.index.services.servers
+	note := func(name, url string) {
+		if servers[name].url == url {
+			return
+		}
+		now := apiServer{url: url}
+		if at, ok := addressOfURL(url); ok {
+			now.endpoint = state.Endpoint{Node: name, Address: at.Addr(), Ready: true, Ports: []int32{int32(at.Port())}}
+			now.endpoint.Freeze()
+		}
+		if servers[name], changed = now, true; url == "" {
+			delete(servers, name)
+		}
+	}
+	for name := range c.members.byName {
+		if status := c.status.byNode[name]; status != nil && c.live(name) {
+			note(name, status.Server)
+		} else if name != c.cfg.Node {
+			note(name, "")
+		}
+	}
+	note(c.cfg.Node, c.host.Server)
+	return changed
 }
 
 // facesOfAPI say where the nodes in reach have their APIs.
 func (c *Core) facesOfAPI() map[state.Key]map[string]any {
 	s := &state.Service{Key: apiKey, Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Name: "https", Port: 443}}}}
-	home, _, _ := state.DecodeObject(c.replica.Record(state.MakeKey(state.Namespaces, "", metav1.NamespaceDefault))) // whose age it has
+	home, _, _ := state.DecodeObject(c.replica.Record(apiNamespace)) // whose age it has
 	if meta, ok := home.Value["metadata"].(map[string]any); ok {
 		s.Object = map[string]any{"metadata": map[string]any{"creationTimestamp": meta["creationTimestamp"]}}
 	}
 	var endpoints []state.Endpoint
-	for _, name := range c.liveNodes() {
-		server := c.host.Server
-		if name != c.cfg.Node {
-			server = ""
-			if status := c.statusOf(name); status != nil {
-				server = status.Server
-			}
-		}
-		if at, ok := addressOfURL(server); ok {
-			endpoints = append(endpoints, state.Endpoint{Node: name, Address: at.Addr(), Ready: true, Ports: []int32{int32(at.Port())}})
+	for _, name := range sortedKeys(c.index.services.servers) {
+		if e := c.index.services.servers[name].endpoint; e.Address.IsValid() {
+			endpoints = append(endpoints, e)
 		}
 	}
 	return derivedFaces(s, endpoints)

@@ -41,7 +41,7 @@ const (
 )
 
 // stages are parts of settle, each of which does nothing unless it is due.
-type stages uint16
+type stages uint32
 
 const (
 	toAdmit           stages = 1 << iota // say who may speak
@@ -53,6 +53,7 @@ const (
 	toShow                               // show what has changed
 	toShowAll                            // look at all that is shown
 	toShowPods                           // derive every slot again, stale or not
+	toShowAPI                            // look at the Service of the API
 	toShowSnapshots                      // look at all of them
 	toShowAutoscalers                    // look at all of them
 	toClaim                              // find who has which subnet
@@ -81,7 +82,7 @@ var follows = [changes]stages{
 	allPlans:        toJudge | toRun | toShow | toShowAll,
 	aWorkload:       toRun,
 	aVolume:         toRun,
-	theHost:         toPlan | toRun | toTell,
+	theHost:         toPlan | toRun | toTell | toShowAPI,
 	aShadow:         toJudge | toRun,
 	theDrain:        toPlan | toJudge | toRun | toTell,
 	theEnd:          toJudge | toRun | toTell,

@@ -286,6 +286,7 @@ func (c *Core) settle() {
 	c.pair()
 	c.keepCopies()
 	c.autoscale()
+	c.tickServices()
 	c.derive()
 	c.tellServices()
 	c.publishStatus()

@@ -1,6 +1,9 @@
 package core
 
 import (
+	"cmp"
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt"
@@ -13,13 +16,13 @@ import (
 type derived struct {
 	workloads map[crdt.UID]bool
 	objects   map[crdt.UID]map[state.Key]bool // what each workload shows; false: another does, of that name
-	nodes     map[string]bool                 // that are shown
+	nodes     map[string]madeNode             // that are shown
 	standings map[string]standing             // of nodes, as the sheets know them
 	view      *View                           // published last
 	// specs keeps what is dear to make and rarely changes.
 	specs map[*corev1.PodTemplateSpec]map[string]any
 	// made says of what each object was made that is shown now: what would look
-	// the same is not shown again. Pods are in pods, the rest in made.
+	// the same is not shown again. Pods are in pods, Nodes in nodes, the rest in made.
 	made map[state.Key]any
 	pods map[state.Key]madePod
 	// lastRuns are the runs that last bore the names of StatefulSets' pods that are gone.
@@ -58,10 +61,10 @@ func (c *Core) takeBack(key state.Key) {
 
 func newDerived() derived {
 	return derived{
-		workloads: map[crdt.UID]bool{}, objects: map[crdt.UID]map[state.Key]bool{}, nodes: map[string]bool{}, standings: map[string]standing{},
+		workloads: map[crdt.UID]bool{}, objects: map[crdt.UID]map[state.Key]bool{}, nodes: map[string]madeNode{},
 		specs: map[*corev1.PodTemplateSpec]map[string]any{}, made: map[state.Key]any{}, pods: map[state.Key]madePod{},
 		lastRuns: map[state.Key]state.RunID{}, progress: map[crdt.UID]rollout.Progress{}, dismissed: map[state.RunID]bool{},
-		volumes: map[state.Key]state.Key{},
+		volumes: map[state.Key]state.Key{}, standings: map[string]standing{},
 	}
 }
 
@@ -93,28 +96,35 @@ func (c *Core) derive() {
 	c.deriveClaims()
 	c.deriveSnapshots()
 	c.deriveAutoscalers()
-	nodes := c.dueNodes()
+	nodes, news := c.dueNodes(), c.todo.has(toShowAll)
 	for _, name := range nodes {
-		c.deriveNode(name)
+		news = c.deriveNode(name) || news
 	}
-	if len(nodes) > 0 || c.index.services.api.Name == "" {
+	if news || c.index.services.api.Name == "" || c.index.keys[apiNamespace] {
 		c.serveAPI()
 	}
-	c.publishView(len(nodes) > 0)
+	c.publishView(nodes)
 	c.todo.take(toShow | toShowAll)
 	d.workloads, c.index.keys = map[crdt.UID]bool{}, map[state.Key]bool{}
 }
 
-// publishView says what this node believes. The members are described anew only if
-// one of them may have changed.
-func (c *Core) publishView(members bool) {
+// publishView says what this node believes. Unless a member may have changed, only the statuses of some nodes are new.
+func (c *Core) publishView(nodes []string) {
 	d := &c.derived
-	if d.view == nil || members || c.todo.has(toShowAll) {
+	if d.view == nil || c.todo.has(toShowAll|toPlan) {
 		d.view = c.view()
 	} else {
 		next := *d.view
 		if b := c.sched.booking.view; b != nil {
 			next.Majority, next.CountedThere = b.Majority, c.countedThere()
+		}
+		if len(nodes) > 0 {
+			next.Members = slices.Clone(next.Members)
+		}
+		for _, name := range nodes {
+			if at, ok := slices.BinarySearchFunc(next.Members, name, func(m MemberView, name string) int { return cmp.Compare(m.Name, name) }); ok {
+				next.Members[at].Status = c.statusOf(name)
+			}
 		}
 		c.summarize(&next)
 		d.view = &next

@@ -7,18 +7,22 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/p2p"
+	"holon/p2p/swim"
 )
 
 // madeNode is what the face of a Node was made of.
 type madeNode struct {
-	token             uint64
-	live              bool
-	peer, unreachable string
-	status            string // encoded, without its runs
-	beat              int64  // its wall clock, in steps of beatShown
-	since             Instant
-	lostAt            string
-	subnet            netip.Prefix
+	token  uint64
+	live   bool
+	peer   p2p.PeerID
+	state  swim.State
+	status string            // encoded, without its runs
+	from   *state.NodeStatus // what that was encoded from; the face does not depend on it
+	beat   int64             // its wall clock, in steps of beatShown
+	since  Instant
+	lostAt string
+	subnet netip.Prefix
 }
 
 // beatShown is how often a Node is shown anew only because it was heard again, as by a
@@ -46,39 +50,44 @@ func (c *Core) dueNodes() []string {
 	return slices.Sorted(maps.Keys(due))
 }
 
-// deriveNode publishes a Node that has a record, or takes it back.
-func (c *Core) deriveNode(name string) {
+// deriveNode publishes a Node that has a record, or takes it back. It returns false if the node is known to be as it was.
+func (c *Core) deriveNode(name string) (changed bool) {
 	key := state.MakeKey(state.Nodes, "", name)
+	before, shown := c.derived.nodes[name]
 	n, ok := c.index.nodes[name]
 	if !ok {
-		if c.derived.nodes[name] {
+		if shown {
 			delete(c.derived.nodes, name)
 			c.takeBack(key)
 		}
-		return
+		return true
 	}
-	v := state.NodeView{Node: n, Status: c.statusOf(name), Live: c.live(name), Labels: nodeLabels(name, n.Labels, c.statusOf(name))}
-	b := c.members.byName[name]
+	status, b := c.statusOf(name), c.members.byName[name]
+	now := madeNode{token: c.replica.Stored(key).Token(), live: c.live(name), status: before.status, from: status, subnet: c.subnetOf(name)}
+	if status != before.from {
+		now.status, before.from = withoutRuns(status), status
+	}
+	if status != nil {
+		now.beat = status.Wall / beatShown.Milliseconds()
+	}
+	if b != nil {
+		now.peer, now.state = b.peer, b.state
+	}
+	if !now.live && b != nil {
+		now.since, now.lostAt = b.since, before.lostAt // clocks are set, and it stays lost since then
+		if !shown || before.since != b.since {
+			now.lostAt = c.clocks.Shown(b.since)
+		}
+	}
+	if c.derived.nodes[name] = now; shown && now == before {
+		return false
+	}
+	v := state.NodeView{Node: n, Status: status, Live: now.live, Labels: nodeLabels(name, n.Labels, status), Subnet: now.subnet, LostAt: now.lostAt}
 	if b != nil {
 		v.Peer, v.Unreachable = string(b.peer), "the node is "+b.state.String()
 	}
-	now := madeNode{token: c.replica.Stored(key).Token(), live: v.Live, peer: v.Peer, unreachable: v.Unreachable, status: withoutRuns(v.Status)}
-	v.Subnet = c.subnetOf(name)
-	now.subnet = v.Subnet
-	if v.Status != nil {
-		now.beat = v.Status.Wall / beatShown.Milliseconds()
-	}
-	if !v.Live && b != nil {
-		now.since, now.lostAt = b.since, c.clocks.Shown(b.since)
-		if before, ok := c.derived.made[key].(madeNode); ok && before.since == b.since {
-			now.lostAt = before.lostAt // clocks are set, and it stays lost since then
-		}
-		v.LostAt = now.lostAt
-	}
-	c.derived.nodes[name] = true
-	if !c.derived.shownAs(key, now) {
-		c.publish(key, state.NodeFace(v), now.token)
-	}
+	c.publish(key, state.NodeFace(v), now.token)
+	return true
 }
 
 // withoutRuns spells what a node says of itself, but for what it runs and what time it is.

@@ -59,7 +59,7 @@ func (c *Core) claimSubnet() {
 		c.readdressed()
 	}
 	if len(before)+len(x.owners) > 0 {
-		c.index.services.reroute()
+		c.reroute()
 	}
 }
 

@@ -68,7 +68,9 @@ func (x *fleet) homedAt(node string) (runs []state.RunStatus) {
 }
 
 func (x *fleet) report(node string, runs []state.RunStatus) {
-	x.say(node, x.statusOf(node).Allocatable, runs)
+	next := *x.statusOf(node)
+	next.Seq, next.Runs, next.Server = next.Seq+1, runs, "https://192.0.2.1:1"+node[1:]
+	x.receiveStatus(x.members.byName[node].peer, &next)
 	x.rest()
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"sort"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -21,10 +22,13 @@ type services struct {
 	allot.Table
 	backings
 	byName  map[string]map[string]*service
-	changed map[state.Key]bool // since the last time that they were shown
-	news    []network.Service  // that the data path has not heard yet
-	told    bool               // it has heard of all since this node booted
-	api     network.Service    // see serveAPI
+	changed map[state.Key]bool    // since the last time that they were shown
+	news    []network.Service     // that the data path has not heard yet
+	told    bool                  // it has heard of all since this node booted
+	api     network.Service       // see serveAPI
+	apiNext Instant               // see apiPaceMin
+	servers map[string]apiServer  // by node
+	delayed map[state.Key]Instant // changed, and shown at that time; see paceMin
 }
 
 // service is a Service and the pods behind it, kept by workload, so that a change of one
@@ -33,11 +37,23 @@ type service struct {
 	*state.Service
 	parts map[crdt.UID][]state.Endpoint // of the workloads that it selects; nil: not looked yet
 	told  network.Service               // what the data path knows of it
+	next  Instant                       // pods that begin to serve are not shown before
 }
 
 func newServices() services {
-	return services{Table: allot.New(), backings: newBackings(), byName: map[string]map[string]*service{}, changed: map[state.Key]bool{}}
+	return services{
+		Table: allot.New(), backings: newBackings(), byName: map[string]map[string]*service{}, changed: map[state.Key]bool{},
+		servers: map[string]apiServer{}, delayed: map[state.Key]Instant{},
+	}
 }
+
+// A Service is shown, and sent to the data path, with all of its endpoints. So one with more than paceMin of them takes in new pods
+// in batches, with a pause that grows with its size. A pod that stops serving never waits.
+const (
+	paceMin         = 100
+	pacePerEndpoint = time.Millisecond
+	paceMax         = time.Second
+)
 
 // of is the Service of a key; nil: there is none.
 func (x *services) of(key state.Key) *state.Service {
@@ -109,7 +125,12 @@ func (c *Core) serveSlot(w *state.Workload, index state.SlotIndex, pods []state.
 		from := sort.Search(len(part), func(i int) bool { return part[i].Slot >= index })
 		to := sort.Search(len(part), func(i int) bool { return part[i].Slot > index })
 		if now := s.behind(pods); !sameEndpoints(part[from:to], now) {
-			x.changed[s.Key] = true
+			if c.now >= s.next || slices.ContainsFunc(part[from:to], func(e state.Endpoint) bool { return e.Ready }) {
+				x.changed[s.Key] = true
+			} else {
+				x.delayed[s.Key] = s.next
+				c.wake(s.next)
+			}
 			if s.parts[w.UID] = slices.Replace(part, from, to, now...); len(s.parts[w.UID]) == 0 {
 				delete(s.parts, w.UID)
 			}
@@ -121,6 +142,7 @@ func (c *Core) serveSlot(w *state.Workload, index state.SlotIndex, pods []state.
 func (s *service) behind(pods []state.PodFace) (endpoints []state.Endpoint) {
 	for i := range pods {
 		if e, is := s.Endpoint(&pods[i]); is {
+			e.Freeze()
 			endpoints = append(endpoints, e)
 		}
 	}
@@ -142,6 +164,19 @@ func sameEndpoints(a, b []state.Endpoint) bool {
 	return slices.EqualFunc(a, b, func(a, b state.Endpoint) bool { return a.Equal(&b) })
 }
 
+// tickServices has those Services shown whose pause is over.
+func (c *Core) tickServices() {
+	x := &c.index.services
+	for key, at := range x.delayed {
+		if c.now < at {
+			c.wake(at)
+			continue
+		}
+		x.changed[key] = true
+		c.changed(aView)
+	}
+}
+
 // deriveServices shows what differs, after the workloads were derived.
 func (c *Core) deriveServices() {
 	if c.todo.has(toShowAll) { // where an address that somebody wrote leads depends on the nodes
@@ -156,14 +191,15 @@ func (c *Core) deriveServices() {
 }
 
 func (c *Core) deriveService(key state.Key) {
+	delete(c.index.services.delayed, key)
 	_, namespace, name := key.Split()
 	s := c.index.services.byName[namespace][name]
 	if s == nil {
-		var given map[state.Key]map[string]any
 		if key == apiKey {
-			given = c.facesOfAPI()
+			c.showAPI()
+		} else {
+			c.showBehind(key, nil)
 		}
-		c.showBehind(key, given)
 		return
 	}
 	var made map[state.Key]map[string]any
@@ -180,6 +216,9 @@ func (c *Core) deriveService(key state.Key) {
 			c.publish(key, state.ServiceFace(s.Service, s.Given.Address), token)
 		}
 		endpoints := s.endpoints()
+		if len(endpoints) > paceMin {
+			s.next = c.now + min(time.Duration(len(endpoints))*pacePerEndpoint, paceMax)
+		}
 		if !s.Selecting() {
 			endpoints = c.writtenBehind(s.Service)
 		}
@@ -446,11 +485,15 @@ func (x *services) rezone() {
 	}
 }
 
-// reroute has all Services looked at again: subnets may have other owners.
-func (x *services) reroute() {
+// reroute has those Services looked at again whose pods are reached in another way now: subnets may have other owners.
+func (c *Core) reroute() {
+	x := &c.index.services
+	rerouted := func(e network.Endpoint) bool { return e.Far != c.far(&e) || e.Routed != c.routed(&e) }
 	for namespace, of := range x.byName {
-		for name := range of {
-			x.changed[state.MakeKey(state.Services, namespace, name)] = true
+		for name, s := range of {
+			if slices.ContainsFunc(s.told.Endpoints, rerouted) {
+				x.changed[state.MakeKey(state.Services, namespace, name)] = true
+			}
 		}
 	}
 }

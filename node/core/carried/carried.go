@@ -4,6 +4,7 @@ package carried
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -32,6 +33,7 @@ func Service(s *state.Service, endpoints []state.Endpoint) network.Service {
 		}
 		out.Ports = append(out.Ports, port)
 	}
+	out.Endpoints = slices.Grow(out.Endpoints, len(endpoints))
 	for i := range endpoints {
 		e := &endpoints[i]
 		out.Endpoints = append(out.Endpoints, network.Endpoint{
