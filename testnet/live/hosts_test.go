@@ -104,6 +104,7 @@ func (p *performer) close(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
+	defer before.Release()
 	if err := p.fabric.Close(context.Background()); err != nil {
 		t.Error(err)
 	}

@@ -13,11 +13,12 @@ import (
 type Traces struct {
 	dir       string
 	processes []entry
-	spaces    []string // namespaces of the hosts and of the wire
+	spaces    []string   // namespaces of the hosts and of the wire
+	held      []*os.File // keep them, or the kernel would give their numbers to the next namespaces of any other program
 	cgroups   []string
 }
 
-// Traces looks at what must be gone after Close.
+// Traces looks at what must be gone after Close. The caller must Release it.
 func (f *Fabric) Traces() (Traces, error) {
 	t := Traces{dir: f.cfg.Dir}
 	all, err := processes(f.Hosts...)
@@ -40,16 +41,33 @@ func (f *Fabric) Traces() (Traces, error) {
 		firsts = append(firsts, h.first, h.router)
 	}
 	for _, p := range firsts {
-		if p.running() {
-			t.spaces = append(t.spaces, spaces(p.pid)...)
+		if !p.running() {
+			continue
+		}
+		t.spaces = append(t.spaces, spaces(p.pid)...)
+		for _, kind := range spaceKinds {
+			space, err := os.Open(fmt.Sprintf("/proc/%d/ns/%s", p.pid, kind))
+			if err != nil {
+				return t, err
+			}
+			t.held = append(t.held, space)
 		}
 	}
 	return t, nil
 }
 
+// Release lets the namespaces go, after the last call of Left.
+func (t Traces) Release() {
+	for _, space := range t.held {
+		space.Close()
+	}
+}
+
+var spaceKinds = []string{"net", "mnt", "pid"}
+
 func spaces(pid int) []string {
 	var found []string
-	for _, kind := range []string{"net", "mnt", "pid"} {
+	for _, kind := range spaceKinds {
 		if space, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/%s", pid, kind)); err == nil {
 			found = append(found, space)
 		}

@@ -27,6 +27,7 @@ func newFabric(t *testing.T, count int) *Fabric {
 		if err != nil {
 			t.Error(err)
 		}
+		defer before.Release()
 		if err := f.Close(context.Background()); err != nil {
 			t.Error(err)
 		}
@@ -181,6 +182,7 @@ func TestTracesAreSeen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer before.Release()
 	f.Hosts = f.Hosts[:1]
 	if err := f.Close(t.Context()); err != nil {
 		t.Fatal(err)
@@ -201,6 +203,7 @@ func TestTracesAreSeen(t *testing.T) {
 	if err := f.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	newFabric(t, 2) // its namespaces must not be taken for the old ones
 	if left := before.Left(); len(left) > 0 {
 		t.Errorf("still seen after it is gone: %v", left)
 	}
