@@ -2,6 +2,7 @@ package live
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -30,6 +31,7 @@ services:
     - -ec
     - |
       echo >> /seed/own
+      until wget -qO- http://hello_store:9000/greeting >/dev/null 2>&1; do sleep 1; done # its node may hear of store later
       echo $$(id -u) "$$PRICE" '$$(PRICE)' $$(cat /note /run/secrets/password /seed/note) $$(wget -qO- http://hello_store:9000/greeting)
       exec sleep 1000
 secrets:
@@ -45,9 +47,12 @@ func TestComposeFileRuns(t *testing.T) {
 	holon("n2", "apply", "-f", "compose.yaml", "-f", "compose.override.yaml")
 	awaitPage := func(want string) {
 		t.Helper()
-		address := n.on("n1", "get", "pods", "-n", "hello", "-l", "compose.holon.dev/service=web",
-			"-o", "jsonpath={.items[0].status.hostIP}")
 		eventually(t, "the page at the published port", func() error {
+			address := n.on("n1", "get", "pods", "-n", "hello", "-l", "compose.holon.dev/service=web",
+				"-o", "jsonpath={.items[*].status.hostIP}")
+			if address == "" {
+				return errors.New("n1 has not heard where web runs")
+			}
 			if page, err := get(address + ":8080"); err != nil || page != want {
 				return fmt.Errorf("got %q, %v; want %q", page, err, want)
 			}
@@ -63,6 +68,8 @@ func TestComposeFileRuns(t *testing.T) {
 		return nil
 	})
 
+	n.awaitOutput("n1", "Running", "get", "pods", "-n", "hello", "-l", "compose.holon.dev/service=reporter",
+		"-o", "jsonpath={.items[*].status.phase}")
 	again := holon("n1", "compose", "up", "--wait") // another node is asked
 	if regexp.MustCompile(`created|configured|deleted|image `).MatchString(again) {
 		t.Errorf("a second up changed something:\n%s", again)
@@ -72,9 +79,8 @@ func TestComposeFileRuns(t *testing.T) {
 	holon("n1", "compose", "up", "web")
 	awaitPage("hi\nhi") // setup has run twice on one volume
 	holon("n1", "compose", "down", "-v")
-	if left := n.on("n1", "get", "pods,deploy,jobs,svc,secrets,pvc", "-n", "hello", "-o", "name"); left != "" {
-		t.Errorf("down -v left:\n%s", left)
-	}
+	// down waits for pods by their labels, and one that n1 knows only from a late status of n2 has none.
+	n.awaitOutput("n1", "", "get", "pods,deploy,jobs,svc,secrets,pvc", "-n", "hello", "-o", "name")
 }
 
 // composeProject writes the project, and returns what runs holon in its directory with the testnet's Podman as the user's.

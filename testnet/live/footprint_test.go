@@ -175,9 +175,13 @@ func (d *badDays) rangeIsTaken() {
 	_, err := d.host.Enter(ctx, "", "ip", "route", "add", lan, "dev", "eth0")
 	d.must(err)
 	d.start()
-	if status, _ := d.host.Holon(ctx, "", "status"); !strings.Contains(status, lan+" on eth0") || !strings.Contains(status, "--service-range") {
-		d.t.Errorf("the status does not name the LAN and the way out:\n%s", status)
-	}
+	d.must(d.Until(0, "the status names the LAN and the way out", func() error {
+		status, _ := d.host.Holon(ctx, "", "status")
+		if !strings.Contains(status, lan+" on eth0") || !strings.Contains(status, "--service-range") {
+			return fmt.Errorf("the status does not name the LAN and the way out:\n%s", status)
+		}
+		return nil
+	}))
 	_, err = d.host.Enter(ctx, "", "ip", "route", "del", lan)
 	d.must(err)
 }

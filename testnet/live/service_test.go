@@ -98,9 +98,9 @@ func TestServicesByName(t *testing.T) {
 				}
 				return nil
 			})
-			if out := n.on("n1", "status"); !strings.Contains(out, "Path to Services: nftables for 1 of") {
-				t.Errorf("the kernel does not carry the Service: %s", out)
-			}
+			eventually(t, "the kernel carries the Service", func() error {
+				return says(n.ask("n1", "status"), "Path to Services: nftables for 1 of")
+			})
 			pods, err := n.pods("n1", "app=web")
 			if err != nil {
 				t.Fatal(err)
