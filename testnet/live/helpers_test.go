@@ -20,7 +20,10 @@ import (
 const (
 	patience    = time.Minute // until a wait counts as failed
 	lookEvery   = 50 * time.Millisecond
-	commandTime = 2 * time.Minute // until a command counts as hanging
+	commandTime = 2 * time.Minute  // until a command counts as hanging
+	upTime      = 90 * time.Second // until a small testnet has to be Ready
+	timePerNode = 3 * time.Second  // a large one takes longer over everything
+	logsShown   = 10               // of so many nodes, after a failure
 	manifest    = "../../examples/web.yaml"
 )
 
@@ -94,6 +97,11 @@ func command(t testing.TB, stdin string, args ...string) result {
 
 func execute(t testing.TB, stdin, program string, args ...string) result {
 	t.Helper()
+	return executeWithin(t, commandTime, stdin, program, args...)
+}
+
+func executeWithin(t testing.TB, limit time.Duration, stdin, program string, args ...string) result {
+	t.Helper()
 	cmd := exec.Command(program, args...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "KUBECONFIG=") })
 	var out, problem bytes.Buffer
@@ -101,10 +109,10 @@ func execute(t testing.TB, stdin, program string, args ...string) result {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	hang := time.AfterFunc(commandTime, func() { _ = cmd.Process.Kill() })
+	hang := time.AfterFunc(limit, func() { _ = cmd.Process.Kill() })
 	err := cmd.Wait()
 	if !hang.Stop() {
-		t.Fatalf("%s %v did not end within %v\nstdout: %s\nstderr: %s", filepath.Base(program), args, commandTime, &out, &problem)
+		t.Fatalf("%s %v did not end within %v\nstdout: %s\nstderr: %s", filepath.Base(program), args, limit, &out, &problem)
 	}
 	if err != nil && !errors.As(err, new(*exec.ExitError)) {
 		t.Fatal(err)
@@ -114,9 +122,10 @@ func execute(t testing.TB, stdin, program string, args ...string) result {
 
 // network is one testnet of one test.
 type network struct {
-	t    testing.TB
-	dir  string
-	kind string // podman or process
+	t     testing.TB
+	dir   string
+	kind  string        // podman or process
+	extra time.Duration // allowed for its size
 }
 
 // up starts a testnet of n nodes. When the test ends, the testnet is taken down
@@ -127,7 +136,7 @@ func up(t testing.TB, n int, runtime string) *network {
 	if err != nil {
 		t.Fatal(err)
 	}
-	net := &network{t: t, dir: dir, kind: runtime}
+	net := &network{t: t, dir: dir, kind: runtime, extra: time.Duration(n) * timePerNode}
 	t.Cleanup(func() {
 		net.down()
 		if err := os.RemoveAll(dir); err != nil {
@@ -135,7 +144,7 @@ func up(t testing.TB, n int, runtime string) *network {
 		}
 	})
 	began := time.Now()
-	r := command(t, "", "testnet", "up", "--nodes", fmt.Sprint(n), "--runtime", runtime, "--dir", net.at("net"))
+	r := net.testnet("up", "--nodes", fmt.Sprint(n), "--runtime", runtime, "--timeout", max(upTime, net.extra).String())
 	if r.code != 0 {
 		t.Fatalf("testnet up: %v", r)
 	}
@@ -167,7 +176,7 @@ func (n *network) down() {
 
 func (n *network) showLogs() {
 	logs, _ := filepath.Glob(n.at("net", "n*", "daemon.log"))
-	for _, log := range logs {
+	for _, log := range logs[:min(len(logs), logsShown)] {
 		data, _ := os.ReadFile(log)
 		lines := strings.Split(strings.TrimSpace(string(data)), "\n")
 		n.t.Logf("%s:\n%s", filepath.Base(filepath.Dir(log)), strings.Join(lines[max(0, len(lines)-30):], "\n"))
@@ -177,7 +186,7 @@ func (n *network) showLogs() {
 // testnet types a testnet verb.
 func (n *network) testnet(verb string, args ...string) result {
 	n.t.Helper()
-	return command(n.t, "", append([]string{"testnet", verb, "--dir", n.at("net")}, args...)...)
+	return executeWithin(n.t, commandTime+n.extra, "", holonProgram, append([]string{"testnet", verb, "--dir", n.at("net")}, args...)...)
 }
 
 // must types a testnet verb that has to succeed.

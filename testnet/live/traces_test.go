@@ -30,12 +30,13 @@ type traces struct {
 // traces looks before `down` at what must be gone after it.
 func (n *network) traces() traces {
 	tr := traces{dir: n.dir, pids: map[int]string{}}
+	tables := tablesNamed("holon-services-")
 	for _, pid := range processes() {
 		if tr.owns(pid) {
 			tr.pids[pid] = startTime(pid)
 			tr.cgroups = append(tr.cgroups, podCgroups(pid)...)
 			tr.netns = append(tr.netns, namedNetns(pid)...)
-			tr.tables = append(tr.tables, serviceTables(pid)...)
+			tr.tables = append(tr.tables, serviceTables(pid, tables)...)
 		}
 	}
 	var service struct{ Bridge, Subnet string }
@@ -57,15 +58,15 @@ func (n *network) traces() traces {
 	return tr
 }
 
-// serviceTables names the table of the fast path, if the process is a daemon.
-func serviceTables(pid int) []string {
+// serviceTables picks the table of the fast path, if the process is a daemon.
+func serviceTables(pid int, all []string) []string {
 	cmdline, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	_, rest, found := strings.Cut(string(cmdline), "--service-listen\x00")
 	if !found {
 		return nil
 	}
 	address, _, _ := strings.Cut(rest, "/")
-	return tablesNamed("holon-services-" + address)
+	return slices.DeleteFunc(slices.Clone(all), func(table string) bool { return !strings.Contains(table, "holon-services-"+address) })
 }
 
 // tablesNamed lists tables with their handles: the next testnet may take the same range, and so the same name.

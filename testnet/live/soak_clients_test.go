@@ -1,0 +1,113 @@
+package live
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+const (
+	soakClientPause = 2 * time.Second
+	soakFollowTime  = 5 * time.Second // of one log
+)
+
+// soakClient does one thing again and again, through a node that is never killed.
+type soakClient struct {
+	name    string
+	once    func(ctx context.Context, node string) error
+	mayFail bool // some of the time, because it depends on other nodes
+}
+
+func (s *soak) clients() []soakClient {
+	return []soakClient{
+		{name: "ConfigMaps created, replaced and deleted", once: s.churnConfigMap},
+		{name: "lists", once: s.listAny},
+		{name: "watches of pods", once: s.watch(podsPath)},
+		{name: "watches of ConfigMaps", once: s.watch("/api/v1/configmaps")},
+		{name: "logs followed", once: s.followLog, mayFail: true},
+	}
+}
+
+func (c soakClient) run(ctx context.Context, t *testing.T, node string) {
+	var done, failed int
+	var last error
+	for ; ctx.Err() == nil; pause(ctx, soakClientPause) {
+		if err := c.once(ctx, node); err == nil {
+			done++
+		} else if ctx.Err() == nil {
+			failed, last = failed+1, fmt.Errorf("%s: %w", time.Now().Format(time.TimeOnly), err)
+		}
+	}
+	t.Logf("%s: %d %s, %d failed", node, done, c.name, failed)
+	if done <= failed || failed > 0 && !c.mayFail {
+		t.Errorf("VIOLATION: %s: %s: %d of %d failed; the last error: %v", node, c.name, failed, done+failed, last)
+	}
+}
+
+// churnConfigMap never uses a name twice, so that whatever a deleted object leaves behind adds up.
+func (s *soak) churnConfigMap(ctx context.Context, node string) error {
+	name := fmt.Sprintf("churn-%x", rand.Uint64())
+	_, created := s.apis[node].send(http.MethodPost, configMaps, name, strings.Repeat("a", 1000))
+	_, replaced := s.apis[node].send(http.MethodPut, configMaps+"/"+name, name, strings.Repeat("b", 1000))
+	return errors.Join(created, replaced, s.call(ctx, node, http.MethodDelete, "/api/v1/namespaces/default/configmaps/"+name, discard))
+}
+
+func (s *soak) listAny(ctx context.Context, node string) error {
+	paths := []string{podsPath, "/api/v1/nodes", "/api/v1/configmaps", "/apis/apps/v1/replicasets"}
+	return s.call(ctx, node, http.MethodGet, paths[rand.IntN(len(paths))], discard)
+}
+
+// watch reads events until the node ends the watch as it was asked to.
+func (s *soak) watch(path string) func(context.Context, string) error {
+	read := func(body io.Reader) error {
+		events := json.NewDecoder(body)
+		for count := 0; ; count++ {
+			var event struct {
+				Type   string
+				Object struct{ Message string }
+			}
+			switch err := events.Decode(&event); {
+			case errors.Is(err, io.EOF) && count > 0:
+				return nil
+			case err != nil:
+				return fmt.Errorf("after %d events: %w", count, err)
+			case event.Type == "ERROR":
+				return errors.New(event.Object.Message)
+			}
+		}
+	}
+	return func(ctx context.Context, node string) error {
+		return s.call(ctx, node, http.MethodGet, path+"?watch=1&timeoutSeconds=45", read)
+	}
+}
+
+// followLog follows the log of any ready pod for a while, and hangs up.
+func (s *soak) followLog(ctx context.Context, node string) error {
+	var list struct{ Items []pod }
+	if err := s.read(node, podsPath, &list); err != nil {
+		return err
+	}
+	ready := slices.DeleteFunc(list.Items, func(p pod) bool { return !p.ready() })
+	if len(ready) == 0 {
+		return errors.New("no pod is ready")
+	}
+	name := ready[rand.IntN(len(ready))].name()
+	ctx, cancel := context.WithTimeout(ctx, soakFollowTime)
+	defer cancel()
+	return s.call(ctx, node, http.MethodGet, podsPath+"/"+name+"/log?follow=true", func(body io.Reader) error {
+		if line, err := bufio.NewReader(body).ReadString('\n'); line != "asleep\n" {
+			return fmt.Errorf("the log of %s begins with %q: %v", name, line, err)
+		}
+		_ = discard(body) // ends with the pod, a fault or ctx
+		return nil
+	})
+}
