@@ -25,8 +25,16 @@ const letGoEvery = 10 * time.Second
 // MADV_DONTNEED would.
 //
 // It says how much was mapped; nothing depends on it.
-func (s *Store) letGo() (mapped uint64) {
-	dir, err := filepath.Abs(s.dir)
+func (s *Store) letGo() (mapped uint64) { return advise(s.dir, "", unix.MADV_PAGEOUT) }
+
+// stopReadahead turns off readahead in the write-ahead logs of a directory. Readahead fills the page cache with ever larger
+// folios, and a write through a map dirties a whole folio: a commit of 500 bytes would write hundreds of kilobytes to the disk.
+func stopReadahead(dir string) { advise(dir, filepath.Ext(memName), unix.MADV_RANDOM) }
+
+// advise gives the kernel advice on the mapped files of a directory whose names end in suffix, and returns the size of
+// their maps. The kernel may know better.
+func advise(dir, suffix string, advice uintptr) (mapped uint64) {
+	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return 0
 	}
@@ -38,7 +46,7 @@ func (s *Store) letGo() (mapped uint64) {
 		return 0
 	}
 	for line := range bytes.Lines(maps) {
-		if !bytes.Contains(line, []byte(" "+dir+"/")) {
+		if !bytes.Contains(line, []byte(" "+dir+"/")) || !bytes.HasSuffix(line, []byte(suffix+"\n")) {
 			continue
 		}
 		span, _, _ := bytes.Cut(line, []byte(" "))
@@ -46,14 +54,9 @@ func (s *Store) letGo() (mapped uint64) {
 		begin, err1 := strconv.ParseUint(string(from), 16, 64)
 		end, err2 := strconv.ParseUint(string(to), 16, 64)
 		if err1 == nil && err2 == nil {
-			pageOut(uintptr(begin), uintptr(end-begin))
+			_, _, _ = unix.Syscall(unix.SYS_MADVISE, uintptr(begin), uintptr(end-begin), advice)
 			mapped += end - begin
 		}
 	}
 	return mapped
-}
-
-// pageOut asks the kernel to reclaim a range; it may know better.
-func pageOut(begin, length uintptr) {
-	_, _, _ = unix.Syscall(unix.SYS_MADVISE, begin, length, unix.MADV_PAGEOUT)
 }

@@ -2,7 +2,9 @@ package badger
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -39,4 +41,22 @@ func TestLetGoLosesNothing(t *testing.T) {
 		t.Errorf("%d bytes of a closed store are mapped", again)
 	}
 	wantContents(t, open(t, dir), want)
+}
+
+// TestLogsAreNotReadAhead looks at the first write-ahead log, and at one that Badger opens when that is full.
+func TestLogsAreNotReadAhead(t *testing.T) {
+	s := open(t, filepath.Join(t.TempDir(), "readahead"))
+	for _, number := range []uint64{1, 2} {
+		for s.names.next[memName] <= number {
+			commit(t, s, crdt.KV{Key: "r/a", Value: make([]byte, inlineBytes/2)})
+		}
+		smaps, err := os.ReadFile("/proc/self/smaps")
+		if err != nil {
+			t.Fatal(err)
+		}
+		flags := regexp.MustCompile(`/readahead/` + fmt.Sprintf(memName, number) + `\n(?s:.*?)VmFlags:(.*)`).FindStringSubmatch(string(smaps))
+		if flags == nil || !strings.Contains(flags[1], " rr") {
+			t.Errorf("log %d is not mapped for random access: %q", number, flags)
+		}
+	}
 }

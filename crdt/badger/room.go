@@ -33,7 +33,7 @@ func (s *Store) roomFor(need int64) error {
 }
 
 // logNames follows the log files that Badger makes, so that each one's name is
-// on disk before anything in it is acknowledged.
+// on disk before anything in it is acknowledged, and none is read ahead.
 type logNames struct {
 	dir  string
 	next map[string]uint64 // format of the name -> number of the next file
@@ -62,6 +62,7 @@ func newLogNames(dir string) (logNames, error) {
 			return n, err
 		}
 	}
+	stopReadahead(dir)
 	return n, syncPath(dir)
 }
 
@@ -85,6 +86,7 @@ func (n logNames) sync() error {
 	if !grown {
 		return nil
 	}
+	stopReadahead(n.dir)
 	return syncPath(n.dir)
 }
 
