@@ -141,7 +141,7 @@ func (d *daemon) newMesh(ctx context.Context, members []p2p.Member, blocked func
 func (d *daemon) run(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	go tuneGC(ctx)
+	go manageMemory(ctx)
 	cache, err := d.newCache()
 	if err != nil {
 		return err

@@ -38,7 +38,7 @@ func RunNetwork(ctx context.Context, args []string) int {
 		log.Error("cannot save the process ID of the network agent", "error", err)
 		return term.ExitFailed
 	}
-	go tuneGC(ctx)
+	go manageMemory(ctx)
 	err := agent.Run(ctx, agent.Config{Socket: filepath.Join(args[0], local.NetworkSocketName), Version: args[1], HostConfig: hostResolver, Log: log})
 	if err != nil {
 		log.Error("the network agent stopped", "error", err)

@@ -18,6 +18,14 @@ const maxProfileDuration = time.Minute
 // profilingEnabled says whether a node of a test network may be profiled.
 func profilingEnabled() bool { return os.Getenv(profileEnv) != "" }
 
+// StopHeapSampling turns off the runtime's heap profiler unless somebody may ask for a profile. It costs a busy node
+// 1% of its processor time, and a hash table of 1.4 MB. Call it first in main.
+func StopHeapSampling() {
+	if !profilingEnabled() {
+		goruntime.MemProfileRate = 0
+	}
+}
+
 // serveProfile writes a profile for `go tool pprof`: of the CPU during
 // ?seconds=N, or of the heap, goroutines and what else runtime/pprof knows.
 func serveProfile(w http.ResponseWriter, r *http.Request, name string) {
