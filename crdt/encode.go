@@ -1,7 +1,6 @@
 package crdt
 
 import (
-	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -57,9 +56,19 @@ func (r *Record) Encode() []byte { return r.AppendTo(make([]byte, 0, r.orEmpty()
 // AppendTo is Encode into the room behind b.
 func (r *Record) AppendTo(b []byte) []byte {
 	r = r.orEmpty()
-	e := &encoder{out: append(b, formatVersion), replicas: slices.SortedFunc(maps.Keys(r.Vector), ReplicaID.Compare)}
+	e := &encoder{out: append(b, formatVersion), replicas: sortedKeys(r.Vector, ReplicaID.Compare)}
 	e.record(r)
 	return e.out
+}
+
+// sortedKeys allocates once, where slices.SortedFunc of maps.Keys also allocates its iterator and grows its slice.
+func sortedKeys[K comparable, V any](m map[K]V, compare func(a, b K) int) []K {
+	keys := make([]K, 0, len(m))
+	for k := range m {
+		keys = append(keys, k)
+	}
+	slices.SortFunc(keys, compare)
+	return keys
 }
 
 // sizeHint is about what Encode needs, rather more, and never less than half.
@@ -128,7 +137,7 @@ func (e *encoder) record(r *Record) {
 		e.number(fieldEntryCounter, r.Vector[replica])
 		e.end(start)
 	}
-	for _, uid := range slices.SortedFunc(maps.Keys(r.Objects), UID.Compare) {
+	for _, uid := range sortedKeys(r.Objects, UID.Compare) {
 		start := e.begin(fieldRecordObject)
 		e.object(r.Objects[uid])
 		e.end(start)

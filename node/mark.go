@@ -135,7 +135,8 @@ func sweep(dir string) error {
 
 // note puts the head into the file as it is.
 func (m *mark) note(dir string) error {
-	f, err := os.OpenFile(filepath.Join(dir, MarkFile), os.O_WRONLY, 0)
+	// O_NONBLOCK means nothing for a file, but saves package os four system calls to set and clear it.
+	f, err := os.OpenFile(filepath.Join(dir, MarkFile), os.O_WRONLY|unix.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) { // somebody removed it
 		return m.write(dir)
 	}

@@ -12,7 +12,7 @@ import (
 // project makes the cache show what a durable batch brought. Plain kinds are
 // shown as they are stored; derived objects come from the core.
 func (n *Node) project(changed []core.Change, derived []core.Derived) {
-	var states []cache.Object // Source nil: gone
+	states := make([]cache.Object, 0, len(changed)+len(derived)) // Source nil: gone
 	for _, c := range changed {
 		if o, shown := n.follow(c); shown {
 			states = append(states, o)
@@ -99,6 +99,7 @@ func (n *Node) show(states []cache.Object) {
 // newest keeps the last state of each object: a batch may show one and take it
 // back, or the other way round.
 func newest(states []cache.Object) (objects []cache.Object, gone []cache.Key) {
+	objects = make([]cache.Object, 0, len(states))
 	last := make(map[cache.Key]int, len(states))
 	for i := range states {
 		last[states[i].Key] = i
@@ -123,6 +124,12 @@ func apiKey(k state.Key) cache.Key {
 // plain shows a kind that is stored as the user wrote it, Secrets sealed; nil if it
 // is gone.
 func (n *Node) plain(c core.Change) cache.Source {
+	stored := (*shared)(c.Stored)
+	if stored != nil {
+		if flat, ok := stored.Flat(); ok {
+			return freshFlat{stored, flat}
+		}
+	}
 	obj, ok, err := state.DecodeObject(c.Record)
 	if err != nil {
 		n.log.Warn("cannot convert a record to an object", "key", c.Key, "error", err)
@@ -131,7 +138,7 @@ func (n *Node) plain(c core.Change) cache.Source {
 	if !ok {
 		return nil
 	}
-	return fresh{(*shared)(c.Stored), state.AddMeta(c.Key, obj.UID.String(), obj.Value)}
+	return fresh{stored, state.AddMeta(c.Key, obj.UID.String(), obj.Value)}
 }
 
 // shared is an object that is decoded for each reader anew, so that the store's
@@ -147,12 +154,15 @@ func (s *shared) Value(k cache.Key) map[string]any {
 	return state.AddMeta(state.MakeKey(k.Resource, k.Namespace, k.Name), obj.UID.String(), obj.Value)
 }
 
+// Flat implements cache.Encoded.
+func (s *shared) Flat() (state.Flat, bool) { return state.ViewFlat((*core.Stored)(s).Encoded()) }
+
 // Versions implements cache.Versioned.
 func (s *shared) Versions(k cache.Key) []map[string]any {
 	return state.Versions(state.MakeKey(k.Resource, k.Namespace, k.Name), (*core.Stored)(s).Record())
 }
 
-// fresh is one that was just decoded.
+// fresh is one that is not flat, and was just decoded.
 type fresh struct {
 	*shared
 	value map[string]any
@@ -161,3 +171,13 @@ type fresh struct {
 // Value implements cache.Source, and Kept cache.Compact.
 func (f fresh) Value(cache.Key) map[string]any { return f.value }
 func (f fresh) Kept() cache.Source             { return f.shared }
+
+// freshFlat is one that was just found to be flat, and so was not decoded.
+type freshFlat struct {
+	*shared
+	flat state.Flat
+}
+
+// Flat implements cache.Encoded, and Kept cache.Compact.
+func (f freshFlat) Flat() (state.Flat, bool) { return f.flat, true }
+func (f freshFlat) Kept() cache.Source       { return f.shared }

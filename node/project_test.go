@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/json"
 	"reflect"
 	"slices"
 	"testing"
@@ -83,6 +84,12 @@ func TestSharedObjectsAreShownAsDecoded(t *testing.T) {
 				o, there := b.cfg.Cache.Get(apiKey(key))
 				if there != (value != nil) || !reflect.DeepEqual(o.Value(), value) || heard[key] != want {
 					t.Fatalf("%s is shown as %v, want %v; before %v; %d changes heard, want %d", key, o.Value(), value, shown[key], heard[key], want)
+				}
+				if there {
+					want, _ := json.Marshal(o.WithVersion())
+					if got, err := o.AppendJSON(nil); err != nil || string(got) != string(want) {
+						t.Fatalf("%s is sent as %s, want %s: %v", key, got, want, err)
+					}
 				}
 				if _, kept := o.Source.(*shared); there && !kept {
 					t.Fatalf("the cache keeps a %T of %s", o.Source, key)

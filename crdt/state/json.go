@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -76,18 +77,25 @@ func appendString(b []byte, s string) ([]byte, error) {
 		return nil, fmt.Errorf("string %.40q is not UTF-8", s)
 	}
 	if plainText(s) {
-		return append(append(append(b, '"'), s...), '"'), nil
+		return append(append(append(slices.Grow(b, len(s)+2), '"'), s...), '"'), nil
 	}
 	text, err := json.Marshal(s)
 	return append(b, text...), err
 }
 
+// verbatim marks the printable ASCII characters that json.Marshal does not escape.
+var verbatim = func() (is [256]bool) {
+	for c := ' '; c <= '~'; c++ {
+		is[c] = !strings.ContainsRune(`"\<>&`, c)
+	}
+	return is
+}()
+
 // plainText reports whether json.Marshal would only put quotes around s, by a rule
 // that holds for most strings.
 func plainText(s string) bool {
 	for i := range len(s) {
-		switch c := s[i]; {
-		case c < ' ' || c > '~', c == '"', c == '\\', c == '<', c == '>', c == '&':
+		if !verbatim[s[i]] {
 			return false
 		}
 	}

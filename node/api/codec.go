@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"mime"
 	"net/http"
+	"reflect"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer/json"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
+	kjson "sigs.k8s.io/json"
 
 	"holon/node/api/encoding"
 	"holon/node/api/kinds"
@@ -66,7 +68,7 @@ func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 // mediaType is a request's content type without parameters; JSON if it says nothing.
 func mediaType(r *http.Request) (string, error) {
 	value := r.Header.Get("Content-Type")
-	if value == "" {
+	if value == "" || value == typeJSON {
 		return typeJSON, nil
 	}
 	media, _, err := mime.ParseMediaType(value)
@@ -82,6 +84,9 @@ func decode(r *http.Request, body []byte, gvk schema.GroupVersionKind, obj runti
 	media, err := mediaType(r)
 	if err != nil {
 		return nil, err
+	}
+	if media == typeJSON && decodeFlawless(body, gvk, obj) {
+		return nil, nil
 	}
 	decoder, ok := decoders[media]
 	if !ok {
@@ -109,6 +114,18 @@ func decode(r *http.Request, body []byte, gvk schema.GroupVersionKind, obj runti
 	}
 	obj.GetObjectKind().SetGroupVersionKind(gvk)
 	return strict, nil
+}
+
+// decodeFlawless reads JSON in one pass, where the serializer takes another to find the kind. If there is anything to
+// say about the body, it leaves obj empty and the words to the serializer.
+func decodeFlawless(body []byte, gvk schema.GroupVersionKind, obj runtime.Object) bool {
+	strict, err := kjson.UnmarshalStrict(body, obj)
+	if err != nil || len(strict) > 0 || obj.GetObjectKind().GroupVersionKind() != gvk {
+		reflect.ValueOf(obj).Elem().SetZero()
+		return false
+	}
+	obj.GetObjectKind().SetGroupVersionKind(gvk) // "/v1" is "v1"
+	return true
 }
 
 func unsupportedMedia(got string, supported ...string) error {

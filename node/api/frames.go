@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -11,8 +12,12 @@ import (
 	"holon/node/api/kinds"
 )
 
-// startBytes is how much of the state that a watch begins with is encoded in one turn.
-const startBytes = 256 << 10
+const (
+	// startBytes is how much of the state that a watch begins with is encoded in one turn.
+	startBytes = 256 << 10
+	// burstBytes is how much of a watcher's queue is gathered for one write: the size of a TLS record.
+	burstBytes = 16 << 10
+)
 
 // look is all that the frame of a change depends on besides the change, for objects that
 // are the same to everybody.
@@ -35,16 +40,27 @@ type frameWriter struct {
 	rows    int // sent; only the first of a table comes with column headers
 }
 
-// change sends what a change means to this watcher.
-func (f *frameWriter) change(sel *selector, c cache.Change) error {
-	data, err := f.of(sel, c)
-	if err != nil {
-		return f.fail(err)
+// changes sends what a change and those queued behind it mean to this watcher. Their frames are written together,
+// because each write costs a deadline, a TLS record and a system call.
+func (f *frameWriter) changes(sel *selector, first *cache.Change, queue <-chan *cache.Change) error {
+	frame, failed := f.of(sel, *first)
+	burst, size := [][]byte{frame}, len(frame)
+	for waiting := len(queue); waiting > 0 && failed == nil && size < burstBytes; waiting-- {
+		frame, failed = f.of(sel, *<-queue)
+		burst, size = append(burst, frame), size+len(frame)
 	}
-	if data != nil {
-		_, err = f.out.Write(data)
+	if len(burst) > 1 {
+		frame = bytes.Join(burst, nil)
 	}
-	return err
+	if size > 0 {
+		if _, err := f.out.Write(frame); err != nil {
+			return err
+		}
+	}
+	if failed != nil {
+		return f.fail(failed)
+	}
+	return nil
 }
 
 // fail tells the client why, so that it lists again.
@@ -117,16 +133,21 @@ func (f *frameWriter) of(sel *selector, c cache.Change) ([]byte, error) {
 	} else {
 		data, err = c.Frame(look, func() ([]byte, error) { return f.encode(look, object) })
 	}
-	if err == nil {
-		f.rows++
+	if err != nil {
+		return nil, err
 	}
-	return data, err
+	f.rows++
+	return data, nil
 }
 
 func (f *frameWriter) encode(l look, o cache.Object) ([]byte, error) {
 	o, err := f.s.reveal(f.kind, o, l.format, l.include)
 	if err != nil {
 		return nil, err
+	}
+	if l.format == plainJSON {
+		data, err := o.AppendJSON([]byte(`{"type":"` + l.event + `","object":`))
+		return append(data, "}\n"...), err
 	}
 	body, err := shaped(f.kind, o, l.format, l.include, l.header)
 	if err != nil {

@@ -59,7 +59,7 @@ func BenchmarkFanOut(b *testing.B) {
 				source := fmt.Sprintf(`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"c","namespace":"n","uid":"u","labels":{"a":"b"}},"data":{"i":"%d","v":%q}}`, i, strings.Repeat("x", 1000))
 				check(b, c.Apply([]cache.Object{{Key: cache.Key{Resource: "configmaps", Namespace: "n", Name: "c"}, Source: stored(source)}}, nil))
 				for j, w := range writers {
-					check(b, w.change(all, *<-queues[j].C))
+					check(b, w.changes(all, <-queues[j].C, nil))
 				}
 			}
 			b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N)/watchers, "us/watcher")

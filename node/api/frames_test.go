@@ -54,7 +54,7 @@ func newLooker(t *rapid.T, c *cache.Cache) *looker {
 	return l
 }
 
-// TestSharedFrames: watchers of one change are each sent what each would be sent alone.
+// TestSharedFrames: watchers of one change are each sent, in bursts, what each would be sent alone and one by one.
 func TestSharedFrames(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := cache.New(1, 1, nil)
@@ -74,9 +74,14 @@ func TestSharedFrames(t *testing.T) {
 		}
 		for _, l := range lookers {
 			l.watcher.Stop()
+			queue := make(chan *cache.Change, len(l.watcher.C))
 			for change := range l.watcher.C {
-				fatal(t, l.sharing.change(l.sel, *change))
-				fatal(t, l.lonesome.change(l.sel, cache.Change{Type: change.Type, Object: change.Object, Prev: change.Prev}))
+				queue <- change
+				fatal(t, l.lonesome.changes(l.sel, &cache.Change{Type: change.Type, Object: change.Object, Prev: change.Prev}, nil))
+			}
+			close(queue)
+			for change := range queue {
+				fatal(t, l.sharing.changes(l.sel, change, queue))
 			}
 			if !bytes.Equal(l.together.sent.Bytes(), l.alone.sent.Bytes()) {
 				t.Fatalf("%s was sent\n%q, and alone\n%q", l.url, &l.together.sent, &l.alone.sent)

@@ -89,7 +89,11 @@ func (l *listing) part(from int) (data []byte, next int, err error) {
 		if from+i > 0 {
 			out.WriteByte(',')
 		}
-		data, err := json.Marshal(item(o))
+		if l.form.format == plainJSON {
+			data, err = o.AppendJSON(data[:0])
+		} else {
+			data, err = json.Marshal(item(o))
+		}
 		if err != nil {
 			return nil, 0, err
 		}

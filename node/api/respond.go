@@ -29,6 +29,9 @@ type format struct {
 	protobuf bool
 }
 
+// plainJSON is the format of most clients, which cache.Object.AppendJSON writes.
+var plainJSON = format{shape: asObject}
+
 // negotiate picks the first form in the Accept header that is served; protobuf
 // only where there is such a form.
 func negotiate(r *http.Request, protobufToo bool) (format, error) {
@@ -132,6 +135,13 @@ func (s *Server) respond(w http.ResponseWriter, r *http.Request, code int, k *ki
 	}
 	include := includeObject(r)
 	if o, err = s.reveal(k, o, f, include); err != nil {
+		return err
+	}
+	if f == plainJSON && !isTrue(r, "pretty") {
+		data, err := o.AppendJSON(nil)
+		if err == nil {
+			writeBytes(w, code, typeJSON, append(data, '\n'))
+		}
 		return err
 	}
 	body, err := shaped(k, o, f, include, true)

@@ -127,7 +127,7 @@ func follow(watcher *cache.Watcher, sel *selector, opts watchOptions, frames *fr
 				}
 				return
 			}
-			if frames.change(sel, *change) != nil || len(watcher.C) == 0 && frames.out.Flush() != nil {
+			if frames.changes(sel, change, watcher.C) != nil || len(watcher.C) == 0 && frames.out.Flush() != nil {
 				return
 			}
 		case <-bookmark.C:

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"sync"
 	"sync/atomic"
 
@@ -273,14 +272,14 @@ func (w *writing) remove(k Key) {
 func (w *writing) put(o Object) {
 	o.Source = w.cache.shown(&o)
 	old := w.find(o.Key)
-	var was, is map[string]any
+	var sameUID, equal bool
 	if old != nil {
-		was, is = old.Value(), o.Value()
+		sameUID, equal = compare(old, &o)
 	}
 	if c, ok := o.Source.(Compact); ok {
 		o.Source = c.Kept()
 	}
-	if old != nil && reflect.DeepEqual(was, is) {
+	if equal {
 		if old.Token != o.Token {
 			o.RV = old.RV
 			w.tree(o.Resource).Set(&o)
@@ -288,7 +287,7 @@ func (w *writing) put(o Object) {
 		}
 		return
 	}
-	if old != nil && UIDOf(was) != UIDOf(is) {
+	if old != nil && !sameUID {
 		w.remove(o.Key)
 		old = nil
 	}

@@ -1,12 +1,21 @@
 package cache
 
-import "sync"
+import (
+	"sync"
+
+	"holon/crdt/state"
+)
 
 // frames are what a change is on the wire, kept until the last watcher has taken it: a
 // thousand watchers cost one encoding of each look.
 type frames struct {
 	mu   sync.Mutex
-	made map[any][]byte
+	made []frame // rarely more than one
+}
+
+type frame struct {
+	form any
+	data []byte
 }
 
 // Frame is a change in one form: encoded, if nobody did before. Two who ask for the same
@@ -18,17 +27,16 @@ func (c *Change) Frame(form any, encode func() ([]byte, error)) ([]byte, error) 
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if data := f.made[form]; data != nil {
-		return data, nil
+	for _, made := range f.made {
+		if made.form == form {
+			return made.data, nil
+		}
 	}
 	data, err := encode()
 	if err != nil {
 		return nil, err
 	}
-	if f.made == nil {
-		f.made = map[any][]byte{}
-	}
-	f.made[form] = data
+	f.made = append(f.made, frame{form, data})
 	return data, nil
 }
 
@@ -44,6 +52,9 @@ func (o *once) Value(k Key) map[string]any {
 	o.made.Do(func() { o.value = o.Source.Value(k) })
 	return o.value
 }
+
+// Flat implements Encoded.
+func (o *once) Flat() (state.Flat, bool) { return flatOf(o.Source) }
 
 // shared is a change as it is handed to several watchers.
 func (c Change) shared() *Change {
