@@ -32,6 +32,7 @@ var decoders = map[string]string{
 	"crdt/state sealedBytes":           "sealed",
 	"crdt/state plainRegister":         "- a register of this process, before it is sealed",
 	"crdt/state DecodeStatus":          "status",
+	"crdt/state StatusReader.Read":     "status",
 	"crdt/state DecodeRegisters":       "registers",
 	"crdt/state Allocation.keepMove":   "registers",
 	"crdt/state parse":                 "registers",

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -218,13 +219,58 @@ func DecodeStatus(data []byte) (*NodeStatus, error) {
 	if err := statusDecoding.Unmarshal(data, &s); err != nil {
 		return nil, fmt.Errorf("node status: %w", err)
 	}
+	return s.checked()
+}
+
+func (s *NodeStatus) checked() (*NodeStatus, error) {
 	if s.Node == "" || len(s.Runs) > RunsMax || len(s.Copies) > SnapshotsMax || len(s.Lacks) > LacksMax || len(s.Scaled) > ScaledMax {
 		return nil, fmt.Errorf("node status of %q with %d runs, at most %d, %d copies, at most %d, %d missing volumes, at most %d, and %d autoscalers, at most %d", s.Node, len(s.Runs), RunsMax, len(s.Copies), SnapshotsMax, len(s.Lacks), LacksMax, len(s.Scaled), ScaledMax)
 	}
 	if a := s.Allocatable; a.CPU < 0 || a.Memory < 0 || a.Pods < 0 {
 		return nil, fmt.Errorf("node status of %q: allocatable %+v is negative", s.Node, a)
 	}
-	return &s, nil
+	return s, nil
+}
+
+// StatusReader decodes the statuses of one node in turn. Each lists all of its runs, so the reader decodes only those whose bytes differ
+// from the last time. The statuses share memory and must not be changed.
+type StatusReader struct {
+	encoded []cbor.RawMessage
+	runs    []RunStatus
+}
+
+// smallStatus is the size in bytes below which comparing saves nothing.
+const smallStatus = 2048
+
+// Read returns what DecodeStatus would.
+func (r *StatusReader) Read(data []byte) (*NodeStatus, error) {
+	if len(data) < smallStatus {
+		*r = StatusReader{}
+		return DecodeStatus(data)
+	}
+	var s struct {
+		NodeStatus
+		Encoded []cbor.RawMessage `cbor:"12,keyasint"` // hides Runs
+	}
+	if err := statusDecoding.Unmarshal(data, &s); err != nil {
+		return nil, fmt.Errorf("node status: %w", err)
+	}
+	if s.Encoded != nil {
+		s.Runs = make([]RunStatus, len(s.Encoded))
+	}
+	next := 0
+	for i, text := range s.Encoded {
+		if next < len(r.runs) && bytes.Equal(text, r.encoded[next]) {
+			s.Runs[i] = r.runs[next]
+		} else if err := statusDecoding.Unmarshal(text, &s.Runs[i]); err != nil {
+			return nil, fmt.Errorf("node status: %w", err)
+		}
+		for next < len(r.runs) && r.runs[next].Run <= s.Runs[i].Run {
+			next++
+		}
+	}
+	r.encoded, r.runs = s.Encoded, s.Runs
+	return s.checked()
 }
 
 // pressureTaints are how a condition keeps new pods away, as in Kubernetes.

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"encoding/hex"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -182,4 +184,40 @@ func FuzzDecodeStatus(f *testing.F) {
 		}
 		strict(t, NodeFace(NodeView{Node: Node{Name: "n"}, Status: s, Live: true}))
 	})
+}
+
+func TestStatusReaderDecodesOnlyWhatHasChanged(t *testing.T) {
+	var r StatusReader
+	s := &NodeStatus{Node: "n", Conditions: []Condition{{Type: "Ready"}}}
+	for i := range 100 {
+		s.Runs = append(s.Runs, RunStatus{Run: RunID(fmt.Sprintf("%03d", i)), Containers: []ContainerStatus{{Name: "app"}}})
+	}
+	known := map[*ContainerStatus]bool{}
+	read := func(what string, most int) {
+		got, err := r.Read(s.Encode())
+		if err != nil || !reflect.DeepEqual(got, s) {
+			t.Fatalf("%s: read %+v, %v", what, got, err)
+		}
+		before := len(known)
+		for i := range got.Runs {
+			known[&got.Runs[i].Containers[0]] = true
+		}
+		if decoded := len(known) - before; decoded > most {
+			t.Errorf("%s: %d runs were decoded, want at most %d", what, decoded, most)
+		}
+	}
+	read("at first", 100)
+	s.Runs[7].Ready = true
+	read("one has changed", 1)
+	gone := s.Runs[20]
+	s.Runs = slices.Delete(s.Runs, 20, 30)
+	read("ten have gone", 1)
+	s.Runs = slices.Insert(s.Runs, 20, gone)
+	read("one has come", 1)
+	slices.Reverse(s.Runs)
+	read("out of order", 100)
+	s.Runs = make([]RunStatus, RunsMax+1)
+	if _, err := r.Read(s.Encode()); err == nil {
+		t.Error("too many runs were accepted")
+	}
 }

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -87,13 +86,14 @@ func firstSeen(before, now Instant) Instant {
 
 // nodeNames lists this node and the members that have not left, sorted.
 func (c *Core) nodeNames() []string {
-	names := map[string]bool{c.cfg.Node: true}
+	names := append(make([]string, 0, len(c.members.byName)+1), c.cfg.Node)
 	for name, m := range c.members.byName {
-		if !m.Left {
-			names[name] = true
+		if !m.Left && name != c.cfg.Node {
+			names = append(names, name)
 		}
 	}
-	return slices.Sorted(maps.Keys(names))
+	slices.Sort(names)
+	return names
 }
 
 // troubled says since when a node of a view is as it is, and whom it expels.

@@ -71,12 +71,16 @@ func (c *Core) auditIndex(say sayer) {
 		fresh.move(node, nil, s)
 	}
 	fresh.move(c.cfg.Node, nil, c.status.own)
-	if !reflect.DeepEqual(fresh.runs, c.status.runs) || !maps.EqualFunc(fresh.bySlot, c.status.bySlot, sameRuns) {
+	if !maps.EqualFunc(fresh.runs, c.status.runs, sameRunsByNode) || !maps.EqualFunc(fresh.bySlot, c.status.bySlot, sameRuns) {
 		say("runs of all nodes are not those of their statuses")
 	}
 }
 
 func sameRuns(a, b []placedRun) bool { return slices.EqualFunc(a, b, placedRun.equal) }
+
+func sameRunsByNode(a, b map[string][]*state.RunStatus) bool {
+	return maps.EqualFunc(a, b, func(a, b []*state.RunStatus) bool { return slices.EqualFunc(a, b, (*state.RunStatus).Equal) })
+}
 
 // auditSheets compares each sheet that claims to be up to date, and the pods that are shown by it, with a fresh one.
 func (c *Core) auditSheets(say sayer) {

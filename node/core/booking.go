@@ -36,16 +36,37 @@ type booked struct {
 }
 
 // renewView makes the view anew if something has changed that concerns every
-// workload, and reports whether it has.
-func (c *Core) renewView() bool {
+// workload. It reports whether that was in doubt, and whether it was so.
+func (c *Core) renewView() (doubted, renewed bool) {
 	b := &c.sched.booking
 	if b.view != nil && !c.todo.has(toPlan) && !c.majorityMoved() {
 		b.view.Now = c.now
-		return false
+		return false, false
 	}
 	c.changed(whoIsThere) // what runs here follows from the view, too
 	c.noteTroubles()
-	c.sched.booking = c.freshBooking()
+	if c.todo.take(toBook) || b.view == nil || !c.sameHealth(b.view) {
+		c.sched.booking = c.freshBooking()
+		return true, true
+	}
+	b.view.Now, b.awake, b.unsure = c.now, c.members.awake, c.unheard()
+	return true, false
+}
+
+// sameHealth reports whether a view is still right about all that follows from who is there. A suspicion and its refutation, which
+// are frequent in a busy cluster, rarely change any of it.
+func (c *Core) sameHealth(v *scheduler.View) bool {
+	t := &c.sched.troubles
+	if v.Majority != c.majority() || v.Held != c.homesHeld() || v.AloneSince != t.alone || v.TogetherSince != t.together {
+		return false
+	}
+	for _, n := range v.Nodes {
+		now := scheduler.Node{Name: n.Name, Health: c.health(n.Name)}
+		c.troubled(&now)
+		if n.Health != now.Health || n.Since != now.Since || n.Silent == c.live(n.Name) || n.Unsteady != c.unsteady(n.Name) {
+			return false
+		}
+	}
 	return true
 }
 
@@ -138,7 +159,7 @@ func (c *Core) viewNode(name string) *scheduler.Node {
 // book books the wanted slots of a workload of which nothing is booked on those
 // who run them.
 func (b *booking) book(w *state.Workload, slots []state.Slot) {
-	var runs []string
+	runs := make([]string, 0, len(slots))
 	for i := range slots {
 		if node := b.view.Assigned(w, &slots[i]); node != "" {
 			b.view.Occupy(w, node)

@@ -47,6 +47,7 @@ const (
 	toAdmit           stages = 1 << iota // say who may speak
 	toCount                              // find who counts
 	toPlan                               // plan every workload; for some there is index.touched
+	toBook                               // make the scheduler's view anew, even if every node is as healthy as it was
 	toJudge                              // find what is wanted here of every workload; for some there is runner.unsure
 	toRun                                // order what runs here
 	toCopy                               // order files of Snapshots
@@ -62,14 +63,14 @@ const (
 )
 
 var follows = [changes]stages{
-	aMember:         toAdmit | toCount | toPlan | toRun | toClaim | toRoute,
+	aMember:         toAdmit | toCount | toPlan | toBook | toRun | toClaim | toRoute,
 	whoIsThere:      toPlan | toRoute,
-	aBearer:         toPlan | toRoute | toShowPods,
+	aBearer:         toPlan | toBook | toRoute | toShowPods,
 	aWay:            toRoute,
-	aNode:           toPlan,
-	aPriority:       toPlan | toShowPods,
-	aNetworkPolicy:  toPlan | toRun,
-	aPodMark:        toPlan | toShowPods,
+	aNode:           toPlan | toBook,
+	aPriority:       toPlan | toBook | toShowPods,
+	aNetworkPolicy:  toPlan | toBook | toRun,
+	aPodMark:        toPlan | toBook | toShowPods,
 	aClaim:          toRun | toShow,
 	aSnapshot:       toCopy | toShow | toShowSnapshots | toTell,
 	aCopy:           toCopy | toTell,
@@ -82,9 +83,9 @@ var follows = [changes]stages{
 	allPlans:        toJudge | toRun | toShow | toShowAll,
 	aWorkload:       toRun,
 	aVolume:         toRun,
-	theHost:         toPlan | toRun | toTell | toShowAPI,
+	theHost:         toPlan | toBook | toRun | toTell | toShowAPI,
 	aShadow:         toJudge | toRun,
-	theDrain:        toPlan | toJudge | toRun | toTell,
+	theDrain:        toPlan | toBook | toJudge | toRun | toTell,
 	theEnd:          toJudge | toRun | toTell,
 	podsHere:        toRun | toTell,
 	lastPodsHere:    toJudge | toRun | toTell,

@@ -41,11 +41,7 @@ func (d *derived) shownPod(key state.Key, face *state.PodFace, token uint64) boo
 	if before, ok := d.pods[key]; ok && before.token == token && samePod(&before.face, face) {
 		return true
 	}
-	now := madePod{face: *face, token: token}
-	if face.Status != nil {
-		now.face.Status = new(*face.Status) // a pointer into its node's status would keep all of that alive
-	}
-	d.pods[key] = now
+	d.pods[key] = madePod{*face, token}
 	return false
 }
 

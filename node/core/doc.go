@@ -15,5 +15,6 @@
 //	             and orphans.go                           what runs here
 //	ask.go       requests of users                        acknowledged when durable
 //	derive.go    API objects made from the above          never stored
+//	sheet.go     what each slot adds to those objects
 //	changes.go   what follows from a change               what settle has to do
 package core

@@ -27,7 +27,7 @@ func (c *Core) receive(from p2p.PeerID, frame []byte) {
 	case replica.KindStatusAsk:
 		c.sendStatus(from)
 	case replica.KindStatus:
-		s, err := state.DecodeStatus(frame[1:])
+		s, err := c.readStatus(from, frame[1:])
 		if err != nil {
 			c.members.complain(c, from, err)
 			return

@@ -47,6 +47,8 @@ type member struct {
 	seen       bool    // heard of since this node booted
 	word       Instant // when it was heard itself last
 	flaps      steady.Flaps
+
+	statuses state.StatusReader
 }
 
 // complaintsMax is how many bad frames of a peer are reported, each once.

@@ -13,7 +13,7 @@ import (
 	"holon/p2p/swim"
 )
 
-// fleet is a crowd that runs one Deployment, all of whose pods are ready.
+// fleet is a crowd whose other nodes run one Deployment, all of whose pods are ready.
 type fleet struct {
 	*crowd
 	uid crdt.UID
@@ -23,7 +23,7 @@ func newFleet(t fataler, nodes, replicas int, served bool) *fleet {
 	x := &fleet{newCrowd(t, nodes, state.Resources{CPU: 1 << 30, Memory: 1 << 50, Pods: state.RunsMax}), crdt.UID{7}}
 	for i, name := range x.nodes {
 		x.members.byName[name].word = math.MaxInt64
-		x.put(state.MakeKey(state.Nodes, "", name), crdt.UID{2, byte(i)}, map[string]any{"spec": map[string]any{"unschedulable": false}})
+		x.put(state.MakeKey(state.Nodes, "", name), crdt.UID{2, byte(i)}, map[string]any{"spec": map[string]any{"unschedulable": i == 0}})
 	}
 	labels := map[string]any{"app": "web"}
 	x.put(state.MakeKey(state.Deployments, "default", "web"), x.uid, map[string]any{"spec": map[string]any{
@@ -90,6 +90,99 @@ func (x *fleet) outage() {
 	x.report("n0001", x.statusOf("n0001").Runs)
 }
 
+// suspicion has another node become suspect and refute it.
+func (x *fleet) suspicion() {
+	for _, to := range []swim.State{swim.Suspect, swim.Alive} {
+		x.memberChanged(swim.Change{ID: "p0001", To: to})
+		x.rest()
+	}
+}
+
+func (x *fleet) audit() {
+	for _, bad := range x.AuditPlan() {
+		x.t.Fatal(bad)
+	}
+}
+
+func TestWorkDoesNotGrowWithTheWorkload(t *testing.T) {
+	small, large, wide := newFleet(t, 10, 30, true), newFleet(t, 10, 600, true), newFleet(t, 100, 300, true)
+	for _, c := range []struct {
+		name  string
+		event func(*fleet)
+		in    *fleet
+	}{
+		{"a status among 600 replicas", (*fleet).flip, large},
+		{"a status among 100 nodes", (*fleet).flip, wide},
+		{"a suspicion among 600 replicas", (*fleet).suspicion, large},
+	} {
+		base, got := testing.AllocsPerRun(10, func() { c.event(small) }), testing.AllocsPerRun(10, func() { c.event(c.in) })
+		if t.Logf("%s: %v allocations, and %v with 30 replicas on 10 nodes", c.name, got, base); got > 2*base {
+			t.Errorf("%s takes more than twice as many", c.name)
+		}
+		c.in.audit()
+	}
+}
+
+func TestALargeServiceDelaysOnlyNewPods(t *testing.T) {
+	const replicas = 2 * paceMin
+	x := newFleet(t, 10, replicas, true)
+	ready := func() (n int) {
+		for _, e := range x.index.services.byName["default"]["web"].told.Endpoints {
+			n += count(e.Ready)
+		}
+		return n
+	}
+	all := ready()
+	for range 2 { // the second loss falls into a pause
+		if x.flip(); ready() != all-1 {
+			t.Fatalf("%d of %d pods get traffic when one has failed", ready(), all)
+		}
+		if x.flip(); ready() != all-1 {
+			t.Fatal("a new pod has not waited for its batch")
+		}
+		for until := x.now + replicas*pacePerEndpoint; ready() != all; x.now = x.Step(x.now, Woke{}).Wake {
+			if x.now > until {
+				t.Fatal("the batch is late")
+			}
+		}
+		x.now = x.Core.now
+	}
+}
+
+func TestTheAPIOfALargeClusterIsListedInBatches(t *testing.T) {
+	const nodes = 2 * apiPaceMin
+	x := newFleet(t, nodes, 1, false)
+	s := &x.index.services
+	listed, carried := len(s.shown[apiKey]), len(s.api.Endpoints) // each API has another port, and so an EndpointSlice of its own
+	x.memberChanged(swim.Change{ID: "p0001", To: swim.Unreachable})
+	if x.rest(); len(s.shown[apiKey]) != listed || len(s.api.Endpoints) != carried-1 {
+		t.Fatalf("at once, %d of %d are listed and %d of %d get traffic", len(s.shown[apiKey]), listed, len(s.api.Endpoints), carried)
+	}
+	x.now += nodes * apiPacePerNode
+	if x.rest(); len(s.shown[apiKey]) != listed-1 {
+		t.Fatalf("after the pause, %d of %d are listed", len(s.shown[apiKey]), listed)
+	}
+}
+
+func TestAPodShowsWhenItsNamesakeGoes(t *testing.T) {
+	x := newFleet(t, 2, 0, false)
+	w, names := x.index.workloads[x.uid], map[string]state.RunStatus{}
+	for i := state.SlotIndex(0); ; i++ { // names have 25 bits, so this takes some thousand tries
+		r := state.RunStatus{Slot: state.SlotID{Workload: x.uid, Index: i}, Run: state.RunID(fmt.Sprintf("%08d", i)), Revision: w.Revision}
+		name := podName(w, r.Slot, r.Revision, r.Run)
+		first, taken := names[name]
+		if names[name] = r; !taken {
+			continue
+		}
+		x.report("n0001", []state.RunStatus{first, r})
+		x.report("n0001", []state.RunStatus{first})
+		if got := x.derived.pods[state.MakeKey(state.Pods, "default", name)].face.Run; got != first.Run {
+			t.Fatalf("%s shows the run %q, want %q", name, got, first.Run)
+		}
+		return
+	}
+}
+
 func BenchmarkReplicas(b *testing.B) {
 	for _, size := range []struct{ nodes, replicas int }{{10, 1000}, {100, 300}} {
 		for _, served := range []bool{false, true} {
@@ -103,6 +196,7 @@ func BenchmarkReplicas(b *testing.B) {
 				})
 			}
 			run("status", (*fleet).flip)
+			run("suspicion", (*fleet).suspicion)
 			run("outage", (*fleet).outage)
 		}
 	}

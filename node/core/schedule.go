@@ -77,10 +77,13 @@ func (c *Core) plan() {
 	s.next = 0
 	c.ring()
 	c.noteRefusals()
-	renewed, settled := c.renewView(), c.settled()
-	all := renewed || settled != s.settled
-	s.settled = settled
-	due := c.due(c.handOn(), all)
+	doubted, renewed := c.renewView()
+	if settled := c.settled(); renewed || settled != s.settled {
+		s.settled, doubted = settled, true
+		clear(x.calm)
+	}
+	due := c.due(c.handOn(), doubted)
+	maps.DeleteFunc(due, func(uid crdt.UID, _ bool) bool { return x.calm[uid] })
 	before := map[crdt.UID]booked{}
 	if !renewed {
 		before = c.rebook(due)
@@ -121,7 +124,6 @@ func (c *Core) handOn() (touched map[crdt.UID]bool) {
 // not here is always looked at: the context alone may say that it is gone.
 func (c *Core) due(touched map[crdt.UID]bool, all bool) map[crdt.UID]bool {
 	due := touched
-	maps.DeleteFunc(due, func(uid crdt.UID, _ bool) bool { return c.index.calm[uid] })
 	maps.Copy(due, c.index.strays)
 	if all {
 		c.sched.turn = 0

@@ -29,7 +29,7 @@ type statuses struct {
 	fresh map[string]bool
 	// runs are those of all statuses, by workload and node.
 	runs   map[crdt.UID]map[string][]*state.RunStatus
-	bySlot map[state.SlotID][]placedRun // copies of the same, sorted by node and run
+	bySlot map[state.SlotID][]placedRun // the same, sorted by node and run
 	heard  map[string]bool              // nodes whose status has changed since noteRefusals
 	ripens Instant                      // when it will, because a run has been ready for long enough; 0: not
 	sent   Instant
@@ -45,34 +45,42 @@ func newStatuses() statuses {
 // move keeps runs when a node's status is replaced; nil: none. It returns those that differ, as they were and as they are.
 func (s *statuses) move(node string, before, after *state.NodeStatus) []*state.RunStatus {
 	s.heard[node] = true
-	if before != nil {
-		for i := range before.Runs {
-			dropPart(s.runs, before.Runs[i].Slot.Workload, node)
-		}
-	}
-	if after != nil {
-		for i := range after.Runs {
-			r := &after.Runs[i]
-			setPart(s.runs, r.Slot.Workload, node, append(s.runs[r.Slot.Workload][node], r))
-		}
-	}
 	gone, come := state.DiffRuns(before, after)
 	for _, r := range gone {
-		runs := s.bySlot[r.Slot]
-		if at := slices.IndexFunc(runs, placedRun{node, r}.equal); at >= 0 {
-			runs = slices.Delete(runs, at, at+1)
-		}
-		if s.bySlot[r.Slot] = runs; len(runs) == 0 {
-			delete(s.bySlot, r.Slot)
-		}
+		s.remove(node, r)
 	}
 	for _, r := range come {
-		s.bySlot[r.Slot] = append(s.bySlot[r.Slot], placedRun{node, new(*r)})
-		slices.SortFunc(s.bySlot[r.Slot], func(a, b placedRun) int {
-			return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.status.Run, b.status.Run))
-		})
+		s.add(node, new(*r)) // a pointer into the status would keep all of it alive
 	}
 	return append(gone, come...)
+}
+
+func (s *statuses) add(node string, r *state.RunStatus) {
+	runs := s.runs[r.Slot.Workload][node]
+	at, _ := slices.BinarySearchFunc(runs, r, byRun)
+	setPart(s.runs, r.Slot.Workload, node, slices.Insert(runs, at, r))
+	s.bySlot[r.Slot] = append(s.bySlot[r.Slot], placedRun{node, r})
+	slices.SortFunc(s.bySlot[r.Slot], func(a, b placedRun) int { return cmp.Or(cmp.Compare(a.node, b.node), byRun(a.status, b.status)) })
+}
+
+func (s *statuses) remove(node string, r *state.RunStatus) {
+	if runs := deleteFirst(s.runs[r.Slot.Workload][node], r.Equal); len(runs) > 0 {
+		s.runs[r.Slot.Workload][node] = runs
+	} else {
+		dropPart(s.runs, r.Slot.Workload, node)
+	}
+	if s.bySlot[r.Slot] = deleteFirst(s.bySlot[r.Slot], placedRun{node, r}.equal); len(s.bySlot[r.Slot]) == 0 {
+		delete(s.bySlot, r.Slot)
+	}
+}
+
+func byRun(a, b *state.RunStatus) int { return cmp.Compare(a.Run, b.Run) }
+
+func deleteFirst[T any](list []T, is func(T) bool) []T {
+	if at := slices.IndexFunc(list, is); at >= 0 {
+		return slices.Delete(list, at, at+1)
+	}
+	return list
 }
 
 // forget drops what a node said.
@@ -118,6 +126,13 @@ func (c *Core) available(node string, run state.RunID) bool {
 	return c.ready(node, run) && !c.statusOf(node).Find(run).Warming
 }
 
+func (c *Core) readStatus(from p2p.PeerID, data []byte) (*state.NodeStatus, error) {
+	if b := c.members.byPeer[from]; b != nil {
+		return b.statuses.Read(data)
+	}
+	return state.DecodeStatus(data)
+}
+
 func (c *Core) receiveStatus(from p2p.PeerID, s *state.NodeStatus) {
 	b := c.members.byPeer[from]
 	if b == nil || b.Name != s.Node || c.members.byName[s.Node] != b || s.Node == c.cfg.Node {
@@ -145,8 +160,10 @@ func (c *Core) receiveStatus(from p2p.PeerID, s *state.NodeStatus) {
 func (c *Core) touchNode(node string, before, after *state.NodeStatus, all bool) {
 	x := &c.index
 	x.touch(state.MakeKey(state.Nodes, "", node))
-	if before == nil || all || !sameNode(before, after) {
+	if before == nil || !sameNode(before, after) {
 		c.changed(aNode)
+	} else if all {
+		c.changed(whoIsThere)
 	}
 	if before == nil {
 		before = &state.NodeStatus{}
