@@ -11,6 +11,7 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/p2p/swim"
+	"holon/scheduler"
 )
 
 // fleet is a crowd whose other nodes run one Deployment, all of whose pods are ready.
@@ -49,7 +50,7 @@ func newFleet(t fataler, nodes, replicas int, served bool) *fleet {
 // takeTurn waits until this node has written what the others leave undone.
 func (x *fleet) takeTurn() {
 	x.rest()
-	x.now += time.Duration(len(x.nodes)) * x.cfg.RankDelay
+	x.now += time.Duration(len(x.nodes)*delaysMax) * x.cfg.RankDelay
 	x.rest()
 }
 
@@ -120,6 +121,19 @@ func TestWorkDoesNotGrowWithTheWorkload(t *testing.T) {
 			t.Errorf("%s takes more than twice as many", c.name)
 		}
 		c.in.audit()
+	}
+}
+
+func TestStandbysWaitLongerForManyWrites(t *testing.T) {
+	for writes, delays := range map[int]int{1: 1, deedsPerDelay - 1: 1, 300: 7, state.ReplicasMax: delaysMax} {
+		x, uid := newCrowd(t, 2, state.Resources{}), crdt.UID{}
+		for scheduler.Rank(uid, x.nodes, x.cfg.Node) != 1 {
+			uid[0]++
+		}
+		x.perform(uid, make([]deed, writes))
+		if got, want := x.sched.undone[uid].turn-x.now, time.Duration(delays)*x.cfg.RankDelay; got != want {
+			t.Errorf("the first standby waits %v for %d writes, want %v", got, writes, want)
+		}
 	}
 }
 

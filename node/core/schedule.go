@@ -224,6 +224,13 @@ func sooner(a, b Instant) Instant {
 	return a
 }
 
+// Many writes take longer to make and to arrive, so standbys wait one more rank delay for every deedsPerDelay of them. Otherwise
+// each would create its own copy of every slot of a large workload, and all would then have to delete those rivals.
+const (
+	deedsPerDelay = 50
+	delaysMax     = 16
+)
+
 // perform does the deeds of a workload if it is this node's turn, or remembers
 // since when they are undone.
 func (c *Core) perform(uid crdt.UID, deeds []deed) {
@@ -242,7 +249,7 @@ func (c *Core) perform(uid crdt.UID, deeds []deed) {
 		due = undone{what: what, since: c.now}
 	}
 	rank := scheduler.Rank(uid, c.sched.booking.live, c.cfg.Node)
-	due.turn = due.since + time.Duration(rank)*c.cfg.RankDelay
+	due.turn = due.since + time.Duration(rank*min(1+len(deeds)/deedsPerDelay, delaysMax))*c.cfg.RankDelay
 	if c.now < due.turn {
 		c.later(uid, due)
 		return
