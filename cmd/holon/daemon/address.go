@@ -140,11 +140,16 @@ func (d *daemon) printServer(how string) {
 func (d *daemon) followAddresses(ctx context.Context) {
 	look := time.NewTicker(addressInterval)
 	defer look.Stop()
+	changes := hostaddr.Watch()
+	defer changes.Close()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-look.C:
+		}
+		if !changes.Any() {
+			continue
 		}
 		before, now := d.addresses.Load(), d.readAddresses()
 		if now.equal(*before) {
@@ -153,6 +158,7 @@ func (d *daemon) followAddresses(ctx context.Context) {
 		// First the certificate: who is told of an address uses it at once.
 		if err := d.api.SetHosts(d.certificateHosts(now)); err != nil {
 			d.log.Error("cannot make a certificate for the new addresses of this host; will retry", "addresses", now.all, "error", err)
+			changes.Again()
 			continue
 		}
 		d.log.Info("the addresses of this host changed", "node", now.hostIP, "all", now.all)
