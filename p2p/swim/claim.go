@@ -32,6 +32,7 @@ func (m *Machine) receive(from *member, msg *message) {
 	case kindPing:
 		m.send(from, &message{kind: kindAck, seq: msg.seq})
 	case kindAck:
+		m.timeAck(from, msg.seq)
 		m.acked(from, msg.seq)
 		m.passAck(from, msg.seq)
 	case kindPingReq:
@@ -57,6 +58,7 @@ func (m *Machine) acked(mem *member, seq uint64) {
 // fromSender is what the packet itself says of who sent it.
 func (m *Machine) fromSender(from *member, msg *message) {
 	s := &msg.sender
+	from.slow = s.health > 0
 	if s.state == Left {
 		m.applyLeft(from, s.inc, s.epoch)
 		return
@@ -171,6 +173,7 @@ func (m *Machine) backAlive(mem *member, direct bool) {
 	mem.unheard = false
 	m.move(mem, Alive, why)
 	if was == Unreachable {
+		mem.backAt = m.now
 		m.expectHeal(mem)
 	}
 	if !direct {

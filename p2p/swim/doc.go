@@ -21,6 +21,9 @@
 // without a probe for longer than one round; a reshuffle per round would double
 // that bound. Rounds last four intervals in clusters of up to 17.
 //
+// From ten live nodes on, a machine sends only one probe per interval while nobody
+// is suspect, and its timeouts follow the round trips that it measures (large.go).
+//
 // # Accusation and verdict
 //
 // An accusation makes a member suspect and travels with its accuser's identity;

@@ -37,9 +37,11 @@ func (m *Machine) tidyQueue() {
 	slices.SortStableFunc(m.queue, func(a, b news) int { return a.sent - b.sent })
 }
 
+func (m *Machine) gossipAt() Instant { return m.gossipedAt + m.cfg.GossipInterval*m.congestion() }
+
 // gossip sends news to a few members, at most once per GossipInterval.
 func (m *Machine) gossip() {
-	if len(m.queue) == 0 || m.now < m.gossipedAt+m.cfg.GossipInterval {
+	if len(m.queue) == 0 || m.now < m.gossipAt() {
 		return
 	}
 	m.tidyQueue()
@@ -125,7 +127,7 @@ func (m *Machine) addNews(b []byte, p *piggyback, to *member) []byte {
 // addBackground repeats rows of the table in turn. Lost gossip, and joins in
 // any order, are repaired by this.
 func (m *Machine) addBackground(b []byte, p *piggyback, to *member) []byte {
-	for range min(backgroundMax, len(m.sorted)) {
+	for range m.backgroundRows() {
 		if m.background >= len(m.sorted) {
 			m.background = 0
 		}

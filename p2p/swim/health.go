@@ -25,7 +25,7 @@ func (m *Machine) heal() {
 }
 
 // scale is what timeouts, intervals and suspicions are multiplied with.
-func (m *Machine) scale() Instant { return Instant(1 + m.health) }
+func (m *Machine) scale() Instant { return max(Instant(1+m.health), m.congestion()) }
 
 // Slow reports whether this machine takes itself for slow: then it waits longer before it
 // doubts others, so that what it believes of them may be old.

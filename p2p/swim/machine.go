@@ -45,6 +45,11 @@ type Machine struct {
 
 	relays []relay
 
+	// For large clusters.
+	successorsTurn bool
+	packets        uint64
+	roundTrip      Instant
+
 	queue      []news
 	gossipedAt Instant
 	background int // into sorted: next row to repeat
@@ -61,14 +66,18 @@ type member struct {
 	// unheard: no sign of life since Join, so unreachable is no verdict yet.
 	unheard   bool
 	forgotten bool
+	slow      bool // by its last packet
 
-	directAt  Instant // last sign of life: packet, ack through a helper, other traffic
-	trafficAt Instant // last other traffic
-	probedAt  Instant
-	hold      Instant // end of an announced restart, or longAgo
-	owesBy    Instant // it was asked to vouch or nack until then, or Never
+	directAt   Instant // last sign of life: packet, ack through a helper, other traffic
+	trafficAt  Instant // last other traffic
+	probedAt   Instant
+	backAt     Instant // last return from being unreachable, by a new incarnation
+	expectedAt Instant // last probe because another member came back
+	hold       Instant // end of an announced restart, or longAgo
+	owesBy     Instant // it was asked to vouch or nack until then, or Never
 
 	probe     probe
+	timed     probe // the last full one, until it is answered
 	suspicion suspicion
 	tell      claim // to be put into the next packet to it
 	hasTell   bool
@@ -113,13 +122,15 @@ func (m *Machine) Join(now Instant, id ID) Output {
 	return m.end()
 }
 
+func compareID(x *member, id ID) int { return strings.Compare(string(x.id), string(id)) }
+
 func (m *Machine) add(id ID) {
 	mem := &member{
 		id: id, state: Unreachable, unheard: true, since: m.now,
-		directAt: longAgo, trafficAt: longAgo, probedAt: longAgo, hold: longAgo, owesBy: Never,
+		directAt: longAgo, trafficAt: longAgo, probedAt: longAgo, expectedAt: longAgo, backAt: longAgo, hold: longAgo, owesBy: Never,
 	}
 	m.members[id] = mem
-	i, _ := slices.BinarySearchFunc(m.sorted, id, func(x *member, id ID) int { return strings.Compare(string(x.id), string(id)) })
+	i, _ := slices.BinarySearchFunc(m.sorted, id, compareID)
 	m.sorted = slices.Insert(m.sorted, i, mem)
 	at := m.rand.below(len(m.ring) + 1)
 	m.ring = slices.Insert(m.ring, at, mem)
@@ -272,7 +283,7 @@ func (m *Machine) nextWake() Instant {
 		wake = min(wake, r.until)
 	}
 	if len(m.queue) > 0 && m.counts[Alive]+m.counts[Suspect] > 0 {
-		wake = min(wake, m.gossipedAt+m.cfg.GossipInterval)
+		wake = min(wake, m.gossipAt())
 	}
 	return max(wake, m.now) // what is overdue must not look like a pause next time
 }

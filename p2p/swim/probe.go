@@ -25,6 +25,9 @@ type relay struct {
 // In larger clusters it is the number of probers that finds a dead member soon:
 // with p probes each, nobody looks for k intervals with probability e^-(pk).
 func (m *Machine) probesPerInterval() int {
+	if m.calm() {
+		return 1
+	}
 	return min(max((m.size()-1+3)/4, 1), m.cfg.ProbesMax)
 }
 
@@ -33,6 +36,9 @@ func (m *Machine) probesPerInterval() int {
 func (m *Machine) interval() {
 	m.heal()
 	budget := m.probesPerInterval()
+	if m.probeSuccessor() {
+		budget--
+	}
 	m.owed = slices.DeleteFunc(m.owed, func(mem *member) bool {
 		if mem.state == Alive && m.slowed(mem) {
 			return false
@@ -134,8 +140,10 @@ func (m *Machine) startProbe(mem *member, full bool) {
 		askAt:  m.now + m.cfg.ProbeTimeout*m.scale(),
 		failAt: m.now + m.cfg.ProbeInterval*m.scale(),
 	}
-	if !full {
-		mem.probe.failAt = m.now + m.cfg.ProbeTimeout
+	if full {
+		mem.timed = mem.probe
+	} else {
+		mem.probe.failAt = m.now + m.cfg.ProbeTimeout*m.congestion()
 	}
 	m.activate(mem)
 	m.send(mem, &message{kind: kindPing, seq: m.seq})
@@ -176,7 +184,7 @@ func (m *Machine) askHelpers(mem *member) {
 	p := &mem.probe
 	p.asked = true
 	wait := min((p.failAt-m.now)*3/4, relayWaitMax)
-	m.pick(m.cfg.IndirectProbes, func(x *member) bool { return x != mem && x.state == Alive }, func(x *member) {
+	m.pick(m.helpers(), func(x *member) bool { return x != mem && x.state == Alive }, func(x *member) {
 		x.owesBy = p.failAt
 		m.send(x, &message{kind: kindPingReq, seq: p.seq, wait: wait, target: mem.id})
 	})
@@ -187,7 +195,7 @@ func (m *Machine) askHelpers(mem *member) {
 func (m *Machine) probeFailed(mem *member) {
 	p := mem.probe
 	m.endProbe(mem)
-	silent := mem.directAt < p.at
+	silent := mem.directAt < p.at && !m.reconnecting(mem)
 	switch {
 	case mem.state == Alive && p.full && silent:
 		m.stats.ProbesFailed++

@@ -51,6 +51,7 @@ func (m *Machine) verdictAt(mem *member) Instant {
 	confirms := min(s.confirms, m.counts[Alive])
 	t := suspicionTime(m.cfg.SuspicionMin, m.cfg.SuspicionMax, len(s.accusers)-1, confirms) * s.scale
 	t = min(t, m.cfg.SuspicionMin*s.othersPace(max(confirms, othersMin)))
+	t = max(t, m.cfg.SuspicionMin*m.congestion())
 	return max(s.start+t, mem.hold)
 }
 
@@ -115,7 +116,7 @@ func (m *Machine) beginSuspicion(mem *member, by accuser, own bool) {
 		start:    m.now,
 		confirms: min(m.cfg.Confirmations, m.counts[Alive]),
 		scale:    m.scale(),
-		witness:  own || m.rand.below(m.size()) < witnessesMax,
+		witness:  own || m.rand.below(m.size()) < m.witnesses(),
 	}
 	m.activate(mem)
 	if mem.suspicion.witness {
@@ -178,7 +179,8 @@ func (m *Machine) tell(mem *member, c claim) {
 func (m *Machine) expectHeal(back *member) {
 	budget := outstandingMax
 	for _, mem := range m.ring {
-		if mem != back && mem.state == Unreachable && !mem.unheard && budget > 0 {
+		if mem != back && mem.state == Unreachable && !mem.unheard && budget > 0 && !m.triedLately(mem) {
+			mem.expectedAt = m.now
 			m.endProbe(mem)
 			m.hurry(mem)
 			budget--
