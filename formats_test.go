@@ -80,7 +80,7 @@ var decoders = map[string]string{
 	"p2p ReadPart":                     "session image",
 	"p2p/cert decodeBounded":           "chain welcome joinrequest grant refusal token",
 	"p2p/cert openToken":               "token",
-	"p2p/libp2p Mesh.chooseStanding":   "- bytes of two peer IDs, to choose between connections",
+	"p2p/libp2p rank":                  "- bytes of two peer IDs, to choose between connections",
 	"p2p/swim reader.number":           "swim-ping swim-ack swim-pingreq swim-vouch swim-nack swim-gossip",
 	"p2p/libp2p decodeRecords":         "addrrecords",
 	"p2p/libp2p decodeRelayNote":       "relaynote",

@@ -27,7 +27,7 @@ const (
 	BroadcastBytesMax = 48 << 10 // one frame of Broadcast: larger ones go by anti-entropy
 	SendQueueMax      = 1024     // frames waiting for one peer; more are dropped, oldest first
 	SendQueueBytesMax = 8 << 20  // bytes waiting for one peer; likewise
-	PeersDialledMax   = 64       // standing connections that a mesh seeks by itself
+	PeersDialledMax   = 128      // standing connections that a mesh seeks by itself
 )
 
 // PeerID names a peer for life: the text form of its libp2p peer ID.

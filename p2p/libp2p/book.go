@@ -208,6 +208,23 @@ func (b *book) ownRecord() addrRecord {
 	return b.own
 }
 
+// has reports whether a record is no news, whoever signed it. That is far cheaper to find out.
+func (b *book) has(r addrRecord) bool {
+	id, err := peer.Decode(r.Peer)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	old, ok := b.records[id]
+	return err == nil && ok && !r.newerThan(old)
+}
+
+// knows reports whether there is a record of a peer.
+func (b *book) knows(id peer.ID) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	_, ok := b.records[id]
+	return ok
+}
+
 // outcome of put.
 type outcome int
 

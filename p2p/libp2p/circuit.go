@@ -109,7 +109,9 @@ func (m *Mesh) serveStop(s network.Stream) {
 // circuitAddr is the address of both ends of every circuit.
 var circuitAddr = ma.StringCast("/p2p-circuit")
 
-func isRelayed(c network.Conn) bool { return c.RemoteMultiaddr().Equal(circuitAddr) }
+func isRelayed(c network.Conn) bool {
+	return len(c.RemoteMultiaddr()) == 1 && c.RemoteMultiaddr().Equal(circuitAddr)
+}
 
 // dialledHere says whether this node began a connection. To the swarm all circuits are inbound.
 func dialledHere(c network.Conn) bool {

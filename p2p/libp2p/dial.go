@@ -15,15 +15,14 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"holon/p2p"
+	"holon/p2p/hostaddr"
 )
 
 const (
 	diallingMax   = 16                     // at once
 	headStart     = 250 * time.Millisecond // the lower peer ID dials first, so that rarely both do
 	backoffMin    = 200 * time.Millisecond
-	backoffSmall  = time.Second      // in clusters that are dialled whole, so that a healed partition is noticed at once
-	backoffLarge  = 10 * time.Second // in larger ones, and while a relay serves
-	dialQuick     = 2 * time.Second
+	backoffLong   = 10 * time.Second // while a relay serves, and in clusters that are not dialled whole
 	dialPatient   = 10 * time.Second // every patientEvery-th try, for links with a long round trip
 	patientEvery  = 4
 	maintainEvery = time.Second
@@ -31,22 +30,22 @@ const (
 	// saveAtOnceMax is up to how many peers the book is written as soon as one is
 	// learned: five nodes whose power was cut within a second of their first meeting
 	// never found each other again. Larger books are written once a second.
-	saveAtOnceMax = 64
+	saveAtOnceMax = smallMax
 	addrTTL       = time.Minute // of addresses in libp2p's own store, which forgets
 
 	// connectionsMax is when connections that were dialled for one errand are
 	// closed: beyond what this node and the others keep standing with it.
-	connectionsMax = 4 * p2p.PeersDialledMax
+	connectionsMax = 2 * p2p.PeersDialledMax
 )
 
-// admit makes a peer a member; hints are where it may be. Under m.mu.
-func (r *remote) admit(hints []ma.Multiaddr) {
-	news := !slices.EqualFunc(hints, r.hints, ma.Multiaddr.Equal)
-	r.hints = hints
-	if !r.member || news {
-		r.member = true
-		r.soon()
+// admit makes a peer a member, and reports whether that or the hints of where it may be are news. Under m.mu.
+func (r *remote) admit(hints []ma.Multiaddr) bool {
+	if r.member && slices.EqualFunc(hints, r.hints, ma.Multiaddr.Equal) {
+		return false
 	}
+	r.member, r.hints = true, hints
+	r.soon()
+	return true
 }
 
 // soon lets the dialler try at once: there is news of the peer or the network.
@@ -79,20 +78,7 @@ func (m *Mesh) chooseStanding() {
 		}
 	}
 	if len(ids) > p2p.PeersDialledMax {
-		rank := map[peer.ID]uint64{}
-		for _, id := range ids {
-			h := sha256.Sum256([]byte(m.self + id))
-			rank[id] = binary.BigEndian.Uint64(h[:])
-		}
-		slices.SortFunc(ids, func(a, b peer.ID) int {
-			switch {
-			case rank[a] < rank[b]:
-				return -1
-			case rank[a] > rank[b]:
-				return 1
-			}
-			return 0
-		})
+		slices.SortFunc(ids, func(a, b peer.ID) int { return cmp.Compare(rank(m.self, a), rank(m.self, b)) })
 		ids = ids[:p2p.PeersDialledMax]
 	}
 	for _, id := range ids {
@@ -100,12 +86,19 @@ func (m *Mesh) chooseStanding() {
 	}
 }
 
+// rank is a random number that is always the same for two peers.
+func rank(a, b peer.ID) uint64 {
+	h := sha256.Sum256([]byte(a + b))
+	return binary.BigEndian.Uint64(h[:])
+}
+
 // dialler keeps the standing connections. It also looks after what is done now
 // and then: own addresses, the book, second connections.
 func (m *Mesh) dialler() {
 	maintain := time.NewTicker(maintainEvery)
 	defer maintain.Stop()
-	looked := time.Now()
+	looked, changes := time.Now(), hostaddr.Watch()
+	defer changes.Close()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -115,10 +108,14 @@ func (m *Mesh) dialler() {
 		case <-maintain.C:
 			if time.Since(looked) >= m.cfg.tune.addrPoll {
 				looked = time.Now()
-				m.lookAround()
+				if changes.Any() || m.cfg.tune.addrs != nil {
+					m.lookAround()
+				}
 			}
-			m.lookForClones()
-			m.pruneDuplicates()
+			if len(m.end.net.Conns()) > len(m.end.net.Peers()) {
+				m.lookForClones()
+				m.pruneDuplicates()
+			}
 			m.pruneExcess(connectionsMax)
 			m.saveBook()
 		case <-timer.C:
@@ -143,25 +140,36 @@ func (m *Mesh) dialDue() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now, wait, busy := time.Now(), time.Hour, 0
+	throttled := !m.pace().chatty
+	if throttled && now.Before(m.throttle.next) {
+		return m.throttle.next.Sub(now)
+	}
+	var due []*remote
 	for _, r := range m.peers {
-		if r.dialling {
+		switch {
+		case r.dialling:
 			busy++
+		case !r.member || !(r.standing || r.wanted) || !m.gate.admits(r.id):
+		case r.isDirect():
+			r.wanted = false
+		case r.next.After(now):
+			wait = min(wait, r.next.Sub(now))
+		case len(r.hints)+len(m.seen[r.id]) == 0 && !m.book.knows(r.id): // news of an address calls soon
+			r.tries, r.next, r.detour.until = r.tries+1, now.Add(backoffLong), now.Add(seekTime)
+			m.wakeRelays()
+		default:
+			due = append(due, r)
 		}
 	}
-	for _, r := range m.peers {
-		if !r.member || r.dialling || !(r.standing || r.wanted) || !m.gate.admits(r.id) {
-			continue
+	// The dead must not hold up the others. The end of a dial wakes the dialler for the rest.
+	slices.SortStableFunc(due, func(a, b *remote) int { return min(a.tries, 1) - min(b.tries, 1) })
+	m.untried = throttled && len(due) > 1 && due[1].tries == 0
+	for _, r := range due[:min(len(due), diallingMax-busy)] {
+		r.dialling = m.spawnLocked(r.dialOnce)
+		if throttled {
+			m.throttle.began(now)
+			return m.throttle.next.Sub(now)
 		}
-		if r.isDirect() {
-			r.wanted = false
-			continue
-		}
-		if d := r.next.Sub(now); d > 0 {
-			wait = min(wait, d)
-		} else if busy < diallingMax {
-			busy++
-			r.dialling = m.spawnLocked(r.dialOnce)
-		} // else the end of a dial wakes the dialler
 	}
 	return wait
 }
@@ -172,18 +180,22 @@ func (r *remote) dialOnce() {
 	m.mu.Lock()
 	tries := r.tries
 	m.mu.Unlock()
-	timeout := dialQuick
+	timeout := m.pace().timeout
 	if tries%patientEvery == patientEvery-1 {
 		timeout = dialPatient
 	}
 	ctx, cancel := context.WithTimeout(m.ctx, timeout)
 	defer cancel()
+	began := time.Now()
 	err := r.connect(ctx)
 	if err != nil {
 		m.log.Debug("dial failed", "peer", r.name, "try", tries+1, "error", err)
 	}
 	m.mu.Lock()
 	r.dialling = false
+	if err == nil {
+		m.throttle.succeeded(time.Now(), time.Since(began))
+	}
 	if r.tries == tries { // no news meanwhile
 		r.tries++
 		r.next = time.Now().Add(backoff(r.tries, r.backoffMax()))
@@ -201,10 +213,10 @@ func (r *remote) dialOnce() {
 
 // backoffMax is the longest pause between two direct dials. Under m.mu.
 func (r *remote) backoffMax() time.Duration {
-	if r.m.members > p2p.PeersDialledMax || r.isConnected() {
-		return backoffLarge
+	if r.m.gate.size() > p2p.PeersDialledMax || r.isConnected() && !r.isDirect() {
+		return backoffLong
 	}
-	return backoffSmall
+	return r.m.pace().backoff
 }
 
 // backoff doubles from backoffMin, with a jitter of a quarter either way.

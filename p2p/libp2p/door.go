@@ -24,14 +24,15 @@ import (
 const (
 	joinProtocol = protocol.ID("/holon/join/1")
 
-	strangersMax = 8                // at the door at once
+	strangersMax = 16               // served at once on one address; the others queue
 	strangerTime = 10 * time.Second // each, the handshake not counted
+	answerTime   = time.Minute      // for this node to decide, which is not the stranger's time
 )
 
 // doorLimits bound what strangers can cost.
 var doorLimits = limits{
-	conns: strangersMax, transient: strangersMax, perPeer: 2, streams: 4 * strangersMax,
-	memory: 16 << 20, perIP: strangersMax, rate: 5, burst: 4 * strangersMax,
+	served: strangersMax, conns: 4 * strangersMax, transient: 4 * strangersMax, perPeer: 2, streams: 4 * strangersMax,
+	memory: 32 << 20, perIP: 2 * strangersMax, rate: 5, burst: 8 * strangersMax,
 }
 
 // Admit decides on a join request that came through the door. The request's
@@ -47,6 +48,7 @@ type door struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // handlers
+	owed   sync.Map       // the connections whose request is being decided, or was granted
 
 	mu     sync.Mutex
 	admit  Admit
@@ -125,7 +127,7 @@ func newDoor(m *Mesh, admit Admit) (_ *door, err error) {
 	}
 	d.ctx, d.cancel = context.WithCancel(m.ctx)
 	d.end.net.Notify(&network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
-		time.AfterFunc(strangerTime, func() { c.Close() }) // closing twice does no harm
+		d.dismiss(c, strangerTime)
 	}})
 	d.end.host.SetStreamHandler(joinProtocol, d.serve)
 	var errs []error
@@ -174,6 +176,17 @@ func (d *door) close() error {
 	return err
 }
 
+// dismiss ends a connection after a while, or later if this node still owes it an answer then.
+func (d *door) dismiss(c network.Conn, after time.Duration) {
+	time.AfterFunc(after, func() {
+		if _, owed := d.owed.Load(c); owed && time.Since(c.Stat().Opened) < strangerTime+answerTime {
+			d.dismiss(c, time.Second)
+		} else {
+			c.Close() // closing twice does no harm
+		}
+	})
+}
+
 // enter counts a handler; false once closed.
 func (d *door) enter() (Admit, bool) {
 	d.mu.Lock()
@@ -193,7 +206,7 @@ func (d *door) serve(s network.Stream) {
 		return
 	}
 	defer d.wg.Done()
-	ctx, cancel := context.WithTimeout(d.ctx, strangerTime)
+	ctx, cancel := context.WithTimeout(d.ctx, strangerTime+answerTime)
 	defer cancel()
 	log := d.m.log.With("newcomer", s.Conn().RemotePeer(), "address", s.Conn().RemoteMultiaddr())
 	if err := d.converse(ctx, s, admit); err != nil {
@@ -223,9 +236,12 @@ func (d *door) converse(ctx context.Context, s network.Stream, admit Admit) erro
 	if err != nil {
 		return err
 	}
+	d.owed.Store(s.Conn(), nil)
+	defer d.owed.Delete(s.Conn())
 	grant, verdict := d.decide(ctx, s.Conn().RemotePeer(), req, admit)
 	reply := cert.JoinReply{Grant: grant}
 	if verdict != nil {
+		d.owed.Delete(s.Conn())
 		reply = cert.JoinReply{Refused: asRefusal(verdict)}
 	}
 	if b, err = reply.Encode(); err != nil {

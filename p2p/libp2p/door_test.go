@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -287,9 +288,10 @@ func strangerAtDoor(t testing.TB, door peer.AddrInfo) network.Stream {
 	return s
 }
 
-// Strangers that only hold the door cost eight places for ten seconds; an
+// Strangers that only hold the door cost their places for ten seconds, while others queue; an
 // oversize request ends the conversation.
 func TestDoorIsBounded(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	a := c.member("a")
 	c.open(a, c.grants(a))
@@ -307,42 +309,16 @@ func TestDoorIsBounded(t *testing.T) {
 	}
 	big.Conn().Close()
 
-	var wg sync.WaitGroup
-	var held, ended atomic.Int32
-	for range strangersMax + 4 {
-		wg.Go(func() {
-			end, err := newEndpoint(endpointConfig{key: newKey(t), gater: joinGate{}, limits: doorLimits})
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			defer end.close()
-			end.store.AddAddrs(info.ID, info.Addrs, addrTTL)
-			ctx, cancel := context.WithTimeout(context.Background(), p2ptest.AwaitMax)
-			defer cancel()
-			s, err := end.net.NewStream(ctx, info.ID)
-			if err == nil {
-				err = negotiate(ctx, s, joinProtocol)
-			}
-			if err != nil {
-				return
-			}
-			if _, err := readJoin(s); err != nil {
-				return
-			}
-			held.Add(1)
-			if _, err := s.Read(make([]byte, 1)); err != nil { // says nothing
-				ended.Add(1)
-			}
-		})
-	}
-	wg.Wait()
-	if held.Load() > strangersMax || held.Load() == 0 || ended.Load() != held.Load() {
-		t.Errorf("%d strangers were let in at once, %d of them ended", held.Load(), ended.Load())
+	var silent []network.Stream
+	for range strangersMax {
+		silent = append(silent, strangerAtDoor(t, *info))
 	}
 	if _, _, err := join(t, JoinConfig{Token: c.token(a)}); err != nil {
-		t.Errorf("after the siege: %v", err)
+		t.Errorf("behind the siege: %v", err)
 	}
+	until(t, a, "the strangers are sent away", func() bool {
+		return !slices.ContainsFunc(silent, func(s network.Stream) bool { return !s.Conn().IsClosed() })
+	})
 }
 
 func TestDoorSpeaksNothingElse(t *testing.T) {
@@ -357,5 +333,44 @@ func TestDoorSpeaksNothingElse(t *testing.T) {
 	}
 	if err := start(t, nil).Mesh.(*Mesh).OpenDoor(refuses(cert.NotServing)); err == nil {
 		t.Error("a node without a certificate opened a door")
+	}
+}
+
+// The first answers take longer than a stranger may stay.
+func TestNewcomersQueueAtABusyDoor(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	a := c.member("a")
+	var inside atomic.Int32
+	busy := sync.OnceFunc(func() { time.Sleep(strangerTime + time.Second) })
+	c.open(a, func(ctx context.Context, req cert.JoinRequest) (cert.JoinGrant, error) {
+		defer inside.Add(-1)
+		if n := inside.Add(1); n > strangersMax {
+			t.Errorf("%d are served at once", n)
+		}
+		busy()
+		return c.grants(a)(ctx, req)
+	})
+	var all sync.WaitGroup
+	for range 60 {
+		all.Go(func() {
+			if _, said, err := join(t, JoinConfig{Token: c.token(a), Wait: joinBusyWait}); err != nil || len(said) > 1 {
+				t.Errorf("not admitted at the first try: %v, %q", err, said)
+			}
+		})
+	}
+	all.Wait()
+}
+
+func TestAClosedPortIsNoBusyDoor(t *testing.T) {
+	c := newCluster(t)
+	a := c.open(c.member("a"), refuses(cert.NotServing))
+	token := c.token(a)
+	if err := joinInVain(t, token, 1); neverConnected(err) {
+		t.Errorf("the door answered: %v", err)
+	}
+	a.Mesh.Close()
+	if err := joinInVain(t, token, 1); !neverConnected(err) {
+		t.Errorf("nothing listens: %v", err)
 	}
 }

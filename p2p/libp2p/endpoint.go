@@ -40,9 +40,8 @@ import (
 // Connections are given up after this long without a sign of life. SWIM notices
 // sooner; this frees what is left of a connection that nobody closed.
 const (
-	idleTimeout     = 10 * time.Second
-	keepAlivePeriod = 2 * time.Second
-	acceptTimeout   = 5 * time.Second // for the handshakes of an inbound TCP connection
+	idleTimeout   = 10 * time.Second
+	acceptTimeout = 5 * time.Second // for the handshakes of an inbound TCP connection
 )
 
 // Receive windows of one stream and one connection: enough for 100 Mbit/s at
@@ -67,10 +66,12 @@ type endpoint struct {
 }
 
 type endpointConfig struct {
-	key    ed25519.PrivateKey
-	gater  connmgr.ConnectionGater
-	limits limits
-	quic   bool
+	key      ed25519.PrivateKey
+	gater    connmgr.ConnectionGater
+	limits   limits
+	quic     bool
+	dialling []swarm.Option
+	idle     func() time.Duration // of a QUIC connection that is dialled now; nil: idleTimeout
 	// certTemplate is what QUIC certificates are made from; nil for certTemplate().
 	certTemplate *x509.Certificate
 }
@@ -111,10 +112,10 @@ func newEndpoint(cfg endpointConfig) (_ *endpoint, err error) {
 	if e.rcmgr, err = cfg.limits.manager(); err != nil {
 		return nil, err
 	}
-	e.net, err = swarm.NewSwarm(self, e.store, e.bus,
+	e.net, err = swarm.NewSwarm(self, e.store, e.bus, append(cfg.dialling,
 		swarm.WithConnectionGater(cfg.gater), swarm.WithResourceManager(e.rcmgr),
 		// The detectors stop dialling UDP after some failures: a partition is full of them.
-		swarm.WithUDPBlackHoleSuccessCounter(nil), swarm.WithIPv6BlackHoleSuccessCounter(nil))
+		swarm.WithUDPBlackHoleSuccessCounter(nil), swarm.WithIPv6BlackHoleSuccessCounter(nil))...)
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +136,7 @@ func newEndpoint(cfg endpointConfig) (_ *endpoint, err error) {
 
 func (e *endpoint) addTCP(cfg endpointConfig, key crypto.PrivKey) error {
 	mux := *yamux.DefaultTransport.Config()
-	mux.KeepAliveInterval = keepAlivePeriod
+	mux.KeepAliveInterval = keepAlive(idleTimeout)
 	mux.ConnectionWriteTimeout = idleTimeout
 	mux.MaxStreamWindowSize = streamWindow
 	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: (*yamux.Transport)(&mux)}}
@@ -146,6 +147,9 @@ func (e *endpoint) addTCP(cfg endpointConfig, key crypto.PrivKey) error {
 	up, err := upgrader.New([]sec.SecureTransport{secure}, muxers, nil, e.rcmgr, cfg.gater, upgrader.WithAcceptTimeout(acceptTimeout))
 	if err != nil {
 		return err
+	}
+	if cfg.limits.served > 0 {
+		up = queueing{up, cfg.limits.served}
 	}
 	e.upgrader = up
 	transport, err := tcp.NewTCPTransport(up, e.rcmgr, nil)
@@ -168,11 +172,9 @@ func (e *endpoint) addQUIC(cfg endpointConfig, key crypto.PrivKey) error {
 	if err != nil {
 		return err
 	}
-	// Idle timeout and keep-alive hold for both ends of a connection that one of
-	// them sets, and every connection between members is dialled by a member.
 	client := e.quic.ClientConfig()
 	client.MaxIdleTimeout = idleTimeout
-	client.KeepAlivePeriod = keepAlivePeriod
+	client.KeepAlivePeriod = keepAlive(idleTimeout)
 	client.MaxStreamReceiveWindow = streamWindow
 	client.MaxConnectionReceiveWindow = connectionWindow
 	template := cfg.certTemplate
@@ -183,6 +185,9 @@ func (e *endpoint) addQUIC(cfg endpointConfig, key crypto.PrivKey) error {
 		libp2pquic.WithTLSIdentityOption(libp2ptls.WithCertTemplate(template)))
 	if err != nil {
 		return err
+	}
+	if cfg.idle != nil {
+		transport = &pacedQUIC{Transport: transport, idle: cfg.idle, config: client}
 	}
 	return e.net.AddTransport(transport)
 }

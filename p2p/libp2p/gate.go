@@ -1,6 +1,7 @@
 package libp2p
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"github.com/libp2p/go-libp2p/core/connmgr"
@@ -42,9 +43,20 @@ func (g *gate) block(blocked func(p2p.PeerID) bool) {
 		g.blocked.Store(nil)
 		return
 	}
-	f := func(id peer.ID) bool { return blocked(p2pID(id)) }
+	var names sync.Map // of members: spelling out an ID costs more than all else that asks the gate
+	f := func(id peer.ID) bool {
+		name, ok := names.Load(id)
+		if !ok {
+			if name = p2pID(id); g.isMember(id) {
+				names.Store(id, name)
+			}
+		}
+		return blocked(name.(p2p.PeerID))
+	}
 	g.blocked.Store(&f)
 }
+
+func (g *gate) size() int { return len(*g.members.Load()) }
 
 func (g *gate) isMember(id peer.ID) bool {
 	_, ok := (*g.members.Load())[id]

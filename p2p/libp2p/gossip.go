@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"time"
 
 	pubsub "github.com/libp2p/go-libp2p-pubsub"
 	pb "github.com/libp2p/go-libp2p-pubsub/pb"
@@ -92,8 +91,8 @@ func newGossip(m *Mesh) (*gossip, error) {
 func gossipParams() pubsub.GossipSubParams {
 	p := pubsub.DefaultGossipSubParams()
 	p.D, p.Dlo, p.Dhi, p.Dout = 12, 2, 64, 0
-	p.HeartbeatInterval = 300 * time.Millisecond
-	p.HistoryLength, p.HistoryGossip = 40, 20
+	p.HeartbeatInitialDelay, p.HeartbeatInterval = 0, maintainEvery // so that the mesh wakes once for both
+	p.HistoryLength, p.HistoryGossip = 12, 6
 	p.Connectors = 1 // peer exchange is off
 	return p
 }

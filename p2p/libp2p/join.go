@@ -1,10 +1,12 @@
 package libp2p
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/control"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 
 	"holon/p2p/cert"
@@ -21,11 +24,12 @@ import (
 
 const (
 	joinWait      = 20 * time.Second // for a door that opens or is found
+	joinBusyWait  = 5 * time.Minute  // for one that is there but slow to answer
 	joinAgain     = 2 * time.Second  // between rounds
 	joinAtOnce    = 4                // doors looked at together; only one hears the secret at a time
 	joinDoorsMax  = 64               // remembered: anybody on the LAN can announce one
 	joinAddrsMax  = 16               // of one door
-	joinDialLimit = 5 * time.Second
+	joinQueueTime = time.Minute      // in the queue of a door; one that cannot be reached is given up after 5 s
 )
 
 // JoinConfig says how a newcomer asks for membership.
@@ -36,7 +40,8 @@ type JoinConfig struct {
 	NoIntroduce bool               // the newcomer will not introduce others
 	MDNS        bool               // look for doors on the LAN too: token addresses may be stale
 	Agent       string             // holon version, for the member's log
-	// Wait is how long to go on while nobody grants or finally refuses; 0 is 20 s.
+	// Wait is how long to go on while nobody grants or finally refuses; 0 is 20 s, and up to
+	// five minutes with a member that is there but busy.
 	Wait time.Duration
 }
 
@@ -91,10 +96,8 @@ func Join(ctx context.Context, cfg JoinConfig, progress func(string)) (cert.Join
 	if !cert.ValidName(cfg.Name) {
 		return cert.JoinGrant{}, fmt.Errorf("join: node name %q is not a DNS label: choose one with `holon up --name`", cfg.Name)
 	}
-	if cfg.Wait == 0 {
-		cfg.Wait = joinWait
-	}
-	end, err := newEndpoint(endpointConfig{key: cfg.Key, gater: joinGate{}, limits: doorLimits})
+	patience := []swarm.Option{swarm.WithDialTimeout(joinQueueTime), swarm.WithDialTimeoutLocal(joinQueueTime)}
+	end, err := newEndpoint(endpointConfig{key: cfg.Key, gater: joinGate{}, limits: doorLimits, dialling: patience})
 	if err != nil {
 		return cert.JoinGrant{}, fmt.Errorf("join: %w", err)
 	}
@@ -139,6 +142,7 @@ type joiner struct {
 type knownDoor struct {
 	addrs []ma.Multiaddr
 	busy  bool
+	slow  bool // it took the last connection and ran out of time
 	next  time.Time
 	err   error // of the last try
 }
@@ -184,17 +188,23 @@ func (j *joiner) poke() {
 
 // run tries doors until one grants, one refuses finally, or time is up.
 func (j *joiner) run(ctx context.Context) (cert.JoinGrant, error) {
-	up := time.NewTimer(j.cfg.Wait)
+	began := time.Now()
+	up := time.NewTimer(cmp.Or(j.cfg.Wait, joinWait))
 	defer up.Stop()
 	again := time.NewTicker(joinAgain / 4)
 	defer again.Stop()
-	for {
-		grant, final := j.tryDoors(ctx)
+	for late := false; ; {
+		j.tryDoors(ctx, late)
+		j.mu.Lock()
+		grant, final, hope := j.grant, j.final, j.count(func(d *knownDoor) bool { return d.busy || d.slow })
+		j.mu.Unlock()
 		switch {
 		case grant != nil:
 			return *grant, nil
 		case final != nil:
 			return cert.JoinGrant{}, fmt.Errorf("join cluster %s: %w", j.cfg.Token.Cluster, final)
+		case late && (hope == 0 || j.cfg.Wait != 0 || time.Since(began) > joinBusyWait):
+			return cert.JoinGrant{}, j.failed()
 		}
 		select {
 		case <-j.news:
@@ -202,23 +212,28 @@ func (j *joiner) run(ctx context.Context) (cert.JoinGrant, error) {
 		case <-ctx.Done():
 			return cert.JoinGrant{}, errors.Join(ctx.Err(), j.failed())
 		case <-up.C:
-			return cert.JoinGrant{}, j.failed()
+			late = true
 		}
 	}
 }
 
-// tryDoors starts a try at each door that is due.
-func (j *joiner) tryDoors(ctx context.Context) (*cert.JoinGrant, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	busy := 0
+// count is under j.mu.
+func (j *joiner) count(is func(*knownDoor) bool) (n int) {
 	for _, d := range j.doors {
-		if d.busy {
-			busy++
+		if is(d) {
+			n++
 		}
 	}
+	return n
+}
+
+// tryDoors starts a try at each door that is due; when it is late, only at the slow ones.
+func (j *joiner) tryDoors(ctx context.Context, late bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	busy := j.count(func(d *knownDoor) bool { return d.busy })
 	for id, d := range j.doors {
-		if j.grant != nil || j.final != nil || d.busy || busy >= joinAtOnce || time.Now().Before(d.next) {
+		if j.grant != nil || j.final != nil || d.busy || busy >= joinAtOnce || time.Now().Before(d.next) || late && !d.slow {
 			continue
 		}
 		d.busy = true
@@ -226,19 +241,18 @@ func (j *joiner) tryDoors(ctx context.Context) (*cert.JoinGrant, error) {
 		addrs, first := slices.Clone(d.addrs), d.err == nil
 		j.wg.Go(func() { j.try(ctx, id, addrs, first) })
 	}
-	return j.grant, j.final
 }
 
 func (j *joiner) try(ctx context.Context, id peer.ID, addrs []ma.Multiaddr, first bool) {
 	if first {
 		j.say("asking %s at %v", id, addrs)
 	}
-	asking, cancel := context.WithTimeout(ctx, strangerTime)
-	defer cancel()
-	grant, err := j.ask(asking, id, addrs)
+	began := time.Now()
+	grant, err := j.ask(ctx, id, addrs)
 	j.mu.Lock()
 	d := j.doors[id]
 	d.busy, d.next = false, time.Now().Add(joinAgain)
+	d.slow = time.Since(began) >= acceptTimeout && !neverConnected(err)
 	if first || ctx.Err() == nil { // what it said last time says more than that nobody waits any more
 		d.err = err
 	}
@@ -255,11 +269,20 @@ func (j *joiner) try(ctx context.Context, id peer.ID, addrs []ma.Multiaddr, firs
 	j.poke()
 }
 
+// neverConnected reports whether no address of a door even took a TCP connection.
+func neverConnected(err error) bool {
+	dial, ok := errors.AsType[*swarm.DialError](err)
+	return ok && !slices.ContainsFunc(dial.DialErrors, func(e swarm.TransportError) bool {
+		op, ok := errors.AsType[*net.OpError](e.Cause)
+		return !ok || op.Op != "dial"
+	})
+}
+
 var errAnswered = errors.New("another member answered first")
 
 // ask speaks the join protocol with one door.
 func (j *joiner) ask(ctx context.Context, id peer.ID, addrs []ma.Multiaddr) (*cert.JoinGrant, error) {
-	dialling, done := context.WithTimeout(ctx, joinDialLimit)
+	dialling, done := context.WithTimeout(ctx, joinQueueTime)
 	defer done()
 	j.end.store.AddAddrs(id, addrs, addrTTL)
 	j.end.net.Backoff().Clear(id)
@@ -267,6 +290,8 @@ func (j *joiner) ask(ctx context.Context, id peer.ID, addrs []ma.Multiaddr) (*ce
 		return nil, unreachable(dialling, err)
 	}
 	defer func() { _ = j.end.net.ClosePeer(id) }()
+	ctx, cancel := context.WithTimeout(ctx, strangerTime+answerTime)
+	defer cancel()
 	s, err := j.end.net.NewStream(network.WithNoDial(ctx, "dialled already"), id)
 	if err != nil {
 		return nil, unreachable(ctx, err)

@@ -12,6 +12,7 @@ import (
 // the transient scope, where the gate ends them.
 type limits struct {
 	conns     int // at once
+	served    int // at once by one TCP listener, while others wait their turn; 0: nobody waits
 	transient int // connections whose peer is not known yet
 	perPeer   int // connections of one peer
 	streams   int // at once, all peers

@@ -40,6 +40,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/gologshim"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 
 	"holon/p2p"
@@ -76,6 +77,7 @@ type Config struct {
 
 // tuning are the knobs of tests; zero values are the real ones.
 type tuning struct {
+	smallMax     int               // see pace
 	certTemplate *x509.Certificate // of QUIC
 	addrPoll     time.Duration     // how often own addresses are looked at
 	addrs        func() []string   // instead of the listeners' own
@@ -92,6 +94,7 @@ type Mesh struct {
 	self   peer.ID
 	name   p2p.PeerID
 	life   life
+	began  time.Time
 	events p2p.Events
 	log    *slog.Logger
 
@@ -114,12 +117,13 @@ type Mesh struct {
 	doorway sync.Mutex // one opening or closing of the door at a time
 	door    *door      // nil while closed; guarded by mu
 
-	mu      sync.Mutex // never held across a wait or a call out
-	peers   map[peer.ID]*remote
-	members int
-	spliced int                        // circuits that this node relays
-	seen    map[peer.ID][]ma.Multiaddr // on the LAN, members or not yet; up to seenMax
-	closed  bool
+	mu       sync.Mutex // never held across a wait or a call out
+	peers    map[peer.ID]*remote
+	throttle throttle
+	untried  bool                       // members with a known address wait for their first dial
+	spliced  int                        // circuits that this node relays
+	seen     map[peer.ID][]ma.Multiaddr // on the LAN, members or not yet; up to seenMax
+	closed   bool
 }
 
 var _ p2p.Mesh = (*Mesh)(nil)
@@ -142,11 +146,9 @@ func New(ctx context.Context, cfg Config, events p2p.Events) (*Mesh, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	if cfg.tune.addrPoll == 0 {
-		cfg.tune.addrPoll = addrPoll
-	}
+	cfg.tune.addrPoll, cfg.tune.smallMax = cmp.Or(cfg.tune.addrPoll, addrPoll), cmp.Or(cfg.tune.smallMax, smallMax)
 	m := &Mesh{
-		cfg: cfg, life: newLife(), events: events, log: cfg.Logger, gate: newGate(),
+		cfg: cfg, life: newLife(), began: time.Now(), events: events, log: cfg.Logger, gate: newGate(),
 		kick: make(chan struct{}, 1), lan: make(chan struct{}, 1), reroute: make(chan struct{}, 1),
 		peers: map[peer.ID]*remote{}, seen: map[peer.ID][]ma.Multiaddr{},
 	}
@@ -159,7 +161,11 @@ func New(ctx context.Context, cfg Config, events p2p.Events) (*Mesh, error) {
 }
 
 func (m *Mesh) start() (err error) {
-	if m.end, err = newEndpoint(endpointConfig{key: m.cfg.Key, gater: m.gate, limits: meshLimits, quic: true, certTemplate: m.cfg.tune.certTemplate}); err != nil {
+	m.end, err = newEndpoint(endpointConfig{
+		key: m.cfg.Key, gater: m.gate, limits: meshLimits, quic: true, certTemplate: m.cfg.tune.certTemplate,
+		dialling: []swarm.Option{swarm.WithDialRanker(m.rankAddrs), swarm.WithDialTimeoutLocal(dialPatient)}, idle: m.idleTimeout,
+	})
+	if err != nil {
 		return err
 	}
 	m.self = m.end.net.LocalPeer()
@@ -311,14 +317,16 @@ func (m *Mesh) SetMembers(members []p2p.Member) {
 	m.gossip.retain(m.gate.isMember)
 
 	m.mu.Lock()
-	m.members = len(ids)
+	var moved []peer.ID
 	for _, id := range ids {
 		r := m.peers[id]
 		if r == nil {
 			r = newRemote(m, id)
 			m.peers[id] = r
 		}
-		r.admit(hints[id])
+		if r.admit(hints[id]) {
+			moved = append(moved, id)
+		}
 	}
 	for id, r := range m.peers {
 		if !m.gate.isMember(id) && r.member {
@@ -328,7 +336,7 @@ func (m *Mesh) SetMembers(members []p2p.Member) {
 	}
 	m.chooseStanding()
 	m.mu.Unlock()
-	for _, id := range ids {
+	for _, id := range moved {
 		m.allow(id)
 	}
 	m.wake()

@@ -24,6 +24,8 @@ import (
 )
 
 const (
+	pairDialLimit = 5 * time.Second
+
 	pairService   = "_holon-join._tcp"
 	pairAtOnce    = 8           // exchanges at the new machine
 	pairTokenWait = time.Minute // for a member that knows the code to make the token
@@ -222,7 +224,7 @@ func (s *pairSearch) result() (*Paired, error) {
 }
 
 func dialPairing(ctx context.Context, addr netip.AddrPort, code pairing.Code) (*Paired, error) {
-	conn, err := (&net.Dialer{Timeout: joinDialLimit}).DialContext(ctx, "tcp", addr.String())
+	conn, err := (&net.Dialer{Timeout: pairDialLimit}).DialContext(ctx, "tcp", addr.String())
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package libp2p
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -13,10 +14,13 @@ import (
 // They offer those that are their own neighbours, and it dials a circuit (circuit.go) through one of
 // them. Both lists are sent only when they change, and nobody offers a dead member: so that costs no
 // attempts. Older versions skip these notes and send none; they are neither asked nor offered.
+// The answer includes the address records of the sought members. A large mesh learns addresses only
+// in this way, and asks a few neighbours at a time.
 
 const (
-	seekTime     = time.Minute // after a failed dial; longer than the time between two dials
-	notePeersMax = 256         // in each list of a note
+	seekTime     = time.Minute     // after a failed dial; longer than the time between two dials
+	askedTime    = 2 * time.Second // until a large mesh asks one other neighbour
+	notePeersMax = 256             // in each list of a note
 )
 
 // relayNote is what a node tells one neighbour. It replaces the one before.
@@ -61,6 +65,22 @@ func (ns neighbours) relaysTo(target, avoid peer.ID) (relays []peer.ID) {
 	return relays
 }
 
+// toAsk picks the neighbours that are told who is sought: a few that change with the turn, and one for each member on offer.
+func (ns neighbours) toAsk(sought []peer.ID, few int, turn uint) map[peer.ID]bool {
+	if len(sought) == 0 {
+		return nil
+	}
+	ask, open := map[peer.ID]bool{}, slices.Clone(sought)
+	for i, id := range slices.Sorted(maps.Keys(ns)) {
+		before := len(open)
+		open = slices.DeleteFunc(open, func(s peer.ID) bool { return slices.Contains(ns[id].Offers, s) })
+		if int((uint(i)+turn)%uint(len(ns))) < few || len(open) < before {
+			ask[id] = true
+		}
+	}
+	return ask
+}
+
 // detour is the state of reaching a member through relays. Guarded by m.mu.
 type detour struct {
 	until    time.Time // it is sought until then
@@ -73,6 +93,11 @@ type detour struct {
 // setNote takes what a peer has said.
 func (r *remote) setNote(note *relayNote) {
 	r.m.mu.Lock()
+	for _, id := range note.Seeks {
+		if r.m.gate.isMember(id) && (r.note == nil || !slices.Contains(r.note.Seeks, id)) {
+			r.out.tell(id)
+		}
+	}
 	r.note = note
 	r.detour.tries, r.detour.next = 0, time.Time{} // it has spoken
 	r.m.mu.Unlock()
@@ -80,6 +105,9 @@ func (r *remote) setNote(note *relayNote) {
 }
 
 func (m *Mesh) wakeRelays() {
+	if !m.pace().chatty {
+		return // the next tick will do
+	}
 	select {
 	case m.reroute <- struct{}{}:
 	default:
@@ -115,20 +143,34 @@ func (m *Mesh) planRelays(tick bool) {
 		switch direct := r.isDirect(); {
 		case direct && r.note != nil:
 			near[id] = r.note
-		case !direct && m.gate.admits(id) && now.Before(r.detour.until):
+		case !direct && !m.untried && m.gate.admits(id) && now.Before(r.detour.until):
 			sought = append(sought, id)
 		}
 	}
 	slices.Sort(sought)
 	sought = sought[:min(len(sought), notePeersMax)]
+	pace := m.pace()
+	ask := near.toAsk(sought, pace.asked, uint(m.life[0])+uint(time.Since(m.began)/askedTime))
 	for id := range near {
-		m.peers[id].out.setNote(&relayNote{Seeks: sought, Offers: near.offersTo(id)})
+		out, note := m.peers[id].out, &relayNote{Offers: near.offersTo(id)}
+		if ask[id] {
+			note.Seeks = sought
+		}
+		for _, offered := range note.Offers {
+			if !slices.Contains(out.lastNote().Offers, offered) {
+				out.tell(offered)
+			}
+		}
+		out.setNote(note)
 	}
 	for _, id := range sought {
 		r := m.peers[id]
 		d := &r.detour
-		if r.isConnected() || d.dialling || now.Before(d.next) || busy >= diallingMax || (m.self > id && !tick) {
+		if r.isConnected() || d.dialling || now.Before(d.next) || busy >= pace.circuits || (m.self > id && !tick) {
 			continue
+		}
+		if !pace.chatty && r.tries < 2 {
+			continue // it may only be slow
 		}
 		if relays := near.relaysTo(id, d.relay); len(relays) > 0 {
 			relay := relays[rand.N(len(relays))] // spreads the load
@@ -148,7 +190,7 @@ func (r *remote) dialThrough(relay peer.ID) {
 	m.mu.Lock()
 	r.detour.dialling = false
 	r.detour.tries++
-	r.detour.next = time.Now().Add(backoff(r.detour.tries, backoffLarge))
+	r.detour.next = time.Now().Add(backoff(r.detour.tries, backoffLong))
 	m.mu.Unlock()
 	m.wakeRelays()
 }

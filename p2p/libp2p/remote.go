@@ -21,7 +21,7 @@ import (
 const (
 	frameProtocol = protocol.ID("/holon/frame/1")
 
-	openTimeout  = 5 * time.Second  // for a stream on a connection that stands
+	openTimeout  = 15 * time.Second // for a stream on a connection that stands
 	writeTimeout = 15 * time.Second // a peer that takes nothing for so long gets a new stream
 	reopenMin    = 50 * time.Millisecond
 	reopenMax    = time.Second
@@ -90,7 +90,6 @@ func (m *Mesh) connected(id peer.ID) {
 		}
 		return
 	}
-	r.tries = 0
 	r.arrive()
 	r.absence, r.arrive = context.WithCancel(context.Background())
 	if r.isDirect() {
@@ -126,6 +125,7 @@ func (r *remote) drop() {
 // settle reports the loss of the last connection, and lets the dialler look.
 func (r *remote) settle() {
 	r.events.Lock()
+	spoke := r.up
 	if r.up && !r.isConnected() {
 		r.up = false
 		r.m.events.Down(r.name)
@@ -134,7 +134,8 @@ func (r *remote) settle() {
 	r.events.Unlock()
 
 	r.m.mu.Lock()
-	if !r.isDirect() {
+	// A peer that has not heard of this member yet hangs up after the handshake. That is a failed dial.
+	if spoke && !r.isDirect() {
 		r.soon()
 	}
 	if gone && !r.member && r.m.peers[r.id] == r {
@@ -177,9 +178,12 @@ func (m *Mesh) queue(to p2p.PeerID, frame []byte, push func(*outbox, []byte)) {
 	push(r.out, bytes.Clone(frame))
 	if !r.isConnected() {
 		m.mu.Lock()
+		news := !r.wanted && !r.standing
 		r.wanted = true
 		m.mu.Unlock()
-		m.wake()
+		if news {
+			m.wake()
+		}
 	}
 }
 
@@ -237,13 +241,16 @@ func (r *remote) writeStream() error {
 		return context.Canceled
 	}
 	w := bufio.NewWriterSize(s, 16<<10)
-	if err := r.writeRecords(s, w, nil); err != nil {
+	var about map[peer.ID]struct{} // everybody
+	if !r.m.pace().chatty {
+		about = map[peer.ID]struct{}{r.m.self: {}}
+	}
+	if err := r.writeRecords(s, w, about); err != nil {
 		return err
 	}
-	if err := w.Flush(); err != nil {
-		return err
+	if r.m.gossipsWith(r.id) {
+		r.m.gossip.meet(r.id)
 	}
-	r.m.gossip.meet(r.id)
 	var sent *relayNote
 	for {
 		if isRelayed(s.Conn()) && r.isDirect() {
@@ -413,7 +420,7 @@ func (r *remote) readFrames(s network.Stream) error {
 // and QUIC gives up on silence only after idleTimeout: until then this node's
 // writer would speak to the dead, and the peer would hear nothing from here.
 func (r *remote) metBoot(newer network.Conn, records []addrRecord) {
-	i := slices.IndexFunc(records, func(rec addrRecord) bool { return rec.Peer == r.id.String() })
+	i := slices.IndexFunc(records, func(rec addrRecord) bool { return rec.Peer == string(r.name) })
 	if i < 0 {
 		return
 	}
@@ -437,6 +444,9 @@ func (r *remote) metBoot(newer network.Conn, records []addrRecord) {
 // passes them on.
 func (m *Mesh) learn(from peer.ID, records []addrRecord) {
 	for _, rec := range records {
+		if m.book.has(rec) {
+			continue
+		}
 		id, err := rec.verify(m.cfg.Cluster)
 		if err != nil {
 			m.log.Warn("rejected an address record", "from", from, "error", err)
@@ -453,7 +463,9 @@ func (m *Mesh) learn(from peer.ID, records []addrRecord) {
 			}
 			m.mu.Unlock()
 			m.allow(id)
-			m.tellAll(id, from)
+			if m.pace().chatty {
+				m.tellAll(id, from)
+			}
 		case overtook:
 			m.tellAll(m.self, "")
 		case known:

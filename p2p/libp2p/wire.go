@@ -2,10 +2,12 @@ package libp2p
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -21,6 +23,7 @@ const (
 	kindRelay   = 3 // body is a relayNote
 
 	compressFrom    = 1 << 10 // bytes; shorter frames are sent as they are
+	recentMax       = 8       // compressed frames that are kept, since most go to every peer
 	messageBytesMax = 1 + p2p.FrameBytesMax
 )
 
@@ -31,6 +34,10 @@ var errMessage = errors.New("malformed message on a frame stream")
 type codec struct {
 	enc *zstd.Encoder
 	dec *zstd.Decoder
+
+	mu     sync.Mutex
+	recent [recentMax]struct{ frame, short []byte } // a ring; neither is changed in place
+	next   int
 }
 
 func newCodec() (*codec, error) {
@@ -49,10 +56,27 @@ func (c *codec) close() error {
 	return c.enc.Close()
 }
 
+func (c *codec) compress(frame []byte) []byte {
+	if len(frame) > p2p.BroadcastBytesMax {
+		return c.enc.EncodeAll(frame, nil)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range &c.recent {
+		if bytes.Equal(r.frame, frame) {
+			return r.short
+		}
+	}
+	c.next = (c.next + 1) % recentMax
+	r := &c.recent[c.next]
+	r.frame, r.short = frame, c.enc.EncodeAll(frame, nil)
+	return r.short
+}
+
 // writeFrame compresses where that is shorter.
 func (c *codec) writeFrame(w io.Writer, frame []byte) error {
 	if len(frame) >= compressFrom {
-		if short := c.enc.EncodeAll(frame, nil); len(short) < len(frame) {
+		if short := c.compress(frame); len(short) < len(frame) {
 			return writeMessage(w, kindZstd, short)
 		}
 	}
