@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
@@ -33,8 +34,9 @@ const knownFormat = 1
 // full, only that day is worse.
 func (n *Node) remember(members []p2p.Member) {
 	text, err := json.Marshal(known{Version: knownFormat, Members: p2p.Present(members)})
-	if err == nil && len(text) <= knownMax {
-		err = WriteFile(filepath.Join(n.cfg.DataDir, KnownFile), text, 0o600)
+	path := filepath.Join(n.cfg.DataDir, KnownFile)
+	if before, _ := os.ReadFile(path); err == nil && len(text) <= knownMax && !bytes.Equal(text, before) {
+		err = WriteFile(path, text, 0o600)
 	}
 	if err != nil {
 		n.log.Warn("cannot save the list of known members", "file", KnownFile, "error", err)

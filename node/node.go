@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,11 +26,13 @@ import (
 
 // Bounds of the shell.
 const (
-	inboxMax  = 4096 // events waiting for the loop; frames beyond are dropped
-	batchMax  = 256  // events per batch
-	asksMax   = 1024 // requests waiting for their Ack
-	ordersMax = 16   // starts that the runtime works on at once, and as many stops
-	copiesMax = 2    // snapshots being written at once: each holds on to records that change meanwhile
+	inboxMax   = 4096           // events waiting for the loop, and as many of the mesh
+	framesMax  = inboxMax - 512 // frames beyond are dropped, which leaves room for word of connections
+	backlogMax = 128            // events of the mesh in one step
+	batchMax   = 256            // events per batch
+	asksMax    = 1024           // requests waiting for their Ack
+	ordersMax  = 16             // starts that the runtime works on at once, and as many stops
+	copiesMax  = 2              // snapshots being written at once: each holds on to records that change meanwhile
 
 	wakeMax = time.Second // the loop steps at least this often
 )
@@ -98,6 +101,7 @@ type Node struct {
 	core  *core.Core
 	mesh  Mesh
 	inbox chan core.Event
+	heard chan core.Event // the mesh's own inbox, so that a flood of frames holds up no request
 	asks  asks
 	disk  diskState
 	view  atomic.Pointer[core.View]
@@ -171,7 +175,7 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, log: cfg.Logger, core: c,
 		inbox: make(chan core.Event, inboxMax), idle: make(chan struct{}), commits: make(chan batch),
-		ready:  make(chan struct{}),
+		heard: make(chan core.Event, inboxMax), ready: make(chan struct{}),
 		copies: make(chan struct{}, copiesMax), toKeep: make(chan core.CopyOrder, 1), evicted: make(chan struct{}),
 	}
 	n.access = access.New(cfg.Cache, n.ClusterTime)
@@ -291,7 +295,9 @@ func (n *Node) Mesh(ctx context.Context) (Mesh, error) {
 type meshEvents Node
 
 func (m *meshEvents) Frame(from p2p.PeerID, frame []byte) {
-	m.offer(core.Received{From: from, Frame: frame})
+	if len(m.heard) < framesMax {
+		m.offer(core.Received{From: from, Frame: frame})
+	}
 }
 func (m *meshEvents) Up(peer p2p.PeerID)   { m.offer(core.PeerUp{Peer: peer}) }
 func (m *meshEvents) Down(peer p2p.PeerID) { m.offer(core.PeerDown{Peer: peer}) }
@@ -301,7 +307,7 @@ func (m *meshEvents) Cloned(at string) { m.offer(core.Cloned{At: at}) }
 
 func (m *meshEvents) offer(ev core.Event) {
 	select {
-	case m.inbox <- ev:
+	case m.heard <- ev:
 	default:
 	}
 }
@@ -335,6 +341,8 @@ func (n *Node) loop(ctx context.Context) {
 		case ev := <-n.inbox:
 			n.step(ctx, ev)
 			n.drain(ctx)
+		case ev := <-n.heard:
+			n.step(ctx, n.backlog(ev))
 		case <-timer.C:
 			n.step(ctx, core.Woke{})
 		}
@@ -367,10 +375,16 @@ func (n *Node) drain(ctx context.Context) {
 	}
 }
 
-func (n *Node) step(ctx context.Context, ev core.Event) {
-	if !n.disk.admits(ev, &n.pending) {
-		return
+// backlog is an event of the mesh with those that wait behind it.
+func (n *Node) backlog(first core.Event) core.Backlog {
+	all := core.Backlog{first}
+	for len(all) < backlogMax && len(n.heard) > 0 {
+		all = append(all, <-n.heard)
 	}
+	return slices.DeleteFunc(all, func(ev core.Event) bool { return !n.disk.admits(ev, &n.pending) })
+}
+
+func (n *Node) step(ctx context.Context, ev core.Event) {
 	ready := n.core.Step(n.now(), ev)
 	for _, e := range ready.Send {
 		if e.Early {

@@ -175,15 +175,24 @@ func (n *Node) watchKeys(ctx context.Context) {
 	started := n.now()
 	var due core.Instant // since when there is something to do
 	var quiet resealer
+	most, grew := 0, started // members alive at once, and when that last rose
 	for {
 		wait := keysEvery
 		members, names := n.keyMembers()
 		duty := n.keys.duty(members)
-		rank := scheduler.Rank(state.DerivedUID("datakeys", n.cfg.Identity.Cluster), names, n.cfg.Identity.Name)
+		rank := -1
+		if !duty.none() {
+			rank = scheduler.Rank(state.DerivedUID("datakeys", n.cfg.Identity.Cluster), names, n.cfg.Identity.Name)
+		}
+		if len(names) > most {
+			most, grew = len(names), n.now()
+		}
 		switch {
-		case duty.none() || rank < 0:
+		case rank < 0:
 			due = 0
 			n.reseal(ctx, &quiet)
+		case duty.rotate == "" && n.now() < grew+growthPatience(len(members)):
+			due = 0
 		case due == 0:
 			due, wait = n.now(), time.Millisecond
 		case n.now() < max(due, started+keysBootGrace)+core.Instant(rank)*keysRankDelay && n.waitsForOthers(duty, rank):
@@ -199,6 +208,13 @@ func (n *Node) watchKeys(ctx context.Context) {
 		case <-n.keys.changed:
 		}
 	}
+}
+
+// growthPatience is how long a large cluster must have stopped growing before keys are wrapped for its newcomers.
+// They got the keys when they joined, and each write sends everybody's wraps to everybody.
+func growthPatience(members int) time.Duration {
+	const free, each = 10, 200 * time.Millisecond
+	return time.Duration(max(members-free, 0)) * each
 }
 
 // waitsForOthers: the only member that there is waits for nobody.

@@ -42,6 +42,8 @@ var kinds = map[string]func(*Config, *Shape){
 	"pressure": func(_ *Config, s *Shape) {
 		s.Pressure, s.Policies, s.Jobs, s.Ops, s.Every, s.Calm = true, true, true, s.Ops/2, time.Second, time.Minute
 	},
+	"busy":        func(c *Config, _ *Shape) { c.Busy, c.Services = 30*time.Millisecond, c.Seed%2 == 0 },
+	"large":       func(c *Config, s *Shape) { c.Nodes, c.Busy, s.Ops = c.Nodes+9, 10*time.Millisecond, s.Ops/2 },
 	"moves":       func(c *Config, _ *Shape) { c.Moves = true },
 	"moves-split": func(c *Config, s *Shape) { c.Moves, s.Odds = true, 2 },
 	"replicas":    func(_ *Config, s *Shape) { s.Replicas = true },

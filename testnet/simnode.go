@@ -39,6 +39,7 @@ type Node struct {
 	paused bool
 	// rejoining: its disk burnt, and it is being admitted again.
 	rejoining bool
+	unread    core.Backlog // see Config.Busy
 	backlog   []func()     // what came in while paused
 	boot      int          // counts boots; what was planned for an earlier one is void
 	known     []p2p.Member // who let it in
@@ -182,7 +183,7 @@ func (n *Node) start() {
 	n.w.did("start %s", n.name)
 	n.boot++
 	n.epoch++
-	n.up, n.paused, n.rejoining, n.backlog = true, false, false, nil
+	n.up, n.paused, n.rejoining, n.backlog, n.unread = true, false, false, nil, nil
 	n.askers, n.stops = map[uint64]func(core.Ack){}, map[runtime.RunID]core.Order{}
 	n.seen, n.newest, n.wakeAt = map[state.Key]*crdt.Record{}, map[state.Key]*crdt.Record{}, 0
 	n.strain.boot()
@@ -259,12 +260,27 @@ func (n *Node) deliver(from p2p.PeerID, frame []byte) {
 	if n.w.cfg.Bug == DeafSync && core.IsChunk(frame) {
 		return
 	}
-	n.guarded(n.boot, func() { n.step(core.Received{From: from, Frame: frame}) })
+	n.hear(core.Received{From: from, Frame: frame})
 }
 
-func (n *Node) peerUp(peer p2p.PeerID) { n.guarded(n.boot, func() { n.step(core.PeerUp{Peer: peer}) }) }
-func (n *Node) peerDown(peer p2p.PeerID) {
-	n.guarded(n.boot, func() { n.step(core.PeerDown{Peer: peer}) })
+func (n *Node) peerUp(peer p2p.PeerID)   { n.hear(core.PeerUp{Peer: peer}) }
+func (n *Node) peerDown(peer p2p.PeerID) { n.hear(core.PeerDown{Peer: peer}) }
+
+// hear steps an event of the mesh, or lets it wait for others if nodes are busy.
+func (n *Node) hear(ev core.Event) {
+	boot := n.boot
+	catchUp := func() {
+		all := n.unread
+		n.unread = nil
+		n.step(all)
+	}
+	n.guarded(boot, func() {
+		if n.w.cfg.Busy == 0 {
+			n.step(ev)
+		} else if n.unread = append(n.unread, ev); len(n.unread) == 1 {
+			n.w.after(n.w.cfg.Busy, func() { n.guarded(boot, catchUp) })
+		}
+	})
 }
 
 // ask hands a request to the node and remembers who waits.

@@ -20,6 +20,8 @@ type Config struct {
 	Loss, Duplicate float64
 	// DelayMax bounds the random delay of a frame; SyncMax that of a disk.
 	DelayMax, SyncMax time.Duration
+	// Busy is how long frames gather before a node takes them in one step; 0: one by one.
+	Busy time.Duration
 	// LostAfter is that of every node; 0: the preset of core.
 	LostAfter time.Duration
 	// FloorEvery is that of every node; 0: the preset of core.

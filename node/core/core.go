@@ -207,7 +207,19 @@ func (c *Core) Step(now Instant, ev Event) Ready {
 	before := c.now
 	c.now = max(now, c.now)
 	c.noticeSleep(before)
+	c.happen(ev)
+	c.settle()
+	ready := c.out
+	c.out = Ready{}
+	return ready
+}
+
+func (c *Core) happen(ev Event) {
 	switch ev := ev.(type) {
+	case Backlog:
+		for _, one := range ev {
+			c.happen(one)
+		}
 	case Received:
 		c.receive(ev.From, ev.Frame)
 	case PeerUp:
@@ -240,10 +252,6 @@ func (c *Core) Step(now Instant, ev Event) Ready {
 		c.asked(ev.ID, ev.Op)
 	case Woke:
 	}
-	c.settle()
-	ready := c.out
-	c.out = Ready{}
-	return ready
 }
 
 func (c *Core) hostChanged(h Host) {

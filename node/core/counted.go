@@ -2,7 +2,6 @@ package core
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"holon/crdt"
@@ -148,6 +147,9 @@ func (c *Core) noteHolder(peer p2p.PeerID, context *crdt.Context) {
 
 // counts reports whether more than half of those who count hold a change.
 func (c *Core) counts(m *membership) bool {
+	if most := len(m.holders) + 2; 2*most <= len(c.counted.peers) { // with this node and the member itself
+		return false
+	}
 	holders := 0
 	for peer := range c.counted.peers {
 		if peer == c.cfg.Peer || m.own && peer == m.peer || m.holders[peer] {
@@ -162,7 +164,7 @@ func (c *Core) count(m *membership) {
 	if m.since == 0 {
 		m.since = c.now
 	}
-	turn := m.since + time.Duration(slices.Index(c.liveNodes(), c.cfg.Node))*c.cfg.RankDelay
+	turn := m.since + time.Duration(c.turn())*c.spaced(c.cfg.RankDelay)
 	if c.now < turn {
 		c.wake(turn)
 		return

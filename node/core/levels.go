@@ -127,7 +127,7 @@ func (c *Core) tickLevels() {
 	if l.since == 0 {
 		l.since = c.now
 	}
-	turn := l.since + time.Duration(max(slices.Index(c.liveNodes(), c.cfg.Node), 0))*c.cfg.RankDelay
+	turn := l.since + time.Duration(c.turn())*c.spaced(c.cfg.RankDelay)
 	if c.now < turn {
 		c.wake(turn)
 		return

@@ -100,7 +100,9 @@ func (c *Core) memberChanged(change swim.Change) {
 	b.since = c.now
 	c.changed(whoIsThere)
 	if b.live != wasLive {
-		c.renameMembers()
+		if len(c.members.byPeer) > len(c.members.byName) { // else no name is contested
+			c.renameMembers()
+		}
 		if b.live || change.To == swim.Unreachable {
 			c.reachChanged(b)
 		}
@@ -140,6 +142,16 @@ func (c *Core) liveNodes() []string {
 	return names
 }
 
+// turn is this node's place among those who are there, by name.
+func (c *Core) turn() (before int) {
+	for name, b := range c.members.byName {
+		if name < c.cfg.Node && b.live && !b.Left {
+			before++
+		}
+	}
+	return before
+}
+
 // allLive reports whether every member that has not left is there.
 func (c *Core) allLive() bool {
 	for name, b := range c.members.byName {
@@ -156,7 +168,7 @@ func (c *Core) settled() bool {
 	if c.members.byPeer[c.cfg.Peer] == nil {
 		return false // its own record is missing, so most of the cluster's is
 	}
-	if c.now >= c.booted+c.cfg.BootGrace {
+	if c.now >= c.booted+c.bootGrace() {
 		return true
 	}
 	for name, b := range c.members.byName {

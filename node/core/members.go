@@ -1,6 +1,7 @@
 package core
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 
@@ -123,6 +124,9 @@ func (c *Core) reindexMember(key state.Key) {
 }
 
 func (c *Core) verifyMember(m state.Member) error {
+	if b := c.members.byPeer[p2p.PeerID(m.Peer)]; b != nil && b.Name == m.Name && bytes.Equal(b.Chain, m.Chain) {
+		return nil
+	}
 	chain, err := cert.DecodeChain(m.Chain)
 	if err != nil {
 		return err

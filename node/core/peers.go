@@ -2,6 +2,7 @@ package core
 
 import (
 	"slices"
+	"time"
 
 	"holon/p2p"
 )
@@ -84,4 +85,21 @@ func (m *members) address(frames [][]byte) []Envelope {
 		}
 	}
 	return sent
+}
+
+// size is about how many members there are, in reach or not.
+func (c *Core) size() int { return len(c.counted.peers) + len(c.counted.waiting) }
+
+// spaced stretches a pause that keeps members from telling everybody the same thing, or too much. What that
+// costs grows with the number of pairs, and a standby that loses patience with a busy scheduler makes it busier.
+// Clusters of up to 14 keep the pause as it is.
+func (c *Core) spaced(pause time.Duration) time.Duration {
+	const pairsPerStep, stepsMax = 100, 50
+	return pause * time.Duration(min(max(c.size()*c.size()/pairsPerStep, 1), stepsMax))
+}
+
+// bootGrace is longer where a booting node has more members to connect to.
+func (c *Core) bootGrace() time.Duration {
+	const membersPerStep = 25
+	return c.cfg.BootGrace * time.Duration(1+c.size()/membersPerStep)
 }

@@ -29,6 +29,9 @@ type (
 	// PeerUp and PeerDown report a connection gained and lost: hints.
 	PeerUp   struct{ Peer p2p.PeerID }
 	PeerDown struct{ Peer p2p.PeerID }
+	// Backlog is several events of the mesh that have waited for a busy node. What follows from them is
+	// worked out once, so a node does less per frame the further it falls behind.
+	Backlog []Event
 	// Observed is everything the runtime sees of this node's pods, and the volumes that it
 	// keeps beyond them; nil: not asked.
 	Observed struct {
@@ -56,6 +59,7 @@ type (
 func (Received) event()    {}
 func (PeerUp) event()      {}
 func (PeerDown) event()    {}
+func (Backlog) event()     {}
 func (Observed) event()    {}
 func (Ordered) event()     {}
 func (Arrived) event()     {}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"slices"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -189,7 +188,7 @@ func (n neighbours) Speaks(peer p2p.PeerID) bool { return n.c.members.speaks(pee
 func (n neighbours) Partners() []p2p.PeerID      { return n.c.members.partners() }
 func (n neighbours) InReach() []p2p.PeerID       { return n.c.members.reachablePeers() }
 func (n neighbours) Alone() bool                 { return len(n.c.members.byName) <= 1 }
-func (n neighbours) Turn() int                   { return slices.Index(n.c.liveNodes(), n.c.cfg.Node) }
+func (n neighbours) Turn() int                   { return n.c.turn() }
 
 func (n neighbours) Status() (epoch, seq uint64) { return n.c.status.own.Epoch, n.c.status.own.Seq }
 

@@ -208,7 +208,7 @@ func (c *Core) planOne(uid crdt.UID) {
 func (c *Core) planAgain() {
 	s := &c.sched
 	s.next = sooner(sooner(s.next, s.turn), s.alarms.next)
-	if grace := c.booted + c.cfg.BootGrace; !s.settled && c.now < grace {
+	if grace := c.booted + c.bootGrace(); !s.settled && c.now < grace {
 		s.next = sooner(s.next, grace)
 	}
 	if s.next != 0 {
@@ -249,7 +249,8 @@ func (c *Core) perform(uid crdt.UID, deeds []deed) {
 		due = undone{what: what, since: c.now}
 	}
 	rank := scheduler.Rank(uid, c.sched.booking.live, c.cfg.Node)
-	due.turn = due.since + time.Duration(rank*min(1+len(deeds)/deedsPerDelay, delaysMax))*c.cfg.RankDelay
+	forDeeds := time.Duration(min(1+len(deeds)/deedsPerDelay, delaysMax)) * c.cfg.RankDelay
+	due.turn = due.since + time.Duration(rank)*max(forDeeds, c.spaced(c.cfg.RankDelay))
 	if c.now < due.turn {
 		c.later(uid, due)
 		return

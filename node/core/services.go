@@ -266,7 +266,7 @@ func (c *Core) tellServices() {
 // informed reports whether this node has heard what runs here and on all others in reach, or has waited
 // for long enough.
 func (c *Core) informed() bool {
-	if until := c.booted + 2*c.cfg.BootGrace; c.now < until {
+	if until := c.booted + 2*c.bootGrace(); c.now < until {
 		c.wake(until)
 		for name := range c.members.byName {
 			if name != c.cfg.Node && c.live(name) && !c.status.fresh[name] {
@@ -332,7 +332,7 @@ func (c *Core) tickAllocations() {
 	if len(a.Due) == 0 || !c.settled() {
 		return
 	}
-	turn := Instant(max(slices.Index(c.liveNodes(), c.cfg.Node), 0)) * c.cfg.RankDelay
+	turn := Instant(c.turn()) * c.spaced(c.cfg.RankDelay)
 	for _, key := range sortedKeys(a.Due) {
 		s := c.index.services.of(key)
 		if s == nil {

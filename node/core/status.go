@@ -239,7 +239,7 @@ func (c *Core) publishStatus() {
 	}
 	due := s.sent + statusEvery
 	if c.todo.has(toTell) {
-		due = min(due, s.sent+statusSoon)
+		due = min(due, s.sent+c.spaced(statusSoon))
 	}
 	if c.now < due && s.own.Seq > 0 {
 		c.wake(due)

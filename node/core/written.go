@@ -2,7 +2,6 @@ package core
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"holon/crdt"
@@ -118,7 +117,7 @@ func (c *Core) speaksFor(claim *state.Claim) bool {
 	if claim.Node != "" && c.live(claim.Node) {
 		return claim.Node == c.cfg.Node
 	}
-	return slices.Index(c.liveNodes(), c.cfg.Node) == 0
+	return c.turn() == 0
 }
 
 // noteTaken writes down which claims have their data here, in the volumes that it is in: they stay

@@ -34,11 +34,12 @@ type syncer struct {
 	waiting []p2p.PeerID           // peers that have something, in order of arrival
 	pause   map[p2p.PeerID]Instant // peers not to be pulled from before
 	nextID  uint64
-	digest  Instant // when the next digest is due
-	turn    int     // whose turn it is
-	noise   uint64  // see apart
-	gapAt   Instant // when a gap in the context was noticed first
-	offer   bool    // say at once that there is something new
+	digest  Instant    // when the next digest is due
+	turn    int        // whose turn it is
+	partner p2p.PeerID // any one
+	noise   uint64     // see apart
+	gapAt   Instant    // when a gap in the context was noticed first
+	offer   bool       // say at once that there is something new
 	// done counts since boot how often all that a peer has was known: see meet.
 	done int
 	held *held // a stale path that would drop too much
@@ -255,16 +256,20 @@ func (r *Replica) tickSync() {
 	for _, peer := range slices.Sorted(maps.Keys(s.pulls)) {
 		r.retryPull(peer, s.pulls[peer])
 	}
-	peers := r.peers.Partners()
 	if s.gapAt != 0 && r.now >= s.gapAt+gapPatience {
 		s.gapAt = 0
 		if r.store.context.HasGaps() {
 			s.digest = r.now
 		}
 	}
+	var peers []p2p.PeerID
+	if s.offer || r.now >= s.digest || !r.peers.Speaks(s.partner) { // listing them at every step is dear in a large cluster
+		if peers = r.peers.Partners(); len(peers) == 0 {
+			return
+		}
+		s.partner = peers[0]
+	}
 	switch {
-	case len(peers) == 0:
-		return
 	case s.offer:
 		s.offer = false
 		for _, peer := range peers {
