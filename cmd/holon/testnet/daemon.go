@@ -35,6 +35,9 @@ func (t *testnet) daemonArgs(n *node, token string) []string {
 		"--service-listen", t.servicesOf(n).String(),
 		"--testnet-control",
 	}
+	if t.crowded() {
+		args = append(args, "--service-path", "proxy") // every packet of the machine would pass every node's nftables
+	}
 	if t.state.Podman != "" {
 		args = append(args, "--podman-url", t.state.Podman)
 	}
@@ -66,7 +69,7 @@ func (t *testnet) launch(ctx context.Context, n *node, token string) (context.Co
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Dir = t.nodeDir(n)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if err := cmd.Start(); err != nil {
+	if err := t.startDaemon(cmd); err != nil {
 		return nil, nodeError{n, err}
 	}
 	n.Process, err = local.FindProcess(cmd.Process.Pid)

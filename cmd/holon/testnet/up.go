@@ -6,18 +6,21 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
 	"holon/node/api"
 )
+
+// timeoutPerPair is generous for one node to meet another on a slow machine.
+const timeoutPerPair = 50 * time.Millisecond
 
 // upOptions are the flags of `testnet up`.
 type upOptions struct {
@@ -39,6 +42,9 @@ func (t *commands) upCommand() *cobra.Command {
 			if err := o.check(); err != nil {
 				return err
 			}
+			if !cmd.Flags().Changed("timeout") {
+				o.timeout = max(o.timeout, time.Duration(o.nodes*o.nodes)*timeoutPerPair)
+			}
 			return t.up(cmd.Context(), o)
 		},
 	}
@@ -47,7 +53,7 @@ func (t *commands) upCommand() *cobra.Command {
 	f.StringVar(&o.runtime, "runtime", "auto", "container runtime: podman, process (plain host processes) or auto, which uses podman "+
 		"if it works here")
 	f.StringVar(&o.podman, "podman", "", "URL of a Podman service to use, such as unix:///run/podman/podman.sock (default: a private one)")
-	f.DurationVar(&o.timeout, "timeout", 90*time.Second, "give up if the nodes are not Ready after this time")
+	f.DurationVar(&o.timeout, "timeout", 90*time.Second, "give up if the nodes are not Ready after this time; longer by default above 42 nodes")
 	runtimes := cobra.FixedCompletions([]string{"auto", "podman", "process"}, cobra.ShellCompDirectiveNoFileComp)
 	_ = c.RegisterFlagCompletionFunc("runtime", runtimes)
 	return c
@@ -181,31 +187,30 @@ func (t *testnet) bringUp(ctx context.Context, o upOptions) error {
 	if err := t.save(); err != nil {
 		return err
 	}
-	// The first failure ends all waiting.
-	all, ctx := errgroup.WithContext(ctx)
-	err := t.launchAll(ctx, all, progress)
-	if err != nil {
-		cancel()
-	}
-	if waitErr := all.Wait(); err == nil {
-		err = waitErr
-	}
-	if err != nil {
+	if err := t.launchAll(ctx, progress); err != nil {
 		return err
 	}
 	return t.writeKubeconfig()
 }
 
 // launchAll starts the first node, which creates the cluster, then the others,
-// and lets all wait until each node sees all of them Ready.
-func (t *testnet) launchAll(ctx context.Context, all *errgroup.Group, progress *term.Progress) error {
-	first, rest := t.state.Nodes[0], t.state.Nodes[1:]
-	progress.Update("starting n1, which creates the cluster")
-	running, err := t.launch(ctx, first, "")
-	if err != nil {
+// and waits until each node sees all of them Ready.
+func (t *testnet) launchAll(ctx context.Context, progress *term.Progress) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	launch := func(n *node, token string) error {
+		running, err := t.launch(ctx, n, token)
+		if err == nil { // the first daemon that exits ends all waiting
+			context.AfterFunc(running, func() { fail(context.Cause(running)) })
+		}
 		return err
 	}
-	if err := t.waitReady(running, first, 1); err != nil {
+	first, rest := t.state.Nodes[0], t.state.Nodes[1:]
+	progress.Update("starting n1, which creates the cluster")
+	if err := launch(first, ""); err != nil {
+		return err
+	}
+	if err := t.waitReady(ctx, first, 1); err != nil {
 		return err
 	}
 	var view api.ClusterStatus
@@ -216,7 +221,6 @@ func (t *testnet) launchAll(ctx context.Context, all *errgroup.Group, progress *
 	if err := t.save(); err != nil {
 		return err
 	}
-	all.Go(func() error { return t.waitReady(running, first, len(t.state.Nodes)) })
 	if len(rest) == 0 {
 		return nil
 	}
@@ -225,13 +229,16 @@ func (t *testnet) launchAll(ctx context.Context, all *errgroup.Group, progress *
 		return nodeError{first, err}
 	}
 	for _, n := range rest {
-		running, err := t.launch(ctx, n, answer.Token)
-		if err != nil {
+		if err := launch(n, answer.Token); err != nil {
 			return err
 		}
-		all.Go(func() error { return t.waitReady(running, n, len(t.state.Nodes)) })
 	}
 	progress.Update("waiting until all %d nodes are Ready", len(t.state.Nodes))
+	for _, n := range slices.Concat(rest, []*node{first}) { // one watch at a time, and last of the node that is busiest
+		if err := t.waitReady(ctx, n, len(t.state.Nodes)); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

@@ -280,21 +280,11 @@ func (t *commands) downCommand() *cobra.Command {
 // tearDown ends every process and container, then removes the files. It goes on
 // after a failure, and keeps the state file then, so that it can be repeated.
 func (t *testnet) tearDown(ctx context.Context, keep bool) error {
-	var failed []error
-	for _, n := range t.state.Nodes {
-		if err := n.Process.Kill(ctx); err != nil {
-			failed = append(failed, nodeError{n, err})
-		}
-	}
-	for _, n := range t.state.Nodes {
-		if err := t.forget(ctx, n); err != nil {
-			failed = append(failed, nodeError{n, err})
-		}
+	failed := []error{t.allAtOnce(func(n *node) error { return n.Process.Kill(ctx) })}
+	failed = append(failed, t.allAtOnce(func(n *node) error {
 		n.Process = local.Process{}
-		if err := t.endNetwork(ctx, n); err != nil {
-			failed = append(failed, nodeError{n, err})
-		}
-	}
+		return errors.Join(t.forget(ctx, n), t.endNetwork(ctx, n))
+	}))
 	failed = append(failed, t.endService(ctx))
 	for _, n := range t.state.Nodes {
 		failed = append(failed, runtime.ForgetMemory(runtime.MemoryDir(local.PodmanDir(t.nodeDir(n))), ""))
