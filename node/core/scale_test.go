@@ -50,7 +50,7 @@ func newFleet(t fataler, nodes, replicas int, served bool) *fleet {
 // takeTurn waits until this node has written what the others leave undone.
 func (x *fleet) takeTurn() {
 	x.rest()
-	x.now += time.Duration(len(x.nodes)*delaysMax) * x.cfg.RankDelay
+	x.now += time.Duration(len(x.nodes)*delaysMax) * x.spaced(x.cfg.RankDelay)
 	x.rest()
 }
 
