@@ -23,6 +23,7 @@ const (
 	headStart     = 250 * time.Millisecond // the lower peer ID dials first, so that rarely both do
 	backoffMin    = 200 * time.Millisecond
 	backoffLong   = 10 * time.Second // while a relay serves, and in clusters that are not dialled whole
+	dialQuick     = 2 * time.Second
 	dialPatient   = 10 * time.Second // every patientEvery-th try, for links with a long round trip
 	patientEvery  = 4
 	maintainEvery = time.Second
@@ -178,9 +179,12 @@ func (m *Mesh) dialDue() time.Duration {
 func (r *remote) dialOnce() {
 	m := r.m
 	m.mu.Lock()
-	tries := r.tries
+	tries, usual := r.tries, dialQuick
+	if !m.pace().chatty {
+		usual = m.throttle.timeout()
+	}
 	m.mu.Unlock()
-	timeout := m.pace().timeout
+	timeout := usual
 	if tries%patientEvery == patientEvery-1 {
 		timeout = dialPatient
 	}
@@ -193,8 +197,11 @@ func (r *remote) dialOnce() {
 	}
 	m.mu.Lock()
 	r.dialling = false
-	if err == nil {
-		m.throttle.succeeded(time.Now(), time.Since(began))
+	if conns, took := m.directConns(r.id), time.Since(began); err == nil {
+		if took > usual/2 && len(conns) > 0 && isTCP(conns[0].RemoteMultiaddr()) {
+			took -= usual / 2 // a firewall that drops UDP is no overload
+		}
+		m.throttle.succeeded(time.Now(), took)
 	}
 	if r.tries == tries { // no news meanwhile
 		r.tries++

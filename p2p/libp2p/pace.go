@@ -15,7 +15,6 @@ import (
 // knows. In a large one that is cubic work, which delays handshakes until they are tried again, over
 // TCP and through relays too.
 type pace struct {
-	timeout  time.Duration // of a usual dial
 	backoff  time.Duration // longest pause between two dials
 	circuits int           // dialled at once
 	asked    int           // neighbours that are asked at a time for missing members
@@ -28,9 +27,9 @@ const smallMax = 12 // other members
 
 var (
 	smallPace = pace{
-		timeout: 2 * time.Second, backoff: time.Second, circuits: diallingMax, asked: math.MaxInt, gossips: math.MaxInt, chatty: true,
+		backoff: time.Second, circuits: diallingMax, asked: math.MaxInt, gossips: math.MaxInt, chatty: true,
 	}
-	largePace = pace{timeout: dialPatient, backoff: 2 * time.Second, circuits: 2, asked: 2, gossips: 10}
+	largePace = pace{backoff: 2 * time.Second, circuits: 4, asked: 2, gossips: 10}
 )
 
 func (m *Mesh) pace() *pace {
@@ -56,14 +55,19 @@ func (m *Mesh) rankAddrs(addrs []ma.Multiaddr) []network.AddrDelay {
 		return ranked
 	}
 	m.mu.Lock()
-	fallback := time.Second + min(m.throttle.patience(), dialPatient/2)
+	fallback := m.throttle.timeout() / 2
 	m.mu.Unlock()
 	for i, a := range ranked {
-		if _, err := a.Addr.ValueForProtocol(ma.P_TCP); err == nil && a.Delay > 0 {
+		if isTCP(a.Addr) && a.Delay > 0 {
 			ranked[i].Delay += fallback
 		}
 	}
 	return ranked
+}
+
+func isTCP(a ma.Multiaddr) bool {
+	_, err := a.ValueForProtocol(ma.P_TCP)
+	return err == nil
 }
 
 // gossipsWith picks a random graph for GossipSub, the same at both ends of a connection.
@@ -88,6 +92,9 @@ const (
 func (t *throttle) patience() time.Duration {
 	return min(max(4*cmp.Or(t.handshake, handshakeAssumed), patienceMin), dialPatient)
 }
+
+// timeout is that of a usual dial. QUIC has the first half to itself.
+func (t *throttle) timeout() time.Duration { return min(dialQuick+4*t.patience(), dialPatient) }
 
 func (t *throttle) began(now time.Time) { t.next = now.Add(t.patience()) }
 

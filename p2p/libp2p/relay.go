@@ -169,8 +169,8 @@ func (m *Mesh) planRelays(tick bool) {
 		if r.isConnected() || d.dialling || now.Before(d.next) || busy >= pace.circuits || (m.self > id && !tick) {
 			continue
 		}
-		if !pace.chatty && r.tries < 2 {
-			continue // it may only be slow
+		if !pace.chatty && r.tries == 0 {
+			continue // its new address has not been tried yet
 		}
 		if relays := near.relaysTo(id, d.relay); len(relays) > 0 {
 			relay := relays[rand.N(len(relays))] // spreads the load

@@ -375,6 +375,7 @@ func (r *remote) readFrames(s network.Stream) error {
 		return err
 	}
 	in := bufio.NewReaderSize(s, 16<<10)
+	informed := false // a peer that can ask for addresses sends a note before its first frame
 	for first := true; ; first = false {
 		kind, body, err := r.m.codec.readMessage(in)
 		if err != nil {
@@ -405,7 +406,12 @@ func (r *remote) readFrames(s network.Stream) error {
 				return err
 			}
 			r.setNote(note)
+			informed = true
 		case kindFrame:
+			if !informed {
+				informed = true
+				r.tellEverything()
+			}
 			if !r.heard(body, true) {
 				return p2p.ErrNotMember
 			}
@@ -482,5 +488,12 @@ func (m *Mesh) tellAll(about, except peer.ID) {
 		if r.writing && id != about && id != except {
 			r.out.tell(about)
 		}
+	}
+}
+
+// tellEverything sends all address records to a peer whose version cannot ask for them.
+func (r *remote) tellEverything() {
+	for id := range *r.m.gate.members.Load() {
+		r.out.tell(id)
 	}
 }
