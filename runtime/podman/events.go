@@ -9,7 +9,6 @@ import (
 
 	"github.com/containers/podman/v5/pkg/bindings/system"
 	"github.com/containers/podman/v5/pkg/domain/entities/types"
-	"holon/runtime"
 )
 
 // How long the watcher waits before it connects again.
@@ -70,10 +69,19 @@ func (r *Runtime) stream(ctx context.Context, opened func()) error {
 	}
 	opened()
 	for e := range events {
-		if labels := e.Actor.Attributes; labels[labelRun] == "" || r.cfg.owns(labels, runtime.RunID(labels[labelRun])) {
+		if r.cfg.worthListing(string(e.Action), e.Actor.Attributes) {
 			r.hint()
 			r.litter.sweep()
 		}
 	}
 	return errors.New("the event stream ended")
+}
+
+// worthListing reports whether an event calls for a new listing. The steps before a start do not: listings would slow the start
+// down, and the order that takes those steps gives a hint when it ends. An event without labels may be of any node's pod.
+func (c Config) worthListing(action string, labels map[string]string) bool {
+	if action == "create" || action == "init" {
+		return false
+	}
+	return labels[labelRun] == "" || c.owns(labels, "")
 }
