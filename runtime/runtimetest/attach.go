@@ -37,7 +37,8 @@ func testAttachOutput(h *harness) {
 			return strings.Contains(out.String(), "out\n") && strings.Contains(errOut.String(), "err\n")
 		}, func() string { return out.String() + errOut.String() })
 		if ends {
-			if code, err := h.exec(spec.ID, ": > over", runtime.ExecOptions{}); err != nil || code != 0 {
+			// The command ends the container, which may kill the command before it exits.
+			if code, err := h.exec(spec.ID, ": > over", runtime.ExecOptions{}); err != nil || code != 0 && code != 137 {
 				h.t.Fatalf("exec: code %d, error %v", code, err)
 			}
 		} else {
