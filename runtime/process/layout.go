@@ -46,7 +46,7 @@ var (
 
 // podRecord is pod.json. Volumes hold no data: it is in the volume directories.
 type podRecord struct {
-	Version int // filesVersion; 0 is 1
+	Version int // statefile.Version; 0 is 1
 	Spec    runtime.Spec
 	IP      string
 }

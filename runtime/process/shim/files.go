@@ -18,7 +18,7 @@ const PodDirEnv = "HOLON_POD_DIR"
 
 // Order is start.json: all that a shim needs to run an attempt.
 type Order struct {
-	Version     int // filesVersion; 0 is 1
+	Version     int // statefile.Version; 0 is 1
 	Argv        []string
 	Env         []string
 	SecretEnv   []string // names of variables that come on secretsFD
@@ -56,7 +56,7 @@ const (
 
 // State is state.json.
 type State struct {
-	Version    int // filesVersion; 0 is 1
+	Version    int // statefile.Version; 0 is 1
 	Phase      Phase
 	Shim       proc.ID
 	Main       proc.ID // the container's first process
