@@ -7,7 +7,7 @@ import "slices"
 const (
 	largeMin           = 10 // live nodes
 	successorsMax      = 2  // the second one is probed in place of a first that says it is slow
-	backgroundEvery    = 16 // packets, of which one repeats the table while all is calm
+	backgroundEvery    = 32 // packets, of which one repeats the table while all is calm
 	reconnectIntervals = 20 // for each step of congestion
 
 	// The estimate of the round trip moves by these fractions of its error. It rises faster than it

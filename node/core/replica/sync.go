@@ -36,6 +36,8 @@ type syncer struct {
 	nextID  uint64
 	digest  Instant    // when the next digest is due
 	turn    int        // whose turn it is
+	told    [32]byte   // the context in the last digest
+	toldAt  int        // the turn at which that was new
 	partner p2p.PeerID // any one
 	noise   uint64     // see apart
 	gapAt   Instant    // when a gap in the context was noticed first
@@ -69,6 +71,19 @@ func newSyncer(seed uint64) syncer {
 func (s *syncer) apart(d Instant) Instant {
 	s.noise = s.noise*6364136223846793005 + 1442695040888963407
 	return d*3/4 + Instant(s.noise>>33)%(d/2)
+}
+
+// stretch slows the digests of a large cluster once every peer has been sent the same context. A node that
+// misses a write is still found soon, because those that got it speed up again.
+func (s *syncer) stretch(d digestBody, peers int) Instant {
+	const peersMin, quiet = 9, 5
+	if d.Context != s.told {
+		s.told, s.toldAt = d.Context, s.turn
+	}
+	if peers < peersMin || s.turn-s.toldAt < peers {
+		return 1
+	}
+	return quiet
 }
 
 func (r *Replica) digestFor(answer bool) digestBody {
@@ -277,8 +292,9 @@ func (r *Replica) tickSync() {
 		}
 	case r.now >= s.digest:
 		s.turn++
-		r.send(peers[s.turn%len(peers)], kindDigest, r.digestFor(false))
-		s.digest = r.now + s.apart(digestEvery)
+		digest := r.digestFor(false)
+		r.send(peers[s.turn%len(peers)], kindDigest, digest)
+		s.digest = r.now + s.apart(digestEvery)*s.stretch(digest, len(peers))
 	}
 	if s.gapAt != 0 {
 		r.wake(s.gapAt + gapPatience)
