@@ -41,47 +41,42 @@ type rule struct {
 	harmless []any
 }
 
-// find looks up a path.
-func (r *rules) find(path string) (found rule, known bool) {
-	if why, is := r.refused[path]; is {
-		found = rule{handling: refused, why: why}
-	} else if why, is := r.warned[path]; is {
-		found = rule{handling: warned, why: why}
-	} else if slices.Contains(r.filled, path) {
-		found.handling = filled
-	} else if slices.Contains(r.honoured, path) {
-		found.handling = honoured
-	}
-	found.harmless = r.harmless[path]
-	return found, found.handling != 0
-}
-
-// Table holds the rules of one kind. Every command builds all tables as it starts, so they
-// share the rules of the types that they have in common instead of copying them.
-type Table []mount
-
-// mount is a type's rules at one place in a kind.
-type mount struct {
-	prefix string // empty, or a path and a dot
-	rules  *rules
-}
+// Table holds the rules of one kind by full path.
+type Table map[string]rule
 
 // at mounts rules at a path.
-func (r rules) at(path string) Table { return Table{{strings.TrimPrefix(path+".", "."), &r}} }
-
-// merged joins tables. Where they overlap, the last one counts.
-func merged(tables ...Table) Table { return slices.Concat(tables...) }
-
-// find looks up a full path.
-func (t Table) find(path string) (rule, bool) {
-	for _, m := range slices.Backward(t) {
-		if rest, below := strings.CutPrefix(path, m.prefix); below {
-			if found, known := m.rules.find(rest); known {
-				return found, true
-			}
-		}
+func (r rules) at(prefix string) Table {
+	t := make(Table, len(r.honoured)+len(r.filled)+len(r.warned)+len(r.refused))
+	add := func(path string, rule rule) {
+		rule.harmless = r.harmless[path]
+		t[strings.TrimPrefix(prefix+"."+path, ".")] = rule
 	}
-	return rule{}, false
+	for _, p := range r.honoured {
+		add(p, rule{handling: honoured})
+	}
+	for _, p := range r.filled {
+		add(p, rule{handling: filled})
+	}
+	for p, why := range r.warned {
+		add(p, rule{handling: warned, why: why})
+	}
+	for p, why := range r.refused {
+		add(p, rule{handling: refused, why: why})
+	}
+	return t
+}
+
+// merged joins tables that do not overlap. Every command builds them as it starts, so no map has to grow.
+func merged(tables ...Table) Table {
+	size := 0
+	for _, t := range tables {
+		size += len(t)
+	}
+	all := make(Table, size)
+	for _, t := range tables {
+		maps.Copy(all, t)
+	}
+	return all
 }
 
 // Review compares an object as it was sent with the table. What has no effect is said to
@@ -105,8 +100,8 @@ func (v *reviewer) children(rule string, at *field.Path, value map[string]any) {
 		if at != nil {
 			child = at.Child(name)
 		}
-		if _, known := v.table.find(path); !known {
-			if _, any := v.table.find(rule + ".*"); any {
+		if _, known := v.table[path]; !known {
+			if _, any := v.table[rule+".*"]; any {
 				path, child = rule+".*", at.Key(name)
 			}
 		}
@@ -115,7 +110,7 @@ func (v *reviewer) children(rule string, at *field.Path, value map[string]any) {
 }
 
 func (v *reviewer) value(path string, at *field.Path, value any) {
-	rule, _ := v.table.find(path)
+	rule := v.table[path]
 	// An empty struct asks for its default, unless its presence alone is the wish (secret: {}).
 	_, isStruct := value.(map[string]any)
 	if IsZero(value) && (rule.handling != refused || !isStruct) || rule.isHarmless(value) {
@@ -146,26 +141,9 @@ func (v *reviewer) value(path string, at *field.Path, value any) {
 }
 
 func (t Table) hasChildren(path string) bool {
-	path += "."
-	return slices.ContainsFunc(t, func(m mount) bool {
-		if rest, below := strings.CutPrefix(path, m.prefix); below {
-			return m.rules.hasPrefix(rest)
-		}
-		return strings.HasPrefix(m.prefix, path)
-	})
-}
-
-// hasPrefix reports whether any rule's path begins with prefix.
-func (r *rules) hasPrefix(prefix string) bool {
-	matches := func(path string) bool { return strings.HasPrefix(path, prefix) }
-	if slices.ContainsFunc(r.honoured, matches) || slices.ContainsFunc(r.filled, matches) {
-		return true
-	}
-	for _, reasons := range []map[string]string{r.warned, r.refused} {
-		for path := range reasons {
-			if matches(path) {
-				return true
-			}
+	for p := range t {
+		if strings.HasPrefix(p, path+".") {
+			return true
 		}
 	}
 	return false

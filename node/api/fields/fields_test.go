@@ -2,7 +2,6 @@ package fields
 
 import (
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -33,24 +32,12 @@ func valueOf(t *testing.T, obj runtime.Object) map[string]any {
 	return value
 }
 
-// rowsOf lists a table's rules by full path.
-func rowsOf(table Table) map[string]rule {
-	rows := map[string]rule{}
-	for _, m := range table {
-		r := m.rules
-		for _, path := range slices.Concat(r.honoured, r.filled, slices.Collect(maps.Keys(r.warned)), slices.Collect(maps.Keys(r.refused))) {
-			rows[m.prefix+path], _ = table.find(m.prefix + path)
-		}
-	}
-	return rows
-}
-
 // leaves are types that are one value to clients.
 var leaves = []string{"resource.Quantity", "intstr.IntOrString", "v1.Time", "v1.MicroTime", "v1.FieldsV1"}
 
 // unclassified walks a Go type along a table and returns the fields that the
 // table does not classify; seen collects the entries that it meets.
-func unclassified(t reflect.Type, path string, table map[string]rule, seen map[string]bool) []string {
+func unclassified(t reflect.Type, path string, table Table, seen map[string]bool) []string {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		if t.Kind() == reflect.Slice {
 			path += "[]"
@@ -90,7 +77,7 @@ func unclassified(t reflect.Type, path string, table map[string]rule, seen map[s
 }
 
 // unclassifiedKeys wants a rule for the keys that no rule names.
-func unclassifiedKeys(path string, table map[string]rule, seen map[string]bool) []string {
+func unclassifiedKeys(path string, table Table, seen map[string]bool) []string {
 	for p := range table {
 		if strings.HasPrefix(p, path+".") {
 			seen[p] = true
@@ -125,12 +112,11 @@ var fieldTables = map[string]struct {
 
 func TestEveryFieldIsClassified(t *testing.T) {
 	for name, c := range fieldTables {
-		rows := rowsOf(c.table)
 		seen := map[string]bool{}
-		if missing := unclassified(reflect.TypeOf(c.object), "", rows, seen); len(missing) > 0 {
+		if missing := unclassified(reflect.TypeOf(c.object), "", c.table, seen); len(missing) > 0 {
 			t.Errorf("%s: these fields would be dropped in silence: %s", name, strings.Join(missing, ", "))
 		}
-		for path := range rows {
+		for path := range c.table {
 			if !seen[path] {
 				t.Errorf("%s: the table names %s, which no type has", name, path)
 			}
@@ -141,13 +127,12 @@ func TestEveryFieldIsClassified(t *testing.T) {
 // A checker that misses nothing when a row is gone is no checker.
 func TestTheWalkFindsEveryMissingRow(t *testing.T) {
 	for name, c := range fieldTables {
-		rows := rowsOf(c.table)
-		for path, rule := range rows {
+		for path, rule := range c.table {
 			parent := path[:max(strings.LastIndex(path, "."), 0)]
-			if _, wild := rows[parent+".*"]; wild && !strings.HasSuffix(path, ".*") {
+			if _, wild := c.table[parent+".*"]; wild && !strings.HasSuffix(path, ".*") {
 				continue // covered by the rule for all keys
 			}
-			broken := maps.Clone(rows)
+			broken := merged(c.table)
 			delete(broken, path)
 			missing := unclassified(reflect.TypeOf(c.object), "", broken, map[string]bool{})
 			if !slices.Contains(missing, path) {
@@ -202,7 +187,7 @@ func TestNothingIsDroppedInSilence(t *testing.T) {
 	var heard words
 	errs := Pod.Review(valueOf(t, pod), heard.add)
 	said := fmt.Sprint(errs, heard)
-	for path, rule := range rowsOf(Pod) {
+	for path, rule := range Pod {
 		if rule.handling != warned && rule.handling != refused || strings.HasPrefix(path, "metadata") || strings.Contains(path, "resources.") {
 			continue
 		}

@@ -188,11 +188,11 @@ func containerTable(at string) Table {
 		warned:   map[string]string{"lifecycle.stopSignal": "not supported yet: containers are stopped with SIGTERM"},
 		harmless: map[string][]any{"lifecycle.stopSignal": {"SIGTERM"}},
 	}.at(at)}
-	for _, probe := range []string{"livenessProbe", "readinessProbe", "startupProbe"} {
-		all = append(all, rules{honoured: []string{probe}}.at(at), probeRules.at(at+"."+probe))
+	for _, probe := range []string{".livenessProbe", ".readinessProbe", ".startupProbe"} {
+		all = append(all, Table{at + probe: {handling: honoured}}, probeRules.at(at+probe))
 	}
-	for _, hook := range []string{"lifecycle.postStart", "lifecycle.preStop"} {
-		all = append(all, rules{honoured: []string{hook}}.at(at), hookRules.at(at+"."+hook))
+	for _, hook := range []string{".lifecycle.postStart", ".lifecycle.preStop"} {
+		all = append(all, Table{at + hook: {handling: honoured}}, hookRules.at(at+hook))
 	}
 	return merged(all...)
 }
@@ -205,7 +205,8 @@ var downwardRules = rules{honoured: []string{
 
 // podSpecTable is a pod's spec at a path. An init container may say that it is a sidecar.
 func podSpecTable(at string) Table {
-	inits := merged(containerTable(at+".initContainers[]"), rules{honoured: []string{"restartPolicy"}}.at(at+".initContainers[]"))
+	inits := containerTable(at + ".initContainers[]")
+	inits[at+".initContainers[].restartPolicy"] = rule{handling: honoured}
 	return merged(podSpecRules.at(at), downwardRules.at(at+".volumes[].downwardAPI.items[]"),
 		downwardRules.at(at+".volumes[].projected.sources[].downwardAPI.items[]"), affinityTable(at+".affinity"),
 		rules{honoured: selectorFields("labelSelector")}.at(at+".topologySpreadConstraints[]"), containerTable(at+".containers[]"), inits)
