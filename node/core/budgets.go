@@ -103,7 +103,9 @@ func (c *Core) slotHealth(s *state.Slot) (healthy, moving int) {
 
 // served reports whether some live node has an available run of a slot, wherever it belongs now.
 func (c *Core) served(slot state.SlotID) bool {
-	return slices.ContainsFunc(c.status.bySlot[slot], func(r placedRun) bool { return !r.status.Stopping && c.available(r.node, r.status.Run) })
+	return slices.ContainsFunc(c.status.bySlot[slot], func(r placedRun) bool {
+		return !r.status.Stopping && c.available(r.node, r.status.Run)
+	})
 }
 
 func (c *Core) deriveBudget(key state.Key) {

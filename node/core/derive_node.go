@@ -82,7 +82,9 @@ func (c *Core) deriveNode(name string) (changed bool) {
 	if c.derived.nodes[name] = now; shown && now == before {
 		return false
 	}
-	v := state.NodeView{Node: n, Status: status, Live: now.live, Labels: nodeLabels(name, n.Labels, status), Subnet: now.subnet, LostAt: now.lostAt}
+	v := state.NodeView{
+		Node: n, Status: status, Live: now.live, Labels: nodeLabels(name, n.Labels, status), Subnet: now.subnet, LostAt: now.lostAt,
+	}
 	if b != nil {
 		v.Peer, v.Unreachable = string(b.peer), "the node is "+b.state.String()
 	}

@@ -53,7 +53,8 @@ func (t *commands) upCommand() *cobra.Command {
 	f.StringVar(&o.runtime, "runtime", "auto", "container runtime: podman, process (plain host processes) or auto, which uses podman "+
 		"if it works here")
 	f.StringVar(&o.podman, "podman", "", "URL of a Podman service to use, such as unix:///run/podman/podman.sock (default: a private one)")
-	f.DurationVar(&o.timeout, "timeout", 90*time.Second, "give up if the nodes are not Ready after this time; longer by default above 42 nodes")
+	f.DurationVar(&o.timeout, "timeout", 90*time.Second,
+		"give up if the nodes are not Ready after this time; longer by default above 42 nodes")
 	runtimes := cobra.FixedCompletions([]string{"auto", "podman", "process"}, cobra.ShellCompDirectiveNoFileComp)
 	_ = c.RegisterFlagCompletionFunc("runtime", runtimes)
 	return c
