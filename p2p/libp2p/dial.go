@@ -168,7 +168,7 @@ func (m *Mesh) dialDue() time.Duration {
 	for _, r := range due[:min(len(due), diallingMax-busy)] {
 		r.dialling = m.spawnLocked(r.dialOnce)
 		if throttled {
-			m.throttle.began(now)
+			m.throttle.began(now, len(m.end.net.Peers()) == 0)
 			return m.throttle.next.Sub(now)
 		}
 	}

@@ -48,7 +48,7 @@ type door struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // handlers
-	owed   sync.Map       // the connections whose request is being decided, or was granted
+	owed   sync.Map       // the connections whose request is being answered
 
 	mu     sync.Mutex
 	admit  Admit
@@ -241,8 +241,8 @@ func (d *door) converse(ctx context.Context, s network.Stream, admit Admit) erro
 	grant, verdict := d.decide(ctx, s.Conn().RemotePeer(), req, admit)
 	reply := cert.JoinReply{Grant: grant}
 	if verdict != nil {
-		d.owed.Delete(s.Conn())
 		reply = cert.JoinReply{Refused: asRefusal(verdict)}
+		_ = s.SetDeadline(time.Now().Add(strangerTime)) // to read the refusal, however late it comes
 	}
 	if b, err = reply.Encode(); err != nil {
 		return err

@@ -8,6 +8,7 @@
 // ordered by boot and sequence), from hints, and from mDNS. A peer whose
 // addresses all changed finds the others and tells them. Two members that cannot
 // dial each other are connected through a third one (relay.go, circuit.go).
+// A large mesh does all this less eagerly (pace.go).
 //
 // # How peers speak
 //

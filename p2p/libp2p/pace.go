@@ -96,7 +96,12 @@ func (t *throttle) patience() time.Duration {
 // timeout is that of a usual dial. QUIC has the first half to itself.
 func (t *throttle) timeout() time.Duration { return min(dialQuick+4*t.patience(), dialPatient) }
 
-func (t *throttle) began(now time.Time) { t.next = now.Add(t.patience()) }
+// began hardly holds up a node that has no connection at all: behind NAT, it must find the one member that it can reach.
+func (t *throttle) began(now time.Time, alone bool) {
+	if t.next = now.Add(t.patience()); alone {
+		t.next = now.Add(patienceMin)
+	}
+}
 
 // succeeded leaves time for the streams and greetings that follow a handshake.
 func (t *throttle) succeeded(now time.Time, took time.Duration) {

@@ -15,12 +15,10 @@ import (
 // large makes a mesh of any size behave like a large one.
 func large(c *Config) { c.tune.smallMax = -1 }
 
-// All know one address at first. Two have none, and need a relay.
-func TestALargeMeshAsksForAddressesAndRelays(t *testing.T) {
-	t.Parallel()
-	open, natted := startMany(t, 5, large), startMany(t, 2, func(c *Config) { large(c); hidden(c) })
-	all := append(open[:len(open):len(open)], natted...)
-	members := p2ptest.Members(open[0])
+// meetThroughFirst makes members that know only the address of the first, and waits until all are up.
+func meetThroughFirst(t *testing.T, all []p2ptest.Fixture) {
+	t.Helper()
+	members := p2ptest.Members(all[0])
 	for _, f := range all[1:] {
 		members = append(members, p2p.Member{ID: f.ID()})
 	}
@@ -28,7 +26,21 @@ func TestALargeMeshAsksForAddressesAndRelays(t *testing.T) {
 		f.Mesh.SetMembers(members)
 	}
 	awaitAllUp(t, all...)
-	until(t, all[0], "only one pair is relayed", func() bool { return spliced(all...) == 1 })
+}
+
+func TestALargeMeshAsksForAddresses(t *testing.T) {
+	t.Parallel()
+	all := startMany(t, 5, large)
+	for _, f := range all {
+		mesh(f).end.host.RemoveStreamHandler(hopProtocol) // over a circuit, they would tell each other
+	}
+	meetThroughFirst(t, all)
+}
+
+func TestALargeMeshUsesRelays(t *testing.T) {
+	t.Parallel()
+	natted := startMany(t, 2, func(c *Config) { large(c); hidden(c) })
+	meetThroughFirst(t, append(startMany(t, 3, large), natted...))
 	sendsTo(t, natted[0], natted[1])
 }
 
@@ -60,6 +72,9 @@ func TestThrottleFollowsHandshakes(t *testing.T) {
 		pause, patience := th.next.Sub(now).Round(time.Millisecond), th.patience().Round(time.Millisecond)
 		if pause != c.pause || patience != c.patience {
 			t.Errorf("%v: pause %v, patience %v", c, pause, patience)
+		}
+		if th.began(now, true); th.next.Sub(now) != patienceMin {
+			t.Errorf("%v: a node without connections waits %v", c, th.next.Sub(now))
 		}
 	}
 }
