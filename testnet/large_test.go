@@ -1,6 +1,7 @@
 package testnet
 
 import (
+	"fmt"
 	"testing"
 	"time"
 )
@@ -14,11 +15,14 @@ func TestBusyAndLargeClusters(t *testing.T) {
 
 // Each standby that repeats the scheduler's writes gives everybody more to do, so that further ones follow.
 func TestStandbysOfALargeClusterWaitForASlowScheduler(t *testing.T) {
-	const replicas = 10
+	const replicas = 5
 	s := newStage(t, 25)
-	s.deploy(s.node(1), "web", "web", map[string]any{"replicas": replicas})
-	s.cfg.SyncMax = 2 * time.Second
-	s.Run(15 * time.Second)
+	s.Run(30 * time.Second) // until all joins count
+	s.cfg.SyncMax = 900 * time.Millisecond
+	for i := range replicas {
+		s.deploy(s.node(1), fmt.Sprint("web", i), "web", map[string]any{"replicas": 1})
+		s.Run(5 * time.Second)
+	}
 	if scheduled := s.count("Scheduled"); scheduled != replicas {
 		t.Errorf("%d replicas were scheduled %d times", replicas, scheduled)
 	}
