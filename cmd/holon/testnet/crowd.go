@@ -4,7 +4,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
-	"runtime"
+	goruntime "runtime"
 	"sync"
 	"time"
 
@@ -30,8 +30,8 @@ func (t *testnet) startDaemon(cmd *exec.Cmd) error {
 	// collect far too often. The user's own settings come later and win.
 	cmd.Env = append([]string{"GOMAXPROCS=1", "GOGC=100"}, os.Environ()...)
 
-	runtime.LockOSThread() // the child inherits the slack of this thread
-	defer runtime.UnlockOSThread()
+	goruntime.LockOSThread() // the child inherits the slack of this thread
+	defer goruntime.UnlockOSThread()
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(crowdedSlack), 0, 0, 0) // without it the nodes are only slower
 	return cmd.Start()
 }
