@@ -2,7 +2,6 @@ package core
 
 import (
 	"maps"
-	"time"
 
 	"holon/crdt"
 	"holon/crdt/state"
@@ -164,7 +163,7 @@ func (c *Core) count(m *membership) {
 	if m.since == 0 {
 		m.since = c.now
 	}
-	turn := m.since + time.Duration(c.turn())*c.spaced(c.cfg.RankDelay)
+	turn := m.since + c.turnDelay()
 	if c.now < turn {
 		c.wake(turn)
 		return

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -127,7 +126,7 @@ func (c *Core) tickLevels() {
 	if l.since == 0 {
 		l.since = c.now
 	}
-	turn := l.since + time.Duration(c.turn())*c.spaced(c.cfg.RankDelay)
+	turn := l.since + c.turnDelay()
 	if c.now < turn {
 		c.wake(turn)
 		return

@@ -152,6 +152,9 @@ func (c *Core) turn() (before int) {
 	return before
 }
 
+// turnDelay is how long this node leaves a write to those before it.
+func (c *Core) turnDelay() time.Duration { return time.Duration(c.turn()) * c.spaced(c.cfg.RankDelay) }
+
 // allLive reports whether every member that has not left is there.
 func (c *Core) allLive() bool {
 	for name, b := range c.members.byName {

@@ -332,7 +332,7 @@ func (c *Core) tickAllocations() {
 	if len(a.Due) == 0 || !c.settled() {
 		return
 	}
-	turn := Instant(c.turn()) * c.spaced(c.cfg.RankDelay)
+	turn := c.turnDelay()
 	for _, key := range sortedKeys(a.Due) {
 		s := c.index.services.of(key)
 		if s == nil {
