@@ -3,6 +3,7 @@ package crdttest
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -135,10 +136,5 @@ func describeValue(v []byte) string {
 }
 
 func sortedKeys[K comparable, V any](m map[K]V, compare func(a, b K) int) []K {
-	out := make([]K, 0, len(m))
-	for k := range m {
-		out = append(out, k)
-	}
-	slices.SortFunc(out, compare)
-	return out
+	return slices.SortedFunc(maps.Keys(m), compare)
 }
