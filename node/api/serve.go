@@ -201,6 +201,7 @@ func (s *Server) Run(ctx context.Context) error {
 	var own sync.WaitGroup
 	own.Go(func() { s.followEvents(ctx) })
 	own.Go(func() { s.access.Follow(ctx) })
+	own.Go(func() { s.config.Cache.PackHistory(ctx) })
 	failed := make(chan error, len(s.listeners))
 	for _, l := range s.listeners {
 		own.Go(func() { failed <- s.http.Serve(l) })

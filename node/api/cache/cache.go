@@ -23,8 +23,6 @@ const (
 
 	// rvBlock is how many counter values are reserved on disk at once.
 	rvBlock = 1 << 20
-	// HistoryMax is how many past changes are kept per resource for watchers that resume.
-	HistoryMax = 2000
 	// watchQueueMax is how many changes may wait for one watcher.
 	watchQueueMax = 1000
 )
@@ -314,34 +312,6 @@ func (w *writing) next() uint64 {
 	return c.rv(c.counter)
 }
 
-// ring keeps the newest changes of one resource, oldest first from head on.
-type ring struct {
-	changes []Change
-	head    int
-	lost    uint64 // resourceVersion of the newest change that is no longer kept
-}
-
-func (r *ring) add(c Change) {
-	if len(r.changes) < HistoryMax {
-		r.changes = append(r.changes, c)
-		return
-	}
-	r.lost = r.changes[r.head].Object.RV
-	r.changes[r.head] = c
-	r.head = (r.head + 1) % HistoryMax
-}
-
-func (r *ring) since(rv uint64, namespace string) []Change {
-	var out []Change
-	for i := range r.changes {
-		c := r.changes[(r.head+i)%len(r.changes)]
-		if c.Object.RV > rv && (namespace == "" || namespace == c.Object.Namespace) {
-			out = append(out, c)
-		}
-	}
-	return out
-}
-
 // Watcher receives the changes of one resource, in order, without gaps.
 type Watcher struct {
 	cache               *Cache
@@ -384,20 +354,6 @@ func (c *Cache) Watch(ctx context.Context, resource, namespace string, from uint
 	c.watchers[resource][w] = struct{}{}
 	w.stop = context.AfterFunc(ctx, w.Stop)
 	return w, nil
-}
-
-func (c *Cache) history(resource, namespace string, from uint64) ([]Change, error) {
-	if !c.issued(from) {
-		return nil, fmt.Errorf("%w: %d was not issued by this process", ErrGone, from)
-	}
-	r := c.rings[resource]
-	if r == nil {
-		return nil, nil
-	}
-	if from < r.lost {
-		return nil, fmt.Errorf("%w: %d is older than the last %d changes", ErrGone, from, HistoryMax)
-	}
-	return r.since(from, namespace), nil
 }
 
 // Issued tells whether this process has issued the resourceVersion.

@@ -1,0 +1,124 @@
+package cache
+
+import (
+	"bytes"
+	"compress/flate"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/json"
+)
+
+// packEvery is also the least age of what is packed. Most watchers resume sooner, and a busy resource's changes are dropped by then.
+const packEvery = time.Minute
+
+// PackHistory compresses old changes until ctx ends. Decoded, the history of Pods, Nodes and workloads outweighs the rest of a small node.
+func (c *Cache) PackHistory(ctx context.Context) {
+	tick := time.NewTicker(packEvery)
+	defer tick.Stop()
+	for {
+		upTo := c.RV()
+		select {
+		case <-tick.C:
+			c.pack(upTo)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// pack compresses the changes up to a resourceVersion, without holding up writers while it encodes.
+func (c *Cache) pack(upTo uint64) {
+	c.mu.Lock()
+	rings := maps.Clone(c.rings)
+	c.mu.Unlock()
+	for _, r := range rings {
+		c.mu.Lock()
+		states := r.decodedStates(upTo)
+		c.mu.Unlock()
+		if len(states) == 0 {
+			continue
+		}
+		sources := packAll(states)
+		c.mu.Lock()
+		r.replace(sources)
+		c.mu.Unlock()
+	}
+}
+
+// bulky is a Source that is, or embeds, a Decoded. Only its value is kept when it is packed.
+type bulky interface{ bulky() }
+
+func (Decoded) bulky() {}
+
+// decodedStates finds what is worth packing, by resourceVersion: the state that one change leaves is the one that the next finds.
+func (r *ring) decodedStates(upTo uint64) map[uint64]Object {
+	states := map[uint64]Object{}
+	for change := range r.all() {
+		for _, o := range []*Object{change.Prev, &change.Object} {
+			if o == nil || o.RV > upTo {
+				continue
+			}
+			if _, ok := o.Source.(bulky); ok {
+				states[o.RV] = *o
+			}
+		}
+	}
+	return states
+}
+
+func (r *ring) replace(sources map[uint64]Source) {
+	for change := range r.all() {
+		if source := sources[change.Object.RV]; source != nil {
+			change.Object.Source = source
+		}
+		if change.Prev != nil && sources[change.Prev.RV] != nil {
+			prev := *change.Prev // readers may hold the original
+			prev.Source = sources[prev.RV]
+			change.Prev = &prev
+		}
+	}
+}
+
+// packed is an object's JSON, deflated with that of a similar object as the dictionary.
+type packed struct{ dictionary, data []byte }
+
+func packAll(states map[uint64]Object) map[uint64]Source {
+	var (
+		sources    = make(map[uint64]Source, len(states))
+		dictionary []byte
+		out        bytes.Buffer
+		w          *flate.Writer
+	)
+	for rv, o := range states {
+		text, err := json.Marshal(o.Value())
+		if err != nil {
+			continue // it stays decoded, and its readers get the error
+		}
+		if w == nil {
+			dictionary = text
+			w, _ = flate.NewWriterDict(&out, flate.DefaultCompression, dictionary) // fails only for a wrong level
+		}
+		out.Reset()
+		w.Reset(&out)
+		_, _ = w.Write(text) // a Buffer takes everything
+		_ = w.Close()
+		sources[rv] = &packed{dictionary, bytes.Clone(out.Bytes())}
+	}
+	return sources
+}
+
+// Value implements Source.
+func (p *packed) Value(k Key) (value map[string]any) {
+	text, err := io.ReadAll(flate.NewReaderDict(bytes.NewReader(p.data), p.dictionary))
+	if err == nil {
+		err = json.Unmarshal(text, &value)
+	}
+	if err != nil {
+		panic(fmt.Sprintf("cache: cannot unpack %v: %v", k, err)) // these bytes never left the process
+	}
+	return value
+}

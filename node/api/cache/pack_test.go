@@ -1,0 +1,112 @@
+package cache
+
+import (
+	"fmt"
+	"math"
+	"reflect"
+	goruntime "runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+// readSince is all that a client can learn from a past resourceVersion.
+func readSince(t *testing.T, c *Cache, rv uint64) (seen []any) {
+	page, err := c.Page(Query{Resource: "things", At: rv})
+	check(t, err)
+	for _, o := range page.Objects {
+		seen = append(seen, o.Decoded())
+	}
+	w, err := c.Watch(t.Context(), "things", "", rv)
+	check(t, err)
+	defer w.Stop()
+	for _, change := range w.Start {
+		seen = append(seen, change.Type, change.Object.Decoded())
+		if change.Prev != nil {
+			seen = append(seen, change.Prev.Decoded())
+		}
+	}
+	return seen
+}
+
+func TestPackingChangesNothingForReaders(t *testing.T) {
+	data := rapid.OneOf(rapid.String().AsAny(), rapid.Int64().AsAny(),
+		rapid.SampledFrom([]any{nil, true, 0.5, int64(math.MaxInt64), []any{}, map[string]any{}, "<\u2028>"}))
+	word := rapid.SampledFrom([]string{"x", "y"})
+	rapid.Check(t, func(r *rapid.T) {
+		plain, packing := New(1, 1, nil), New(1, 1, nil)
+		versions := []uint64{plain.RV()}
+		apply := func(objects []Object, deletes []Key) {
+			check(t, plain.Apply(objects, deletes))
+			check(t, packing.Apply(objects, deletes))
+			versions = append(versions, plain.RV())
+		}
+		r.Repeat(map[string]func(*rapid.T){
+			"put": func(r *rapid.T) {
+				apply([]Object{thing("a", word.Draw(r, "name"), word.Draw(r, "uid"), data.Draw(r, "data"))}, nil)
+			},
+			"delete": func(r *rapid.T) { apply(nil, []Key{{"things", "a", word.Draw(r, "name")}}) },
+			"pack":   func(r *rapid.T) { packing.pack(rapid.SampledFrom(versions).Draw(r, "up to")) },
+			"read": func(r *rapid.T) {
+				rv := rapid.SampledFrom(versions).Draw(r, "since")
+				if got, want := readSince(t, packing, rv), readSince(t, plain, rv); !reflect.DeepEqual(got, want) {
+					r.Fatalf("got %v\nwant %v", got, want)
+				}
+			},
+		})
+	})
+}
+
+func liveHeap() int64 {
+	var m goruntime.MemStats
+	goruntime.GC()
+	goruntime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+func TestOldHistoryTakesLittleMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, empty := New(1, 1, nil), liveHeap()
+		for i := range HistoryMax * 3 / 2 {
+			var conditions []any
+			for j := range 15 {
+				conditions = append(conditions, map[string]any{"type": fmt.Sprint("condition", j), "since": int64(i)})
+			}
+			check(t, c.Apply([]Object{thing("a", fmt.Sprint(i%10), "1", conditions)}, nil))
+		}
+		go c.PackHistory(t.Context())
+		young := liveHeap() - empty
+		time.Sleep(packEvery + time.Second)
+		if old := liveHeap() - empty; old > young/5 {
+			t.Errorf("the history took %d bytes, and still takes %d", young, old)
+		}
+	})
+}
+
+func TestPackingBesideWriters(t *testing.T) {
+	c, written := New(1, 1, nil), make(chan struct{})
+	go func() {
+		defer close(written)
+		for i := range int64(2 * HistoryMax) {
+			if err := c.Apply([]Object{thing("a", "x", "1", i)}, nil); err != nil {
+				t.Error(err)
+			}
+		}
+	}()
+	for writing := true; writing; c.pack(c.RV()) {
+		select {
+		case <-written:
+			writing = false
+		default:
+		}
+	}
+	w, err := c.Watch(t.Context(), "things", "", c.RV()-HistoryMax<<rvTagBits)
+	check(t, err)
+	for i := range int64(HistoryMax) {
+		if was, is := w.Start[i].Prev.Value()["data"], w.Start[i].Object.Value()["data"]; was != HistoryMax+i-1 || is != HistoryMax+i {
+			t.Fatalf("change %d is from %v to %v", i, was, is)
+		}
+	}
+}
