@@ -8,6 +8,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/core/rollout"
+	"holon/scheduler"
 )
 
 // rollout gives slots of a workload the present template, as far as may be now.
@@ -44,6 +45,27 @@ func (c *Core) renew(w *state.Workload, s *state.Slot) error {
 		run.Revision, run.Prev = w.Revision, ""
 	}
 	return c.set(state.SlotKey(s.Namespace, s.ID), s.UID, map[string][]byte{state.SlotRun: state.EncodeRegister(run)})
+}
+
+// rename replaces the later of two pods that got the same name by chance, as only one of them could be listed or selected. That
+// usually happens before it has started. A new nonce ends all runs of a slot, so it waits for rollouts and for absent homes.
+func (c *Core) rename(w *state.Workload, slots []state.Slot) (deeds []deed) {
+	if w.OneName() || !rollout.Done(w, slots) {
+		return nil
+	}
+	taken := make(map[string]bool, len(slots))
+	for i := range slots {
+		s := &slots[i]
+		if s.Home.Node == "" || c.health(s.Home.Node) != scheduler.Serving {
+			continue
+		}
+		name := podName(w, s.ID, s.Run.Revision, state.MakeRunID(s.ID, s.Run.Revision, s.Home.Node, s.Run.Nonce))
+		if taken[name] {
+			deeds = append(deeds, c.setRun(w, s, state.Run{Revision: s.Run.Revision, Nonce: s.Run.Nonce + 1}))
+		}
+		taken[name] = true
+	}
+	return deeds
 }
 
 // idle reports whether a slot is known to serve nobody. Of a home that is out of reach, or has not

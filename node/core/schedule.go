@@ -311,6 +311,7 @@ func (c *Core) planIn(view *scheduler.View, w *state.Workload, slots []state.Slo
 		deeds = append(deeds, c.jobDeeds(w, slots, &plan)...)
 	case !w.Bare():
 		deeds = append(deeds, c.rollout(w, slots)...)
+		deeds = append(deeds, c.rename(w, slots)...)
 		deeds = append(deeds, c.forgetRevisions(w)...)
 	}
 	return plan, deeds
