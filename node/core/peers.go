@@ -103,3 +103,10 @@ func (c *Core) bootGrace() time.Duration {
 	const membersPerStep = 25
 	return c.cfg.BootGrace * time.Duration(1+c.size()/membersPerStep)
 }
+
+// heartbeat is the pause between repetitions of an unchanged status. It grows with the cluster, so that an idle node's traffic
+// does not, up to the five minutes of a kubelet.
+func (c *Core) heartbeat() time.Duration {
+	const membersPerStep, longest = 10, 5 * time.Minute
+	return min(statusAgain*time.Duration(1+c.size()/membersPerStep), longest)
+}

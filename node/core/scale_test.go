@@ -10,6 +10,8 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/clock"
+	"holon/p2p"
 	"holon/p2p/swim"
 	"holon/scheduler"
 )
@@ -194,6 +196,54 @@ func TestAPodShowsWhenItsNamesakeGoes(t *testing.T) {
 			t.Fatalf("%s shows the run %q, want %q", name, got, first.Run)
 		}
 		return
+	}
+}
+
+func TestOneOfTwoNamesakesIsReplaced(t *testing.T) {
+	const replicas = 500
+	x := newFleet(t, 3, replicas, false)
+	w, last := x.index.workloads[x.uid], x.index.slots[x.uid][replicas-1]
+	for taken := false; !taken; { // as if its pod had been deleted until a successor drew the name of another
+		last.Run.Nonce++
+		name := podName(w, last.ID, w.Revision, state.MakeRunID(last.ID, w.Revision, last.Home.Node, last.Run.Nonce))
+		other, shown := x.derived.pods[state.MakeKey(state.Pods, "default", name)]
+		taken = shown && other.face.Slot != last.ID
+	}
+	if err := x.setRun(w, &last, last.Run).do(); err != nil {
+		t.Fatal(err)
+	}
+	x.takeTurn()
+	x.report(last.Home.Node, x.homedAt(last.Home.Node))
+	x.audit()
+	if len(x.derived.pods) != replicas {
+		t.Errorf("%d pods are listed, want %d", len(x.derived.pods), replicas)
+	}
+	for _, s := range x.index.slots[x.uid] {
+		if s.ID != last.ID && s.Run.Nonce != 0 {
+			t.Errorf("the pod of slot %d was replaced too", s.ID.Index)
+		}
+	}
+}
+
+func TestALargeClusterRepeatsStatusesLessOften(t *testing.T) {
+	for nodes, want := range map[int][]int{9: {30, 30, 30}, 10: {30, 60, 60}, 120: {30, 300, 300}} {
+		x := newCrowd(t, nodes, state.Resources{Pods: 1})
+		x.counted.peers = map[p2p.PeerID]bool{}
+		for peer := range x.members.byPeer {
+			x.counted.peers[peer] = true
+		}
+		x.Step(x.now, HostChanged{Host: Host{Wall: clock.First}})
+		x.now += x.spaced(statusSoon)
+		x.rest()
+		var pauses []int
+		for last := x.status.sent; len(pauses) < len(want) && x.now-last < time.Hour; x.now += 100 * time.Millisecond {
+			if x.rest(); x.status.sent != last {
+				pauses, last = append(pauses, int((x.status.sent-last)/time.Second)), x.status.sent
+			}
+		}
+		if !slices.Equal(pauses, want) {
+			t.Errorf("%d nodes: pauses of %v s, want %v", nodes, pauses, want)
+		}
 	}
 }
 

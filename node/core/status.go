@@ -16,7 +16,7 @@ import (
 // Pace of class B.
 const (
 	statusSoon  = 50 * time.Millisecond // changes within this go out together
-	statusEvery = 30 * time.Second      // even if nothing changed
+	statusAgain = 30 * time.Second      // after a change, in case a frame was lost
 )
 
 // statuses holds class B: what each node says of itself. Only the owner writes
@@ -33,6 +33,7 @@ type statuses struct {
 	heard  map[string]bool              // nodes whose status has changed since noteRefusals
 	ripens Instant                      // when it will, because a run has been ready for long enough; 0: not
 	sent   Instant
+	repeat Instant // when it goes out again although nothing has changed
 }
 
 func newStatuses() statuses {
@@ -237,7 +238,7 @@ func (c *Core) publishStatus() {
 	if s.ripens != 0 {
 		c.wake(s.ripens)
 	}
-	due := s.sent + statusEvery
+	due := s.repeat
 	if c.todo.has(toTell) {
 		due = min(due, s.sent+c.spaced(statusSoon))
 	}
@@ -251,9 +252,14 @@ func (c *Core) publishStatus() {
 	}
 	next := c.describe()
 	next.Seq = s.own.Seq
-	if s.own.Seq > 0 && sameStatus(next, s.own) && clock.Same(next.Wall, s.own.Wall, c.now-s.sent) && c.now < s.sent+statusEvery {
+	switch {
+	case s.own.Seq == 0 || !sameStatus(next, s.own) || !clock.Same(next.Wall, s.own.Wall, c.now-s.sent):
+		s.repeat = c.now + statusAgain
+	case c.now >= s.repeat:
+		s.repeat = c.now + c.heartbeat()
+	default:
 		c.todo.take(toTell)
-		c.wake(s.sent + statusEvery)
+		c.wake(s.repeat)
 		return
 	}
 	next.Seq++
@@ -264,7 +270,7 @@ func (c *Core) publishStatus() {
 	c.touchNode(c.cfg.Node, before, next, false)
 	c.sendStatus(c.members.reachablePeers()...)
 	c.wake(c.now + time.Millisecond) // what was touched is planned and derived
-	c.wake(c.now + statusEvery)
+	c.wake(s.repeat)
 }
 
 func sameStatus(a, b *state.NodeStatus) bool {

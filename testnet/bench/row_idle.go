@@ -35,8 +35,9 @@ func idleCost(ctx context.Context, b *bench) error {
 		{members: b.scaled(10, 4), peer: "memberlist", rss: atMost("<= 45 MiB", 45), bytes: atMost("<= 1 kB/s", 1000)},
 		{members: b.scaled(30, 5), cpu: atMost("<= 0.5 %", 0.5)},
 	} {
-		// A daemon takes up to 25 s to give back the memory that its start needed.
-		ours, err := b.idle(ctx, idleSpec{"holon", c.members, b.scaled(25, 2), b.scaled(30, 3)})
+		// A daemon takes up to 25 s to give back the memory that its start needed, and repeats its first status after 30 s.
+		// The window then holds a whole number of heartbeats at each of these sizes.
+		ours, err := b.idle(ctx, idleSpec{"holon", c.members, b.scaled(40, 2), b.scaled(120, 3)})
 		if err != nil {
 			return err
 		}

@@ -85,3 +85,20 @@ func TestDigestsDriftApart(t *testing.T) {
 		t.Errorf("at most %v apart in %d rounds", apart, rounds)
 	}
 }
+
+func TestDigestsSlowDownOnlyAfterEveryPeerHasHadOne(t *testing.T) {
+	for peers, want := range map[int]int{8: 40, 9: 9, 30: 30} {
+		var s syncer
+		for write := range byte(3) {
+			quick := 0
+			for range 40 {
+				if s.turn++; s.stretch(digestBody{Context: [32]byte{write + 1}}, peers) == 1 {
+					quick++
+				}
+			}
+			if quick != want {
+				t.Errorf("%d peers: %d of 40 digests after a write are quick, want %d", peers, quick, want)
+			}
+		}
+	}
+}
