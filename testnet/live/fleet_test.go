@@ -58,7 +58,7 @@ type fleet struct {
 	logRead map[string]int // how much of each log has been searched for verdicts
 }
 
-func upFleet(t *testing.T, size int) *fleet {
+func upFleet(t *testing.T, program string, size int) *fleet {
 	t.Helper()
 	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE)
 	t.Cleanup(stop)
@@ -66,7 +66,7 @@ func upFleet(t *testing.T, size int) *fleet {
 		ctx, stop = context.WithDeadlineCause(ctx, deadline.Add(-downTime), errors.New("the -timeout of go test is near"))
 		t.Cleanup(stop)
 	}
-	f := &fleet{network: up(t, size, "process"), ctx: ctx, apis: map[string]*api{}, logRead: map[string]int{}}
+	f := &fleet{network: upWith(t, program, size, "process"), ctx: ctx, apis: map[string]*api{}, logRead: map[string]int{}}
 	for i := range size {
 		node := "n" + itoa(i+1)
 		f.nodes, f.apis[node] = append(f.nodes, node), newAPI(f.at("net", node, "holon.sock"))

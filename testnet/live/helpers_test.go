@@ -132,6 +132,12 @@ type network struct {
 // and nothing may be left of it.
 func up(t testing.TB, n int, runtime string) *network {
 	t.Helper()
+	return upWith(t, holonProgram, n, runtime)
+}
+
+// upWith is up with any version of holon. Nodes that are started later run the present one.
+func upWith(t testing.TB, program string, n int, runtime string) *network {
+	t.Helper()
 	dir, err := os.MkdirTemp("", "live")
 	if err != nil {
 		t.Fatal(err)
@@ -144,7 +150,8 @@ func up(t testing.TB, n int, runtime string) *network {
 		}
 	})
 	began := time.Now()
-	r := net.testnet("up", "--nodes", fmt.Sprint(n), "--runtime", runtime, "--timeout", max(upTime, net.extra).String())
+	r := executeWithin(t, commandTime+net.extra, "", program,
+		"testnet", "up", "--dir", net.at("net"), "--nodes", fmt.Sprint(n), "--runtime", runtime, "--timeout", max(upTime, net.extra).String())
 	if r.code != 0 {
 		t.Fatalf("testnet up: %v", r)
 	}

@@ -20,7 +20,7 @@ func TestManyNodes(t *testing.T) {
 	if err != nil || size < 2 {
 		t.Fatalf("HOLON_TEST_NODES=%s is not a number of at least 2", text)
 	}
-	f := upFleet(t, size)
+	f := upFleet(t, holonProgram, size)
 	want := sleepers{replicas: 3 * size}
 	large, small := f.nodes[:size*3/5], f.nodes[size*3/5:]
 	_, wrong := f.verdicts(nil)

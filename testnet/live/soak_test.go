@@ -39,7 +39,7 @@ func TestSoak(t *testing.T) {
 	if !inOwnNetwork(t) {
 		return
 	}
-	s := &soak{fleet: upFleet(t, soakNodes), dice: rand.New(rand.NewPCG(1, 1)), want: sleepers{replicas: soakReplicasMin}}
+	s := &soak{fleet: upFleet(t, holonProgram, soakNodes), dice: rand.New(rand.NewPCG(1, 1)), want: sleepers{replicas: soakReplicasMin}}
 	s.deploy("n1", s.want)
 	s.settle("the first replicas", side{s.nodes, s.want})
 

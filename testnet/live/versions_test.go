@@ -66,3 +66,45 @@ spec:
 		n.awaitOutput(node, "true true true", host...)
 	}
 }
+
+// A large mesh dials, gossips and probes differently from the released version. Both must get along while it is updated node by node.
+func TestALargeClusterIsUpdated(t *testing.T) {
+	if !long() {
+		t.Skip("takes minutes: set HOLON_TEST_LONG=1")
+	}
+	const size = 20
+	f := upFleet(t, releasedProgram(t), size)
+	all := side{f.nodes, sleepers{replicas: 2 * size}}
+	update := func(nodes []string) {
+		for _, node := range nodes {
+			f.do("kill", node, "--daemon-only")
+			f.do("start", node)
+		}
+		f.settle("the replicas after updating "+strings.Join(nodes, ","), all)
+	}
+	stillReleased := func(want int) {
+		versions := f.on("n1", "get", "nodes", "-o", "jsonpath={.items[*].status.nodeInfo.kubeletVersion}")
+		if strings.Count(versions, "released") != want {
+			t.Fatalf("want %d nodes of the released version: %s", want, versions)
+		}
+	}
+	f.deploy("n1", all.want)
+	f.settle("the first replicas", all)
+	update(f.nodes[:size/2])
+	stillReleased(size / 2)
+
+	f.verdicts(nil)
+	for _, away := range [][]string{f.nodes[:size/2], f.nodes[size/3 : size*2/3]} { // between the versions, then across both
+		cut := side{away, all.want}
+		all.want.version++
+		f.do("partition", strings.Join(away, ","))
+		f.deploy(f.nodes[size-1], all.want)
+		f.settle("the replicas on each side", cut, side{others(f.nodes, away...), all.want})
+		f.do("heal")
+		f.settle("the replicas after the heal", all)
+		right, wrong := f.verdicts(away)
+		t.Logf("without %v: %d true and %d false verdicts", away, right, len(wrong))
+	}
+	update(f.nodes[size/2:])
+	stillReleased(0)
+}
