@@ -197,7 +197,16 @@ test-long: needs deps build web ## the same with far more seeds, histories and c
 	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
 	go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
-	@$(MAKE) --no-print-directory test-install test-arm
+	@$(MAKE) --no-print-directory test-soak test-install test-arm
+
+NODES := 100
+SOAK  := 60m
+.PHONY: test-scale test-soak
+test-scale: needs deps build web ## NODES=100 real nodes, split and healed, and an update of twenty; needs the whole machine
+	HOLON_TEST_LONG=1 HOLON_TEST_NODES=$(NODES) go test $(GOTAGS) $(LIVE_FLAGS) -v -run 'TestManyNodes|TestALargeCluster' ./testnet/live
+
+test-soak: needs deps build web ## SOAK=60m of faults, rollouts and clients on five nodes
+	HOLON_TEST_SOAK=$(SOAK) go test $(GOTAGS) $(LIVE_FLAGS) -timeout 0 -v -run TestSoak ./testnet/live
 
 include packaging/packaging.mk
 

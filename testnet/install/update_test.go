@@ -36,7 +36,7 @@ func found(t *testing.T, install func(*machine)) (c cluster) {
 	return c
 }
 
-// released installs a version from before there were packages.
+// released installs an earlier version as a bare program, since the first ones had no packages.
 func released(commit string) func(*machine) {
 	return func(m *machine) {
 		m.give("bin/released/"+commit, "holon")
@@ -143,6 +143,12 @@ func TestUpdateFromTheFirstServices(t *testing.T) {
 	c := found(t, released("ca05d78"))
 	c[0].run(`sudo holon apply -f service.yaml; sudo holon patch service web -p '{"spec":{"trafficDistribution":"PreferSameNode"}}'`)
 	c.undisturbed(t, c.urls(30080, 80), c.upgradeThroughSplits)
+}
+
+func TestUpdateFromTheLastRelease(t *testing.T) {
+	c := found(t, released("b396120"))
+	c[0].run("sudo holon apply -f service.yaml")
+	c.undisturbed(t, c.urls(30080, 80), func() { c.install("new.deb") })
 }
 
 // The next version is this one under another name, which replaces the network process too. Two of three requests cross machines.

@@ -14,7 +14,7 @@ import (
 func TestManyNodes(t *testing.T) {
 	text := os.Getenv("HOLON_TEST_NODES")
 	if text == "" && !long() {
-		t.Skip("needs the whole machine: set HOLON_TEST_NODES=100, or run 'make test-long'")
+		t.Skip("needs the whole machine: run 'make test-scale'")
 	}
 	size, err := strconv.Atoi(cmp.Or(text, "100"))
 	if err != nil || size < 2 {

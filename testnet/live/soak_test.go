@@ -72,7 +72,7 @@ func TestSoak(t *testing.T) {
 func soakLength(t *testing.T) time.Duration {
 	text := os.Getenv("HOLON_TEST_SOAK")
 	if text == "" {
-		t.Skip("runs only on request: set HOLON_TEST_SOAK=60m")
+		t.Skip("takes an hour: run 'make test-soak'")
 	}
 	length, err := time.ParseDuration(text)
 	if err != nil || length < time.Minute {

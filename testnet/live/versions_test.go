@@ -17,7 +17,8 @@ func releasedProgram(t *testing.T) string {
 	dir := t.TempDir()
 	for _, script := range []string{
 		`git -C "$(git rev-parse --show-toplevel)" archive ` + released + ` | tar -x -C "$0"`,
-		`cd "$0" && CGO_ENABLED=0 go build -tags "remote exclude_graphdriver_btrfs containers_image_openpgp" -trimpath -ldflags "-s -w -X main.version=released" -o holon ./cmd/holon`,
+		`cd "$0" && CGO_ENABLED=0 go build -tags "remote exclude_graphdriver_btrfs containers_image_openpgp grpcnotrace" \
+			-trimpath -ldflags "-s -w -X main.version=released" -o holon ./cmd/holon`,
 	} {
 		if out, err := exec.Command("bash", "-euo", "pipefail", "-c", script, dir).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", script, err, out)
@@ -70,7 +71,7 @@ spec:
 // A large mesh dials, gossips and probes differently from the released version. Both must get along while it is updated node by node.
 func TestALargeClusterIsUpdated(t *testing.T) {
 	if !long() {
-		t.Skip("takes minutes: set HOLON_TEST_LONG=1")
+		t.Skip("takes minutes: run 'make test-scale'")
 	}
 	const size = 20
 	f := upFleet(t, releasedProgram(t), size)
