@@ -115,7 +115,7 @@ type Node struct {
 	orders    orders
 	door      sync.Mutex // held while the door is opened or closed
 	ready     chan struct{}
-	seen      sync.Mutex // serialises observations, so that a later one is newer
+	looks     *looks
 	group     sync.WaitGroup
 	stop      context.CancelCauseFunc
 	host      hostWatch
@@ -175,7 +175,7 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, log: cfg.Logger, core: c,
 		inbox: make(chan core.Event, inboxMax), idle: make(chan struct{}), commits: make(chan batch),
-		heard: make(chan core.Event, inboxMax), ready: make(chan struct{}),
+		heard: make(chan core.Event, inboxMax), ready: make(chan struct{}), looks: newLooks(),
 		copies: make(chan struct{}, copiesMax), toKeep: make(chan core.CopyOrder, 1), evicted: make(chan struct{}),
 	}
 	n.access = access.New(cfg.Cache, n.ClusterTime)

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"holon/node/core"
@@ -89,17 +90,41 @@ func asRuntimeError(o core.Order, err error) *runtime.Error {
 	return &runtime.Error{Kind: runtime.KindOf(err), Op: o.Kind.String() + " " + string(o.Run), Err: err}
 }
 
-// observe lists the runtime's pods and tells the core. Observations are taken
-// one at a time, so that a later one is never older.
+// looks takes observations one at a time, so that a later one is never older. All who wait meanwhile
+// share the next one: each lists all pods, and orders end in bursts.
+type looks struct {
+	turn  chan struct{} // held through a look; a lock would stop the virtual time of tests
+	begun atomic.Uint64
+	good  uint64 // the number of the last one that succeeded
+}
+
+func newLooks() *looks { return &looks{turn: make(chan struct{}, 1)} }
+
+// take returns after a look that began after the call. It makes one itself unless another caller's has succeeded.
+func (l *looks) take(look func() bool) {
+	before := l.begun.Load()
+	l.turn <- struct{}{}
+	defer func() { <-l.turn }()
+	if l.good > before {
+		return
+	}
+	if number := l.begun.Add(1); look() {
+		l.good = number
+	}
+}
+
+// observe tells the core what the runtime has, as of now or later.
 func (n *Node) observe(ctx context.Context) {
-	n.seen.Lock()
-	defer n.seen.Unlock()
+	n.looks.take(func() bool { return n.lookAtPods(ctx) })
+}
+
+func (n *Node) lookAtPods(ctx context.Context) (told bool) {
 	list, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	pods, err := n.listPods(list)
 	if err != nil {
 		n.host.poke() // Info says why, and the node's conditions with it
-		return
+		return false
 	}
 	volumes, err := n.cfg.Runtime.Volumes(list)
 	if err != nil {
@@ -109,7 +134,7 @@ func (n *Node) observe(ctx context.Context) {
 		volumes = []string{}
 	}
 	n.meter.notice(pods)
-	n.tell(ctx, core.Observed{Pods: pods, Volumes: volumes})
+	return n.tell(ctx, core.Observed{Pods: pods, Volumes: volumes})
 }
 
 // watchPods looks at the runtime when it hints at a change, and now and then.
