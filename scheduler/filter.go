@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"math"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -120,6 +121,31 @@ func (d *demand) shortage(n *Node) string {
 		}
 	}
 	return ""
+}
+
+// Room is how many more slots of a workload each node has the resources and ports for. It leaves out the nodes that take none
+// however empty they are, unless they have some already.
+func (v *View) Room(w *state.Workload) map[string]int {
+	d, room := v.demand(w), make(map[string]int, len(v.Nodes))
+	isolated := v.Isolated != nil && v.Isolated(w)
+	for _, n := range v.Nodes {
+		if d.shortage(n) != "" || n.Slots[w.UID] == 0 && d.unsuitable(n, isolated) != "" {
+			continue
+		}
+		free := n.Allocatable.Sub(n.Used)
+		fit := free.Pods
+		if d.requests.CPU > 0 {
+			fit = min(fit, free.CPU/d.requests.CPU)
+		}
+		if d.requests.Memory > 0 {
+			fit = min(fit, free.Memory/d.requests.Memory)
+		}
+		if len(d.portsOn(n)) > 0 {
+			fit = 1
+		}
+		room[n.Name] = int(min(fit, math.MaxInt32))
+	}
+	return room
 }
 
 func tolerates(spec *corev1.PodSpec, taint corev1.Taint) bool {

@@ -126,9 +126,22 @@ func (c *Core) waiting() (waiting []*run) {
 		}
 	}
 	slices.SortFunc(waiting, func(a, b *run) int {
-		return cmp.Or(cmp.Compare(urgency.Of(&b.template.Spec), urgency.Of(&a.template.Spec)), a.slot.Born.Compare(b.slot.Born), cmp.Compare(a.slot.ID.Index, b.slot.ID.Index), cmp.Compare(a.id, b.id))
+		order := cmp.Or(cmp.Compare(urgency.Of(&b.template.Spec), urgency.Of(&a.template.Spec)),
+			a.slot.Born.Compare(b.slot.Born), cmp.Compare(a.slot.ID.Index, b.slot.ID.Index))
+		if order != 0 {
+			return order
+		}
+		return cmp.Or(count(c.redundant(a))-count(c.redundant(b)), cmp.Compare(a.id, b.id))
 	})
 	return waiting
+}
+
+// redundant reports whether a run is of a slot's former revision, which still serves on another node. A slot that came here for
+// room to surge must not spend that room on a second old pod.
+func (c *Core) redundant(r *run) bool {
+	return r.revision == r.slot.Run.Prev && slices.ContainsFunc(c.status.bySlot[r.slot.ID], func(o placedRun) bool {
+		return o.status.Revision == r.revision && o.status.Ready && c.believed(o.node)
+	})
 }
 
 // leaving reports whether a run of a slot is on its way out here.

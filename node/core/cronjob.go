@@ -99,7 +99,7 @@ func (c *Core) cronOf(op Mutate) *state.CronJob {
 // keepTime has every CronJob planned anew, and the view told, if cluster time has come,
 // gone or jumped. Until then it goes on as this node's Instant does.
 func (c *Core) keepTime() {
-	if !c.clocks.Moved() && !c.todo.has(toPlan) || !c.clocks.Keep(c.now, c.tellsTime) {
+	if !c.clocks.Moved() && !c.todo.has(toPlan) || !c.clocks.Keep(c.now, c.believed) {
 		return
 	}
 	c.changed(aView)

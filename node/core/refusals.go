@@ -52,7 +52,7 @@ func (r *refused) pause() time.Duration {
 // a node says is read when it is new, and again while something is held against it.
 func (c *Core) noteRefusals() {
 	s := &c.sched
-	due := c.status.heard
+	due, rooms := c.status.heard, rooms{}
 	for key := range s.refusals {
 		due[key.node] = true
 	}
@@ -65,7 +65,7 @@ func (c *Core) noteRefusals() {
 	for node := range due { // each has refusals of its own
 		if status := c.statusOf(node); status != nil && c.live(node) {
 			for i := range status.Runs {
-				c.noteRun(status, &status.Runs[i])
+				c.noteRun(status, &status.Runs[i], rooms)
 			}
 		}
 	}
@@ -78,7 +78,7 @@ func (c *Core) noteRefusals() {
 			continue
 		}
 		due := r.seen + r.hold()
-		if r.explained && c.roomFor(c.statusOf(key.node), key.slot, r.revision) {
+		if r.explained && c.roomFor(c.statusOf(key.node), key.slot, r.revision, rooms) {
 			due = r.seen + r.pause()
 		}
 		if c.now < due {
@@ -96,11 +96,14 @@ func (s *schedule) again(t Instant) { s.next = sooner(s.next, t) }
 // noteRun takes what a node says of one run. One that it admits is refused no
 // more; what went before is forgotten only when the run serves. A run of another
 // revision says nothing of it: the former one runs beside the one that is refused.
-func (c *Core) noteRun(s *state.NodeStatus, run *state.RunStatus) {
+func (c *Core) noteRun(s *state.NodeStatus, run *state.RunStatus, rooms rooms) {
 	key := refusal{run.Slot, s.Node}
 	r := c.sched.refusals[key]
 	if run.Refused == "" && (r == nil || r.revision != run.Revision) || c.over(run) {
 		return
+	}
+	if slot := c.index.slots[run.Slot.Workload][run.Slot.Index]; run.Refused != "" && run.Revision == slot.Run.Prev {
+		return // a new home is offered both revisions, and this refusal would hide that of the present one
 	}
 	_, before := c.refusedBy(run.Slot, s.Node)
 	defer func() {
@@ -122,7 +125,7 @@ func (c *Core) noteRun(s *state.NodeStatus, run *state.RunStatus) {
 			r.times, r.lifted, r.explained = r.times+1, false, false
 		}
 		r.reason, r.seen = run.Refused, c.now
-		r.explained = r.explained || !c.roomFor(s, run.Slot, run.Revision)
+		r.explained = r.explained || !c.roomFor(s, run.Slot, run.Revision, rooms)
 	}
 }
 
@@ -135,29 +138,45 @@ func (c *Core) over(run *state.RunStatus) bool {
 // roomFor reports whether a node, by its own word, has room and ports for a
 // revision of a slot beside all that it has not refused, and can enforce its policies. What cannot be judged
 // here counts as in the way.
-func (c *Core) roomFor(s *state.NodeStatus, slot state.SlotID, revision string) bool {
+func (c *Core) roomFor(s *state.NodeStatus, slot state.SlotID, revision string, rooms rooms) bool {
 	template := c.index.template(slot.Workload, revision)
 	if s == nil || template == nil || !s.Enforcement.Able && c.isolated(c.index.workloads[slot.Workload], slot, revision) {
 		return false
 	}
-	free, want := s.Allocatable, state.HostPorts(&template.Spec, s.HostPortsOnly)
+	in, summed := rooms[s]
+	if !summed {
+		in = c.takenBy(s)
+		rooms[s] = in
+	}
+	if in == nil {
+		return false
+	}
+	for _, p := range state.HostPorts(&template.Spec, s.HostPortsOnly) {
+		if slices.ContainsFunc(in.ports, p.Collides) {
+			return false
+		}
+	}
+	need, free := state.Requests(&template.Spec), s.Allocatable.Sub(in.used)
+	return need.CPU <= max(free.CPU, 0) && need.Memory <= max(free.Memory, 0) && need.Pods <= free.Pods
+}
+
+// rooms remembers takenBy during one pass, because a full node refuses many runs at once.
+type rooms map[*state.NodeStatus]*taken
+
+// takenBy sums up the runs that a node has not refused; nil if the template of one is not here.
+func (c *Core) takenBy(s *state.NodeStatus) *taken {
+	var in taken
 	for i := range s.Runs {
 		if s.Runs[i].Refused != "" {
 			continue
 		}
-		other := c.index.template(s.Runs[i].Slot.Workload, s.Runs[i].Revision)
-		if other == nil {
-			return false
+		template := c.index.template(s.Runs[i].Slot.Workload, s.Runs[i].Revision)
+		if template == nil {
+			return nil
 		}
-		free = free.Sub(state.Requests(&other.Spec))
-		for _, p := range state.HostPorts(&other.Spec, s.HostPortsOnly) {
-			if slices.ContainsFunc(want, p.Collides) {
-				return false
-			}
-		}
+		in.book(&needs{requests: state.Requests(&template.Spec), ports: state.HostPorts(&template.Spec, s.HostPortsOnly)})
 	}
-	need := state.Requests(&template.Spec)
-	return need.CPU <= max(free.CPU, 0) && need.Memory <= max(free.Memory, 0) && need.Pods <= free.Pods
+	return &in
 }
 
 func (c *Core) refusedBy(slot state.SlotID, node string) (string, bool) {

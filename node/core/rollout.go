@@ -11,23 +11,56 @@ import (
 	"holon/scheduler"
 )
 
-// rollout gives slots of a workload the present template, as far as may be now.
-func (c *Core) rollout(w *state.Workload, slots []state.Slot) (deeds []deed) {
-	for _, step := range rollout.Next(w, slots, sight{c, w}) {
+// rollout gives slots of a workload the present template, as far as may be now. If that depends on room, the plan waits for more.
+func (c *Core) rollout(view *scheduler.View, w *state.Workload, slots []state.Slot, plan *scheduler.Plan) (deeds []deed) {
+	for _, step := range rollout.Next(w, slots, sight{c, w, view, plan}) {
 		deeds = append(deeds, c.setRun(w, step.Slot, step.Run))
 	}
 	return deeds
 }
 
-// sight answers what a rollout asks about slots.
+// sight answers what a rollout asks about slots and nodes.
 type sight struct {
-	c *Core
-	w *state.Workload
+	c    *Core
+	w    *state.Workload
+	view *scheduler.View
+	plan *scheduler.Plan
 }
+
+var _ rollout.Capacity = sight{}
 
 func (o sight) Available(s *state.Slot, revision string) bool { return o.c.slotAvailable(s, revision) }
 func (o sight) Idle(s *state.Slot) bool                       { return o.c.idle(s) }
 func (o sight) Known(revision string) bool                    { return o.c.index.template(o.w.UID, revision) != nil }
+
+// Room counts the workload's own second runs, which no view books. Those of other workloads are left to admission.
+func (o sight) Room() map[string]int {
+	o.plan.Waits = true
+	room := o.view.Room(o.w)
+	for node, runs := range o.c.status.runs[o.w.UID] {
+		for _, r := range runs {
+			room[node] -= count(!o.booked(node, r))
+		}
+	}
+	return room
+}
+
+// booked reports whether a run has the room of its slot: it is the present one, or that waits for it to end.
+func (o sight) booked(node string, r *state.RunStatus) bool {
+	s, ok := o.c.index.slots[o.w.UID][r.Slot.Index]
+	if !ok || !o.c.wants(o.w, r.Slot.Index) || o.view.Assigned(o.w, &s) != node {
+		return false
+	}
+	return r.Revision == s.Run.Revision || s.Run.Prev == "" && !o.c.slotReady(&s, s.Run.Revision)
+}
+
+func (o sight) Node(s *state.Slot) string { return cmp.Or(o.view.Assigned(o.w, s), s.Home.Node) }
+
+func (o sight) Stuck(s *state.Slot) bool {
+	_, byHome := o.c.refusedBy(s.ID, s.Home.Node)
+	_, byStandIn := o.c.refusedBy(s.ID, s.StandIn.Node)
+	return (byHome || byStandIn) && slices.ContainsFunc(o.plan.Reasons, func(r scheduler.Reason) bool { return r.Slot == s.ID && r.Pending })
+}
 
 func (c *Core) setRun(w *state.Workload, s *state.Slot, run state.Run) deed {
 	key := state.SlotKey(w.Namespace, s.ID)
@@ -82,13 +115,13 @@ func (c *Core) idle(s *state.Slot) bool {
 
 // slotAvailable is slotReady for as long as the workload wants.
 func (c *Core) slotAvailable(s *state.Slot, revision string) bool {
-	return slotSome(s, revision, c.available)
+	return c.slotSome(s, revision, true)
 }
 
 // slotReady reports whether some live node has a ready run of a slot at a
 // revision.
 func (c *Core) slotReady(s *state.Slot, revision string) bool {
-	return slotSome(s, revision, c.ready)
+	return c.slotSome(s, revision, false)
 }
 
 // slotEither asks of both runs of a slot while it moves to another template.
@@ -96,10 +129,13 @@ func (c *Core) slotEither(s *state.Slot, is func(*state.Slot, string) bool) bool
 	return is(s, s.Run.Revision) || s.Run.Prev != "" && is(s, s.Run.Prev)
 }
 
-// slotSome asks the nodes that a slot may run on until one says yes.
-func slotSome(s *state.Slot, revision string, is func(node string, run state.RunID) bool) bool {
-	on := func(node string) bool { return is(node, state.MakeRunID(s.ID, revision, node, s.Run.Nonce)) }
-	return on(s.Home.Node) || s.HasStandIn() && on(s.StandIn.Node)
+// slotSome looks for a ready run on the nodes that a slot may run on. Whole workloads are asked this, so the run's ID, which is a
+// hash, is compared last.
+func (c *Core) slotSome(s *state.Slot, revision string, warm bool) bool {
+	return slices.ContainsFunc(c.status.bySlot[s.ID], func(r placedRun) bool {
+		return r.status.Ready && !(warm && r.status.Warming) && r.status.Revision == revision &&
+			(r.node == s.Home.Node || s.HasStandIn() && r.node == s.StandIn.Node) && c.believed(r.node) && ofNonce(s, r.node, r.status)
+	})
 }
 
 // revise stores the present template, unless its rollout waits to be resumed. One that was

@@ -310,7 +310,7 @@ func (c *Core) planIn(view *scheduler.View, w *state.Workload, slots []state.Slo
 	case w.Job != nil:
 		deeds = append(deeds, c.jobDeeds(w, slots, &plan)...)
 	case !w.Bare():
-		deeds = append(deeds, c.rollout(w, slots)...)
+		deeds = append(deeds, c.rollout(view, w, slots, &plan)...)
 		deeds = append(deeds, c.rename(w, slots)...)
 		deeds = append(deeds, c.forgetRevisions(w)...)
 	}

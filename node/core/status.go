@@ -112,10 +112,15 @@ func (c *Core) statusOf(node string) *state.NodeStatus {
 	return c.status.byNode[node]
 }
 
+// believed reports whether what a node has said of itself still holds.
+func (c *Core) believed(node string) bool {
+	return node == c.cfg.Node || c.live(node) && c.status.fresh[node]
+}
+
 // ready reports whether a node, as far as this view can trust its word, has a
 // ready run of a slot at a revision.
 func (c *Core) ready(node string, run state.RunID) bool {
-	if node != c.cfg.Node && (!c.live(node) || !c.status.fresh[node]) {
+	if !c.believed(node) {
 		return false
 	}
 	r := c.statusOf(node).Find(run)

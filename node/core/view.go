@@ -95,7 +95,7 @@ func (c *Core) summarize(v *View) {
 	v.At, v.Records, v.Draining, v.Runs, v.Aside = c.now, c.replica.Len(), c.drained(), len(c.runner.runs)+len(c.runner.strangers), c.replica.Aside()
 	v.Blind, v.Staying = c.runner.lastSeen == 0, c.runner.staying()
 	v.Held = c.replica.Held()
-	v.ClockOff, v.time, v.Awaiting = c.clocks.Off(c.now, c.tellsTime), c.clocks.Kept(), c.awaiting()
+	v.ClockOff, v.time, v.Awaiting = c.clocks.Off(c.now, c.believed), c.clocks.Kept(), c.awaiting()
 	v.Strays, v.Lacked = c.strayCopies(v.Members), c.lacked()
 }
 
@@ -118,12 +118,7 @@ func (c *Core) View() *View { return c.view() }
 // ClusterTime is the time of day in this node's view; ok is false as long as no clock
 // is known.
 func (c *Core) ClusterTime(now Instant) (t time.Time, ok bool) {
-	return c.clocks.Now(now, c.tellsTime)
-}
-
-// tellsTime reports whether the clock of a node counts for that.
-func (c *Core) tellsTime(node string) bool {
-	return node == c.cfg.Node || c.live(node) && c.status.fresh[node]
+	return c.clocks.Now(now, c.believed)
 }
 
 // ClusterTime is the time of day as of this view, for what must not be taken in by a clock

@@ -2,7 +2,13 @@
 // that gets any further.
 package rollout
 
-import "holon/crdt/state"
+import (
+	"maps"
+	"math"
+	"slices"
+
+	"holon/crdt/state"
+)
 
 // Sight is what is seen of slots.
 type Sight interface {
@@ -14,6 +20,23 @@ type Sight interface {
 	// Known reports whether the template of a revision is here.
 	Known(revision string) bool
 }
+
+// Capacity is a Sight that knows how full the nodes are. Without it, everything is taken to fit.
+type Capacity interface {
+	// Room is how many more pods of the present template fit, by node. The map is the caller's.
+	Room() map[string]int
+	// Node is where a slot's runs take room: on its stand-in while the home is away.
+	Node(s *state.Slot) string
+	// Stuck reports whether a slot's present run was refused, and no other node takes it.
+	Stuck(s *state.Slot) bool
+}
+
+// boundless is the Capacity of one node that has room for everything.
+type boundless struct{}
+
+func (boundless) Room() map[string]int    { return map[string]int{"": math.MaxInt} }
+func (boundless) Node(*state.Slot) string { return "" }
+func (boundless) Stuck(*state.Slot) bool  { return false }
 
 // Step gives a slot another run.
 type Step struct {
@@ -43,44 +66,144 @@ func Next(w *state.Workload, slots []state.Slot, see Sight) (steps []Step) {
 	if w.Set() {
 		return nextOfSet(w, slots, see)
 	}
-	maxSurge, maxUnavailable := w.Bounds(len(slots))
-	surging, unavailable := 0, 0
+	p := newPlan(w, slots, see)
+	old := p.moveFreely()
+	p.surge(old)
+	p.replace(old)
+	p.giveWay()
+	return p.steps()
+}
+
+// plan is the next steps of a rollout in the making.
+type plan struct {
+	w     *state.Workload
+	slots []state.Slot
+	see   Sight
+	nodes Capacity
+	done  []Step       // surges whose new run is available
+	next  []*state.Run // by position; nil: the slot stays as it is
+	// How many more slots may have two runs, or none that is available. Both may be negative.
+	maySurge, mayLack int
+	surging           map[string]int // by node
+}
+
+func newPlan(w *state.Workload, slots []state.Slot, see Sight) *plan {
+	p := &plan{w: w, slots: slots, see: see, nodes: boundless{}, next: make([]*state.Run, len(slots)), surging: map[string]int{}}
+	if nodes, ok := see.(Capacity); ok {
+		p.nodes = nodes
+	}
+	p.maySurge, p.mayLack = w.Bounds(len(slots))
 	for i := range slots {
-		s := &slots[i]
-		switch {
+		switch s := &slots[i]; {
 		case s.Home.Node == "":
-			unavailable++
-			continue
-		case s.Run.Prev != "" && see.Available(s, s.Run.Revision):
-			steps = append(steps, Step{s, state.Run{Revision: s.Run.Revision, Nonce: s.Run.Nonce}})
-		case s.Run.Prev != "":
-			surging++
-		}
-		if !see.Available(s, s.Run.Revision) && (s.Run.Prev == "" || !see.Available(s, s.Run.Prev)) {
-			unavailable++
+			p.mayLack--
+		case see.Available(s, s.Run.Revision):
+			if s.Run.Prev != "" {
+				p.done = append(p.done, Step{s, state.Run{Revision: s.Run.Revision, Nonce: s.Run.Nonce}})
+			}
+		case s.Run.Prev == "":
+			p.mayLack--
+		default:
+			p.maySurge--
+			p.surging[p.nodes.Node(s)]++
+			if !see.Available(s, s.Run.Prev) {
+				p.mayLack--
+			}
 		}
 	}
-	for i := range slots {
-		s := &slots[i]
-		if s.Home.Node == "" || s.Run.Revision == w.Revision || (w.Paused || w.OnDelete) && see.Known(s.Run.Revision) {
-			continue
-		}
-		next := state.Run{Revision: w.Revision, Nonce: s.Run.Nonce}
-		switch {
+	return p
+}
+
+// move gives a slot the present template, beside a run of prev unless that is empty.
+func (p *plan) move(at int, prev string) {
+	p.next[at] = &state.Run{Revision: p.w.Revision, Prev: prev, Nonce: p.slots[at].Run.Nonce}
+}
+
+// moveFreely moves the slots for which that costs nothing, and returns the positions of the others that are to move.
+func (p *plan) moveFreely() (old []int) {
+	w := p.w
+	for i := range p.slots {
+		switch s := &p.slots[i]; {
+		case s.Home.Node == "" || s.Run.Revision == w.Revision || (w.Paused || w.OnDelete) && p.see.Known(s.Run.Revision):
 		case s.Run.Prev == w.Revision: // back to what still runs
-		case s.Run.Prev != "" && !see.Available(s, s.Run.Revision):
-			next.Prev = s.Run.Prev // the template changed again before the new run was ready
-		case s.Run.Prev == "" && see.Idle(s): // serves nobody
-		case surging < maxSurge:
-			next.Prev = s.Run.Revision
-			surging++
-		case unavailable < maxUnavailable:
-			unavailable++
-		case unavailable == maxUnavailable && !see.Available(s, s.Run.Revision): // which is counted
+			p.move(i, "")
+		case s.Run.Prev != "" && !p.see.Available(s, s.Run.Revision): // the template changed again before the new run was ready
+			p.move(i, s.Run.Prev)
+		case s.Run.Prev == "" && p.see.Idle(s):
+			p.move(i, "")
 		default:
-			continue
+			old = append(old, i)
 		}
-		steps = append(steps, Step{s, next})
+	}
+	return old
+}
+
+// surge starts new runs beside old ones, first on the nodes that have room. A full node refuses, and the slot then looks for
+// another. Many such slots would only trade places, so there is one per full node while some node has room. If none has and no
+// run may be stopped first, there is one in all, which shows the user what is lacking.
+func (p *plan) surge(old []int) {
+	if p.maySurge <= 0 || len(old) == 0 {
+		return
+	}
+	where := func(fits func(node string) bool) {
+		for _, at := range old {
+			if s := &p.slots[at]; p.maySurge > 0 && p.next[at] == nil && fits(p.nodes.Node(s)) {
+				p.move(at, s.Run.Revision)
+				p.maySurge--
+				p.surging[p.nodes.Node(s)]++
+			}
+		}
+	}
+	room := p.nodes.Room()
+	where(func(node string) bool {
+		room[node]--
+		return room[node] >= 0
+	})
+	elsewhere := slices.ContainsFunc(slices.Collect(maps.Values(room)), func(pods int) bool { return pods > 0 })
+	_, maxUnavailable := p.w.Bounds(len(p.slots))
+	where(func(node string) bool {
+		return elsewhere && p.surging[node] == 0 || maxUnavailable == 0 && len(p.surging) == 0
+	})
+}
+
+// replace stops old runs before their successors start.
+func (p *plan) replace(old []int) {
+	for _, at := range old {
+		if p.next[at] == nil {
+			p.interrupt(at, p.slots[at].Run.Revision)
+		}
+	}
+}
+
+// giveWay stops old runs whose successors fit nowhere beside them. Nothing else would make room on a full cluster.
+func (p *plan) giveWay() {
+	if p.w.Paused {
+		return
+	}
+	for i := range p.slots {
+		if s := &p.slots[i]; p.next[i] == nil && s.Run.Prev != "" && s.Run.Revision == p.w.Revision && p.nodes.Stuck(s) {
+			p.interrupt(i, s.Run.Prev)
+		}
+	}
+}
+
+// interrupt moves a slot without its run of a revision, if the workload can spare that.
+func (p *plan) interrupt(at int, revision string) {
+	switch {
+	case p.mayLack > 0:
+		p.mayLack--
+		p.move(at, "")
+	case p.mayLack == 0 && !p.see.Available(&p.slots[at], revision): // which is counted
+		p.move(at, "")
+	}
+}
+
+func (p *plan) steps() []Step {
+	steps := p.done
+	for i, run := range p.next {
+		if run != nil {
+			steps = append(steps, Step{&p.slots[i], *run})
+		}
 	}
 	return steps
 }

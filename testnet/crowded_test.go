@@ -1,0 +1,82 @@
+package testnet
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"holon/crdt/state"
+)
+
+// A rollout on nodes with little or no room finishes within its bounds, and without moving most of its slots to other homes.
+func TestARolloutOnFullNodes(t *testing.T) {
+	for _, c := range []struct{ nodes, replicas, surge, unavailable int }{
+		{nodes: 1, replicas: 20, surge: 5, unavailable: 1},
+		{nodes: 3, replicas: 60, surge: 15, unavailable: 15},
+		{nodes: 3, replicas: 60, surge: 15, unavailable: 1},
+		{nodes: 3, replicas: 59, surge: 15, unavailable: 0},
+		{nodes: 5, replicas: 90, surge: 23, unavailable: 22},
+		{nodes: 5, replicas: 90, surge: 23, unavailable: 0},
+	} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			s, web := newStage(t, c.nodes), deployment("web")
+			spec := rolling(c.replicas, c.surge, c.unavailable)
+			s.deploy(s.node(1), "web", "web", spec)
+			s.Run(20 * time.Second)
+			placed := s.count("Scheduled")
+			s.deploy(s.node(1), "web", "web:2", spec)
+			took := s.rollsOut(web, "web:2", c.replicas, c.unavailable)
+			moves := s.count("Scheduled") - placed
+			if t.Logf("%v, %d moves", took, moves); moves > c.replicas {
+				t.Errorf("%d replicas got %d new homes", c.replicas, moves)
+			}
+		})
+	}
+}
+
+// Without room or leave to stop a pod, one new pod waits and says why. The rollout goes on when another workload makes room.
+func TestARolloutWaitsForRoom(t *testing.T) {
+	s, web := newStage(t, 2), deployment("web")
+	s.deploy(s.node(1), "rest", "web", rolling(20, 1, 0))
+	s.deploy(s.node(1), "web", "web", rolling(20, 10, 0))
+	s.Run(20 * time.Second)
+	s.deploy(s.node(1), "web", "web:2", rolling(20, 10, 0))
+	s.always(time.Minute, "all old pods run", func() bool { return s.serving(s.uid(web), "web") == 20 })
+	pending := 0
+	for _, pod := range s.node(2).pictures() {
+		if pod["status"].(map[string]any)["phase"] == "Pending" {
+			pending++
+		}
+	}
+	if pending != 1 {
+		t.Errorf("%d pods are pending, want 1", pending)
+	}
+	s.deploy(s.node(1), "rest", "web", rolling(10, 1, 0))
+	if took := s.rollsOut(web, "web:2", 20, 0); took > time.Minute {
+		t.Errorf("with room for ten more pods, the rollout took %v of simulated time", took)
+	}
+}
+
+func rolling(replicas, surge, unavailable int) map[string]any {
+	return map[string]any{"replicas": int64(replicas), "strategy": map[string]any{
+		"rollingUpdate": map[string]any{"maxSurge": int64(surge), "maxUnavailable": int64(unavailable)},
+	}}
+}
+
+// rollsOut waits until each slot runs once, with an image, and fails if too many are without a pod on the way.
+func (s *stage) rollsOut(key state.Key, image string, replicas, unavailable int) time.Duration {
+	s.t.Helper()
+	return s.within(10*time.Minute, "the end of the rollout", func() bool {
+		s.Run(40 * time.Millisecond)
+		pods, slots, updated := s.running(key), map[state.SlotID]bool{}, 0
+		for _, p := range pods {
+			if slots[p.slot] = true; p.Containers[0].Image == image {
+				updated++
+			}
+		}
+		if len(slots) < replicas-unavailable {
+			s.t.Fatalf("%d of %d replicas run, and at most %d may be missing", len(slots), replicas, unavailable)
+		}
+		return updated == replicas && len(pods) == replicas
+	})
+}
