@@ -57,6 +57,33 @@ func TestARolloutWaitsForRoom(t *testing.T) {
 	}
 }
 
+// Large workloads gather the changes of their runs. None may be lost on the way to a plan, or to what is shown.
+func TestLargeWorkloadsStartRollOutAndEnd(t *testing.T) {
+	const nodes, replicas = 12, 210
+	for resource, spec := range map[string]map[string]any{
+		state.Deployments:  rolling(replicas, 50, 50),
+		state.StatefulSets: {"replicas": int64(replicas), "podManagementPolicy": "Parallel", "updateStrategy": map[string]any{"rollingUpdate": map[string]any{"maxUnavailable": int64(50)}}},
+	} {
+		t.Run(resource, func(t *testing.T) {
+			s, b := newStage(t, nodes), badTemplate{key: state.MakeKey(resource, "default", "web"), spec: spec}
+			s.cfg.Busy = 20 * time.Millisecond
+			b.give(s, "web")
+			s.Run(15 * time.Second)
+			b.give(s, "web:2")
+			s.rollsOut(b.key, "web:2", replicas, 50)
+			s.Run(5 * time.Second)
+			for _, n := range s.nodes {
+				if shown := len(n.pictures()); shown != replicas {
+					t.Errorf("%s shows %d pods, want %d", n.name, shown, replicas)
+				}
+			}
+			if !s.audited() {
+				t.Error("what the nodes keep is not what follows from their records")
+			}
+		})
+	}
+}
+
 func rolling(replicas, surge, unavailable int) map[string]any {
 	return map[string]any{"replicas": int64(replicas), "strategy": map[string]any{
 		"rollingUpdate": map[string]any{"maxSurge": int64(surge), "maxUnavailable": int64(unavailable)},

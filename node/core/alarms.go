@@ -2,10 +2,12 @@ package core
 
 import (
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt"
+	"holon/crdt/state"
 	"holon/scheduler"
 )
 
@@ -40,6 +42,48 @@ func (c *Core) ring() {
 		} else {
 			a.next = sooner(a.next, at)
 		}
+	}
+}
+
+// Unless it is calm, a workload is planned whole when one of its runs changes, and some kinds are derived whole too. A large one
+// therefore gathers such changes, for longer the larger it is, so that its share of a core does not grow with its size.
+const (
+	gatherFrom   = 200 // runs
+	gatherPerRun = 250 * time.Microsecond
+	gatherMax    = 500 * time.Millisecond
+)
+
+// touchSoon is touchSlot for a change that may wait.
+func (c *Core) touchSoon(slot state.SlotID) {
+	x, uid := &c.index, slot.Workload
+	if c.sched.gathering[uid] == 0 {
+		runs := 0
+		for _, here := range c.status.runs[uid] {
+			runs += len(here)
+		}
+		if runs < gatherFrom {
+			x.touchSlot(slot)
+			return
+		}
+		c.sched.gathering[uid] = c.now + min(time.Duration(runs)*gatherPerRun, gatherMax)
+		c.wake(c.sched.gathering[uid])
+	}
+	if x.outdate(slot); x.sheets[uid] != nil { // a row is cheap, and Services should not wait for it
+		c.derived.workloads[uid] = true
+		c.changed(aView)
+	}
+}
+
+// endGathering touches the workloads that have gathered changes for long enough.
+func (c *Core) endGathering() {
+	for uid, until := range c.sched.gathering {
+		if c.now < until {
+			c.wake(until)
+			continue
+		}
+		delete(c.sched.gathering, uid)
+		delete(c.index.calm, uid)
+		c.index.touched[uid] = true
 	}
 }
 

@@ -289,6 +289,7 @@ func (c *Core) settle() {
 	c.keepTime()
 	c.sayParting()
 	c.pair()
+	c.endGathering()
 	c.plan()
 	c.reconcile()
 	c.pair()

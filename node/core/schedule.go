@@ -34,10 +34,12 @@ type schedule struct {
 	heeding  map[crdt.UID]bool // those of them that another's pod may let in
 	refusals map[refusal]*refused
 	alarms   alarms
-	troubles troubles
-	settled  bool    // as of the last plan
-	turn     Instant // no turn of an undone one comes before
-	next     Instant // when to plan again although nothing changed
+	// gathering says until when large workloads gather the changes of their runs, see touchSoon.
+	gathering map[crdt.UID]Instant
+	troubles  troubles
+	settled   bool    // as of the last plan
+	turn      Instant // no turn of an undone one comes before
+	next      Instant // when to plan again although nothing changed
 }
 
 // undone is what a workload needs and others are to write first.
@@ -48,7 +50,10 @@ type undone struct {
 }
 
 func newSchedule() schedule {
-	return schedule{reasons: map[crdt.UID][]scheduler.Reason{}, undone: map[crdt.UID]undone{}, waiting: map[crdt.UID]bool{}, heeding: map[crdt.UID]bool{}, refusals: map[refusal]*refused{}, alarms: alarms{at: map[crdt.UID]Instant{}}}
+	return schedule{
+		reasons: map[crdt.UID][]scheduler.Reason{}, undone: map[crdt.UID]undone{}, waiting: map[crdt.UID]bool{}, heeding: map[crdt.UID]bool{},
+		refusals: map[refusal]*refused{}, alarms: alarms{at: map[crdt.UID]Instant{}}, gathering: map[crdt.UID]Instant{},
+	}
 }
 
 // deed is one write that a plan asks for.

@@ -204,7 +204,7 @@ func (c *Core) touchRuns(runs []*state.RunStatus) {
 func (c *Core) touchRun(r *state.RunStatus) {
 	x, uid := &c.index, r.Slot.Workload
 	if !x.calm[uid] || r.Refused != "" {
-		x.touchSlot(r.Slot)
+		c.touchSoon(r.Slot)
 		return
 	}
 	x.touched[uid] = true
