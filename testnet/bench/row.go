@@ -43,7 +43,7 @@ var rows = []row{
 	{"start", "until a testnet is Ready", startTimes},
 	{"nodes", "until a large testnet is Ready", manyNodes},
 	{"replicas", "until a large Deployment is ready, process runtime", manyReplicas},
-	{"shim", "memory that the process runtime adds to a container", shimMemory},
+	{"shim", "what the process runtime adds to a container", shimMemory},
 	{"idle", "what a node without pods or clients uses", idleCost},
 	{"replace", "from a power cut or a dead container to the last served page", replacements},
 	{"console", "the page in headless Chromium, without a GPU", console},

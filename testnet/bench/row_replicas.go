@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -19,15 +21,16 @@ spec:
   template:
     metadata: {labels: {app: sleepers}}
     spec:
-      containers: [{name: sleep, image: none, command: [sleep, "86400"]}]
+      containers: [{name: sleep, image: none, command: [sleep, "%d"]}]
 `
 
 const (
+	sleepSeconds      = 86400
 	sleepersPatience  = 7 * time.Minute
 	sleepersLookEvery = 250 * time.Millisecond
 )
 
-// manyReplicas times one Deployment, once, from before `holon apply` until every node shows all its replicas ready.
+// manyReplicas times the start of one Deployment and then a rollout, each from before `holon apply` until every node shows it done.
 func manyReplicas(ctx context.Context, b *bench) error {
 	nodes, pods := b.scaled(10, 3), b.scaled(1000, 30)
 	return b.withProcessRuntime(ctx, nodes, func(t *testnet, _ time.Duration) error {
@@ -36,13 +39,18 @@ func manyReplicas(ctx context.Context, b *bench) error {
 			return err
 		}
 		began := time.Now()
-		used, err := cpuOf(pids, float64(pods*nodes), func() error { return t.deploySleepers(ctx, pods) })
+		used, err := cpuOf(pids, float64(pods*nodes), func() error { return t.deploySleepers(ctx, pods, 1) })
 		if err != nil {
 			return err
 		}
 		what := fmt.Sprintf("%d replicas on %d nodes, until all see all ready", pods, nodes)
 		b.figure("replicas", what, "s", "", b.atFullSize(atMost("<= 60 s", 60))).add(time.Since(began).Seconds(), 0)
 		b.figure("replicas", "- processor time of the daemons, per pod and node", "ms", "", goal{}).add(used, 0)
+		began = time.Now()
+		if err := t.deploySleepers(ctx, pods, 2); err != nil {
+			return err
+		}
+		b.figure("replicas", "- a rollout of all of them", "s", "", goal{}).add(time.Since(began).Seconds(), 0)
 		verdicts, err := t.verdicts()
 		if err != nil {
 			return err
@@ -56,17 +64,40 @@ func manyReplicas(ctx context.Context, b *bench) error {
 func shimMemory(ctx context.Context, b *bench) error {
 	const pods = 10
 	return b.withProcessRuntime(ctx, 1, func(t *testnet, _ time.Duration) error {
-		if err := t.deploySleepers(ctx, pods); err != nil {
+		if err := t.deploySleepers(ctx, pods, 1); err != nil {
 			return err
 		}
-		return b.addShims(ctx, "shim", t, pods, atMost("<= 2 MiB", 2))
+		if err := b.addShims(ctx, "shim", t, pods, atMost("<= 2 MiB", 2)); err != nil {
+			return err
+		}
+		return b.addShimStart(ctx, t)
 	})
 }
 
-// deploySleepers returns when every node has shown want replicas ready. It reads only the Deployment, and from one node at a time.
-func (t *testnet) deploySleepers(ctx context.Context, want int) error {
+// addShimStart times the program of a running shim with the command that does nothing.
+func (b *bench) addShimStart(ctx context.Context, t *testnet) error {
+	const starts = 50
+	shims := t.shims()
+	if len(shims) == 0 {
+		return errors.New("no shim runs")
+	}
+	var took series
+	for range starts {
+		began := time.Now()
+		if err := exec.CommandContext(ctx, fmt.Sprintf("/proc/%d/exe", shims[0]), "check").Run(); err != nil {
+			return fmt.Errorf("run the shim: %w", err)
+		}
+		took = append(took, millis(time.Since(began)))
+	}
+	b.figure("shim", fmt.Sprintf("start and exit of the program, median of %d", starts), "ms", "", atMost("<= 10 ms", 10)).add(took.median(), 0)
+	return nil
+}
+
+// deploySleepers returns when every node has shown want replicas of a generation ready. It reads only the Deployment, and from one
+// node at a time.
+func (t *testnet) deploySleepers(ctx context.Context, want, generation int) error {
 	file := filepath.Join(t.root, "sleepers.yaml")
-	if err := os.WriteFile(file, fmt.Appendf(nil, sleepers, want), 0o600); err != nil {
+	if err := os.WriteFile(file, fmt.Appendf(nil, sleepers, want, sleepSeconds+generation), 0o600); err != nil {
 		return err
 	}
 	if _, err := t.run(ctx, "--kubeconfig", filepath.Join(t.dir, "kubeconfig"), "apply", "-f", file); err != nil {
@@ -75,12 +106,14 @@ func (t *testnet) deploySleepers(ctx context.Context, want int) error {
 	late := t.nodes
 	return awaitEvery(ctx, sleepersLookEvery, sleepersPatience, func() error {
 		for ; len(late) > 0; late = late[1:] {
-			var d struct{ Status struct{ ReadyReplicas int } }
+			var d struct {
+				Status struct{ ObservedGeneration, UpdatedReplicas, ReadyReplicas int }
+			}
 			if err := t.api(ctx, late[0], "/apis/apps/v1/namespaces/default/deployments/sleepers", &d); err != nil {
 				return fmt.Errorf("%s does not say how many replicas are ready: %w", late[0], err)
 			}
-			if d.Status.ReadyReplicas < want {
-				return fmt.Errorf("%s shows %d of %d replicas ready", late[0], d.Status.ReadyReplicas, want)
+			if s := d.Status; s.ObservedGeneration < generation || min(s.UpdatedReplicas, s.ReadyReplicas) < want {
+				return fmt.Errorf("%s shows %+v, want %d replicas of generation %d", late[0], s, want, generation)
 			}
 		}
 		return nil
@@ -99,8 +132,18 @@ func (b *bench) addShims(ctx context.Context, row string, t *testnet, want int, 
 	})
 }
 
-// shimPSS is the proportional set size of each sleeper's parent, in MiB. Processes that end meanwhile are left out.
+// shimPSS is the proportional set size of each shim, in MiB. Processes that end meanwhile are left out.
 func (t *testnet) shimPSS() (pss series) {
+	for _, shim := range t.shims() {
+		if kib := procNumber(fmt.Sprintf("/proc/%d/smaps_rollup", shim), "Pss"); kib > 0 {
+			pss = append(pss, float64(kib)/1024)
+		}
+	}
+	return pss
+}
+
+// shims finds the parent of each sleeper.
+func (t *testnet) shims() (pids []int) {
 	all, _ := filepath.Glob("/proc/[0-9]*")
 	for _, proc := range all {
 		if name, _ := os.ReadFile(proc + "/comm"); string(name) != "sleep\n" {
@@ -109,12 +152,9 @@ func (t *testnet) shimPSS() (pss series) {
 		if env, _ := os.ReadFile(proc + "/environ"); !strings.Contains(string(env), t.dir+"/") {
 			continue
 		}
-		shim := procNumber(proc+"/status", "PPid")
-		if kib := procNumber(fmt.Sprintf("/proc/%d/smaps_rollup", shim), "Pss"); kib > 0 {
-			pss = append(pss, float64(kib)/1024)
-		}
+		pids = append(pids, procNumber(proc+"/status", "PPid"))
 	}
-	return pss
+	return pids
 }
 
 // procNumber reads one field of a file in /proc; 0 if it is not there.
