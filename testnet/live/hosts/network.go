@@ -134,12 +134,8 @@ func (h *Host) setLink(ctx context.Context, cut bool) error {
 // plugIn gives a host that has just booted its end of a new cable.
 func (h *Host) plugIn(ctx context.Context) error {
 	f := h.fabric
-	if _, err := f.enter(ctx, "", "ip", "link", "show", h.Name); err == nil {
-		// The kernel takes its time with the other end's namespace.
-		if _, err := f.enter(ctx, "", "ip", "link", "del", h.Name); err != nil {
-			return err
-		}
-	}
+	// The kernel removes the old cable with the other end's namespace, in its own time. If it stays, adding the new one fails.
+	_, _ = f.enter(ctx, "", "ip", "link", "del", h.Name)
 	for _, line := range []string{
 		"ip link add " + h.Name + " type veth peer name eth0 netns " + h.first.id(),
 		"ip link set " + h.Name + " master br0",
