@@ -35,6 +35,7 @@ func (c *Cache) pack(upTo uint64) {
 	c.mu.Lock()
 	rings := maps.Clone(c.rings)
 	c.mu.Unlock()
+	var p packer
 	for _, r := range rings {
 		c.mu.Lock()
 		states := r.decodedStates(upTo)
@@ -42,7 +43,7 @@ func (c *Cache) pack(upTo uint64) {
 		if len(states) == 0 {
 			continue
 		}
-		sources := packAll(states)
+		sources := p.packAll(states)
 		c.mu.Lock()
 		r.replace(sources)
 		c.mu.Unlock()
@@ -86,29 +87,41 @@ func (r *ring) replace(sources map[uint64]Source) {
 // packed is an object's JSON, deflated with that of a similar object as the dictionary.
 type packed struct{ dictionary, data []byte }
 
-func packAll(states map[uint64]Object) map[uint64]Source {
-	var (
-		sources    = make(map[uint64]Source, len(states))
-		dictionary []byte
-		out        bytes.Buffer
-		w          *flate.Writer
-	)
+// packer shares one compressor among all resources, as its tables take 800 kB.
+type packer struct {
+	w   *flate.Writer
+	out bytes.Buffer
+}
+
+func (p *packer) packAll(states map[uint64]Object) map[uint64]Source {
+	sources := make(map[uint64]Source, len(states))
+	var dictionary []byte
 	for rv, o := range states {
 		text, err := json.Marshal(o.Value())
 		if err != nil {
 			continue // it stays decoded, and its readers get the error
 		}
-		if w == nil {
+		if dictionary == nil {
 			dictionary = text
-			w, _ = flate.NewWriterDict(&out, flate.DefaultCompression, dictionary) // fails only for a wrong level
 		}
-		out.Reset()
-		w.Reset(&out)
-		_, _ = w.Write(text) // a Buffer takes everything
-		_ = w.Close()
-		sources[rv] = &packed{dictionary, bytes.Clone(out.Bytes())}
+		sources[rv] = &packed{dictionary, p.deflate(dictionary, text)}
 	}
 	return sources
+}
+
+// deflate compresses text as the continuation of dictionary, because a Writer cannot change its preset one.
+// No write can fail: a Buffer takes everything.
+func (p *packer) deflate(dictionary, text []byte) []byte {
+	if p.w == nil {
+		p.w, _ = flate.NewWriter(nil, flate.DefaultCompression) // fails only for a wrong level
+	}
+	p.w.Reset(&p.out)
+	_, _ = p.w.Write(dictionary)
+	_ = p.w.Flush()
+	p.out.Reset()
+	_, _ = p.w.Write(text)
+	_ = p.w.Close()
+	return bytes.Clone(p.out.Bytes())
 }
 
 // Value implements Source.

@@ -110,3 +110,23 @@ func TestPackingBesideWriters(t *testing.T) {
 		}
 	}
 }
+
+// The first pass finds a few changes of many resources. Its garbage once added 4 MB to every idle node.
+func TestPackingManyResourcesTakesOneCompressor(t *testing.T) {
+	allocated := func(resources int) uint64 {
+		c := New(1, 1, nil)
+		for i := range resources {
+			o := thing("a", "x", "1", "data")
+			o.Resource = fmt.Sprint("things", i)
+			check(t, c.Apply([]Object{o}, nil))
+		}
+		var before, after goruntime.MemStats
+		goruntime.ReadMemStats(&before)
+		c.pack(c.RV())
+		goruntime.ReadMemStats(&after)
+		return after.TotalAlloc - before.TotalAlloc
+	}
+	if one, ten := allocated(1), allocated(10); ten > 2*one {
+		t.Errorf("packing one resource allocates %d bytes, and packing ten %d", one, ten)
+	}
+}
