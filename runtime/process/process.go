@@ -190,13 +190,13 @@ func (r *Runtime) Info(context.Context) (runtime.Info, error) {
 	}, nil
 }
 
-// version is what the compiler knows of the program.
-func version() string {
+// version is what the compiler knows of the program. Reading that parses the list of all modules.
+var version = sync.OnceValue(func() string {
 	if b, ok := debug.ReadBuildInfo(); ok && b.Main.Version != "" {
 		return b.Main.Version
 	}
 	return goruntime.Version()
-}
+})
 
 // Pods implements runtime.Runtime, from memory.
 func (r *Runtime) Pods(context.Context) ([]runtime.Status, error) {
