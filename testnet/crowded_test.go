@@ -2,10 +2,13 @@ package testnet
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/core"
 )
 
 // A rollout on nodes with little or no room finishes within its bounds, and without moving most of its slots to other homes.
@@ -68,20 +71,43 @@ func TestLargeWorkloadsStartRollOutAndEnd(t *testing.T) {
 			s, b := newStage(t, nodes), badTemplate{key: state.MakeKey(resource, "default", "web"), spec: spec}
 			s.cfg.Busy = 20 * time.Millisecond
 			b.give(s, "web")
-			s.Run(15 * time.Second)
+			s.showsPods(replicas)
+			for range 25 { // they start, and gather
+				s.Run(200 * time.Millisecond)
+				s.audited()
+			}
+			s.Run(10 * time.Second)
 			b.give(s, "web:2")
 			s.rollsOut(b.key, "web:2", replicas, 50)
-			s.Run(5 * time.Second)
-			for _, n := range s.nodes {
-				if shown := len(n.pictures()); shown != replicas {
-					t.Errorf("%s shows %d pods, want %d", n.name, shown, replicas)
-				}
-			}
-			if !s.audited() {
-				t.Error("what the nodes keep is not what follows from their records")
-			}
+			s.showsPods(replicas)
+			s.ask(s.node(2), core.Mutate{Key: b.key, UID: s.uid(b.key), Delete: true})
+			s.showsPods(0)
 		})
 	}
+}
+
+func TestALargeJobCompletes(t *testing.T) {
+	const nodes, pods = 12, 210
+	s := newStage(t, nodes)
+	s.cfg.Busy = 20 * time.Millisecond
+	s.employ(s.node(1), "sum", "done", map[string]any{"completions": int64(pods), "parallelism": int64(pods)})
+	s.within(time.Minute, "the end of the Job", func() bool {
+		s.Run(200 * time.Millisecond)
+		return s.audited() && s.everywhere(func(n *Node) bool { return n.has("sum", "Complete", "") })()
+	})
+	if starts := s.starts(); len(starts) != pods || slices.Max(slices.Collect(maps.Values(starts))) > 1 {
+		t.Errorf("each of %d slots is to start once: %v", pods, starts)
+	}
+	s.showsPods(pods)
+}
+
+// showsPods waits until all nodes show so many pods, and audits them on the way.
+func (s *stage) showsPods(want int) {
+	s.t.Helper()
+	s.within(time.Minute, fmt.Sprint(want, " pods on every node"), func() bool {
+		s.Run(200 * time.Millisecond)
+		return s.audited() && s.everywhere(func(n *Node) bool { return len(n.pictures()) == want })()
+	})
 }
 
 func rolling(replicas, surge, unavailable int) map[string]any {

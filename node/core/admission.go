@@ -25,10 +25,14 @@ type taken struct {
 	ports []state.HostPort
 }
 
+func newNeeds(template *corev1.PodTemplateSpec, hostPortsOnly bool) needs {
+	return needs{template, hostPortsOnly, state.Requests(&template.Spec), state.HostPorts(&template.Spec, hostPortsOnly)}
+}
+
 func (c *Core) needsOf(r *run) *needs {
 	shared := c.host.Runtime.HostPortsOnly
 	if n := &r.needs; n.template != r.template || n.hostPortsOnly != shared {
-		*n = needs{r.template, shared, state.Requests(&r.template.Spec), state.HostPorts(&r.template.Spec, shared)}
+		*n = newNeeds(r.template, shared)
 	}
 	return &r.needs
 }
@@ -63,7 +67,7 @@ func (c *Core) admit() {
 	}
 	in := c.taken()
 	for _, r := range waiting {
-		reason := c.refusal(c.needsOf(r), &in)
+		reason := in.refusal(c.needsOf(r), c.host.Allocatable)
 		if !c.host.Enforcement.Able && c.isolated(r.workload, r.slot.ID, r.revision) {
 			reason = state.PolicyUnsupported
 		}
@@ -154,10 +158,9 @@ func (n *runner) leaving(slot state.SlotID) bool {
 	return false
 }
 
-// refusal says why this node does not take a run beside those that are in; "": it
-// does.
-func (c *Core) refusal(n *needs, in *taken) string {
-	want, free := n.requests, c.host.Allocatable.Sub(in.used)
+// refusal says why a node does not take a run beside those that are in; "": it does.
+func (t *taken) refusal(n *needs, allocatable state.Resources) string {
+	want, free := n.requests, allocatable.Sub(t.used)
 	switch {
 	case want.CPU > 0 && want.CPU > free.CPU:
 		return "OutOfcpu"
@@ -167,7 +170,7 @@ func (c *Core) refusal(n *needs, in *taken) string {
 		return "OutOfpods"
 	}
 	for _, p := range n.ports {
-		if slices.ContainsFunc(in.ports, p.Collides) {
+		if slices.ContainsFunc(t.ports, p.Collides) {
 			return string(runtime.PortTaken)
 		}
 	}

@@ -53,10 +53,12 @@ const (
 	gatherMax    = 500 * time.Millisecond
 )
 
+func (c *Core) gathers(uid crdt.UID) bool { return c.sched.gathering[uid] != 0 }
+
 // touchSoon is touchSlot for a change that may wait.
 func (c *Core) touchSoon(slot state.SlotID) {
 	x, uid := &c.index, slot.Workload
-	if c.sched.gathering[uid] == 0 {
+	if !c.gathers(uid) {
 		runs := 0
 		for _, here := range c.status.runs[uid] {
 			runs += len(here)
@@ -82,8 +84,7 @@ func (c *Core) endGathering() {
 			continue
 		}
 		delete(c.sched.gathering, uid)
-		delete(c.index.calm, uid)
-		c.index.touched[uid] = true
+		c.index.replan(uid)
 	}
 }
 

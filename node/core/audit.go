@@ -16,9 +16,9 @@ import (
 
 // AuditPlan compares what planning and running keep from Step to Step with what
 // they would have if they began from nothing, and says what differs. Between a
-// change and the Step that follows it, nothing is promised.
+// change and the Step that follows it, nothing is promised; nor of a workload while it gathers changes.
 func (c *Core) AuditPlan() (bad []string) {
-	if c.cfg.Passive || c.members.evicted || c.todo.has(toPlan) || len(c.index.touched)+len(c.sched.gathering) > 0 || c.sched.booking.view == nil {
+	if c.cfg.Passive || c.members.evicted || c.todo.has(toPlan) || len(c.index.touched) > 0 || c.sched.booking.view == nil {
 		return nil
 	}
 	say := func(format string, args ...any) { bad = append(bad, fmt.Sprintf(format, args...)) }
@@ -31,6 +31,8 @@ func (c *Core) AuditPlan() (bad []string) {
 		c.auditPlans(say)
 		c.auditRuns(say)
 		c.auditSheets(say)
+	}
+	if len(bad)+len(c.sched.gathering) == 0 { // these sum up several workloads
 		c.auditBudgets(say)
 		c.auditServices(say)
 	}
@@ -89,7 +91,7 @@ func (c *Core) auditSheets(say sayer) {
 	}
 	for uid, kept := range c.index.sheets {
 		w := c.index.workloads[uid]
-		if len(kept.stale) > 0 || kept.placing != c.aboutToPlace(w) {
+		if len(kept.stale) > 0 || c.gathers(uid) || kept.placing != c.aboutToPlace(w) {
 			continue
 		}
 		fresh, keys := c.blankSheet(w), map[state.Key]bool{}
@@ -168,6 +170,9 @@ func (c *Core) auditPlans(say sayer) {
 	}
 	full := c.copyBooking()
 	for _, uid := range sortedUIDs(c.everything()) {
+		if c.gathers(uid) {
+			continue
+		}
 		if u, ok := s.undone[uid]; ok {
 			if u.turn <= c.now || s.turn > u.turn {
 				say("the turn of %s was at %v", uid, u.turn)
@@ -232,8 +237,11 @@ func (c *Core) auditRuns(say sayer) {
 	for id, r := range n.runs {
 		wanted[id] = r.wanted
 	}
-	c.todo |= toJudge
-	c.wantRuns()
+	for uid := range c.judged() {
+		if !c.gathers(uid) {
+			c.wantWorkload(uid)
+		}
+	}
 	for id, r := range n.runs {
 		if was, ok := wanted[id]; !ok || was != r.wanted {
 			say("run %s is wanted: %v, kept was %v (%v)", id, r.wanted, was, ok)

@@ -82,15 +82,19 @@ func (x *index) touch(key state.Key) { x.keys[key] = true }
 
 // touchWorkload has all of a workload planned and derived again.
 func (x *index) touchWorkload(uid crdt.UID) {
+	x.replan(uid)
+	delete(x.sheets, uid)
+}
+
+// replan has a workload planned again, even a calm one, and keeps its sheet.
+func (x *index) replan(uid crdt.UID) {
 	x.touched[uid] = true
 	delete(x.calm, uid)
-	delete(x.sheets, uid)
 }
 
 // touchSlot has a workload planned again, and one of its slots derived.
 func (x *index) touchSlot(id state.SlotID) {
-	x.touched[id.Workload] = true
-	delete(x.calm, id.Workload)
+	x.replan(id.Workload)
 	x.outdate(id)
 }
 

@@ -2,7 +2,6 @@ package core
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"holon/crdt/state"
@@ -151,13 +150,8 @@ func (c *Core) roomFor(s *state.NodeStatus, slot state.SlotID, revision string, 
 	if in == nil {
 		return false
 	}
-	for _, p := range state.HostPorts(&template.Spec, s.HostPortsOnly) {
-		if slices.ContainsFunc(in.ports, p.Collides) {
-			return false
-		}
-	}
-	need, free := state.Requests(&template.Spec), s.Allocatable.Sub(in.used)
-	return need.CPU <= max(free.CPU, 0) && need.Memory <= max(free.Memory, 0) && need.Pods <= free.Pods
+	n := newNeeds(template, s.HostPortsOnly)
+	return in.refusal(&n, s.Allocatable) == ""
 }
 
 // rooms remembers takenBy during one pass, because a full node refuses many runs at once.
@@ -174,7 +168,8 @@ func (c *Core) takenBy(s *state.NodeStatus) *taken {
 		if template == nil {
 			return nil
 		}
-		in.book(&needs{requests: state.Requests(&template.Spec), ports: state.HostPorts(&template.Spec, s.HostPortsOnly)})
+		n := newNeeds(template, s.HostPortsOnly)
+		in.book(&n)
 	}
 	return &in
 }

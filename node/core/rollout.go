@@ -34,6 +34,7 @@ func (o sight) Idle(s *state.Slot) bool                       { return o.c.idle(
 func (o sight) Known(revision string) bool                    { return o.c.index.template(o.w.UID, revision) != nil }
 
 // Room counts the workload's own second runs, which no view books. Those of other workloads are left to admission.
+// Only a rollout that wants to surge asks, so its plan is made again when room is freed.
 func (o sight) Room() map[string]int {
 	o.plan.Waits = true
 	room := o.view.Room(o.w)
@@ -106,22 +107,18 @@ func (c *Core) rename(w *state.Workload, slots []state.Slot) (deeds []deed) {
 // boot: as a scheduler it once replaced what it had not seen yet.
 func (c *Core) idle(s *state.Slot) bool {
 	home := s.Home.Node
-	told := c.live(home) && c.status.fresh[home]
-	if home == c.cfg.Node {
-		told = c.status.own.Seq > 0
-	}
-	return told && !c.slotReady(s, s.Run.Revision)
+	return c.believed(home) && (home != c.cfg.Node || c.status.own.Seq > 0) && !c.slotReady(s, s.Run.Revision)
 }
 
 // slotAvailable is slotReady for as long as the workload wants.
 func (c *Core) slotAvailable(s *state.Slot, revision string) bool {
-	return c.slotSome(s, revision, true)
+	return c.slotSome(s, revision, isAvailable)
 }
 
 // slotReady reports whether some live node has a ready run of a slot at a
 // revision.
 func (c *Core) slotReady(s *state.Slot, revision string) bool {
-	return c.slotSome(s, revision, false)
+	return c.slotSome(s, revision, isReady)
 }
 
 // slotEither asks of both runs of a slot while it moves to another template.
@@ -129,11 +126,11 @@ func (c *Core) slotEither(s *state.Slot, is func(*state.Slot, string) bool) bool
 	return is(s, s.Run.Revision) || s.Run.Prev != "" && is(s, s.Run.Prev)
 }
 
-// slotSome looks for a ready run on the nodes that a slot may run on. Whole workloads are asked this, so the run's ID, which is a
+// slotSome looks for such a run on the nodes that a slot may run on. Whole workloads are asked this, so the run's ID, which is a
 // hash, is compared last.
-func (c *Core) slotSome(s *state.Slot, revision string, warm bool) bool {
+func (c *Core) slotSome(s *state.Slot, revision string, is func(*state.RunStatus) bool) bool {
 	return slices.ContainsFunc(c.status.bySlot[s.ID], func(r placedRun) bool {
-		return r.status.Ready && !(warm && r.status.Warming) && r.status.Revision == revision &&
+		return is(r.status) && r.status.Revision == revision &&
 			(r.node == s.Home.Node || s.HasStandIn() && r.node == s.StandIn.Node) && c.believed(r.node) && ofNonce(s, r.node, r.status)
 	})
 }

@@ -120,17 +120,16 @@ func (c *Core) believed(node string) bool {
 // ready reports whether a node, as far as this view can trust its word, has a
 // ready run of a slot at a revision.
 func (c *Core) ready(node string, run state.RunID) bool {
-	if !c.believed(node) {
-		return false
-	}
-	r := c.statusOf(node).Find(run)
-	return r != nil && r.Ready
+	return c.believed(node) && isReady(c.statusOf(node).Find(run))
 }
 
 // available reports whether a node has a run that others may rely on.
 func (c *Core) available(node string, run state.RunID) bool {
-	return c.ready(node, run) && !c.statusOf(node).Find(run).Warming
+	return c.believed(node) && isAvailable(c.statusOf(node).Find(run))
 }
+
+func isReady(r *state.RunStatus) bool     { return r != nil && r.Ready }
+func isAvailable(r *state.RunStatus) bool { return isReady(r) && !r.Warming }
 
 func (c *Core) readStatus(from p2p.PeerID, data []byte) (*state.NodeStatus, error) {
 	if b := c.members.byPeer[from]; b != nil {

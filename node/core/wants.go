@@ -1,6 +1,8 @@
 package core
 
 import (
+	"maps"
+
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/podspec"
@@ -12,16 +14,23 @@ func (c *Core) wantRuns() {
 	n, due := &c.runner, c.runner.unsure
 	n.unsure = map[crdt.UID]bool{}
 	if c.todo.take(toJudge) {
-		for uid := range c.index.here {
-			due[uid] = true
-		}
-		for uid := range n.of {
-			due[uid] = true
-		}
+		maps.Copy(due, c.judged())
 	}
 	for uid := range due { // a run is of one workload: their order does not matter
 		c.wantWorkload(uid)
 	}
+}
+
+// judged lists the workloads that have slots or runs here.
+func (c *Core) judged() map[crdt.UID]bool {
+	all := map[crdt.UID]bool{}
+	for uid := range c.index.here {
+		all[uid] = true
+	}
+	for uid := range c.runner.of {
+		all[uid] = true
+	}
+	return all
 }
 
 func (c *Core) wantWorkload(uid crdt.UID) {
