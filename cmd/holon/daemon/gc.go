@@ -42,6 +42,34 @@ func gcPercent(live, roots uint64, busy bool) int {
 	return int(min(heapGrowth(live, busy)*100/max(live+roots, 1), maxGCPercent))
 }
 
+// gcLoad tells from the pace of collections whether a node is busy.
+type gcLoad struct {
+	busy  bool
+	last  time.Time // of the last collection
+	since int       // collections since the last tick
+	owed  int       // collections still to force since the load ended
+}
+
+func (l *gcLoad) collected(now time.Time) {
+	l.busy = l.busy || now.Sub(l.last) < busyWithin
+	l.last = now
+	l.since++
+}
+
+// tick is called every idleAfter, and reports whether to force a collection.
+func (l *gcLoad) tick() bool {
+	if l.busy && l.since <= 1 {
+		l.busy, l.owed = false, idleCollections
+	}
+	l.since = 0
+	if l.busy || l.owed == 0 {
+		return false
+	}
+	l.owed--
+	l.last = time.Time{} // however soon a forced one follows the last, that is no load
+	return true
+}
+
 // tuneGC keeps the collector's pace until ctx ends, unless the user has set
 // GOGC or GOMEMLIMIT.
 //
@@ -54,29 +82,21 @@ func tuneGC(ctx context.Context) {
 	notifyGC(ctx, collected)
 	tick := time.NewTicker(idleAfter)
 	defer tick.Stop()
-	var last time.Time
-	busy, since, percent, turns := false, 0, 100, 0
+	var load gcLoad
+	percent := 100
 	for {
 		select {
 		case <-collected:
-			now := time.Now()
-			busy = busy || now.Sub(last) < busyWithin
-			last = now
-			since++
+			load.collected(time.Now())
 		case <-tick.C:
-			if busy && since <= 1 {
-				busy, turns = false, idleCollections
-			}
-			if turns > 0 && !busy {
-				turns--
+			if load.tick() {
 				debug.FreeOSMemory() // a quiet node may not collect for minutes
 			}
-			since = 0
 		case <-ctx.Done():
 			return
 		}
 		live, roots := liveHeap()
-		if next := gcPercent(live, roots, busy); next != percent {
+		if next := gcPercent(live, roots, load.busy); next != percent {
 			percent = next
 			debug.SetGCPercent(next)
 		}

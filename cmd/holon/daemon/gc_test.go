@@ -4,6 +4,7 @@ import (
 	"context"
 	goruntime "runtime"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 )
@@ -25,6 +26,32 @@ func TestRoomForGarbage(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestForcedCollectionsAreNoLoad(t *testing.T) {
+	var load gcLoad
+	now := time.Unix(1, 0)
+	for range 3 {
+		load.collected(now)
+	}
+	if load.tick() || !load.busy {
+		t.Fatalf("after a burst of collections: %+v", load)
+	}
+	forced := 0
+	for range 4 * idleCollections {
+		now = now.Add(idleAfter)
+		load.collected(now.Add(-busyWithin / 2))
+		if load.tick() {
+			forced++
+			load.collected(now)
+		}
+		if load.busy {
+			t.Fatalf("busy again after %d forced collections", forced)
+		}
+	}
+	if forced != idleCollections {
+		t.Errorf("%d collections were forced, want %d", forced, idleCollections)
+	}
 }
 
 func TestEachCollectionIsTold(t *testing.T) {
