@@ -157,6 +157,9 @@ func (s *shared) Value(k cache.Key) map[string]any {
 // Flat implements cache.Encoded.
 func (s *shared) Flat() (state.Flat, bool) { return state.ViewFlat((*core.Stored)(s).Encoded()) }
 
+// Size implements cache.Sized.
+func (s *shared) Size() int { return len((*core.Stored)(s).Encoded()) }
+
 // Versions implements cache.Versioned.
 func (s *shared) Versions(k cache.Key) []map[string]any {
 	return state.Versions(state.MakeKey(k.Resource, k.Namespace, k.Name), (*core.Stored)(s).Record())

@@ -66,7 +66,7 @@ type Cache struct {
 	mu       sync.Mutex // guards all below and orders writers
 	counter  uint64
 	reserved uint64
-	rings    map[string]*ring
+	backlogs map[string]*backlog
 	watchers map[string]map[*Watcher]struct{} // by resource
 	changed  chan struct{}                    // closed and replaced at every new snapshot
 	gives    bool                             // see Give
@@ -89,7 +89,7 @@ func New(tag uint32, start uint64, reserve func(until uint64) error) *Cache {
 		tag:      uint64(tag) & rvTagMask,
 		reserve:  reserve,
 		counter:  max(start, 1), // 0 means "any" to clients and is never issued
-		rings:    map[string]*ring{},
+		backlogs: map[string]*backlog{},
 		watchers: map[string]map[*Watcher]struct{}{},
 		changed:  make(chan struct{}),
 	}
@@ -197,14 +197,14 @@ func (c *Cache) change(write func(*writing)) error {
 // publish remembers a change and hands it to the watchers. A watcher whose queue
 // is full is dropped: it must not hold up the others, nor miss a change unseen.
 func (c *Cache) publish(change Change) {
-	r := c.rings[change.Object.Resource]
-	if r == nil {
+	b := c.backlogs[change.Object.Resource]
+	if b == nil {
 		// Everything before this cache's first change is unchanged, so any version
 		// issued until now can resume.
-		r = &ring{}
-		c.rings[change.Object.Resource] = r
+		b = &backlog{}
+		c.backlogs[change.Object.Resource] = b
 	}
-	r.add(change)
+	b.add(change)
 	watchers := c.watchers[change.Object.Resource]
 	if len(watchers) == 0 {
 		return

@@ -2,54 +2,79 @@ package cache
 
 import (
 	"fmt"
-	"iter"
+	"slices"
 )
 
-// HistoryMax is how many past changes are kept per resource for watchers that resume.
-const HistoryMax = 2000
+const (
+	// HistoryMax is how many past changes are kept per resource for watchers that resume.
+	HistoryMax = 2000
+	// historyBytesMax bounds the former states that a resource's old changes hold on to. By count alone, rewriting one
+	// large ConfigMap would take hundreds of megabytes for good.
+	historyBytesMax = 16 << 20
+)
 
-// ring keeps the newest changes of one resource, oldest first from head on.
-type ring struct {
+// backlog keeps the newest changes of one resource, oldest first.
+type backlog struct {
 	changes []Change
-	head    int
 	lost    uint64 // resourceVersion of the newest change that is no longer kept
 }
 
-func (r *ring) add(c Change) {
-	if len(r.changes) < HistoryMax {
-		r.changes = append(r.changes, c)
-		return
+func (b *backlog) add(c Change) {
+	if len(b.changes) == HistoryMax {
+		b.forget(1)
 	}
-	r.lost = r.changes[r.head].Object.RV
-	r.changes[r.head] = c
-	r.head = (r.head + 1) % HistoryMax
+	b.changes = append(b.changes, c)
 }
 
-// all yields the changes in place, oldest first.
-func (r *ring) all() iter.Seq[*Change] {
-	return func(yield func(*Change) bool) {
-		for i := range r.changes {
-			if !yield(&r.changes[(r.head+i)%len(r.changes)]) {
-				return
-			}
+// forget drops the n oldest changes, at least one.
+func (b *backlog) forget(n int) {
+	b.lost = b.changes[n-1].Object.RV
+	clear(b.changes[:n])
+	b.changes = b.changes[n:]
+}
+
+// trim drops the oldest of the changes up to a resourceVersion, until the rest of those fit in historyBytesMax.
+// A change's own state does not count: it is the present one, or the next change's former one.
+func (b *backlog) trim(upTo uint64) {
+	held := 0
+	for i, change := range slices.Backward(b.changes) {
+		if change.Object.RV > upTo || change.Prev == nil {
+			continue
+		}
+		if held += sizeOf(change.Prev.Source); held > historyBytesMax {
+			b.forget(i + 1)
+			return
 		}
 	}
+}
+
+// Sized is a Source that knows how many bytes it keeps alive.
+type Sized interface {
+	Source
+	Size() int
+}
+
+func sizeOf(s Source) int {
+	if sized, ok := s.(Sized); ok {
+		return sized.Size()
+	}
+	return 0
 }
 
 func (c *Cache) history(resource, namespace string, from uint64) (since []Change, _ error) {
 	if !c.issued(from) {
 		return nil, fmt.Errorf("%w: %d was not issued by this process", ErrGone, from)
 	}
-	r := c.rings[resource]
-	if r == nil {
+	b := c.backlogs[resource]
+	if b == nil {
 		return nil, nil
 	}
-	if from < r.lost {
-		return nil, fmt.Errorf("%w: %d is older than the last %d changes", ErrGone, from, HistoryMax)
+	if from < b.lost {
+		return nil, fmt.Errorf("%w: %d is older than the last %d changes", ErrGone, from, len(b.changes))
 	}
-	for change := range r.all() {
+	for _, change := range b.changes {
 		if change.Object.RV > from && (namespace == "" || namespace == change.Object.Namespace) {
-			since = append(since, *change)
+			since = append(since, change)
 		}
 	}
 	return since, nil

@@ -15,7 +15,8 @@ import (
 // packEvery is also the least age of what is packed. Most watchers resume sooner, and a busy resource's changes are dropped by then.
 const packEvery = time.Minute
 
-// PackHistory compresses old changes until ctx ends. Decoded, the history of Pods, Nodes and workloads outweighs the rest of a small node.
+// PackHistory compresses old changes, and drops those that still take too much room, until ctx ends. Decoded, the history of Pods,
+// Nodes and workloads outweighs the rest of a small node.
 func (c *Cache) PackHistory(ctx context.Context) {
 	tick := time.NewTicker(packEvery)
 	defer tick.Stop()
@@ -30,22 +31,20 @@ func (c *Cache) PackHistory(ctx context.Context) {
 	}
 }
 
-// pack compresses the changes up to a resourceVersion, without holding up writers while it encodes.
+// pack compresses and trims the changes up to a resourceVersion, without holding up writers while it encodes.
 func (c *Cache) pack(upTo uint64) {
 	c.mu.Lock()
-	rings := maps.Clone(c.rings)
+	backlogs := maps.Clone(c.backlogs)
 	c.mu.Unlock()
 	var p packer
-	for _, r := range rings {
+	for _, b := range backlogs {
 		c.mu.Lock()
-		states := r.decodedStates(upTo)
+		states := b.decodedStates(upTo)
 		c.mu.Unlock()
-		if len(states) == 0 {
-			continue
-		}
 		sources := p.packAll(states)
 		c.mu.Lock()
-		r.replace(sources)
+		b.replace(sources)
+		b.trim(upTo)
 		c.mu.Unlock()
 	}
 }
@@ -56,9 +55,9 @@ type bulky interface{ bulky() }
 func (Decoded) bulky() {}
 
 // decodedStates finds what is worth packing, by resourceVersion: the state that one change leaves is the one that the next finds.
-func (r *ring) decodedStates(upTo uint64) map[uint64]Object {
+func (b *backlog) decodedStates(upTo uint64) map[uint64]Object {
 	states := map[uint64]Object{}
-	for change := range r.all() {
+	for _, change := range b.changes {
 		for _, o := range []*Object{change.Prev, &change.Object} {
 			if o == nil || o.RV > upTo {
 				continue
@@ -71,8 +70,9 @@ func (r *ring) decodedStates(upTo uint64) map[uint64]Object {
 	return states
 }
 
-func (r *ring) replace(sources map[uint64]Source) {
-	for change := range r.all() {
+func (b *backlog) replace(sources map[uint64]Source) {
+	for i := range b.changes {
+		change := &b.changes[i]
 		if source := sources[change.Object.RV]; source != nil {
 			change.Object.Source = source
 		}
@@ -85,7 +85,10 @@ func (r *ring) replace(sources map[uint64]Source) {
 }
 
 // packed is an object's JSON, deflated with that of a similar object as the dictionary.
-type packed struct{ dictionary, data []byte }
+type packed struct {
+	dictionary, data []byte
+	sharers          int // of the dictionary
+}
 
 // packer shares one compressor among all resources, as its tables take 800 kB.
 type packer struct {
@@ -104,7 +107,7 @@ func (p *packer) packAll(states map[uint64]Object) map[uint64]Source {
 		if dictionary == nil {
 			dictionary = text
 		}
-		sources[rv] = &packed{dictionary, p.deflate(dictionary, text)}
+		sources[rv] = &packed{dictionary, p.deflate(dictionary, text), len(states)}
 	}
 	return sources
 }
@@ -123,6 +126,9 @@ func (p *packer) deflate(dictionary, text []byte) []byte {
 	_ = p.w.Close()
 	return bytes.Clone(p.out.Bytes())
 }
+
+// Size implements Sized.
+func (p *packed) Size() int { return len(p.data) + len(p.dictionary)/p.sharers }
 
 // Value implements Source.
 func (p *packed) Value(k Key) (value map[string]any) {

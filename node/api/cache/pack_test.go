@@ -1,6 +1,9 @@
 package cache
 
 import (
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -128,5 +131,51 @@ func TestPackingManyResourcesTakesOneCompressor(t *testing.T) {
 	}
 	if one, ten := allocated(1), allocated(10); ten > 2*one {
 		t.Errorf("packing one resource allocates %d bytes, and packing ten %d", one, ten)
+	}
+}
+
+// stored stands for a record of some size, which is not packed.
+type stored struct {
+	Source
+	size int
+}
+
+func (s stored) Size() int { return s.size }
+
+func TestOldHistoryIsBoundedInBytes(t *testing.T) {
+	const size, fit = historyBytesMax / 16, 16
+	for name, large := range map[string]func(i int) Object{
+		"stored": func(i int) Object {
+			o := thing("a", "x", "1", i)
+			o.Source = stored{o.Source, size}
+			return o
+		},
+		"decoded": func(int) Object {
+			noise := make([]byte, size*9/10) // leaves room for the dictionary
+			_, _ = rand.Read(noise)
+			return thing("a", "x", "1", base64.StdEncoding.EncodeToString(noise))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := New(1, 1, nil)
+			var versions []uint64
+			for i := range 2 * fit {
+				check(t, c.Apply([]Object{large(i)}, nil))
+				versions = append(versions, c.RV())
+			}
+			readable := func(back int) bool {
+				_, err := c.Page(Query{Resource: "things", At: versions[len(versions)-1-back]})
+				if !errors.Is(err, ErrGone) {
+					check(t, err)
+				}
+				return err == nil
+			}
+			if c.pack(versions[fit]); !readable(2*fit - 1) {
+				t.Error("recent changes count against the bound")
+			}
+			if c.pack(c.RV()); !readable(fit) || readable(fit+2) {
+				t.Errorf("%d changes are kept, want about %d", len(c.backlogs["things"].changes), fit)
+			}
+		})
 	}
 }

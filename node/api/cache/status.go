@@ -34,6 +34,9 @@ func (s withStatus) Value(k Key) map[string]any {
 	return value
 }
 
+// Size implements Sized.
+func (s withStatus) Size() int { return sizeOf(s.stored) }
+
 // shown is the source of an object with the status that it is to have now.
 func (c *Cache) shown(o *Object) Source {
 	source := o.Source
