@@ -3,6 +3,7 @@ package crilog
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -165,5 +166,12 @@ func TestTornRecords(t *testing.T) {
 	}
 	if got := readAll(t, dir, Options{Tail: -1, Since: time.Minute}); got != "" {
 		t.Errorf("read %q", got)
+	}
+}
+
+func TestFollowingASilentLogMakesNoBuffers(t *testing.T) {
+	r, nothing := newReader(io.Discard, io.Discard), strings.NewReader("")
+	if n := testing.AllocsPerRun(10, func() { _, _ = r.records(nothing) }); n > 0 {
+		t.Errorf("a look at a silent log allocates %v times", n)
 	}
 }

@@ -16,7 +16,8 @@ func TestGoldenLog(t *testing.T) {
 		},
 		Read: func(b []byte) (string, error) {
 			var out strings.Builder
-			r := &reader{opts: Options{Tail: -1, Timestamps: true}, out: &out, midline: map[string]bool{}}
+			r := newReader(&out, nil)
+			r.opts.Timestamps = true
 			_, err := r.records(bytes.NewReader(b))
 			return out.String(), err
 		},
@@ -29,8 +30,7 @@ func FuzzLog(f *testing.F) {
 	f.Add([]byte("2026-01-02T03:04:05.6Z stdout P\n \n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var out bytes.Buffer
-		r := &reader{opts: Options{Tail: -1}, out: &out, midline: map[string]bool{}}
-		if _, err := r.records(bytes.NewReader(b)); err == nil && out.Len() > len(b) {
+		if _, err := newReader(&out, nil).records(bytes.NewReader(b)); err == nil && out.Len() > len(b) {
 			t.Fatalf("%d bytes became %d", len(b), out.Len())
 		}
 	})

@@ -27,18 +27,34 @@ type reader struct {
 	dir     string
 	opts    Options
 	since   time.Time
-	out     io.Writer
-	errOut  io.Writer // what came on stderr; nil: to out
-	skip    int       // lines not to show, for Tail
-	file    *os.File  // the newest one, open for following
-	pending []byte    // a record whose end is not written yet
+	in      *bufio.Reader
+	outs    map[string]*bufio.Writer // by stream
+	skip    int                      // lines not to show, for Tail
+	file    *os.File                 // the newest one, open for following
+	pending []byte                   // a record whose end is not written yet
 	midline map[string]bool
+}
+
+// newReader writes what came on stderr to errOut, or to out if that is nil. The buffers last as long as the reader,
+// because a follower looks ten times a second.
+func newReader(out, errOut io.Writer) *reader {
+	stdout := bufio.NewWriterSize(out, 32<<10)
+	stderr := stdout
+	if errOut != nil {
+		stderr = bufio.NewWriterSize(errOut, 32<<10)
+	}
+	return &reader{
+		in:      bufio.NewReaderSize(nil, 64<<10),
+		outs:    map[string]*bufio.Writer{"stdout": stdout, "stderr": stderr},
+		midline: map[string]bool{},
+	}
 }
 
 // Read shows a log and, if asked, follows it until ended says that nothing
 // more will be written, or ctx ends.
 func Read(ctx context.Context, dir string, opts Options, out, errOut io.Writer, ended func() bool) error {
-	r := &reader{dir: dir, opts: opts, out: out, errOut: errOut, midline: map[string]bool{}}
+	r := newReader(out, errOut)
+	r.dir, r.opts = dir, opts
 	if opts.Since > 0 {
 		r.since = time.Now().Add(-opts.Since)
 	}
@@ -116,7 +132,8 @@ func (r *reader) show(old, current *os.File) error {
 	}
 	if r.opts.Tail >= 0 {
 		lines := 0
-		count := &reader{since: r.since, out: io.Discard, midline: map[string]bool{}}
+		count := newReader(io.Discard, nil)
+		count.since = r.since
 		for i, f := range files {
 			n, err := count.records(io.NewSectionReader(f, 0, limits[i]))
 			if err != nil {
@@ -168,15 +185,10 @@ func (r *reader) catchUp() error {
 
 // records shows all complete records of src and returns how many lines ended.
 func (r *reader) records(src io.Reader) (lines int, err error) {
-	in := bufio.NewReaderSize(src, 64<<10)
-	out := bufio.NewWriterSize(r.out, 32<<10)
-	outs := map[string]*bufio.Writer{"stdout": out, "stderr": out}
-	if r.errOut != nil {
-		outs["stderr"] = bufio.NewWriterSize(r.errOut, 32<<10)
-	}
-	flush := func() error { return errors.Join(out.Flush(), outs["stderr"].Flush()) }
+	r.in.Reset(src)
+	flush := func() error { return errors.Join(r.outs["stdout"].Flush(), r.outs["stderr"].Flush()) }
 	for {
-		part, err := in.ReadSlice('\n')
+		part, err := r.in.ReadSlice('\n')
 		r.pending = append(r.pending, part...)
 		switch {
 		case errors.Is(err, bufio.ErrBufferFull):
@@ -186,7 +198,7 @@ func (r *reader) records(src io.Reader) (lines int, err error) {
 		case err != nil:
 			return lines, errors.Join(err, flush())
 		}
-		if r.record(r.pending, outs) {
+		if r.record(r.pending) {
 			lines++
 		}
 		r.pending = r.pending[:0]
@@ -194,11 +206,11 @@ func (r *reader) records(src io.Reader) (lines int, err error) {
 }
 
 // record shows one record and reports whether a line has ended with it.
-func (r *reader) record(record []byte, outs map[string]*bufio.Writer) bool {
+func (r *reader) record(record []byte) bool {
 	stamp, rest, ok1 := bytes.Cut(record, []byte{' '})
 	stream, rest, ok2 := bytes.Cut(rest, []byte{' '})
 	tag, text, ok3 := bytes.Cut(rest, []byte{' '})
-	out := outs[string(stream)]
+	out := r.outs[string(stream)]
 	if !ok1 || !ok2 || !ok3 || out == nil {
 		return false // cut by a full disk or a power cut
 	}
