@@ -41,7 +41,7 @@ func (b *backlog) trim(upTo uint64) {
 		if change.Object.RV > upTo || change.Prev == nil {
 			continue
 		}
-		if held += sizeOf(change.Prev.Source); held > historyBytesMax {
+		if held += SizeOf(change.Prev.Source); held > historyBytesMax {
 			b.forget(i + 1)
 			return
 		}
@@ -54,7 +54,8 @@ type Sized interface {
 	Size() int
 }
 
-func sizeOf(s Source) int {
+// SizeOf is 0 for a Source that is not Sized.
+func SizeOf(s Source) int {
 	if sized, ok := s.(Sized); ok {
 		return sized.Size()
 	}

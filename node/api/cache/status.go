@@ -35,7 +35,7 @@ func (s withStatus) Value(k Key) map[string]any {
 }
 
 // Size implements Sized.
-func (s withStatus) Size() int { return sizeOf(s.stored) }
+func (s withStatus) Size() int { return SizeOf(s.stored) }
 
 // shown is the source of an object with the status that it is to have now.
 func (c *Cache) shown(o *Object) Source {

@@ -2,6 +2,7 @@ package view
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -16,6 +17,8 @@ import (
 const (
 	// ChangesMax is how many changes of objects are remembered.
 	ChangesMax = 500
+	// changeBytesMax bounds the former states of objects that they hold on to.
+	changeBytesMax = 8 << 20
 	// fieldsMax is how many fields of one change are listed.
 	fieldsMax = 16
 )
@@ -35,11 +38,26 @@ type Edit struct {
 type Change struct {
 	Key           cache.Key
 	Before, After *cache.Object // nil: it was not there, or is not any more
-	Stored        interface{ Record() *crdt.Record }
+	Stored        Stored
 	Seen          time.Time
 
 	entries Entries // made at the first look
 	id      uint64
+}
+
+// Stored is the record that a change left.
+type Stored interface {
+	Record() *crdt.Record
+	Encoded() []byte
+}
+
+// size is about what the former state takes; the new one is the present state, or a later change's former one.
+// A decoded object does not know its size, so its record stands in for it.
+func (c *Change) size() int {
+	if c.Before == nil {
+		return 0
+	}
+	return cmp.Or(cache.SizeOf(c.Before.Source), len(c.Stored.Encoded()))
 }
 
 // Edits remembers the latest changes. The zero value is ready.
@@ -47,6 +65,7 @@ type Edits struct {
 	mu      sync.Mutex
 	count   uint64
 	changes []*Change
+	bytes   int // the sum of their sizes
 }
 
 // Note records a change.
@@ -55,7 +74,11 @@ func (e *Edits) Note(c Change) {
 	defer e.mu.Unlock()
 	e.count++
 	c.id = e.count
-	e.changes = keepLast(e.changes, &c, ChangesMax)
+	e.changes, e.bytes = append(e.changes, &c), e.bytes+c.size()
+	for len(e.changes) > ChangesMax || e.bytes > changeBytesMax {
+		e.bytes -= e.changes[0].size()
+		e.changes[0], e.changes = nil, e.changes[1:]
+	}
 }
 
 // Section has the edits of all remembered changes, for one Feed. writers gives the names of nodes.

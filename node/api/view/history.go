@@ -111,15 +111,10 @@ func (h *History) begin(s Span) *Span {
 func (h *History) finish(list *[]*Span, s *Span, now time.Time) {
 	h.version++
 	s.Until = now
-	*list = keepLast(*list, s, spansMax)
-}
-
-// keepLast appends to a list and drops the oldest item once there are too many.
-func keepLast[T any](list []*T, item *T, most int) []*T {
-	if len(list) == most {
-		list[0], list = nil, list[1:]
+	if len(*list) == spansMax {
+		(*list)[0], *list = nil, (*list)[1:]
 	}
-	return append(list, item)
+	*list = append(*list, s)
 }
 
 // Section has all spans, finished or not.
