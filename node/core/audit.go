@@ -89,6 +89,13 @@ func (c *Core) auditSheets(say sayer) {
 	if c.todo.has(toShow) {
 		return
 	}
+	for uid, specs := range c.derived.specs {
+		for revision, made := range specs {
+			if made.template != c.index.template(uid, revision) {
+				say("a spec of %s is kept for a template that is gone", uid)
+			}
+		}
+	}
 	for uid, kept := range c.index.sheets {
 		w := c.index.workloads[uid]
 		if len(kept.stale) > 0 || c.gathers(uid) || kept.placing != c.aboutToPlace(w) {

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/rollout"
@@ -19,8 +17,8 @@ type derived struct {
 	nodes     map[string]madeNode             // that are shown
 	standings map[string]standing             // of nodes, as the sheets know them
 	view      *View                           // published last
-	// specs keeps what is dear to make and rarely changes.
-	specs map[*corev1.PodTemplateSpec]map[string]any
+	// specs keeps what is dear to make and rarely changes, by workload and revision.
+	specs map[crdt.UID]map[string]madeSpec
 	// made says of what each object was made that is shown now: what would look
 	// the same is not shown again. Pods are in pods, Nodes in nodes, the rest in made.
 	made map[state.Key]any
@@ -62,7 +60,7 @@ func (c *Core) takeBack(key state.Key) {
 func newDerived() derived {
 	return derived{
 		workloads: map[crdt.UID]bool{}, objects: map[crdt.UID]map[state.Key]bool{}, nodes: map[string]madeNode{},
-		specs: map[*corev1.PodTemplateSpec]map[string]any{}, made: map[state.Key]any{}, pods: map[state.Key]madePod{},
+		specs: map[crdt.UID]map[string]madeSpec{}, made: map[state.Key]any{}, pods: map[state.Key]madePod{},
 		lastRuns: map[state.Key]state.RunID{}, progress: map[crdt.UID]rollout.Progress{}, dismissed: map[state.RunID]bool{},
 		volumes: map[state.Key]state.Key{}, standings: map[string]standing{},
 	}
@@ -143,6 +141,7 @@ func (c *Core) deriveWorkload(uid crdt.UID) {
 		c.updateSheet(w, sh)
 		return
 	}
+	c.forgetSpecs(uid)
 	shown := map[state.Key]bool{}
 	switch j := c.index.crons[uid]; {
 	case j != nil:

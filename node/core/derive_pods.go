@@ -45,26 +45,37 @@ func (d *derived) shownPod(key state.Key, face *state.PodFace, token uint64) boo
 	return false
 }
 
-// specsMax bounds the templates that are kept as JSON.
-const specsMax = 4096
+// madeSpec is a template's spec as JSON.
+type madeSpec struct {
+	template *corev1.PodTemplateSpec
+	spec     map[string]any
+}
 
-// specOf is a template's spec as JSON, made once per template.
-func (d *derived) specOf(t *corev1.PodTemplateSpec) map[string]any {
-	if t == nil {
+// specOf makes the spec of a pod's template, once for all its pods.
+func (d *derived) specOf(f *state.PodFace) map[string]any {
+	if f.Template == nil {
 		return nil
 	}
-	spec, ok := d.specs[t]
-	if !ok {
-		var err error
-		if spec, err = state.SpecOfPods(&t.Spec); err != nil {
+	made := d.specs[f.Workload.UID][f.Revision]
+	if made.template != f.Template {
+		spec, err := state.SpecOfPods(&f.Template.Spec)
+		if err != nil {
 			return nil // Value will say why
 		}
-		if len(d.specs) >= specsMax {
-			clear(d.specs)
-		}
-		d.specs[t] = spec
+		made = madeSpec{f.Template, spec}
+		setPart(d.specs, f.Workload.UID, f.Revision, made)
 	}
-	return spec
+	return made.spec
+}
+
+// forgetSpecs drops the specs of templates that a workload no longer has. Every write to it decodes a new one, which keeps that
+// whole state of the object alive.
+func (c *Core) forgetSpecs(uid crdt.UID) {
+	specs := c.derived.specs[uid]
+	maps.DeleteFunc(specs, func(revision string, made madeSpec) bool { return made.template != c.index.template(uid, revision) })
+	if len(specs) == 0 {
+		delete(c.derived.specs, uid)
+	}
 }
 
 // placedRun is a run as some node reports it.
@@ -224,7 +235,7 @@ func (c *Core) podFace(w *state.Workload, slot state.SlotID, node string, r *sta
 		UID: podUID(w, slot, r.Run), Node: node, Status: r, Template: c.index.template(w.UID, r.Revision),
 		NodeLost: node != "" && !c.live(node),
 	}
-	f.Spec = c.derived.specOf(f.Template)
+	f.Spec = c.derived.specOf(&f)
 	if f.Template != nil {
 		f.Priority = c.index.priorities.Of(&f.Template.Spec)
 	}
