@@ -2,7 +2,6 @@ package view
 
 import (
 	"bytes"
-	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -17,7 +16,7 @@ import (
 const (
 	// ChangesMax is how many changes of objects are remembered.
 	ChangesMax = 500
-	// changeBytesMax bounds the former states of objects that they hold on to.
+	// changeBytesMax bounds the states of objects that they hold on to.
 	changeBytesMax = 8 << 20
 	// fieldsMax is how many fields of one change are listed.
 	fieldsMax = 16
@@ -51,13 +50,13 @@ type Stored interface {
 	Encoded() []byte
 }
 
-// size is about what the former state takes; the new one is the present state, or a later change's former one.
-// A decoded object does not know its size, so its record stands in for it.
+// size is about what a change keeps alive. A decoded object does not know its size, so the record stands in for it.
 func (c *Change) size() int {
-	if c.Before == nil {
-		return 0
+	size := len(c.Stored.Encoded())
+	if c.Before != nil {
+		size = max(size, cache.SizeOf(c.Before.Source))
 	}
-	return cmp.Or(cache.SizeOf(c.Before.Source), len(c.Stored.Encoded()))
+	return size
 }
 
 // Edits remembers the latest changes. The zero value is ready.

@@ -22,7 +22,7 @@ func TestEditsAreBoundedInNumberAndBytes(t *testing.T) {
 		kept   int
 	}{
 		"small updates":    {Change{Before: &cache.Object{Source: small}, Stored: small}, ChangesMax},
-		"large creations":  {Change{Stored: large}, ChangesMax},
+		"large creations":  {Change{Stored: large}, 10},
 		"large updates":    {Change{Before: &cache.Object{Source: large}, Stored: large}, 10},
 		"large deletions":  {Change{Before: &cache.Object{Source: large}, Stored: small}, 10},
 		"a large workload": {Change{Before: &cache.Object{Source: cache.Decoded{}}, Stored: large}, 10},
