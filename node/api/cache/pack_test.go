@@ -159,16 +159,22 @@ func TestOldHistoryIsBoundedInBytes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := New(1, 1, nil)
 			var versions []uint64
+			var written []Object
 			for i := range 2 * fit {
-				check(t, c.Apply([]Object{large(i)}, nil))
+				written = append(written, large(i))
+				check(t, c.Apply(written[i:], nil))
 				versions = append(versions, c.RV())
 			}
 			readable := func(back int) bool {
-				_, err := c.Page(Query{Resource: "things", At: versions[len(versions)-1-back]})
-				if !errors.Is(err, ErrGone) {
-					check(t, err)
+				at := len(versions) - 1 - back
+				page, err := c.Page(Query{Resource: "things", At: versions[at]})
+				if errors.Is(err, ErrGone) {
+					return false
 				}
-				return err == nil
+				if check(t, err); !reflect.DeepEqual(page.Objects[0].Value(), written[at].Value()) {
+					t.Errorf("state %d is not as it was written", at)
+				}
+				return true
 			}
 			if c.pack(versions[fit]); !readable(2*fit - 1) {
 				t.Error("recent changes count against the bound")
