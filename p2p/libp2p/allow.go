@@ -24,8 +24,9 @@ func newAllowance(m network.ResourceManager) *allowance {
 	return &allowance{list: rcmgr.GetAllowlist(m), held: map[peer.ID][]ma.Multiaddr{}}
 }
 
-// set replaces the addresses of a peer; none ends its allowance.
-func (a *allowance) set(id peer.ID, addrs []ma.Multiaddr) error {
+// set replaces the addresses of a peer; none ends its allowance. It asks for them under its lock, so that an older answer
+// cannot overwrite a newer one.
+func (a *allowance) set(id peer.ID, addrs func() []ma.Multiaddr) error {
 	if a.list == nil {
 		return nil
 	}
@@ -33,8 +34,10 @@ func (a *allowance) set(id peer.ID, addrs []ma.Multiaddr) error {
 	if err != nil {
 		return err
 	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	var want []ma.Multiaddr
-	for _, x := range addrs {
+	for _, x := range addrs() {
 		ip, _ := ma.SplitFirst(x)
 		if ip == nil || ip.Protocol().Code != ma.P_IP4 && ip.Protocol().Code != ma.P_IP6 {
 			continue
@@ -43,8 +46,6 @@ func (a *allowance) set(id peer.ID, addrs []ma.Multiaddr) error {
 			want = append(want, place)
 		}
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	for _, place := range a.held[id] {
 		if !contains(want, place) {
 			if err := a.list.Remove(place); err != nil {
@@ -71,9 +72,11 @@ func contains(list []ma.Multiaddr, x ma.Multiaddr) bool {
 
 // allow brings a peer's allowance in line with what is known of it.
 func (m *Mesh) allow(id peer.ID) {
-	var addrs []ma.Multiaddr
-	if m.gate.isMember(id) {
-		addrs = m.whereabouts(id)
+	addrs := func() []ma.Multiaddr {
+		if !m.gate.isMember(id) {
+			return nil
+		}
+		return m.whereabouts(id)
 	}
 	if err := m.places.set(id, addrs); err != nil {
 		m.log.Debug("cannot reserve connections for a member", "peer", id, "error", err)

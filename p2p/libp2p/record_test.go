@@ -252,6 +252,23 @@ func TestPlacesAreKeptForMembersOnly(t *testing.T) {
 	eventually(t, "the place is given up", func() bool { return !list.AllowedPeerAndMultiaddr(mesh(b).self, addr) })
 }
 
+// An address record may arrive just as its member is removed.
+func TestALateAddressKeepsNoPlaceForAFormerMember(t *testing.T) {
+	places, id := mesh(start(t, nil)).places, idOf(t, newKey(t))
+	addr, removed := ma.StringCast("/ip4/127.0.0.1/tcp/1"), make(chan error, 1)
+	err := places.set(id, func() []ma.Multiaddr {
+		go func() { removed <- places.set(id, func() []ma.Multiaddr { return nil }) }()
+		time.Sleep(50 * time.Millisecond) // lets the removal overtake, if it can
+		return []ma.Multiaddr{addr}
+	})
+	if err := errors.Join(err, <-removed); err != nil {
+		t.Fatal(err)
+	}
+	if places.list.AllowedPeerAndMultiaddr(id, addr) {
+		t.Error("the place is still kept")
+	}
+}
+
 // A peer replaces its frame stream while frames of the old one are still read:
 // they must not come after the new one's.
 func TestReplacedStreamKeepsTheOrder(t *testing.T) {
