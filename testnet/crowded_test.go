@@ -79,7 +79,15 @@ func TestLargeWorkloadsStartRollOutAndEnd(t *testing.T) {
 			s.Run(10 * time.Second)
 			b.give(s, "web:2")
 			s.rollsOut(b.key, "web:2", replicas, 50)
-			s.showsPods(replicas)
+			s.Run(5 * time.Second)
+			for _, n := range s.nodes {
+				if shown := len(n.pictures()); shown != replicas {
+					t.Errorf("%s shows %d pods, want %d", n.name, shown, replicas)
+				}
+			}
+			if !s.audited() {
+				t.Error("what the nodes keep is not what follows from their records")
+			}
 			s.ask(s.node(2), core.Mutate{Key: b.key, UID: s.uid(b.key), Delete: true})
 			s.showsPods(0)
 		})
