@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -340,4 +341,11 @@ func (n *Node) nameOf(peer p2p.PeerID) string {
 		}
 	}
 	return string(peer)
+}
+
+// copyOf is maps.Clone, but never nil.
+func copyOf(m map[string]any) map[string]any {
+	out := make(map[string]any, len(m))
+	maps.Copy(out, m)
+	return out
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -15,21 +16,30 @@ import (
 const (
 	ringMax    = 1000
 	ringAgeMax = time.Hour // by this node's own monotonic clock
+	// repeatsWithin is how many of the newest Events a fact may be a repetition of.
+	repeatsWithin = 64
 )
 
 // ring keeps the newest Events of this node.
 type ring struct {
 	mu     sync.Mutex
 	next   uint64
-	events []event
+	events []*event
 }
 
+// event is what it takes to make an Event for whoever asks. The Event itself is ten times as large.
 type event struct {
-	at    core.Instant // of the last occurrence
-	value map[string]any
-	same  string
-	count int64
+	fact        core.Fact
+	about       reference
+	node        string
+	number      uint64
+	count       int64
+	first, last int64        // Unix time
+	at          core.Instant // of the last occurrence
 }
+
+// reference names an object of the API. It has no uid while this node does not show the object.
+type reference struct{ apiVersion, kind, namespace, name, uid string }
 
 // journal makes a log line and an Event of a fact.
 func (n *Node) journal(f core.Fact) {
@@ -42,101 +52,89 @@ func (n *Node) journal(f core.Fact) {
 }
 
 // involved refers to what a fact is about: an object of the API, or this node.
-func (n *Node) involved(about state.Key) map[string]any {
+func (n *Node) involved(about state.Key) reference {
 	resource, namespace, name := about.Split()
 	apiVersion, kind := state.KindOf(resource)
 	if kind == "" {
 		apiVersion, kind = state.KindOf(state.Nodes)
 		resource, namespace, name = state.Nodes, "", n.cfg.Identity.Name
 	}
-	ref := map[string]any{"apiVersion": apiVersion, "kind": kind, "namespace": namespace, "name": name}
-	if o, ok := n.cfg.Cache.Get(cache.Key{Resource: resource, Namespace: namespace, Name: name}); ok {
-		meta, _ := o.Value()["metadata"].(map[string]any)
-		if uid, ok := meta["uid"].(string); ok {
-			ref["uid"] = uid
-		}
-	}
-	return ref
+	o, _ := n.cfg.Cache.Get(cache.Key{Resource: resource, Namespace: namespace, Name: name})
+	return reference{apiVersion, kind, namespace, name, cache.UIDOf(o.Value())}
 }
 
-func (r *ring) add(now core.Instant, node string, f core.Fact, involved map[string]any) {
+func (r *ring) add(now core.Instant, node string, f core.Fact, about reference) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	wall := time.Now().UTC().Format(time.RFC3339)
-	same := fmt.Sprint(f.About, f.Reason, f.Message)
-	for i := len(r.events) - 1; i >= 0 && i >= len(r.events)-64; i-- {
-		if e := &r.events[i]; e.same == same && !namesakes(e.value["involvedObject"], involved) {
-			e.count++
-			e.at = now
-			value := copyOf(e.value)
-			value["count"], value["lastTimestamp"] = e.count, wall
-			if involved["uid"] != nil { // it may not have been shown yet the first time
-				value["involvedObject"] = involved
-			}
-			e.value = value
+	wall := time.Now().Unix()
+	for _, e := range slices.Backward(r.events[max(len(r.events)-repeatsWithin, 0):]) {
+		if e.fact == f && !namesakes(e.about.uid, about.uid) {
+			e.count, e.last, e.at = e.count+1, wall, now
+			e.about.uid = cmp.Or(e.about.uid, about.uid)
 			return
 		}
 	}
+	if len(r.events) == ringMax {
+		r.events = slices.Delete(r.events, 0, 1)
+	}
 	r.next++
-	r.events = append(r.events, event{at: now, same: same, count: 1, value: eventValue(node, r.next, f, involved, wall)})
-	if len(r.events) > ringMax {
-		r.events = append(r.events[:0:0], r.events[len(r.events)-ringMax:]...)
-	}
+	r.events = append(r.events, &event{fact: f, about: about, node: node, number: r.next, count: 1, first: wall, last: wall, at: now})
 }
 
-// namesakes reports whether two references of one name are known to mean different objects. kubectl finds Events by UID.
-func namesakes(a, b any) bool {
-	x, _ := a.(map[string]any)
-	y, _ := b.(map[string]any)
-	first, _ := x["uid"].(string)
-	second, _ := y["uid"].(string)
-	return first != "" && second != "" && first != second
+// namesakes reports whether two UIDs under one name are known to mean different objects. kubectl finds Events by UID.
+func namesakes(a, b string) bool { return a != "" && b != "" && a != b }
+
+func (e *event) key() cache.Key {
+	name := fmt.Sprintf("%s.%s.%d", e.about.name, e.node, e.number)
+	return cache.Key{Resource: state.Events, Namespace: cmp.Or(e.about.namespace, "default"), Name: name}
 }
 
-func copyOf(m map[string]any) map[string]any {
-	out := make(map[string]any, len(m))
-	for k, v := range m {
-		out[k] = v
-	}
-	return out
-}
-
-func eventValue(node string, n uint64, f core.Fact, involved map[string]any, wall string) map[string]any {
-	home, name := involved["namespace"], involved["name"]
-	if home == "" {
-		home = "default"
+// value is the Event as the API shows it.
+func (e *event) value() map[string]any {
+	involved := map[string]any{"apiVersion": e.about.apiVersion, "kind": e.about.kind, "namespace": e.about.namespace, "name": e.about.name}
+	if e.about.uid != "" {
+		involved["uid"] = e.about.uid
 	}
 	level := "Normal"
-	if f.Warning {
+	if e.fact.Warning {
 		level = "Warning"
 	}
+	key := e.key()
+	first, last := time.Unix(e.first, 0).UTC().Format(time.RFC3339), time.Unix(e.last, 0).UTC().Format(time.RFC3339)
 	return map[string]any{
 		"apiVersion": "v1", "kind": "Event",
 		"metadata": map[string]any{
-			"name": fmt.Sprintf("%s.%s.%d", name, node, n), "namespace": home, "creationTimestamp": wall,
-			"uid": state.DerivedUID("event", node, fmt.Sprint(n), wall).String(),
+			"name": key.Name, "namespace": key.Namespace, "creationTimestamp": first,
+			"uid": state.DerivedUID("event", e.node, fmt.Sprint(e.number), first).String(),
 		},
 		"involvedObject": involved,
-		"reason":         f.Reason, "message": f.Message, "type": level, "count": int64(1),
-		"firstTimestamp": wall, "lastTimestamp": wall,
-		"source":             map[string]any{"component": "holon", "host": node},
-		"reportingComponent": "holon", "reportingInstance": node,
+		"reason":         e.fact.Reason, "message": e.fact.Message, "type": level, "count": e.count,
+		"firstTimestamp": first, "lastTimestamp": last,
+		"source":             map[string]any{"component": "holon", "host": e.node},
+		"reportingComponent": "holon", "reportingInstance": e.node,
 	}
 }
 
 // list gives the Events of a namespace (all if empty), oldest first.
 func (r *ring) list(now core.Instant, namespace string) []map[string]any {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	var found []map[string]any
-	oldest := now - ringAgeMax
-	for _, e := range r.events {
-		meta := e.value["metadata"].(map[string]any)
-		if e.at >= oldest && (namespace == "" || meta["namespace"] == namespace) {
-			found = append(found, e.value)
+	for _, e := range r.copies() {
+		if e.at >= now-ringAgeMax && (namespace == "" || e.key().Namespace == namespace) {
+			found = append(found, e.value())
 		}
 	}
 	return found
+}
+
+// copies lets a reader make its Events without holding up the node's steps.
+func (r *ring) copies() []event {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := make([]event, len(r.events))
+	for i, e := range r.events {
+		all[i] = *e
+	}
+	return all
 }
 
 // forget removes what this node has of an Event as it was shown, perhaps with what others saw.
@@ -144,7 +142,7 @@ func (r *ring) forget(node string, shown map[string]any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	key, seenHere := eventKey(shown), shown["reportingComponent"] == "holon" && slices.Contains(reporters(shown), node)
-	r.events = slices.DeleteFunc(r.events, func(e event) bool {
-		return eventKey(e.value) == key || seenHere && sameThing(e.value) == sameThing(shown)
+	r.events = slices.DeleteFunc(r.events, func(e *event) bool {
+		return e.key() == key || seenHere && e.fact.Reason == shown["reason"] && sameThing(e.value()) == sameThing(shown)
 	})
 }

@@ -23,7 +23,7 @@ func mergeEvents(events []map[string]any) []map[string]any {
 		what := sameThing(e)
 		i, ok := latest[what]
 		if ok && eventTime(e, "lastTimestamp").Sub(eventTime(merged[i], "lastTimestamp")) <= togetherMax && !reported(merged[i], e) &&
-			!namesakes(merged[i]["involvedObject"], e["involvedObject"]) {
+			!namesakes(involvedUID(merged[i]), involvedUID(e)) {
 			merged[i] = mergeEvent(merged[i], e)
 			continue
 		}
@@ -39,6 +39,12 @@ func mergeEvents(events []map[string]any) []map[string]any {
 func sameThing(e map[string]any) string {
 	about, _ := e["involvedObject"].(map[string]any)
 	return fmt.Sprintf("%v %v %v %q %v %q", about["kind"], about["namespace"], about["name"], e["reason"], e["type"], e["message"])
+}
+
+func involvedUID(e map[string]any) string {
+	about, _ := e["involvedObject"].(map[string]any)
+	uid, _ := about["uid"].(string)
+	return uid
 }
 
 func eventTime(e map[string]any, field string) time.Time {
@@ -73,9 +79,8 @@ func mergeEvent(a, b map[string]any) map[string]any {
 	if eventTime(other, "lastTimestamp").After(eventTime(first, "lastTimestamp")) {
 		e["lastTimestamp"] = other["lastTimestamp"]
 	}
-	about, _ := first["involvedObject"].(map[string]any)
-	if theirs, _ := other["involvedObject"].(map[string]any); about["uid"] == nil && theirs["uid"] != nil {
-		e["involvedObject"] = theirs // its object was shown there already
+	if involvedUID(first) == "" && involvedUID(other) != "" {
+		e["involvedObject"] = other["involvedObject"] // its object was shown there already
 	}
 	return e
 }
