@@ -186,8 +186,8 @@ func (c *Cache) change(write func(*writing)) error {
 		return w.err
 	}
 	c.current.Store(&State{rv: c.rv(c.counter), trees: w.trees})
-	for _, change := range w.changes {
-		c.publish(change)
+	for _, s := range w.changes {
+		c.publish(s)
 	}
 	close(c.changed)
 	c.changed = make(chan struct{})
@@ -196,22 +196,23 @@ func (c *Cache) change(write func(*writing)) error {
 
 // publish remembers a change and hands it to the watchers. A watcher whose queue
 // is full is dropped: it must not hold up the others, nor miss a change unseen.
-func (c *Cache) publish(change Change) {
-	b := c.backlogs[change.Object.Resource]
+func (c *Cache) publish(s step) {
+	k := s.key()
+	b := c.backlogs[k.Resource]
 	if b == nil {
 		// Everything before this cache's first change is unchanged, so any version
 		// issued until now can resume.
 		b = &backlog{}
-		c.backlogs[change.Object.Resource] = b
+		c.backlogs[k.Resource] = b
 	}
-	b.add(change)
-	watchers := c.watchers[change.Object.Resource]
+	b.add(s)
+	watchers := c.watchers[k.Resource]
 	if len(watchers) == 0 {
 		return
 	}
-	handed := change.shared()
+	handed := s.change().shared()
 	for w := range watchers {
-		if w.namespace != "" && w.namespace != change.Object.Namespace {
+		if w.namespace != "" && w.namespace != k.Namespace {
 			continue
 		}
 		select {
@@ -227,7 +228,7 @@ type writing struct {
 	cache   *Cache
 	trees   map[string]*btree.BTreeG[*Object]
 	own     map[string]bool // trees that are already copies
-	changes []Change
+	changes []step
 	touched bool
 	err     error
 }
@@ -262,9 +263,7 @@ func (w *writing) remove(k Key) {
 	}
 	w.tree(k.Resource).Delete(old)
 	delete(w.cache.statuses, k)
-	gone := *old
-	gone.RV = w.next()
-	w.changes = append(w.changes, Change{Type: Deleted, Object: gone, Prev: old})
+	w.changes = append(w.changes, step{rv: w.next(), was: old})
 }
 
 func (w *writing) put(o Object) {
@@ -291,11 +290,7 @@ func (w *writing) put(o Object) {
 	}
 	o.RV = w.next()
 	w.tree(o.Resource).Set(&o)
-	if old == nil {
-		w.changes = append(w.changes, Change{Type: Added, Object: o})
-	} else {
-		w.changes = append(w.changes, Change{Type: Modified, Object: o, Prev: old})
-	}
+	w.changes = append(w.changes, step{rv: o.RV, was: old, is: &o})
 }
 
 func (w *writing) next() uint64 {

@@ -103,16 +103,16 @@ func (c *Cache) Give(ca []byte) error {
 func (w *writing) complete() {
 	var namespaces []string
 	taken := map[Key]bool{} // given objects that this step has removed
-	for _, ch := range w.changes {
-		switch k := ch.Object.Key; {
+	for _, s := range w.changes {
+		switch k := s.key(); {
 		case k.Resource == state.Namespaces:
 			namespaces = append(namespaces, k.Name)
-			if ch.Type == Deleted {
+			if s.is == nil {
 				w.withdraw(k.Name)
 			}
 		case givenOf(k) != nil:
 			namespaces = append(namespaces, k.Namespace)
-			taken[k] = taken[k] || ch.Type == Deleted && ch.Object.IsGiven()
+			taken[k] = taken[k] || s.is == nil && s.was.IsGiven()
 		}
 	}
 	for _, name := range namespaces {

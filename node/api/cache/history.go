@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -13,22 +14,42 @@ const (
 	historyBytesMax = 16 << 20
 )
 
+// step is a Change as it is kept. The state that one step leaves is the very Object that the next finds.
+type step struct {
+	rv      uint64
+	was, is *Object // nil before an addition and after a deletion
+}
+
+func (s step) change() Change {
+	switch {
+	case s.was == nil:
+		return Change{Type: Added, Object: *s.is}
+	case s.is == nil:
+		gone := *s.was
+		gone.RV = s.rv
+		return Change{Type: Deleted, Object: gone, Prev: s.was}
+	}
+	return Change{Type: Modified, Object: *s.is, Prev: s.was}
+}
+
+func (s step) key() Key { return cmp.Or(s.is, s.was).Key }
+
 // backlog keeps the newest changes of one resource, oldest first.
 type backlog struct {
-	changes []Change
+	changes []step
 	lost    uint64 // resourceVersion of the newest change that is no longer kept
 }
 
-func (b *backlog) add(c Change) {
+func (b *backlog) add(s step) {
 	if len(b.changes) == HistoryMax {
 		b.forget(1)
 	}
-	b.changes = append(b.changes, c)
+	b.changes = append(b.changes, s)
 }
 
 // forget drops the n oldest changes, at least one.
 func (b *backlog) forget(n int) {
-	b.lost = b.changes[n-1].Object.RV
+	b.lost = b.changes[n-1].rv
 	clear(b.changes[:n])
 	b.changes = b.changes[n:]
 }
@@ -37,11 +58,11 @@ func (b *backlog) forget(n int) {
 // A change's own state does not count: it is the present one, or the next change's former one.
 func (b *backlog) trim(upTo uint64) {
 	held := 0
-	for i, change := range slices.Backward(b.changes) {
-		if change.Object.RV > upTo || change.Prev == nil {
+	for i, s := range slices.Backward(b.changes) {
+		if s.rv > upTo || s.was == nil {
 			continue
 		}
-		if held += SizeOf(change.Prev.Source); held > historyBytesMax {
+		if held += SizeOf(s.was.Source); held > historyBytesMax {
 			b.forget(i + 1)
 			return
 		}
@@ -73,9 +94,9 @@ func (c *Cache) history(resource, namespace string, from uint64) (since []Change
 	if from < b.lost {
 		return nil, fmt.Errorf("%w: %d is older than the last %d changes", ErrGone, from, len(b.changes))
 	}
-	for _, change := range b.changes {
-		if change.Object.RV > from && (namespace == "" || namespace == change.Object.Namespace) {
-			since = append(since, change)
+	for _, s := range b.changes {
+		if s.rv > from && (namespace == "" || namespace == s.key().Namespace) {
+			since = append(since, s.change())
 		}
 	}
 	return since, nil

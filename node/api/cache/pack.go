@@ -41,9 +41,9 @@ func (c *Cache) pack(upTo uint64) {
 		c.mu.Lock()
 		states := b.decodedStates(upTo)
 		c.mu.Unlock()
-		sources := p.packAll(states)
+		small := p.packAll(states)
 		c.mu.Lock()
-		b.replace(sources)
+		b.replace(small)
 		b.trim(upTo)
 		c.mu.Unlock()
 	}
@@ -54,40 +54,46 @@ type bulky interface{ bulky() }
 
 func (Decoded) bulky() {}
 
-// decodedStates finds what is worth packing, by resourceVersion: the state that one change leaves is the one that the next finds.
-func (b *backlog) decodedStates(upTo uint64) map[uint64]Object {
-	states := map[uint64]Object{}
-	for _, change := range b.changes {
-		for _, o := range []*Object{change.Prev, &change.Object} {
-			if o == nil || o.RV > upTo {
-				continue
-			}
-			if _, ok := o.Source.(bulky); ok {
-				states[o.RV] = *o
-			}
+// decodedStates finds the former states that are worth packing. A present one would only be held twice.
+func (b *backlog) decodedStates(upTo uint64) (states []*Object) {
+	for _, s := range b.changes {
+		if s.was == nil || s.was.RV > upTo {
+			continue
+		}
+		if _, ok := s.was.Source.(bulky); ok {
+			states = append(states, s.was)
 		}
 	}
 	return states
 }
 
-func (b *backlog) replace(sources map[uint64]Source) {
+// replace puts in packed states, by resourceVersion. It changes no Object, since readers may hold them.
+func (b *backlog) replace(states map[uint64]*Object) {
+	swap := func(o *Object) *Object {
+		if o == nil || states[o.RV] == nil {
+			return o
+		}
+		small := states[o.RV]
+		if small.Token == o.Token {
+			return small
+		}
+		return &Object{o.Key, o.Token, o.RV, small.Source}
+	}
 	for i := range b.changes {
-		change := &b.changes[i]
-		if source := sources[change.Object.RV]; source != nil {
-			change.Object.Source = source
-		}
-		if change.Prev != nil && sources[change.Prev.RV] != nil {
-			prev := *change.Prev // readers may hold the original
-			prev.Source = sources[prev.RV]
-			change.Prev = &prev
-		}
+		s := &b.changes[i]
+		s.was, s.is = swap(s.was), swap(s.is)
 	}
 }
 
 // packed is an object's JSON, deflated with that of a similar object as the dictionary.
 type packed struct {
-	dictionary, data []byte
-	sharers          int // of the dictionary
+	dictionary *dictionary
+	data       []byte
+}
+
+type dictionary struct {
+	text    []byte
+	sharers int
 }
 
 // packer shares one compressor among all resources, as its tables take 800 kB.
@@ -96,20 +102,20 @@ type packer struct {
 	out bytes.Buffer
 }
 
-func (p *packer) packAll(states map[uint64]Object) map[uint64]Source {
-	sources := make(map[uint64]Source, len(states))
-	var dictionary []byte
-	for rv, o := range states {
+func (p *packer) packAll(states []*Object) map[uint64]*Object {
+	small := make(map[uint64]*Object, len(states))
+	var shared *dictionary
+	for _, o := range states {
 		text, err := json.Marshal(o.Value())
 		if err != nil {
 			continue // it stays decoded, and its readers get the error
 		}
-		if dictionary == nil {
-			dictionary = text
+		if shared == nil {
+			shared = &dictionary{text, len(states)}
 		}
-		sources[rv] = &packed{dictionary, p.deflate(dictionary, text), len(states)}
+		small[o.RV] = &Object{o.Key, o.Token, o.RV, &packed{shared, p.deflate(shared.text, text)}}
 	}
-	return sources
+	return small
 }
 
 // deflate compresses text as the continuation of dictionary, because a Writer cannot change its preset one.
@@ -128,11 +134,11 @@ func (p *packer) deflate(dictionary, text []byte) []byte {
 }
 
 // Size implements Sized.
-func (p *packed) Size() int { return len(p.data) + len(p.dictionary)/p.sharers }
+func (p *packed) Size() int { return len(p.data) + len(p.dictionary.text)/p.dictionary.sharers }
 
 // Value implements Source.
 func (p *packed) Value(k Key) (value map[string]any) {
-	text, err := io.ReadAll(flate.NewReaderDict(bytes.NewReader(p.data), p.dictionary))
+	text, err := io.ReadAll(flate.NewReaderDict(bytes.NewReader(p.data), p.dictionary.text))
 	if err == nil {
 		err = json.Unmarshal(text, &value)
 	}

@@ -50,6 +50,12 @@ func TestPackingChangesNothingForReaders(t *testing.T) {
 			"put": func(r *rapid.T) {
 				apply([]Object{thing("a", word.Draw(r, "name"), word.Draw(r, "uid"), data.Draw(r, "data"))}, nil)
 			},
+			"store again": func(r *rapid.T) {
+				if o, ok := plain.Get(Key{"things", "a", word.Draw(r, "name")}); ok {
+					o.Token++
+					apply([]Object{o}, nil)
+				}
+			},
 			"delete": func(r *rapid.T) { apply(nil, []Key{{"things", "a", word.Draw(r, "name")}}) },
 			"pack":   func(r *rapid.T) { packing.pack(rapid.SampledFrom(versions).Draw(r, "up to")) },
 			"read": func(r *rapid.T) {
@@ -122,6 +128,7 @@ func TestPackingManyResourcesTakesOneCompressor(t *testing.T) {
 			o := thing("a", "x", "1", "data")
 			o.Resource = fmt.Sprint("things", i)
 			check(t, c.Apply([]Object{o}, nil))
+			check(t, c.Apply(nil, []Key{o.Key}))
 		}
 		var before, after goruntime.MemStats
 		goruntime.ReadMemStats(&before)
@@ -183,5 +190,25 @@ func TestOldHistoryIsBoundedInBytes(t *testing.T) {
 				t.Errorf("%d changes are kept, want about %d", len(c.backlogs["things"].changes), fit)
 			}
 		})
+	}
+}
+
+// A state that outlived one pass was once packed again by the next, as the former state of its change.
+func TestHistoryHoldsEachStateOnce(t *testing.T) {
+	const rounds = 5
+	c := New(1, 1, nil)
+	for i := range rounds {
+		check(t, c.Apply([]Object{thing("a", "x", "1", i)}, nil))
+		c.pack(c.RV())
+	}
+	held := map[*Object]bool{c.Now().Find(Key{"things", "a", "x"}): true}
+	for _, s := range c.backlogs["things"].changes[1:] {
+		held[s.was], held[s.is] = true, true
+		if _, ok := s.was.Source.(*packed); !ok {
+			t.Errorf("the state before %d is a %T", s.rv, s.was.Source)
+		}
+	}
+	if len(held) != rounds {
+		t.Errorf("%d states are held as %d objects", rounds, len(held))
 	}
 }
