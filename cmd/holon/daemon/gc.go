@@ -23,6 +23,9 @@ const (
 	// idleCollections is how often a node collects that has become quiet: what a sync.Pool
 	// holds outlives one collection, and what was written meanwhile needs another one.
 	idleCollections = 3
+	// releaseEvery is how often a quiet node gives back its free pages. The runtime keeps those that lie among used ones,
+	// so that RSS would creep up by the whole room, and depend on when the node was last busy.
+	releaseEvery = 2 * time.Minute
 	// maxGCPercent bounds GOGC: what is set after one collection must not be absurd
 	// when more lives at the next.
 	maxGCPercent = 400
@@ -45,9 +48,10 @@ func gcPercent(live, roots uint64, busy bool) int {
 // gcLoad tells from the pace of collections whether a node is busy.
 type gcLoad struct {
 	busy  bool
-	last  time.Time // of the last collection
-	since int       // collections since the last tick
-	owed  int       // collections still to force since the load ended
+	last  time.Time     // of the last collection
+	since int           // collections since the last tick
+	owed  int           // collections still to force since the load ended
+	kept  time.Duration // since the last forced one
 }
 
 func (l *gcLoad) collected(now time.Time) {
@@ -62,10 +66,11 @@ func (l *gcLoad) tick() bool {
 		l.busy, l.owed = false, idleCollections
 	}
 	l.since = 0
-	if l.busy || l.owed == 0 {
+	l.kept += idleAfter
+	if l.busy || l.owed == 0 && l.kept < releaseEvery {
 		return false
 	}
-	l.owed--
+	l.owed, l.kept = max(l.owed-1, 0), 0
 	l.last = time.Time{} // however soon a forced one follows the last, that is no load
 	return true
 }

@@ -54,6 +54,26 @@ func TestForcedCollectionsAreNoLoad(t *testing.T) {
 	}
 }
 
+func TestOnlyAQuietNodeGivesBackItsFreePages(t *testing.T) {
+	const periods = 3
+	for collectionsPerTick, want := range map[int]int{0: periods, 1: periods, 10: 0} {
+		var load gcLoad
+		now, forced := time.Unix(1, 0), 0
+		for range periods * releaseEvery / idleAfter {
+			for range collectionsPerTick {
+				now = now.Add(idleAfter / time.Duration(collectionsPerTick))
+				load.collected(now)
+			}
+			if load.tick() {
+				forced++
+			}
+		}
+		if forced != want {
+			t.Errorf("with %d collections per tick, %d were forced, want %d", collectionsPerTick, forced, want)
+		}
+	}
+}
+
 func TestEachCollectionIsTold(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	collected := make(chan struct{}, 1)
