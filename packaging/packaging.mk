@@ -20,7 +20,7 @@ install uninstall: build
 	@PREFIX="$(PREFIX:~/%=$(HOME)/%)" DESTDIR="$(DESTDIR)" packaging/pack.sh $@ bin/holon
 
 # The versions that updates are tested from, built from the history of this clone.
-RELEASED := 2738428 ca05d78 e5a3b25
+RELEASED := 2738428 ca05d78 90154e2
 bin/released/%:
 	dir=$$(mktemp -d) && trap 'rm -r $$dir' EXIT && git archive $* | tar -x -C $$dir && cd $$dir && $(call link-holon,$(CURDIR)/$@,$*)
 

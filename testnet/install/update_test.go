@@ -146,7 +146,7 @@ func TestUpdateFromTheFirstServices(t *testing.T) {
 }
 
 func TestUpdateFromTheLastRelease(t *testing.T) {
-	c := found(t, released("e5a3b25"))
+	c := found(t, released("90154e2"))
 	c[0].run("sudo holon apply -f service.yaml")
 	c.undisturbed(t, c.urls(30080, 80), func() { c.install("new.deb") })
 }
