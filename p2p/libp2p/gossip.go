@@ -55,7 +55,7 @@ func newGossip(m *Mesh) (*gossip, error) {
 		return nil, err
 	}
 	name := "/holon/" + m.cfg.Cluster
-	ps, err := pubsub.NewGossipSub(ctx, m.end.host,
+	ps, err := pubsub.NewGossipSub(weakParent{ctx}, m.end.host,
 		pubsub.WithGossipSubParams(gossipParams()),
 		pubsub.WithFloodPublish(true),
 		pubsub.WithPeerExchange(false),
