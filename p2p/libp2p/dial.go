@@ -44,6 +44,9 @@ func (r *remote) admit(hints []ma.Multiaddr) bool {
 	if r.member && slices.EqualFunc(hints, r.hints, ma.Multiaddr.Equal) {
 		return false
 	}
+	if !r.member && r.isConnected() { // the gate let it in before it was known here, and no other connection will follow
+		r.met()
+	}
 	r.member, r.hints = true, hints
 	r.soon()
 	return true

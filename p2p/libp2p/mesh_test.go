@@ -161,6 +161,18 @@ func TestBlockedFromTheFirstMoment(t *testing.T) {
 	}
 }
 
+// SetMembers opens the gate a moment before the rest of the mesh knows a new member.
+func TestAMemberThatConnectsWhileItIsAddedIsSpokenTo(t *testing.T) {
+	fs := startMany(t, 2, nil)
+	late, early := fs[0], fs[1]
+	mesh(late).gate.setMembers([]peer.ID{mesh(early).self}, nil)
+	early.Mesh.SetMembers(p2ptest.Members(fs...))
+	eventually(t, "a connection", func() bool { return len(connsOf(late, early)) > 0 })
+	late.Mesh.SetMembers(p2ptest.Members(fs...))
+	awaitAllUp(t, fs...)
+	sendsTo(t, late, early)
+}
+
 // cut keeps two groups apart.
 func cut(left, right []p2ptest.Fixture) {
 	block := func(these, others []p2ptest.Fixture) {

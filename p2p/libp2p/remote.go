@@ -90,14 +90,19 @@ func (m *Mesh) connected(id peer.ID) {
 		}
 		return
 	}
+	r.met()
+}
+
+// met starts speaking to a member that has a new connection. Under m.mu.
+func (r *remote) met() {
 	r.arrive()
 	r.absence, r.arrive = context.WithCancel(context.Background())
 	if r.isDirect() {
 		r.detour.until = time.Time{}
 	}
-	m.wakeRelays()
+	r.m.wakeRelays()
 	if !r.writing {
-		r.writing = m.spawnLocked(r.write)
+		r.writing = r.m.spawnLocked(r.write)
 	}
 }
 
