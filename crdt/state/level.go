@@ -12,7 +12,7 @@ import (
 // honours a field of pods that the one before passes over: such a node would run the pod
 // without it. FirstLevel is that of a node which does not say.
 const (
-	Level      = 5
+	Level      = 6
 	FirstLevel = 1
 	// VolumesLevel is that from which on nodes know the PersistentVolumes that users write. Others
 	// would start the pods of their claims with empty ones.
@@ -22,7 +22,8 @@ const (
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that
-// is false or absent asks for nothing.
+// is false, empty or absent asks for nothing: charts write "sysctls: []", which every level accepts.
+// A name that ends in a dot stands for all that begin with it.
 var honouredSince = map[string]int{
 	"/spec/hostNetwork": 2,
 	"/spec/hostPID":     2,
@@ -30,6 +31,13 @@ var honouredSince = map[string]int{
 
 	"/metadata/annotations/holon.dev~1populate": 5,
 	"/metadata/annotations/holon.dev~1user":     5,
+
+	"/spec/securityContext/sysctls":             6,
+	"/metadata/annotations/holon.dev~1sysctls":  6,
+	"/metadata/annotations/holon.dev~1tmpfs":    6,
+	"/metadata/annotations/holon.dev~1ulimits":  6,
+	"/metadata/annotations/holon.dev~1ulimits.": 6,
+	"/metadata/annotations/holon.dev~1user.":    6,
 }
 
 // kindSince are the kinds of workloads that later levels brought.
@@ -57,10 +65,14 @@ func LevelOf(resource string, registers map[string]crdt.Register) (level int, fi
 		fields = append(fields, "the kind "+kind)
 	}
 	at := strings.TrimSuffix(podSpecAt(resource), "/spec")
-	for field, since := range honouredSince {
-		if v := registers[at+field].Value; v != nil && string(v) != "false" {
+	for path, register := range registers {
+		field, inPod := strings.CutPrefix(path, at)
+		if dot := strings.LastIndexByte(field, '.'); honouredSince[field] == 0 {
+			field = field[:dot+1]
+		}
+		if since, v := honouredSince[field], register.Value; inPod && since > 0 && v != nil && string(v) != "false" && string(v) != "[]" {
 			level = max(level, since)
-			fields = append(fields, FieldName(at+field))
+			fields = append(fields, FieldName(path))
 		}
 	}
 	slices.Sort(fields)

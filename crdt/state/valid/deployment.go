@@ -61,6 +61,7 @@ func validateSelector(s *metav1.LabelSelector, template *corev1.PodTemplateSpec,
 func validateTemplateOf(kind string, t *corev1.PodTemplateSpec, at *field.Path) field.ErrorList {
 	errs := metavalidation.ValidateLabels(t.Labels, at.Child("metadata", "labels"))
 	errs = append(errs, apivalidation.ValidateAnnotations(t.Annotations, at.Child("metadata", "annotations"))...)
+	errs = append(errs, validateExtras(t.Annotations, &t.Spec, at.Child("metadata"))...)
 	errs = append(errs, validatePodSpec(&t.Spec, at.Child("spec"))...)
 	if p := t.Spec.RestartPolicy; p == corev1.RestartPolicyNever || p == corev1.RestartPolicyOnFailure {
 		errs = append(errs, field.NotSupported(at.Child("spec", "restartPolicy"), p, []corev1.RestartPolicy{corev1.RestartPolicyAlways}))

@@ -53,6 +53,7 @@ func Job(j *batchv1.Job) field.ErrorList {
 func validateJobTemplate(t *corev1.PodTemplateSpec, at *field.Path) field.ErrorList {
 	errs := metavalidation.ValidateLabels(t.Labels, at.Child("metadata", "labels"))
 	errs = append(errs, apivalidation.ValidateAnnotations(t.Annotations, at.Child("metadata", "annotations"))...)
+	errs = append(errs, validateExtras(t.Annotations, &t.Spec, at.Child("metadata"))...)
 	errs = append(errs, validatePodSpec(&t.Spec, at.Child("spec"))...)
 	if t.Spec.RestartPolicy == corev1.RestartPolicyAlways {
 		errs = append(errs, field.Required(at.Child("spec", "restartPolicy"), `valid values: "OnFailure", "Never"`))

@@ -213,6 +213,7 @@ func ConfigMapUpdate(c, old *corev1.ConfigMap) field.ErrorList {
 func Pod(p *corev1.Pod) field.ErrorList {
 	errs := validateMetadata(&p.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
 	errs = append(errs, validatePolicies(p.Annotations)...)
+	errs = append(errs, validateExtras(p.Annotations, &p.Spec, field.NewPath("metadata"))...)
 	return append(errs, validatePodSpec(&p.Spec, field.NewPath("spec"))...)
 }
 

@@ -36,6 +36,7 @@ func validatePodSpec(s *corev1.PodSpec, at *field.Path) field.ErrorList {
 	errs = append(errs, validateAffinity(s.Affinity, at.Child("affinity"))...)
 	errs = append(errs, validateSurroundings(s, at)...)
 	errs = append(errs, validateHostSpaces(s, at)...)
+	errs = append(errs, validateSysctls(s, at.Child("securityContext", "sysctls"))...)
 	return append(errs, validatePodSecurity(s.SecurityContext, at.Child("securityContext"))...)
 }
 

@@ -171,14 +171,6 @@ const ownPrefix = "holon.dev/"
 // ACMEServerAnnotation says where the certificates of an Ingress are from, and marks the Secrets with them.
 const ACMEServerAnnotation = "holon.dev/acme-server"
 
-// Annotations of pods for what Compose files can say and a pod's spec cannot.
-const (
-	// UserAnnotation is USER or USER:GROUP as the image names them. It takes the place of the image's own user.
-	UserAnnotation = "holon.dev/user"
-	// PopulateAnnotation lists volumes, with commas. While one is empty, it gets what the image has at its mount point.
-	PopulateAnnotation = "holon.dev/populate"
-)
-
 // shownAnnotations are those that holon puts on what it shows: clients send them
 // back.
 var shownAnnotations = map[string][]string{
@@ -194,7 +186,7 @@ var shownAnnotations = map[string][]string{
 // nothing there, sorted.
 func AdviseAnnotations(kind string, annotations map[string]string) (advice []string) {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
-		known := slices.Contains(shownAnnotations[kind], name) || kind == "Pod" && (name == UserAnnotation || name == PopulateAnnotation)
+		known := slices.Contains(shownAnnotations[kind], name) || kind == "Pod" && isExtra(name)
 		if slices.Contains([]string{"Deployment", "Pod", "StatefulSet", "DaemonSet", "Job"}, kind) {
 			known = known || policyAnnotations[name] != nil
 		}
@@ -209,7 +201,7 @@ func AdviseAnnotations(kind string, annotations map[string]string) (advice []str
 func AdviseTemplate(annotations map[string]string) (advice []string) {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
 		switch {
-		case name == UserAnnotation || name == PopulateAnnotation:
+		case isExtra(name):
 		case policyAnnotations[name] != nil:
 			advice = append(advice, fmt.Sprintf("spec.template.metadata.annotations[%s]: has no effect on a pod template; set it in the metadata of the workload", name))
 		case strings.HasPrefix(name, ownPrefix):

@@ -17,6 +17,7 @@ var podSpecRules = rules{
 		"securityContext", "securityContext.fsGroup", "securityContext.fsGroupChangePolicy", "securityContext.runAsGroup",
 		"securityContext.runAsNonRoot", "securityContext.runAsUser", "securityContext.supplementalGroups",
 		"securityContext.seccompProfile", "securityContext.seccompProfile.type",
+		"securityContext.sysctls", "securityContext.sysctls[].name", "securityContext.sysctls[].value",
 		"tolerations", "tolerations[].key", "tolerations[].operator", "tolerations[].value", "tolerations[].effect",
 		"tolerations[].tolerationSeconds",
 		"topologySpreadConstraints", "topologySpreadConstraints[].maxSkew", "topologySpreadConstraints[].topologyKey",
@@ -79,7 +80,6 @@ var podSpecRules = rules{
 		"workloadRef":         "gang scheduling is not supported",
 
 		"securityContext.seccompProfile.localhostProfile":  noSeccompFiles,
-		"securityContext.sysctls":                          "kernel parameters cannot be set for a pod yet; remove the field",
 		"volumes[].projected.sources[].clusterTrustBundle": noVolumeKind,
 		"volumes[].projected.sources[].podCertificate":     noVolumeKind,
 		"securityContext.windowsOptions":                   "holon runs Linux containers",
