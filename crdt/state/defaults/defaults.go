@@ -1,0 +1,107 @@
+// Package defaults lists the defaults that have changed since the first release, and says who has adopted them.
+//
+// An update must not change what a running cluster does. So a new cluster or Compose project is made with a record
+// of all the defaults of its time, and an older one keeps its behaviour until its administrator adds to that record.
+// The record is a set of annotations, one for each default, so that choices made on both sides of a split merge.
+package defaults
+
+import "strings"
+
+// Name is what users call a default. Names are stored, so they never change.
+type Name string
+
+const (
+	HostSearchDomains     Name = "host-search-domains"
+	RenewAnonymousVolumes Name = "renew-anonymous-volumes"
+	IsolateNetworks       Name = "isolate-networks"
+	ImageHealthchecks     Name = "image-healthchecks"
+	ShareNamedVolumes     Name = "share-named-volumes"
+)
+
+// Scope says who adopts a default.
+type Scope string
+
+const (
+	Cluster Scope = "cluster"
+	Project Scope = "project" // of Compose
+)
+
+// Default is one behaviour that is better than that of earlier versions, but different.
+type Default struct {
+	Name   Name
+	Scope  Scope
+	Effect string // what changes for one who adopts it
+	// Final is set where going back would give a service other data than it has now.
+	Final bool
+}
+
+// All has a row for each default. docs/updates.md explains them.
+var All = []Default{
+	{Name: HostSearchDomains, Scope: Cluster, Effect: "new pods also try the search domains of their host"},
+	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
+	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
+	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},
+	{Name: ShareNamedVolumes, Scope: Project, Effect: "projects that give a volume the same name share its data", Final: true},
+}
+
+// Choice is what an administrator has decided about a default.
+type Choice string
+
+const (
+	Undecided Choice = ""
+	Adopted   Choice = "adopted"
+	Declined  Choice = "declined" // behaves like Undecided, but 'holon status' no longer mentions it
+)
+
+// Annotation is the key under which a record holds the choice.
+func (n Name) Annotation() string { return "defaults.holon.dev/" + string(n) }
+
+// Set is the annotations of a record. Without a record, nothing is adopted.
+type Set map[string]string
+
+// New is the record of a cluster or project that is made now.
+func New(scope Scope) Set {
+	set := Set{}
+	for _, d := range All {
+		if d.Scope == scope {
+			set[d.Name.Annotation()] = string(Adopted)
+		}
+	}
+	return set
+}
+
+// Has reports whether the new behaviour applies.
+func (s Set) Has(name Name) bool { return s.Choice(name) == Adopted }
+
+// Choice reads anything that it does not know as Undecided.
+func (s Set) Choice(name Name) Choice {
+	if c := Choice(s[name.Annotation()]); c == Adopted || c == Declined {
+		return c
+	}
+	return Undecided
+}
+
+// Pending lists the defaults of a scope that nobody has decided about.
+func (s Set) Pending(scope Scope) (names []Name) {
+	for _, d := range All {
+		if d.Scope == scope && s.Choice(d.Name) == Undecided {
+			names = append(names, d.Name)
+		}
+	}
+	return names
+}
+
+// ClusterRecord is the Namespace whose annotations are the cluster's record. It cannot be deleted, and snapshots include it.
+const ClusterRecord = "kube-system"
+
+// ProjectLabel marks the objects of a Compose project.
+const ProjectLabel = "compose.holon.dev/project"
+
+// ProjectResources are what makes a project exist: it has services or volumes.
+var ProjectResources = []string{"deployments", "daemonsets", "jobs", "persistentvolumeclaims"}
+
+// ProjectRecord names the ConfigMap, in a project's namespace, whose annotations are its record.
+// The argument is the value of ProjectLabel.
+func ProjectRecord(project string) string {
+	return "holon-defaults-" + strings.ToLower(strings.ReplaceAll(project, "_", "-"))
+}
