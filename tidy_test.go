@@ -32,6 +32,7 @@ var imports = map[string][]string{
 	"crdt":                  {},
 	"crdt/seal":             {"crdt"},
 	"crdt/state":            {"crdt", "crdt/seal", "crdt/state/schema", "crdt/state/valid"},
+	"crdt/state/defaults":   {"crdt/state"},
 	"crdt/state/schema":     {"crdt/state/valid"},                      // a table; in its test: the types it covers
 	"crdt/state/valid":      {},                                        // Kubernetes' rules
 	"crdt/state/schema/gen": {"crdt/state/schema", "crdt/state/valid"}, // writes it
@@ -115,11 +116,14 @@ var imports = map[string][]string{
 		"crdt", "crdt/seal", // for a Backend of its tests
 		"crdt/state", "crdt/state/valid", "crdt/state/schema", "node/api/cache", "node/api/fields", "node/api/openapi", "node/api/rbac", "node/api/access", "node/api/kinds", "node/api/owners", "node/api/encoding",
 	},
+	"node/internal/adoption":   {"crdt/state", "crdt/state/defaults", "node/api/cache"},
+	"cmd/holon/internal/adopt": {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
+
 	"node/image":      {"p2p", "runtime"},
 	"node/image/auth": {"runtime"}, // of it a data type
 	"node": {
 		"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "scheduler", "node/core", "node/api", "node/api/cache", "node/api/access", "node/api/kinds",
-		"node/network/policy", "node/api/view",
+		"node/network/policy", "node/api/view", "crdt/state/defaults", "node/internal/adoption",
 		"node/acme", "node/image", "node/image/auth", "node/ingress", "node/network", "node/network/agent", "node/network/datagram", "node/network/proxy", "node/network/trunk", "p2p", "p2p/cert", "runtime",
 	},
 	"cmd/holon/term":   {},                                                                                // streams and flags
@@ -148,12 +152,12 @@ var imports = map[string][]string{
 		"p2p/libp2p", "p2p/pairing", // to find a machine that wants to join
 		"cmd/holon/explain", "cmd/holon/foreign",
 		"crdt", "crdt/snapshot", // for the node of its tests
-		"cmd/holon/dist", "cmd/holon/update",
+		"cmd/holon/dist", "cmd/holon/update", "cmd/holon/internal/adopt",
 		"cmd/holon/ui", "node/api/view",
 	},
 
-	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/term", "node/api", "runtime"},
-	"cmd/holon/compose/convert": {"crdt/state/valid", "node/api/fields"}, // in its test: what a node would warn of
+	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/term", "crdt/state/defaults", "node/api", "runtime"},
+	"cmd/holon/compose/convert": {"crdt/state/defaults", "crdt/state/valid", "node/api/fields"}, // in its test: what a node would warn of
 
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
 	"testnet": {
@@ -187,7 +191,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument.
-var pure = []string{"cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy"}
+var pure = []string{"cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.

@@ -142,7 +142,7 @@ func (n *Node) Status(context.Context) (api.ClusterStatus, error) {
 		s.Members = append(s.Members, info)
 	}
 	s.Sentences = slices.Concat(sentences(v, lost, n.disk.failing.Load()), unsteady(v, n.now()), pressed(v), awaiting(v), clockOff(v), otherProfiles(v, id.Name), otherRanges(v), strayCopies(v), lackedData(v), doubles(v), n.carrier.troubles(),
-		n.unprotected(), notes)
+		n.unprotected(), notes, n.adviser.Advice(n.cfg.Cache.Now()))
 	return s, nil
 }
 

@@ -5,11 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/node/core"
+	"holon/node/internal/adoption"
 	"holon/p2p"
 )
 
@@ -55,10 +58,14 @@ func (n *Node) Introduce(ctx context.Context, founder bool, labels map[string]st
 // foundation is what every cluster has.
 func foundation(cluster string) []core.Mutate {
 	var objects []core.Mutate
-	for _, name := range []string{"default", "kube-system"} {
+	for _, name := range []string{"default", defaults.ClusterRecord} {
+		registers := created(nil)
+		if name == defaults.ClusterRecord {
+			maps.Copy(registers, adoption.Founding())
+		}
 		objects = append(objects, core.Mutate{
 			Key: state.MakeKey(state.Namespaces, "", name), Create: true,
-			NewUID: state.DerivedUID("namespace", cluster, name), New: created(nil),
+			NewUID: state.DerivedUID("namespace", cluster, name), New: registers,
 		})
 	}
 	return objects

@@ -18,6 +18,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/image"
+	"holon/node/internal/adoption"
 	"holon/node/network"
 	"holon/p2p"
 	"holon/p2p/cert"
@@ -132,6 +133,7 @@ type Node struct {
 	carrier   carrier
 	policies  policies
 	views     views
+	adviser   adoption.Adviser
 
 	evictedOnce sync.Once
 

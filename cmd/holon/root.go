@@ -11,6 +11,7 @@ import (
 	"holon/cmd/holon/dist"
 	"holon/cmd/holon/explain"
 	"holon/cmd/holon/foreign"
+	"holon/cmd/holon/internal/adopt"
 	"holon/cmd/holon/snapshot"
 	"holon/cmd/holon/term"
 	"holon/cmd/holon/testnet"
@@ -108,7 +109,7 @@ func newRootCommand(a *app) *cobra.Command {
 	addGrouped(root, groupCluster, newStatusCommand(a), ui.NewCommand(&a.App), newWhyCommand(a), newEventsCommand(a), newTopCommand(a),
 		newCordonCommand(a), newDrainCommand(a), newUncordonCommand(a), newRebalanceCommand(a), newWhatIfCommand(a),
 		newImageCommand(a), newVolumeCommand(a), snapshot.NewCommand(&a.App), newSecretsCommand(a),
-		newConflictsCommand(a), newCompactCommand(a), newSyncCommand(a))
+		newConflictsCommand(a), newCompactCommand(a), newSyncCommand(a), adopt.NewCommand(&a.App))
 	addGrouped(root, groupTestnet, testnet.NewCommand(&a.App))
 	root.AddCommand(newVersionCommand(a), dist.NewCommand(a.Version))
 	root.SetFlagErrorFunc(flagError)

@@ -5,7 +5,11 @@
 // The record is a set of annotations, one for each default, so that choices made on both sides of a split merge.
 package defaults
 
-import "strings"
+import (
+	"strings"
+
+	"holon/crdt/state"
+)
 
 // Name is what users call a default. Names are stored, so they never change.
 type Name string
@@ -98,7 +102,7 @@ const ClusterRecord = "kube-system"
 const ProjectLabel = "compose.holon.dev/project"
 
 // ProjectResources are what makes a project exist: it has services or volumes.
-var ProjectResources = []string{"deployments", "daemonsets", "jobs", "persistentvolumeclaims"}
+var ProjectResources = []string{state.Deployments, state.DaemonSets, state.Jobs, state.Claims}
 
 // ProjectRecord names the ConfigMap, in a project's namespace, whose annotations are its record.
 // The argument is the value of ProjectLabel.
