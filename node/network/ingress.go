@@ -1,7 +1,10 @@
 package network
 
 import (
+	"cmp"
+	"errors"
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -87,3 +90,26 @@ type CORS struct {
 	Credentials bool
 	MaxAge      int // seconds
 }
+
+// Web is how one node answers for Ingresses.
+type Web struct {
+	Off         bool   `json:",omitempty"` // it does not, and leaves the ports to others
+	HTTP, HTTPS uint16 `json:",omitempty"` // ports; 0: 80 and 443
+	// Proxies stand in front of the node, and are believed when they say who their client is.
+	Proxies []netip.Prefix `json:",omitempty"`
+}
+
+// Equal reports whether two settings are the same.
+func (w Web) Equal(o Web) bool {
+	return w.Off == o.Off && w.HTTP == o.HTTP && w.HTTPS == o.HTTPS && slices.Equal(w.Proxies, o.Proxies)
+}
+
+// Ports are those for HTTP and HTTPS.
+func (w Web) Ports() (plain, secure uint16) { return cmp.Or(w.HTTP, 80), cmp.Or(w.HTTPS, 443) }
+
+// Why no pod of a Service was even asked for a connection. An Ingress has its own words for each.
+var (
+	ErrNoService = errors.New("there is no such Service or port")
+	ErrNoPod     = errors.New("no pod is ready")
+	ErrDenied    = errors.New("denied by NetworkPolicy")
+)

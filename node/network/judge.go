@@ -117,7 +117,7 @@ func (j *Judge) index(p Party) int {
 }
 
 func denied(direction string, pod Party, i *Isolation) error {
-	return fmt.Errorf("%s %s/%s is denied by NetworkPolicy %s", direction, pod.Namespace, pod.Pod, strings.Join(i.By, ", "))
+	return fmt.Errorf("%s %s/%s is %w %s", direction, pod.Namespace, pod.Pod, ErrDenied, strings.Join(i.By, ", "))
 }
 
 // Filter keeps the targets that a client may connect to, in place, and notes the client in them. It fails if
