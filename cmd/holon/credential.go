@@ -76,7 +76,7 @@ func (a *app) printKubeconfigFor(ctx context.Context, ask access.CredentialReque
 		end = "it expires at " + made.Expires
 	}
 	term.Fprintf(a.Err, "credential %s for user %s: %s; to revoke it: holon credential revoke %s\n", made.Serial, made.User, end, made.Serial)
-	_, err = a.Out.Write(config)
+	_, err = term.Exact(a.Out).Write(config)
 	return err
 }
 

@@ -155,8 +155,9 @@ func (a *app) printDiff(ctx context.Context, name, before, after string) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
+	name = term.Escape(name) // the rest is YAML, which has escapes of its own
 	cmd := exec.CommandContext(ctx, "diff", "-u", "-L", "live/"+name, "-L", "applied/"+name, f.Name(), "-")
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(after), a.Out, a.Err
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(after), term.Exact(a.Out), a.Err
 	if err := cmd.Run(); err != nil && cmd.ProcessState.ExitCode() != int(exitDifferent) {
 		return fmt.Errorf("cannot run diff (%v); is diffutils installed?", err)
 	}

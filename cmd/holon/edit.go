@@ -108,7 +108,7 @@ func (a *app) runEditor(file, text string) (string, error) {
 	}
 	editor := cmp.Or(os.Getenv("KUBE_EDITOR"), os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi")
 	cmd := exec.Command("sh", "-c", editor+` "$1"`, "sh", file) // through a shell, as git does: it may have arguments
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.In, os.Stdout, a.Err
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.In, os.Stdout, term.Exact(a.Err)
 	if err := cmd.Run(); err != nil {
 		return "", fmt.Errorf("the editor %q failed (%v); set $EDITOR to choose another", editor, err)
 	}

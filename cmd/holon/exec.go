@@ -80,13 +80,13 @@ func (a *app) stream(ctx context.Context, c *client.Client, o execOptions, path 
 	if o.stdin {
 		q.Set("stdin", "true")
 	}
-	streams := remotecommand.StreamOptions{Stdout: a.Out}
+	streams := remotecommand.StreamOptions{Stdout: term.Exact(a.Out)}
 	if o.tty {
 		q.Set("tty", "true")
 		streams.Tty = true
 	} else {
 		q.Set("stderr", "true")
-		streams.Stderr = a.Err
+		streams.Stderr = term.Exact(a.Err)
 	}
 	if o.stdin {
 		streams.Stdin = a.In

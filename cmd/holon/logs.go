@@ -95,7 +95,7 @@ func (a *app) logs(ctx context.Context, o logOptions, args []string) error {
 	if len(sources) > logStreamsMax && o.follow {
 		return fmt.Errorf("this selects %d logs, and at most %d can be followed at once; use a narrower selector", len(sources), logStreamsMax)
 	}
-	out := &lineWriter{w: a.Out}
+	out := &lineWriter{w: term.Exact(a.Out)}
 	if !o.follow {
 		for _, s := range sources {
 			if err := copyLog(ctx, c, o, s, out); err != nil {

@@ -230,7 +230,7 @@ reachable nodes agree on.`,
 			if err != nil {
 				return fmt.Errorf("cannot read the node's kubeconfig: %w", err)
 			}
-			_, err = a.Out.Write(data)
+			_, err = term.Exact(a.Out).Write(data)
 			return err
 		},
 	}

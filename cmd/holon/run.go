@@ -187,7 +187,7 @@ func (a *app) attachToPod(ctx context.Context, c *client.Client, o runOptions, n
 	}
 	if !attached {
 		source := logSource{c.Namespace, name, status.Name}
-		if err := copyLog(ctx, c, logOptions{follow: true, tail: -1}, source, &lineWriter{w: a.Out}); err != nil {
+		if err := copyLog(ctx, c, logOptions{follow: true, tail: -1}, source, &lineWriter{w: term.Exact(a.Out)}); err != nil {
 			return err
 		}
 	}

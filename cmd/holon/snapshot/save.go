@@ -167,7 +167,7 @@ func (a *app) save(file string, wait *term.Progress, write func(io.Writer) (summ
 	words, where := a.Out, "to "+file
 	if file == "-" {
 		words, where = a.Err, "to stdout"
-		err = fill(a.Out)
+		err = fill(term.Exact(a.Out))
 	} else {
 		err = writeFile(file, fill)
 	}

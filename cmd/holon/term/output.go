@@ -15,6 +15,7 @@ import (
 // Print prints any value as JSON (indented by 4, as kubectl does),
 // YAML or through a JSONPath template.
 func Print(w io.Writer, output string, value any) error {
+	w = Exact(w)
 	kind, template, _ := strings.Cut(output, "=")
 	switch kind {
 	case "json":

@@ -80,9 +80,13 @@ func (t *TableWriter) writeRow(row []string) {
 	Fprintf(t.w, "%s\n", strings.TrimRight(line.String(), " "))
 }
 
+// oneLine keeps a cell from posing as further columns or rows.
+var oneLine = strings.NewReplacer("\n", " ", "\t", " ")
+
+// cellAt is a cell as it will be shown, which is what has to be measured.
 func cellAt(row []string, i int) string {
 	if i < len(row) {
-		return row[i]
+		return oneLine.Replace(Escape(row[i]))
 	}
 	return ""
 }

@@ -14,6 +14,7 @@ package term
 //     quicker is silent.
 //   - Colour only on a terminal, never when NO_COLOR is set or TERM is dumb,
 //     and never as the only carrier of a meaning.
+//   - Control characters are shown, not sent to the terminal; see Escape.
 //   - Tables are aligned as kubectl's are: three spaces between columns.
 //     They are fitted to a terminal; a pipe and -o wide get every column.
 //   - -o json prints objects as the API has them, indented by 4.
@@ -53,8 +54,8 @@ func IsTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// Stdout is stdout. It remembers that something could not be written, so that
-// a full disk behind a redirection is a failure and not half an answer.
+// Stdout is stdout, with control characters escaped. It remembers that something could
+// not be written, so that a full disk behind a redirection is a failure and not half an answer.
 type Stdout struct {
 	file *os.File
 	wide bool // see Widen
@@ -74,7 +75,12 @@ func (a *Stdout) Err() error {
 // Fd lets IsTerminal look through.
 func (a *Stdout) Fd() uintptr { return a.file.Fd() }
 
-func (a *Stdout) Write(p []byte) (int, error) {
+func (a *Stdout) Write(p []byte) (int, error) { return writeEscaped(exactStdout{a}, p) }
+
+// exactStdout is a Stdout that escapes nothing.
+type exactStdout struct{ *Stdout }
+
+func (a exactStdout) Write(p []byte) (int, error) {
 	n, err := a.file.Write(p)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -93,7 +99,7 @@ func Fprintf(w io.Writer, format string, args ...any) {
 // PrintWarning prints a warning, once per text and process.
 func PrintWarning(w io.Writer, text string) {
 	if _, seen := printedWarnings.LoadOrStore(text, true); !seen {
-		Fprintf(w, "%s %s\n", colorize(w, yellow, "Warning:"), text)
+		Fprintf(Exact(w), "%s %s\n", colorize(w, yellow, "Warning:"), Escape(text))
 	}
 }
 
@@ -101,7 +107,7 @@ var printedWarnings sync.Map
 
 // PrintError prints the one sentence of an error.
 func PrintError(w io.Writer, text string) {
-	Fprintf(w, "%s %s\n", colorize(w, red, "holon:"), text)
+	Fprintf(Exact(w), "%s %s\n", colorize(w, red, "holon:"), Escape(text))
 }
 
 var errDeclined = errors.New("nothing was changed")

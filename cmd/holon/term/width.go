@@ -55,6 +55,7 @@ var unbroken = regexp.MustCompile(`'(?:holon|kubectl) [^'\n]{1,50}'\S*|\S+`)
 // Wrap breaks text between words into lines of at most width columns; 0 is no limit. The first
 // line starts with lead and the others are indented as far. A longer word is left whole.
 func Wrap(lead, text string, width int) string {
+	text = Escape(text) // before it is measured
 	if width == 0 || screen.StringWidth(lead+text) <= width && !strings.Contains(text, "\n") {
 		return lead + text
 	}

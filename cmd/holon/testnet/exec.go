@@ -57,7 +57,7 @@ func (t *testnet) exec(ctx context.Context, n *node, args []string) error {
 		return err
 	}
 	c := exec.CommandContext(ctx, args[0], args[1:]...)
-	c.Stdin, c.Stdout, c.Stderr = os.Stdin, t.Out, t.Err
+	c.Stdin, c.Stdout, c.Stderr = os.Stdin, term.Exact(t.Out), term.Exact(t.Err)
 	ended := make(chan error, 1)
 	go func() {
 		goruntime.LockOSThread() // never unlocked: the thread ends with the goroutine, and its mounts with the command

@@ -79,7 +79,7 @@ func (t *commands) logsCommand() *cobra.Command {
 				return err
 			}
 			defer f.Close()
-			_, err = f.WriteTo(t.Out)
+			_, err = f.WriteTo(term.Exact(t.Out))
 			return err
 		},
 	}
