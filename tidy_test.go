@@ -61,13 +61,14 @@ var imports = map[string][]string{
 	"node/core/edits":       {"crdt", "crdt/state"},
 	"node/core/carried":     {"crdt/state", "node/network"},
 	"node/core/subnets":     {"crdt", "crdt/state", "node/network"},
-	"node/core/steady":      {"p2p"},                                                                             // of it the ID of a peer
-	"node/core/pressure":    {"crdt/state", "runtime"},                                                           // of runtime a data type
-	"node/core/podspec":     {"crdt", "crdt/state", "crdt/state/valid", "node/names", "node/network", "runtime"}, // of the last two the data types
-	"node/core/autoscale":   {"crdt/state", "crdt/state/valid"},                                                  // of state what is said of a look
+	"node/core/steady":      {"p2p"},                                                                                                    // of it the ID of a peer
+	"node/core/pressure":    {"crdt/state", "runtime"},                                                                                  // of runtime a data type
+	"node/core/podspec":     {"crdt", "crdt/state", "crdt/state/valid", "node/names", "node/network", "runtime", "crdt/state/defaults"}, // of the last two the data types
+	"node/core/autoscale":   {"crdt/state", "crdt/state/valid"},                                                                         // of state what is said of a look
 	"node/core": { // of runtime, p2p and node/network the data types
 		"node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/core/rollout", "node/core/steady", "node/network",
 		"node/core/clone", "node/core/subnets", "crdt", "crdt/seal", "crdt/state", "scheduler", "p2p", "p2p/cert", "p2p/swim", "runtime",
+		"crdt/state/defaults",
 	},
 
 	"runtime/process": {"runtime", "runtime/process/crilog", "runtime/process/proc", "runtime/process/shim", "runtime/process/statefile"},
@@ -96,7 +97,7 @@ var imports = map[string][]string{
 		"node/network/direct", "node/network/nft", "node/network/trunk", "node/network/wireguard",
 		"node/names", "node/names/dns", "node/network", "node/network/networktest", "node/network/proxy", "node/network/route",
 	},
-	"node/ingress":   {"node/acme", "node/network"},
+	"node/ingress":   {"node/acme", "node/network", "node/network/proxy", "node/names"},
 	"node/names":     {"node/network"},
 	"node/names/dns": {"node/names", "node/network", "node/network/listen"},
 
@@ -115,6 +116,7 @@ var imports = map[string][]string{
 		"node/api/view",
 		"crdt", "crdt/seal", // for a Backend of its tests
 		"crdt/state", "crdt/state/valid", "crdt/state/schema", "node/api/cache", "node/api/fields", "node/api/openapi", "node/api/rbac", "node/api/access", "node/api/kinds", "node/api/owners", "node/api/encoding",
+		"runtime",
 	},
 	"node/internal/adoption":   {"crdt/state", "crdt/state/defaults", "node/api/cache"},
 	"cmd/holon/internal/adopt": {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
@@ -156,8 +158,8 @@ var imports = map[string][]string{
 		"cmd/holon/ui", "node/api/view",
 	},
 
-	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/term", "crdt/state/defaults", "node/api", "runtime"},
-	"cmd/holon/compose/convert": {"crdt/state/defaults", "crdt/state/valid", "node/api/fields"}, // in its test: what a node would warn of
+	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/term", "crdt/state/defaults", "node/api", "runtime", "crdt/state", "crdt/state/valid"},
+	"cmd/holon/compose/convert": {"crdt/state/defaults", "crdt/state/valid", "node/api/fields", "runtime"}, // in its test: what a node would warn of
 
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
 	"testnet": {

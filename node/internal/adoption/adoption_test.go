@@ -21,6 +21,8 @@ func TestAdviceNamesWhoHasNotDecided(t *testing.T) {
 	const ending = ". Nothing changes until you adopt them: see 'holon defaults'."
 	claim := cache.Key{Resource: state.Claims, Namespace: "shop", Name: "data"}
 	record := cache.Key{Resource: state.ConfigMaps, Namespace: "shop", Name: "holon-defaults-my-shop"}
+	decided := defaults.New(defaults.Cluster)
+	decided[defaults.HostSearchDomains.Annotation()] = string(defaults.Declined)
 	c, adviser := cache.New(1, 1, func(uint64) error { return nil }), Adviser{}
 	for _, step := range []struct {
 		name  string
@@ -34,7 +36,7 @@ func TestAdviceNamesWhoHasNotDecided(t *testing.T) {
 			"this cluster and the Compose project my_shop",
 		},
 		{
-			"the cluster declines", object(clusterRecord, 4, "annotations", map[string]string{defaults.HostSearchDomains.Annotation(): "declined"}),
+			"the cluster declines one and adopts the others", object(clusterRecord, 4, "annotations", decided),
 			"the Compose project my_shop",
 		},
 		{
