@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,10 @@ import (
 
 	"holon/node/api"
 	"holon/node/image"
+	"holon/node/image/auth"
 )
+
+var _ api.ImageFinder = (*Node)(nil)
 
 // copiesAtOnce bounds the nodes that get one image at the same time.
 const copiesAtOnce = 4
@@ -93,6 +97,41 @@ func (n *Node) outOfReach(want func(string) bool) (names []string, err error) {
 		return nil, fmt.Errorf("%w: there is no such node", api.ErrNotFound)
 	}
 	return names, nil
+}
+
+// FindImage tells what a name stands for on each node.
+func (n *Node) FindImage(ctx context.Context, name string) (api.ImageHoldings, error) {
+	store, err := n.imageStore(ctx)
+	if err != nil {
+		return api.ImageHoldings{}, err
+	}
+	away, err := n.outOfReach(func(string) bool { return true })
+	if err != nil {
+		return api.ImageHoldings{}, err
+	}
+	found, silent, err := store.Find(ctx, name)
+	all := api.ImageHoldings{Items: []api.ImageHolding{}, Silent: slices.Concat(away, silent)}
+	for _, h := range found {
+		all.Items = append(all.Items, api.ImageHolding(h))
+	}
+	return all, err
+}
+
+// PullImage makes a node ask the registry for an image.
+func (n *Node) PullImage(ctx context.Context, pull api.ImagePull, progress func(string)) error {
+	store, err := n.imageStore(ctx)
+	if err != nil {
+		return err
+	}
+	secrets := pullSecrets{open: func() (all []auth.Credential, _ []string) {
+		for _, text := range pull.DockerConfigs {
+			found, _ := auth.Parse(text) // as for a pod, the pull goes on without a broken one
+			all = append(all, found...)
+		}
+		slices.SortStableFunc(all, func(a, b auth.Credential) int { return cmp.Compare(len(b.At), len(a.At)) })
+		return all, nil
+	}}
+	return store.Pull(ctx, cmp.Or(pull.Node, n.cfg.Identity.Name), pull.Name, secrets.forImage(pull.Name), progress)
 }
 
 // LoadImage takes an archive in on this node.

@@ -68,6 +68,9 @@ func (n *Node) sized(ctx context.Context, v core.KeptVolume) api.VolumeInfo {
 	if v.State == core.VolumeGone {
 		return info
 	}
+	if r, ok := n.cfg.Runtime.(interface{ VolumePath(name string) string }); ok {
+		info.Path = r.VolumePath(v.Name)
+	}
 	bytes, err := n.cfg.Runtime.VolumeSize(ctx, v.Name)
 	if err != nil {
 		n.log.Warn("cannot measure a volume", "volume", v.Name, "error", err)

@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 	"io"
+	"time"
 )
 
 // Images is what a Runtime has beyond its contract if its pods are made from
@@ -48,6 +49,24 @@ type Image struct {
 	Used int `json:"used,omitempty"`
 	// As is which of its names it was found by; only FindImage knows.
 	As string `json:"-"`
+	// Config is known to FindImage only.
+	Config *ImageConfig `json:"config,omitempty"`
+}
+
+// ImageConfig is what a client needs of an image's configuration to treat it as Docker would.
+type ImageConfig struct {
+	Created     time.Time    `json:"created,omitzero"`
+	Volumes     []string     `json:"volumes,omitempty"` // sorted
+	Healthcheck *Healthcheck `json:"healthcheck,omitempty"`
+}
+
+// Healthcheck is an image's HEALTHCHECK. Zero values stand for Docker's defaults.
+type Healthcheck struct {
+	Test        []string      `json:"test,omitempty"`
+	Interval    time.Duration `json:"interval,omitempty"`
+	Timeout     time.Duration `json:"timeout,omitempty"`
+	StartPeriod time.Duration `json:"startPeriod,omitempty"`
+	Retries     int           `json:"retries,omitempty"`
 }
 
 // ImageError is the cause of an ImageMissing: which image it is, and why it cannot be

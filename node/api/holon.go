@@ -89,6 +89,8 @@ type Progress struct {
 //	GET    images?node=NAME                without a node: of all
 //	POST   images                          an archive, its SHA-256 as a trailer; see ImageProgress
 //	POST   images/copy                     an ImageCopy; JSON lines, see Progress
+//	GET    images/find?name=NAME           an ImageHoldings
+//	POST   images/pull                     an ImagePull; JSON lines, see Progress
 //	GET    volumes                         a VolumeList
 //	POST   volumes/persistentvolumeclaims/NAMESPACE/NAME    a VolumeAbandonment
 //	DELETE volumes/NODE/VOLUME             one that is unused
@@ -121,6 +123,10 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 	handle("POST "+holonPath+"leave", s.withProgress(s.config.Backend.Leave))
 	handle("POST "+holonPath+"evict/{name}", s.evictMember)
 	handle("POST "+holonPath+"links", s.createLink)
+	if finder, ok := s.config.Backend.(ImageFinder); ok {
+		handle("GET "+holonPath+"images/find", findImage(finder))
+		handle("POST "+holonPath+"images/pull", s.pullImage(finder))
+	}
 	if s.config.Viewer != nil {
 		handle("GET "+holonPath+"view", s.serveView)
 		handle("GET "+holonPath+"status/all", s.statusOfAll)
@@ -298,6 +304,8 @@ type ClusterStatus struct {
 	Records   int          `json:"records"`
 	// ServicePath says in words what carries connections to Services on this node, and why.
 	ServicePath string `json:"servicePath,omitempty"`
+	// PodRange is where the nodes' pod subnets are taken from; empty without a pod network, and before level 6.
+	PodRange string `json:"podRange,omitempty"`
 }
 
 // ServerOf is the URL of a member's API.
@@ -327,6 +335,8 @@ type MemberInfo struct {
 	Server  string   `json:"server,omitempty"`
 	Addrs   []string `json:"addrs,omitempty"`
 	Level   int      `json:"level,omitempty"` // what it understands, see state.Level; 0: not heard from
+	// NoPolicies says why it cannot enforce NetworkPolicies. It is empty if it can, or if that is not known.
+	NoPolicies string `json:"noPolicies,omitempty"`
 	// SinceTime is Since by this node's clock. LastHeard is when the member stopped answering, if it has.
 	SinceTime time.Time `json:"sinceTime,omitzero"`
 	LastHeard time.Time `json:"lastHeard,omitzero"`

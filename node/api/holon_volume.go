@@ -37,6 +37,8 @@ type VolumeInfo struct {
 	Claim     string `json:"claim,omitempty"`
 	Bytes     int64  `json:"bytes"` // that its files have; -1: nobody could look
 	InUse     bool   `json:"inUse,omitempty"`
+	// Path is the directory on its node, if that has answered and runs Podman.
+	Path string `json:"path,omitempty"`
 }
 
 // VolumeList is the answer to a list of volumes. Missing are the nodes that did not answer.

@@ -204,11 +204,11 @@ func (s *Store) List(ctx context.Context, want func(node string) bool) (Listing,
 	return l, nil
 }
 
-// order tells a peer to get an image from whoever has it.
-func (s *Store) order(ctx context.Context, to Peer, ref, id string, say func(string)) error {
+// order tells a peer to get an image, and waits for the outcome.
+func (s *Store) order(ctx context.Context, to Peer, req request, say func(string)) error {
 	ctx, heard, done := watched(ctx)
 	defer done()
-	st, hangUp, err := s.dial(ctx, to.ID, request{Op: opGet, Ref: ref, ID: id})
+	st, hangUp, err := s.dial(ctx, to.ID, req)
 	if err != nil {
 		return fmt.Errorf("%s cannot be reached: %w", to.Name, err)
 	}

@@ -222,7 +222,7 @@ func (s *Store) Copy(ctx context.Context, node, ref, id string, say func(string)
 	if node != s.cfg.Self {
 		for _, p := range s.cfg.Peers() {
 			if p.Name == node {
-				return s.order(ctx, p, ref, id, say)
+				return s.order(ctx, p, request{Op: opGet, Ref: ref, ID: id}, say)
 			}
 		}
 		return fmt.Errorf("%s cannot be reached, or does not use images", node)

@@ -41,6 +41,8 @@ func (s *Store) Serve(ctx context.Context, _ p2p.PeerID, st p2p.Stream) {
 		err = s.send(ctx, &frames{w: st}, req)
 	case opGet:
 		err = s.obey(ctx, &frames{w: st}, req)
+	case opPull:
+		err = s.pullFor(ctx, &frames{w: st}, req)
 	default:
 		err = errors.New("unknown request")
 	}
@@ -69,7 +71,14 @@ func (s *Store) answer(ctx context.Context, w io.Writer, req request) error {
 	if err != nil && runtime.KindOf(err) != runtime.ImageMissing {
 		return err
 	}
-	return json.NewEncoder(w).Encode(offer{ID: i.ID, Size: i.Size, Used: i.Used, Name: i.As, Digests: i.Digests[:min(len(i.Digests), digestsMax)]})
+	if !req.Config {
+		i.Config = nil
+	}
+	return json.NewEncoder(w).Encode(offerOf(i))
+}
+
+func offerOf(i runtime.Image) offer {
+	return offer{ID: i.ID, Size: i.Size, Used: i.Used, Name: i.As, Digests: i.Digests[:min(len(i.Digests), digestsMax)], Config: i.Config}
 }
 
 // send sends the archive of an image from the client's offset on.

@@ -15,7 +15,7 @@ import (
 // Protocol of the streams between nodes:
 //
 //	client -> server   request, one JSON line
-//	server -> client   ask, list: JSON. read, get: frames, of which the last is the end
+//	server -> client   ask, list: JSON. read, get, pull: frames, of which the last is the end
 //
 // A frame is a part, see p2p.WritePart. A reader passes over frames of a type that it
 // does not know.
@@ -42,6 +42,7 @@ const (
 	opList = "list" // what is there? answered with a list of images
 	opRead = "read" // the archive of ID from Offset on
 	opGet  = "get"  // bring Ref to yourself; answered with waits and an end
+	opPull = "pull" // ask a registry for Ref; answered like get. Nodes before level 6 reset the stream
 )
 
 type request struct {
@@ -51,6 +52,10 @@ type request struct {
 	// Offset is how much the client has, and Prefix the SHA-256 of that, in hex.
 	Offset int64  `json:"offset,omitempty"`
 	Prefix string `json:"prefix,omitempty"`
+	// Config asks for the image's configuration in the offer, which may then be larger than requestMax.
+	Config bool `json:"config,omitempty"`
+	// Auths are the credentials to try for a pull.
+	Auths []runtime.Auth `json:"auths,omitempty"`
 }
 
 // offer answers an ask. Without an ID the node does not have the image.
@@ -62,6 +67,8 @@ type offer struct {
 	// the first versions say neither.
 	Name    string   `json:"name,omitempty"`
 	Digests []string `json:"digests,omitempty"`
+	// Config is sent on request, from level 6 on.
+	Config *runtime.ImageConfig `json:"config,omitempty"`
 }
 
 // head begins the data: at Offset, or at 0 if the client's part is of other bytes.

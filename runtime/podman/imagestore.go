@@ -8,12 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/containers/podman/v5/pkg/bindings/containers"
 	"github.com/containers/podman/v5/pkg/bindings/images"
+	entities "github.com/containers/podman/v5/pkg/domain/entities/types"
 	"holon/runtime"
 )
 
@@ -53,7 +55,7 @@ func (r *Runtime) FindImage(ctx context.Context, ref string) (found runtime.Imag
 			return err
 		}
 		names, digests := namesOf(report.RepoTags, report.RepoDigests, report.Digest.String())
-		found = runtime.Image{ID: bareID(report.ID), Names: names, Digests: digests, Size: report.Size, As: as}
+		found = runtime.Image{ID: bareID(report.ID), Names: names, Digests: digests, Size: report.Size, As: as, Config: configOf(report)}
 		users, err := containers.List(ctx, &containers.ListOptions{All: ptr(true), Filters: map[string][]string{"ancestor": {found.ID}}})
 		found.Used = len(users)
 		return err
@@ -62,6 +64,20 @@ func (r *Runtime) FindImage(ctx context.Context, ref string) (found runtime.Imag
 		err = imageMissing(op, ref, errors.New("it is not on this node"))
 	}
 	return found, err
+}
+
+func configOf(report *entities.ImageInspectReport) *runtime.ImageConfig {
+	config := &runtime.ImageConfig{}
+	if report.Created != nil {
+		config.Created = *report.Created
+	}
+	if report.Config != nil {
+		config.Volumes = slices.Sorted(maps.Keys(report.Config.Volumes))
+	}
+	if h := report.HealthCheck; h != nil {
+		config.Healthcheck = &runtime.Healthcheck{Test: h.Test, Interval: h.Interval, Timeout: h.Timeout, StartPeriod: h.StartPeriod, Retries: h.Retries}
+	}
+	return config
 }
 
 // isMissing reports whether Podman's answer says that there is no such image.

@@ -5,6 +5,7 @@ package podman
 import (
 	"context"
 	"errors"
+	"path/filepath"
 
 	"holon/runtime"
 )
@@ -19,6 +20,9 @@ func (r *Runtime) Volumes(context.Context) ([]string, error) {
 func (r *Runtime) MakeVolume(_ context.Context, name string) error {
 	return orFailed("create volume "+name, r.cfg.kept().Make(name))
 }
+
+// VolumePath is the directory of a volume.
+func (r *Runtime) VolumePath(name string) string { return filepath.Join(string(r.cfg.kept()), name) }
 
 // VolumeSize implements runtime.Runtime.
 func (r *Runtime) VolumeSize(_ context.Context, name string) (int64, error) {

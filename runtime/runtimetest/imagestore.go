@@ -163,7 +163,7 @@ func (s *ImageStore) FindImage(_ context.Context, ref string) (runtime.Image, er
 		}
 		if rank >= 0 && rank < best {
 			best, found = rank, s.image(id)
-			found.As = full
+			found.As, found.Config = full, &runtime.ImageConfig{}
 		}
 	}
 	if found.ID == "" {
