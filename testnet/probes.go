@@ -13,6 +13,7 @@ type ailment struct{ of, kind string }
 // attempt answers a probe after a moment, or when its time is up.
 func (n *Node) attempt(p core.Probe) {
 	well, wait := n.fares(p.Target, p.Kind, time.Duration(p.Spec.TimeoutSeconds)*time.Second)
+	wait += n.w.probesTake
 	if n.w.shape.Inits {
 		n.noteStartup(p, well)
 	}

@@ -80,6 +80,8 @@ type Node struct {
 	strain    strain
 	place     whereabouts
 	path      dataPath
+	// blindUntil is when its runtime first gets round to listing the pods.
+	blindUntil time.Duration
 	// clusterIPs are the addresses that Services last had here.
 	clusterIPs map[state.Key]clusterIP
 	// absent is how long it counts a silent member for the purge floor; 0: the preset.
@@ -209,6 +211,7 @@ func (n *Node) start() {
 	n.identify(&cfg)
 	if n.w.cfg.Services {
 		n.joinPodNetwork(&cfg)
+		cfg.Carried = n.path.table.List()
 	}
 	c, err := core.New(cfg, n.w.now, load)
 	if err != nil {
@@ -472,7 +475,7 @@ func (n *Node) room() state.Resources {
 
 func (n *Node) observe() {
 	pods, err := n.host.Pods(n.w.now)
-	if err != nil {
+	if err != nil || n.w.now < n.blindUntil {
 		return
 	}
 	volumes, _ := n.host.Volumes() // it answers, or Pods would not have

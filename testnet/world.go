@@ -116,6 +116,8 @@ type World struct {
 	queue events
 	seq   uint64
 	nodes []*Node
+	// probesTake is how much longer than usual containers take to answer a probe.
+	probesTake time.Duration
 	// formers are machines that were replaced and may come back.
 	formers []*Node
 	net     network

@@ -16,6 +16,7 @@ import (
 	"holon/node/core/pressure"
 	"holon/node/core/replica"
 	"holon/node/core/steady"
+	"holon/node/network"
 	"holon/p2p"
 	"holon/p2p/swim"
 )
@@ -73,6 +74,8 @@ type Config struct {
 	// PodRange is where pods have theirs, likewise, and Tunnel how others reach those of this node. Zero: it takes no part.
 	PodRange netip.Prefix
 	Tunnel   *state.Tunnel
+	// Carried is what the data path had been told when this daemon started; nil: none has outlived the daemon before.
+	Carried []network.Service
 	// Level is what the node understands of workloads. 0: state.Level; a test plays an older one.
 	Level int
 	// Ablate switches one rule off, for tests that show that it is needed.
@@ -162,6 +165,7 @@ type Core struct {
 	index    index
 	sched    schedule
 	runner   runner
+	resumed  resumed
 	derived  derived
 	copies   copies
 	overlay  overlay
@@ -198,6 +202,7 @@ func New(cfg Config, now Instant, load func(prefix string, f func(key string, va
 			c.reindex(key, c.replica.Record(key))
 		}
 	}
+	c.resumed, c.cfg.Carried = resume(cfg.Node, cfg.Carried, &c.index.services), nil
 	c.out = first // what loading asks for comes with the first Step
 	return c, nil
 }

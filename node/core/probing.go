@@ -12,13 +12,8 @@ import (
 	"holon/runtime"
 )
 
-// Bounds of probing.
-const (
-	probesMax = 64 // attempts under way at once; those most overdue go first
-	// adoptedMax is how long a node that has just started says nothing of itself for
-	// the sake of containers whose first results are on their way.
-	adoptedMax = 5 * time.Second
-)
+// probesMax bounds the attempts under way at once; those most overdue go first.
+const probesMax = 64
 
 // Target is a container that is asked or told something.
 type Target struct {
@@ -51,6 +46,10 @@ func (c *Core) watchContainers(r *run) {
 	n := &c.runner
 	delete(n.probing, r.id)
 	p := n.pod(r)
+	if r.ensured == 0 && r.wanted && len(c.resumed.ready) > 0 && c.resumed.ready[r.about()] && len(p.Seen) > 0 {
+		delete(c.resumed.ready, r.about())
+		p.Resume(c.now)
+	}
 	begun, watches := p.Watch(c.now, r.wanted, r.ensured == 0)
 	for _, spec := range begun {
 		c.out.Hook = append(c.out.Hook, Hook{c.target(r, spec, p.Sees(spec.Name).Attempt), r.about(), spec.Lifecycle.PostStart})
@@ -129,19 +128,4 @@ func (c *Core) killCondemned(r *run) bool {
 	}
 	c.order(r, Order{Kind: Kill, Container: name, Attempt: bad.Attempt, Grace: end, Ends: [][]Ending{{c.ending(r, bad.At)}}})
 	return true
-}
-
-// settling reports whether the node has just started and does not know yet how its pods are:
-// the runtime has not said, or containers with probes that it found running have not been asked.
-func (c *Core) settling() bool {
-	n := &c.runner
-	if c.now >= c.booted+adoptedMax || c.host.RuntimeError != "" {
-		return false
-	}
-	for _, r := range n.runs {
-		if n.lastSeen == 0 || r.memory.Unasked() {
-			return true
-		}
-	}
-	return false
 }

@@ -266,6 +266,9 @@ func (c *Core) tellServices() {
 // informed reports whether this node has heard what runs here and on all others in reach, or has waited
 // for long enough.
 func (c *Core) informed() bool {
+	if c.status.own.Seq == 0 {
+		return false // its own pods are shown from its status, which settlesAt holds back for a bounded time
+	}
 	if until := c.booted + 2*c.bootGrace(); c.now < until {
 		c.wake(until)
 		for name := range c.members.byName {
@@ -273,7 +276,7 @@ func (c *Core) informed() bool {
 				return false
 			}
 		}
-		return c.settled() && c.runner.lastSeen != 0
+		return c.settled() && c.runner.lastSeen != 0 && len(c.index.services.delayed) == 0
 	}
 	return true
 }

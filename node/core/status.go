@@ -250,9 +250,11 @@ func (c *Core) publishStatus() {
 		c.wake(due)
 		return
 	}
-	if s.own.Seq == 0 && c.settling() {
-		c.wake(c.booted + adoptedMax)
-		return // what is ready and was not asked yet must not look unready
+	if s.own.Seq == 0 {
+		if until := c.settlesAt(); c.now < until {
+			c.wake(until)
+			return
+		}
 	}
 	next := c.describe()
 	next.Seq = s.own.Seq

@@ -147,8 +147,9 @@ func (d *daemon) run(ctx context.Context) error {
 		return err
 	}
 	var carrier network.Network
+	var carried []network.Service
 	if d.network != nil {
-		carrier = d.network
+		carrier, carried = d.network, d.network.Known()
 	}
 	tunnel, err := d.identity.Tunnel(cmp.Or(d.options.tunnelPort, tunnelPort))
 	if err != nil {
@@ -156,7 +157,7 @@ func (d *daemon) run(ctx context.Context) error {
 	}
 	d.node, err = node.New(node.Config{
 		Identity: d.identity, Store: d.store, DataDir: d.options.dataDir, Runtime: d.runtime, Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
-		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.serviceRange, PodRange: d.place.Pods, Tunnel: tunnel},
+		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.serviceRange, PodRange: d.place.Pods, Tunnel: tunnel, Carried: carried},
 		Host: d.hostFacts(), NetworkProblems: d.networkProblems,
 		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked,
 		SaveDataKeys: func(keys [][]byte) error {

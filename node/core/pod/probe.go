@@ -69,6 +69,13 @@ func newProber(kind probeKind, p *corev1.Probe, began Instant, adopted bool) pro
 	}
 }
 
+// resume gives an adopted prober the verdict that it is known to have had.
+func (p *prober) resume() {
+	if p.adopted {
+		p.adopted, p.verdict, p.over = false, passes, p.kind == startupProbe
+	}
+}
+
 // withVariables is a probe with the references in its command replaced, as kubelet does it: by
 // what the container's env says itself, not by what it takes from elsewhere, which is empty.
 // The commands of hooks are taken as they are, there and here.

@@ -99,6 +99,17 @@ func (p Pod) Watch(now Instant, wanted, found bool) (begun []*corev1.Container, 
 	return begun, watches
 }
 
+// Resume begins to watch a pod that was ready when the former daemon ended. It stays ready until its probes say otherwise,
+// by their usual thresholds.
+func (p Pod) Resume(now Instant) {
+	p.Watch(now, true, true)
+	for _, w := range p.watched {
+		for i := range w.probers {
+			w.probers[i].resume()
+		}
+	}
+}
+
 // Watches reports whether a container is watched in its present attempt.
 func (p Pod) Watches(container string) bool {
 	w, seen := p.watched[container], p.Sees(container)
