@@ -41,8 +41,6 @@ type Server struct {
 
 // Listen begins to answer at port 53 of an address. hostConfig is the resolv.conf of the host.
 func Listen(at netip.AddrPort, hostConfig string, log *slog.Logger) (*Server, error) {
-	s := &Server{upstream: upstream{file: hostConfig, but: at.Addr()}, forwards: make(chan struct{}, forwardsMax), log: log}
-	s.table.Store(&names.Table{})
 	packets, err := listen.Beside.ListenPacket(context.Background(), "udp", at.String())
 	if err != nil {
 		return nil, err
@@ -51,6 +49,13 @@ func Listen(at netip.AddrPort, hostConfig string, log *slog.Logger) (*Server, er
 	if err != nil {
 		return nil, errors.Join(err, packets.Close())
 	}
+	return Serve(packets, streams, at.Addr(), hostConfig, log), nil
+}
+
+// Serve begins to answer on two sockets, which Close closes. at is the address that pods ask.
+func Serve(packets net.PacketConn, streams net.Listener, at netip.Addr, hostConfig string, log *slog.Logger) *Server {
+	s := &Server{upstream: upstream{file: hostConfig, but: at}, forwards: make(chan struct{}, forwardsMax), log: log}
+	s.table.Store(&names.Table{})
 	s.servers = []*dns.Server{{PacketConn: packets, Handler: s}, {Listener: streams, Handler: s}}
 	for _, one := range s.servers {
 		s.running.Go(func() {
@@ -59,7 +64,7 @@ func Listen(at netip.AddrPort, hostConfig string, log *slog.Logger) (*Server, er
 			}
 		})
 	}
-	return s, nil
+	return s
 }
 
 // Know replaces the names that it answers for.
