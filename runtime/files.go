@@ -67,6 +67,8 @@ func (f *firstOf) err() error {
 }
 
 // ShareDir gives a directory that a pod writes to a group, and what is made in it.
+//
+// Deprecated: Volume.MakeEmpty does that as it makes the directory.
 func ShareDir(dir string, group *int64) error {
 	if group == nil {
 		return nil
@@ -139,7 +141,7 @@ func (v *volumeDir) clear(path string, info fs.FileInfo) (into string, err error
 			return "", err
 		}
 	}
-	if err := v.root.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := MakeSubPath(v.root.Name(), filepath.Dir(path)); err != nil {
 		return "", err
 	}
 	into = filepath.Join(filepath.Dir(path), newFile)

@@ -158,6 +158,12 @@ type Spec struct {
 	// FSGroup owns the volumes: directories that the pod writes, and files that holon
 	// writes. nil: nobody but root has more rights than others.
 	FSGroup *int64 `json:",omitempty"`
+	// FSGroupOnRootMismatch skips a claim whose top directory the group has already. See ShareClaims.
+	FSGroupOnRootMismatch bool `json:",omitempty"`
+	// Sysctls are kernel parameters of the pod's own network and IPC namespaces, by their dotted names.
+	Sysctls map[string]string `json:",omitempty"`
+	// DockerDefaults gives containers the capabilities that Docker gives, and no limit on their number of processes.
+	DockerDefaults bool `json:",omitempty"`
 	// Of a pod that has a network and processes of its own:
 	Hosts    []Host  `json:",omitempty"` // more lines of /etc/hosts
 	DNS      *DNS    `json:",omitempty"` // nil: the node's resolver
@@ -216,6 +222,10 @@ type Container struct {
 	CPULimit   int64 // millicores; 0: none
 	CPURequest int64 // millicores; 0: none
 	MemLimit   int64 // bytes; 0: none
+	// Ulimits are by the names that Docker has for them, such as nofile. The others are the runtime's.
+	Ulimits map[string]Ulimit `json:",omitempty"`
+	// OOMScoreAdj is the oom_score_adj of its processes, or the lowest that the runtime may set; 0: the runtime's own.
+	OOMScoreAdj int `json:",omitempty"`
 	// Stdin keeps the standard input open for Attach, TTY makes it a terminal's. A runtime
 	// that has neither says so in the container's message.
 	Stdin, TTY bool `json:",omitempty"`
@@ -227,6 +237,9 @@ type Container struct {
 	Message  Message  `json:",omitzero"`
 	Security Security `json:",omitzero"`
 }
+
+// Ulimit is a limit of setrlimit(2); math.MaxUint64 is none.
+type Ulimit struct{ Soft, Hard uint64 }
 
 // Env is one environment variable. PodIP asks for the pod's address, which
 // only the runtime knows, and excludes Value. A Secret value is taken as it is
@@ -266,6 +279,12 @@ type Volume struct {
 	Limit  int64  `json:",omitempty"`
 	Claim  string `json:",omitempty"`
 	Made   bool   `json:",omitempty"`
+	// Local marks the HostPath of a PersistentVolume of that type. Unlike other paths of the host, it is given to Spec.FSGroup.
+	Local bool `json:",omitempty"`
+	// Top is how an empty directory starts; nil: it is root's, and open to all.
+	Top *Ownership `json:",omitempty"`
+	// ReadOnly says that the pod has claimed it to read only, so Spec.FSGroup does not change it.
+	ReadOnly bool `json:",omitempty"`
 }
 
 // VolumeMaker is a Runtime that makes a kept volume before the first pod asks for it, so

@@ -16,8 +16,21 @@ import (
 // not allowed it is a link to memory that is there, without a limit; on disk if there is
 // none.
 func MountMemory(dir, memory, run, volume string, limit int64) error {
+	return (&Volume{Name: volume, Memory: true, Limit: limit}).MakeEmpty(dir, memory, run, nil)
+}
+
+func mountMemory(dir, memory, run, volume string, limit int64, top Ownership) error {
+	link := func() error {
+		if err := LinkToMemory(dir, memory, run, volume); err != nil {
+			return err
+		}
+		return top.givePath(dir)
+	}
 	if info, err := os.Lstat(dir); err == nil && info.Mode().Type() == fs.ModeSymlink {
-		return LinkToMemory(dir, memory, run, volume)
+		if _, err := os.Stat(dir); err == nil {
+			return nil
+		}
+		return link()
 	}
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
@@ -25,19 +38,17 @@ func MountMemory(dir, memory, run, volume string, limit int64) error {
 	if mounted, err := isMount(dir); err != nil || mounted {
 		return err
 	}
-	options := "mode=0777"
+	options := fmt.Sprintf("mode=%o,uid=%d,gid=%d", top.Mode, top.UID, top.GID)
 	if limit > 0 {
 		options += fmt.Sprintf(",size=%d", limit)
 	}
 	err := unix.Mount("tmpfs", dir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, options)
 	if errors.Is(err, unix.EPERM) {
 		if memory == "" {
-			return nil
+			return top.givePath(dir)
 		}
 		if err = os.Remove(dir); err == nil {
-			if err = LinkToMemory(dir, memory, run, volume); err == nil {
-				err = os.Chmod(dir, 0o777)
-			}
+			err = link()
 		}
 	}
 	if err != nil {

@@ -3,11 +3,13 @@
 package podman
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/containers/podman/v5/pkg/bindings/pods"
 	"github.com/containers/podman/v5/pkg/domain/entities/types"
 	"github.com/containers/podman/v5/pkg/specgen"
+	"github.com/opencontainers/runtime-spec/specs-go"
 	"holon/runtime"
 )
 
@@ -40,7 +43,7 @@ func (r *Runtime) EnsurePod(ctx context.Context, spec runtime.Spec) error {
 			return err
 		}
 	}
-	ip, err := r.startSandbox(ctx, spec, v)
+	box, err := r.startSandbox(ctx, spec, v)
 	if err != nil {
 		return err
 	}
@@ -52,9 +55,9 @@ func (r *Runtime) EnsurePod(ctx context.Context, spec runtime.Spec) error {
 		}
 		a := v.newest(c.Name)
 		if a == nil {
-			err = r.runAttempt(ctx, spec, i, 0, v.pod, ip)
+			err = r.runAttempt(ctx, spec, i, 0, box, nil)
 		} else if a.state == runtime.Created {
-			err = r.startMade(ctx, spec, i, a, ip)
+			err = r.startMade(ctx, spec, i, box, v)
 		} else {
 			continue
 		}
@@ -79,6 +82,8 @@ func (v *podView) complete(spec runtime.Spec) bool {
 	})
 }
 
+var noCPUController = regexp.MustCompile(`cpu\.(weight|shares)`)
+
 // createPod makes the Podman pod with its infra container. It is called when
 // there is no container of the run, so a pod of that name is either the half
 // of ours that a crash left, or somebody else's.
@@ -98,10 +103,25 @@ func (r *Runtime) createPod(ctx context.Context, spec runtime.Spec) (*podView, e
 	if spec.Network, err = r.ensureNetwork(ctx, spec.Network); err != nil {
 		return nil, err
 	}
-	err = r.change(ctx, op, func(ctx context.Context) error {
-		_, err := pods.CreatePodFromSpec(ctx, &types.PodSpec{PodSpecGen: r.cfg.podSpec(spec)})
+	if err := spec.ShareClaims(ctx, r.cfg.kept()); err != nil {
+		return nil, failed(op, err)
+	}
+	rootful, err := r.rootful(ctx)
+	if err != nil {
+		return nil, err
+	}
+	pod := r.cfg.podSpec(spec)
+	pod.Sysctl = sysctls(&spec, rootful)
+	// Each pod has a cgroup, so the weights of containers only count within it.
+	pod.ResourceLimits = &specs.LinuxResources{CPU: cpuWeight(spec.Requests.CPU)}
+	create := func(ctx context.Context) error {
+		_, err := pods.CreatePodFromSpec(ctx, &types.PodSpec{PodSpecGen: pod})
 		return err
-	})
+	}
+	if err = r.change(ctx, op, create); err != nil && noCPUController.MatchString(err.Error()) {
+		pod.ResourceLimits = nil
+		err = r.change(ctx, op, create)
+	}
 	if runtime.KindOf(err) == runtime.NameTaken {
 		return nil, nameTaken(op, "pod", podName(spec.ID))
 	}
@@ -115,10 +135,10 @@ func (r *Runtime) createPod(ctx context.Context, spec runtime.Spec) (*podView, e
 	return v, err
 }
 
-// startSandbox makes the pod's network run, has it protected, and returns its address.
-func (r *Runtime) startSandbox(ctx context.Context, spec runtime.Spec, v *podView) (string, error) {
+// startSandbox makes the pod's network run, and has it protected.
+func (r *Runtime) startSandbox(ctx context.Context, spec runtime.Spec, v *podView) (*sandbox, error) {
 	if v.infra == nil {
-		return "", failed("start pod "+podName(v.run), errors.New("its infra container is gone; stop the pod and start it again"))
+		return nil, failed("start pod "+podName(v.run), errors.New("its infra container is gone; stop the pod and start it again"))
 	}
 	if !v.alive() {
 		op := "start the network of pod " + podName(v.run)
@@ -127,25 +147,29 @@ func (r *Runtime) startSandbox(ctx context.Context, spec runtime.Spec, v *podVie
 			err = namePorts(err, r.cfg, spec)
 		}
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		again, err := r.view(ctx, v.run)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		if again == nil || again.infra == nil {
-			return "", failed(op, errors.New("the pod was removed in the meantime"))
+			return nil, failed(op, errors.New("the pod was removed in the meantime"))
 		}
 		v.infra = again.infra
 	}
-	ip, err := r.podIP(ctx, v)
-	if err != nil || spec.Protect == nil {
-		return ip, err
+	infra, err := r.details(ctx, v.infra)
+	if err != nil {
+		return nil, err
 	}
-	if err := spec.Protect(ctx, ip); err != nil {
-		return "", failed("start pod "+spec.Name, err)
+	box := &sandbox{pod: v.pod, ip: cmp.Or(v.labels[labelHostIP], infra.ip), infra: infra}
+	if spec.Protect != nil {
+		if err := spec.Protect(ctx, box.ip); err != nil {
+			return nil, failed("start pod "+spec.Name, err)
+		}
 	}
-	return ip, nil
+	box.rootful, err = r.rootful(ctx)
+	return box, err
 }
 
 // namePorts adds the ports that a pod publishes, which Podman's words leave
@@ -164,28 +188,32 @@ func namePorts(err error, cfg Config, spec runtime.Spec) error {
 	return &named
 }
 
-// runAttempt creates and starts one attempt of a container.
-func (r *Runtime) runAttempt(ctx context.Context, spec runtime.Spec, index, number int, pod, ip string) error {
+// runAttempt creates and starts one attempt of a container. before is nil for the first.
+func (r *Runtime) runAttempt(ctx context.Context, spec runtime.Spec, index, number int, box *sandbox, before *attempt) error {
 	c := spec.Containers[index]
 	name := containerName(spec.ID, c.Name, number)
 	op := "create container " + name
 	if err := r.cfg.writeVolumes(spec); err != nil {
 		return typed(op, err)
 	}
-	s, err := r.cfg.containerSpec(spec, index, number, pod, ip)
+	s, err := r.cfg.containerSpec(spec, index, number, box.pod, box.ip)
 	if err != nil {
 		return badSpec(op, err)
 	}
 	if s.Image, err = r.locate(ctx, op, c.Image); err != nil {
 		return err
 	}
-	if err := r.secure(ctx, s, c); err != nil {
+	box.limit(s, &spec, &c)
+	if err := r.secure(ctx, s, c, spec.DockerDefaults); err != nil {
 		return err
 	}
-	if err := r.populate(ctx, &spec, c, s.Image, pod); err != nil {
+	if err := r.inheritVolumes(ctx, s, before); err != nil {
 		return err
 	}
-	if err := r.showOwn(ctx, s, &spec, c, number, ip); err != nil {
+	if err := r.populate(ctx, &spec, c, s.Image, box.pod); err != nil {
+		return err
+	}
+	if err := r.showOwn(ctx, s, &spec, c, number, box.ip); err != nil {
 		return typed(op, err)
 	}
 	var made types.ContainerCreateResponse
@@ -230,20 +258,21 @@ func (r *Runtime) showOwn(ctx context.Context, s *specgen.SpecGenerator, spec *r
 // startMade starts a container that was made before, maybe before a reboot, which
 // takes the files of Secrets, or a power cut, which takes others. If the name of its image
 // stands for another one now, it is made anew, as each try is by Kubernetes.
-func (r *Runtime) startMade(ctx context.Context, spec runtime.Spec, index int, a *attempt, ip string) error {
+func (r *Runtime) startMade(ctx context.Context, spec runtime.Spec, index int, box *sandbox, v *podView) error {
 	c := spec.Containers[index]
+	a := v.newest(c.Name)
 	if now, err := r.FindImage(ctx, c.Image); err != nil {
 		return err
 	} else if now.ID != bareID(a.ImageID) {
 		if err := r.removeContainer(ctx, a.ID); err != nil {
 			return err
 		}
-		return r.runAttempt(ctx, spec, index, a.number, a.Pod, ip)
+		return r.runAttempt(ctx, spec, index, a.number, box, v.before(c.Name))
 	}
 	if err := r.cfg.writeVolumes(spec); err != nil {
 		return typed("write the volumes of pod "+spec.Name, err)
 	}
-	if err := errors.Join(r.cfg.writeHosts(&spec, ip), r.cfg.newMessage(spec.ID, c.Name, a.number)); err != nil {
+	if err := errors.Join(r.cfg.writeHosts(&spec, box.ip), r.cfg.newMessage(spec.ID, c.Name, a.number)); err != nil {
 		return failed("create the files of pod "+spec.Name, err)
 	}
 	return r.startAttempt(ctx, spec, c, a.ID)
@@ -286,23 +315,23 @@ func (r *Runtime) StartContainer(ctx context.Context, spec runtime.Spec, contain
 		return err
 	}
 	if last.number == number {
-		ip, err := r.startSandbox(ctx, spec, v)
+		box, err := r.startSandbox(ctx, spec, v)
 		if err != nil {
 			return err
 		}
-		return r.startMade(ctx, spec, index, last, ip)
+		return r.startMade(ctx, spec, index, box, v)
 	}
 	if err := r.endFormer(ctx, op, v, last); err != nil {
 		return err
 	}
-	ip, err := r.startSandbox(ctx, spec, v)
+	box, err := r.startSandbox(ctx, spec, v)
 	if err != nil {
 		return err
 	}
-	if err := r.removeOlder(ctx, v.attempts[container], number-1); err != nil {
+	if err := r.removeOlder(ctx, v.attempts[container], last.number); err != nil {
 		return err
 	}
-	return r.runAttempt(ctx, spec, index, number, v.pod, ip)
+	return r.runAttempt(ctx, spec, index, number, box, last)
 }
 
 // UpdateFiles implements runtime.Runtime.
@@ -347,8 +376,11 @@ func (r *Runtime) removeOlder(ctx context.Context, as []attempt, keep int) error
 			if err := r.removeContainer(ctx, a.ID); err != nil {
 				return err
 			}
-			if err := os.Remove(r.cfg.messageFile(a.run(), a.Labels[labelContainer], a.number)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return failed("remove the message that "+first(a.Names)+" left", err)
+			name := a.Labels[labelContainer]
+			for _, path := range []string{r.cfg.messageFile(a.run(), name, a.number), r.cfg.oomFile(a.run(), name, a.number)} {
+				if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+					return failed("remove what "+first(a.Names)+" left", err)
+				}
 			}
 		}
 	}

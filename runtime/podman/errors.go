@@ -29,6 +29,10 @@ var meanings = []struct {
 		runtime.NoAddress, "set hostIP to an address of this host, or leave it out",
 	},
 	{
+		regexp.MustCompile(`/proc/sys/(net|kernel|fs)/`),
+		runtime.BadConfig, "fix the pod's sysctls: this kernel lacks one of them for pods, or refuses its value",
+	},
+	{
 		regexp.MustCompile(`executable file .*not found|command that was not found|exec: ".*": |exec .*: (no such file|permission denied|exec format error)|stat .*: no such file or directory: OCI|OCI runtime attempted to invoke a command|exec format error`),
 		runtime.BadCommand, "fix the container's command, or use an image that contains it",
 	},
@@ -49,8 +53,8 @@ var meanings = []struct {
 		runtime.OutOfMemory, "free memory or disk on this node",
 	},
 	{
-		regexp.MustCompile(`setting rlimit`),
-		runtime.Failed, "set default_ulimits in containers.conf at or below this machine's hard limits",
+		regexp.MustCompile(`setting rlimit|setrlimit`),
+		runtime.Failed, "set the pod's ulimits, and default_ulimits in containers.conf, at or below this machine's hard limits",
 	},
 	{
 		regexp.MustCompile(`(container|pod) name .* is (already )?in use|name .* is in use|already exists`),

@@ -23,7 +23,9 @@ type detail struct {
 	ip                string
 	oom               bool
 	started, finished time.Time
-	message           string // what the program said of its end
+	message           string                    // what the program said of its end
+	conmon            int                       // its process ID, if it runs on this host
+	ulimits           map[string]runtime.Ulimit // of an infra container: those that Podman gives by default
 }
 
 func (m *memory) detail(id, stamp string) (detail, bool) {

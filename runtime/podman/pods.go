@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/containers/podman/v5/libpod/define"
@@ -51,11 +52,13 @@ func (r *Runtime) status(ctx context.Context, v *podView) (runtime.Status, error
 		Requests:  runtime.Requests{CPU: number(v.labels[labelCPU]), Memory: number(v.labels[labelMemory])},
 		Claims:    claimsIn(v.labels[labelClaims]),
 	}
-	var err error
 	if v.alive() {
-		if s.IP, err = r.podIP(ctx, v); err != nil {
+		infra, err := r.details(ctx, v.infra)
+		if err != nil {
 			return s, err
 		}
+		s.IP = cmp.Or(v.labels[labelHostIP], infra.ip)
+		removeOOMFile(infra.conmon, infra.started)
 	}
 	s.HostIPs = v.hostIPs()
 	if v.infra != nil {
@@ -127,7 +130,7 @@ func (r *Runtime) attemptStatus(ctx context.Context, a *attempt, alive bool) (ru
 			c.ExitCode, c.Message = exitUnknown, "killed together with the process that monitors it, so its exit code is unknown"
 		}
 		if d.oom {
-			c.Message = "killed for using more memory than its limit"
+			c.Message = "killed for using more memory than its limit, or than the node had left"
 		}
 		c.Message = cmp.Or(d.message, c.Message)
 	case a.state == runtime.Created:
@@ -169,9 +172,23 @@ func (r *Runtime) details(ctx context.Context, a *attempt) (detail, error) {
 	if err != nil {
 		return detail{}, err
 	}
+	conn, err := r.link.open(ctx)
+	if err != nil {
+		return detail{}, err
+	}
 	d := detail{stamp: stamp}
 	if data.State != nil {
 		d.oom, d.started, d.finished = data.State.OOMKilled, data.State.StartedAt, data.State.FinishedAt
+		if isLocal(conn) {
+			d.conmon = data.State.ConmonPid
+			d.oom = d.oom || a.state == runtime.Exited && a.ExitCode != 0 && r.oomKilled(a)
+		}
+	}
+	if a.IsInfra && data.HostConfig != nil {
+		d.ulimits = map[string]runtime.Ulimit{}
+		for _, u := range data.HostConfig.Ulimits {
+			d.ulimits[strings.ToLower(strings.TrimPrefix(u.Name, "RLIMIT_"))] = runtime.Ulimit{Soft: uint64(u.Soft), Hard: uint64(u.Hard)}
+		}
 	}
 	if a.state == runtime.Exited {
 		if d.message, err = r.message(ctx, a, data); err != nil {

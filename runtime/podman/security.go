@@ -3,7 +3,9 @@
 package podman
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,12 +14,14 @@ import (
 	"holon/runtime"
 )
 
-// secure says as whom a container runs and what it may do. The image is asked for its
-// user only if that matters.
-func (r *Runtime) secure(ctx context.Context, s *specgen.SpecGenerator, c runtime.Container) error {
+// dockersOwn are the capabilities that Docker and containerd give by default, and some Podmans do not.
+var dockersOwn = []string{"CAP_AUDIT_WRITE", "CAP_MKNOD", "CAP_NET_RAW", "CAP_SYS_CHROOT"}
+
+// secure says as whom a container runs and what it may do.
+func (r *Runtime) secure(ctx context.Context, s *specgen.SpecGenerator, c runtime.Container, asDocker bool) error {
 	of := &c.Security
 	user := of.Name
-	if user == "" && of.User == nil && (of.NonRoot || of.Group != nil) {
+	if user == "" && of.User == nil && (of.NonRoot || of.Group != nil || asDocker) {
 		err := r.look(ctx, "read the user of image "+c.Image, func(ctx context.Context) error {
 			image, err := images.GetImage(ctx, s.Image, nil)
 			if err == nil {
@@ -39,7 +43,9 @@ func (r *Runtime) secure(ctx context.Context, s *specgen.SpecGenerator, c runtim
 	if of.Privileged {
 		s.Privileged = ptr(true) // Podman takes no capabilities beside it
 	} else {
-		s.CapAdd, s.CapDrop = capabilities(of.Add), capabilities(of.Drop)
+		// Only for root: what is added is effective for any user under Podman, where Docker gives others none.
+		name, _, _ := strings.Cut(cmp.Or(s.User, user), ":")
+		s.CapAdd, s.CapDrop = addAndDrop(of, asDocker && (name == "" || name == "0" || name == "root"))
 	}
 	if of.NoNewPrivs {
 		s.NoNewPrivileges = ptr(true)
@@ -51,6 +57,21 @@ func (r *Runtime) secure(ctx context.Context, s *specgen.SpecGenerator, c runtim
 		s.SeccompProfilePath = "unconfined"
 	}
 	return nil
+}
+
+// addAndDrop never has a capability in both lists, which Podman refuses.
+func addAndDrop(of *runtime.Security, asDocker bool) (add, drop []string) {
+	add, drop = capabilities(of.Add), capabilities(of.Drop)
+	drop = slices.DeleteFunc(drop, func(name string) bool { return slices.Contains(add, name) })
+	if !asDocker || slices.Contains(drop, "ALL") || slices.Contains(add, "ALL") {
+		return add, drop
+	}
+	for _, name := range dockersOwn {
+		if !slices.Contains(drop, name) && !slices.Contains(add, name) {
+			add = append(add, name)
+		}
+	}
+	return add, drop
 }
 
 // capabilities are names as Podman wants them.

@@ -22,6 +22,7 @@ const (
 	cpuPeriod   = 100_000 // microseconds, the kernel's default
 	minCPUQuota = 1_000   // microseconds, the least the kernel takes
 	minShares   = 2
+	maxShares   = 1 << 18
 )
 
 // checkSpec finds what can never run.
@@ -148,7 +149,6 @@ func (c Config) containerSpec(spec runtime.Spec, index, attempt int, pod, podIP 
 		s.IpcNS = hostsOwn
 	}
 	s.LogConfiguration = &specgen.LogConfig{Driver: "k8s-file", Size: c.LogBytesMax}
-	s.ResourceLimits = resources(container)
 	for _, m := range container.Mounts {
 		source, err := c.mountSource(&spec, m)
 		if err == nil {
@@ -185,17 +185,14 @@ func bind(source, path, access string, more ...string) specs.Mount {
 
 // resources translates millicores and bytes into the kernel's terms as kubelet
 // does, or is nil when there is nothing to limit.
-func resources(c runtime.Container) *specs.LinuxResources {
+func resources(spec *runtime.Spec, c *runtime.Container) *specs.LinuxResources {
 	var r specs.LinuxResources
-	if c.CPULimit > 0 || c.CPURequest > 0 {
-		r.CPU = &specs.LinuxCPU{}
+	if c.CPULimit > 0 || c.CPURequest > 0 || spec.Requests.CPU > 0 { // or one without a request would outweigh those with one
+		r.CPU = cpuWeight(c.CPURequest)
 	}
 	if c.CPULimit > 0 {
 		r.CPU.Period = ptr(uint64(cpuPeriod))
 		r.CPU.Quota = ptr(max(c.CPULimit*cpuPeriod/1000, minCPUQuota))
-	}
-	if c.CPURequest > 0 {
-		r.CPU.Shares = ptr(uint64(max(c.CPURequest*1024/1000, minShares)))
 	}
 	if c.MemLimit > 0 {
 		r.Memory = memoryLimit(c.MemLimit)
@@ -204,6 +201,10 @@ func resources(c runtime.Container) *specs.LinuxResources {
 		return nil
 	}
 	return &r
+}
+
+func cpuWeight(millicores int64) *specs.LinuxCPU {
+	return &specs.LinuxCPU{Shares: ptr(uint64(min(max(min(millicores, maxShares)*1024/1000, minShares), maxShares)))}
 }
 
 // memoryLimit allows no swap besides: Podman would allow as much again. Swap is counted with

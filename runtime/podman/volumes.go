@@ -56,6 +56,11 @@ func (c Config) messageFile(run runtime.RunID, container string, attempt int) st
 	return filepath.Join(c.runDir(run), ".messages", fmt.Sprintf("%s.%d", container, attempt))
 }
 
+// oomFile is there if an attempt was killed for lack of memory.
+func (c Config) oomFile(run runtime.RunID, container string, attempt int) string {
+	return filepath.Join(c.runDir(run), fmt.Sprintf(".oom.%s.%d", container, attempt))
+}
+
 func (c Config) newMessage(run runtime.RunID, container string, attempt int) error {
 	path := c.messageFile(run, container, attempt)
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -165,26 +170,17 @@ func (c Config) makeVolume(id runtime.RunID, v *runtime.Volume, group *int64) er
 		return nil
 	case v.Claim != "":
 		return c.kept().Attach(v, dir)
-	case v.Memory:
-		if err := runtime.MountMemory(dir, c.memory(), string(id), v.Name, v.Limit); err != nil {
-			return err
-		}
+	case v.Files == nil && !v.Secret:
+		return v.MakeEmpty(dir, c.memory(), string(id), group)
 	case v.Secret && c.memory() != "":
 		if err := runtime.LinkToMemory(dir, c.memory(), string(id), v.Name); err != nil {
 			return err
 		}
 	}
-	mode := fs.FileMode(0o777)
-	if v.Files != nil {
-		mode = 0o755
-	}
-	if err := os.MkdirAll(dir, mode); err != nil {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	if err := os.Chmod(dir, mode); err != nil || v.Files != nil { // umask
-		return err
-	}
-	return runtime.ShareDir(dir, group)
+	return os.Chmod(dir, 0o755) // umask
 }
 
 // mountedIn lists what lies in a volume on which something is mounted, what Podman mounts in
@@ -229,16 +225,8 @@ func (c Config) mountSource(spec *runtime.Spec, m runtime.Mount) (string, error)
 	if err != nil || m.SubPath == "" {
 		return dir, err
 	}
-	root, err := os.OpenRoot(dir)
-	if err != nil {
+	if err := runtime.MakeSubPath(dir, m.SubPath); err != nil {
 		return "", err
-	}
-	defer root.Close()
-	if _, err := root.Lstat(m.SubPath); errors.Is(err, fs.ErrNotExist) {
-		err = root.MkdirAll(m.SubPath, 0o777)
-		if err != nil {
-			return "", err
-		}
 	}
 	path := filepath.Join(dir, m.SubPath)
 	real, err := filepath.EvalSymlinks(path)

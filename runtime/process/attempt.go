@@ -144,6 +144,9 @@ func (r *Runtime) plan(p *pod, spec runtime.Container, n int) (*shim.Order, []st
 	if order.Mounts, notes, err = planMounts(p.dir(r), p.record.Spec, spec, r.private); err != nil {
 		return nil, nil, err
 	}
+	if err := makeSubPaths(p.dir(r), &p.record.Spec, &spec); err != nil {
+		return nil, nil, err
+	}
 	order.Notes = append(order.Notes, notes...)
 	message, mounts, note := planMessage(dir, &spec, r.private)
 	order.Message, order.Mounts = message, append(order.Mounts, mounts...)
@@ -161,6 +164,9 @@ func (r *Runtime) plan(p *pod, spec runtime.Container, n int) (*shim.Order, []st
 	}
 	if spec.Stdin || spec.TTY {
 		order.Notes = append(order.Notes, "the process runtime supports neither standard input nor a terminal: attach only shows output")
+	}
+	if len(p.record.Spec.Sysctls) > 0 {
+		order.Notes = append(order.Notes, "sysctls have no effect: a process shares the kernel parameters of its host")
 	}
 	if order.Identity, notes, err = identityOf(&spec, dir); err != nil {
 		return nil, nil, err

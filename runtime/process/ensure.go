@@ -29,6 +29,9 @@ func (r *Runtime) EnsurePod(ctx context.Context, spec runtime.Spec) error {
 	p := r.lookup(spec.ID)
 	fresh := p == nil
 	if fresh {
+		if err := spec.ShareClaims(ctx, r.kept()); err != nil {
+			return diskError(op, r.cfg.Dir, err)
+		}
 		if p, err = r.create(op, spec); err != nil {
 			return err
 		}

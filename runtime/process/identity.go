@@ -23,7 +23,7 @@ func identityOf(c *runtime.Container, dir string) (id shim.Identity, notes []str
 		return id, nil, &runtime.Error{Kind: runtime.BadConfig, Op: "start container " + c.Name,
 			Err: fmt.Errorf("it should run as its image's user %s, but this node runs no images", s.Name), Next: "give the user's number"}
 	}
-	id.NoNewPrivs = s.NoNewPrivs
+	id.NoNewPrivs, id.OOMScoreAdj = s.NoNewPrivs, c.OOMScoreAdj
 	lacks := func(is bool, what string) {
 		if is {
 			notes = append(notes, what)
@@ -45,6 +45,7 @@ func identityOf(c *runtime.Container, dir string) (id shim.Identity, notes []str
 		lacks(len(s.Drop) > 0, "no capabilities are dropped: it has none")
 	}
 	lacks(s.ReadOnlyRoot, "readOnlyRootFilesystem has no effect: a process sees the files of its host")
+	lacks(len(c.Ulimits) > 0, "ulimits have no effect: a process has those of this node")
 	lacks(s.Privileged && self != 0, "privileged has no effect: this node does not run as root")
 	if closed := closedTo(id.User, dir); closed != "" {
 		lacks(true, fmt.Sprintf("user %d cannot enter %s, so it has no access to $%s and its volumes: to allow it, run 'chmod o+x %s'",

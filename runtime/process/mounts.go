@@ -38,13 +38,6 @@ func canPrivateMounts() error {
 // planMounts resolves the mounts of a container. The notes say which volumes
 // are not where they were asked to be.
 func planMounts(pod string, spec runtime.Spec, c runtime.Container, private bool) ([]shim.Mount, []string, error) {
-	volumes := map[string]string{} // where they are
-	for _, v := range spec.Volumes {
-		volumes[v.Name] = volumeDir(pod, v.Name)
-		if v.HostPath != nil {
-			volumes[v.Name] = v.HostPath.Path
-		}
-	}
 	var out []shim.Mount
 	var notes []string
 	shown := map[string]bool{} // on the host's own paths
@@ -52,9 +45,9 @@ func planMounts(pod string, spec runtime.Spec, c runtime.Container, private bool
 		return strings.Count(filepath.Clean("/"+a.Path), "/") - strings.Count(filepath.Clean("/"+b.Path), "/")
 	})
 	for _, m := range outerFirst {
-		path := filepath.Clean("/" + m.Path)
+		path, volume := filepath.Clean("/"+m.Path), volumePath(pod, &spec, m.Volume)
 		switch {
-		case volumes[m.Volume] == "":
+		case volume == "":
 			return nil, nil, fmt.Errorf("container %s mounts volume %q, which the pod does not have", c.Name, m.Volume)
 		case path == "/":
 			return nil, nil, fmt.Errorf("container %s cannot mount volume %q at %q", c.Name, m.Volume, m.Path)
@@ -62,7 +55,7 @@ func planMounts(pod string, spec runtime.Spec, c runtime.Container, private bool
 			return nil, nil, fmt.Errorf("container %s: subPath %q leads out of volume %q", c.Name, m.SubPath, m.Volume)
 		}
 		order := shim.Mount{
-			Source:   filepath.Join(volumes[m.Volume], m.SubPath),
+			Source:   filepath.Join(volume, m.SubPath),
 			Target:   filepath.Join(workDir(pod, c.Name), path),
 			ReadOnly: m.ReadOnly,
 		}

@@ -38,9 +38,13 @@ func checkVolumes(volumes []runtime.Volume) error {
 // of Secrets are links into memory, where the host has a place for them.
 func (r *Runtime) writeVolumes(pod string, spec runtime.Spec) error {
 	id, group := spec.ID, spec.FSGroup
+	way := fs.FileMode(0o755)
+	if r.private { // programs get there by mounts, so the host's other users can be kept out
+		way = 0o700
+	}
 	for _, v := range spec.Volumes {
 		dir := volumeDir(pod, v.Name)
-		if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		if err := os.MkdirAll(filepath.Dir(dir), way); err != nil {
 			return err
 		}
 		if v.HostPath != nil {
@@ -52,10 +56,11 @@ func (r *Runtime) writeVolumes(pod string, spec runtime.Spec) error {
 			}
 			continue
 		}
-		if v.Memory {
-			if err := runtime.MountMemory(dir, r.memory, string(id), v.Name, v.Limit); err != nil {
-				return err
+		if v.Files == nil && !v.Secret {
+			if err := v.MakeEmpty(dir, r.memory, string(id), group); err != nil {
+				return fmt.Errorf("volume %s: %w", v.Name, err)
 			}
+			continue
 		}
 		if v.Secret && r.memory != "" {
 			// What a crash left of an earlier try is written anew.
@@ -69,15 +74,38 @@ func (r *Runtime) writeVolumes(pod string, spec runtime.Spec) error {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
-		err := runtime.WriteFiles(dir, v.Files, group, spec.MountedIn(v.Name)...)
-		if v.Files == nil {
-			err = runtime.ShareDir(dir, group)
-		}
-		if err != nil {
+		if err := runtime.WriteFiles(dir, v.Files, group, spec.MountedIn(v.Name)...); err != nil {
 			return fmt.Errorf("volume %s: %w", v.Name, err)
 		}
 	}
 	return nil
+}
+
+// makeSubPaths makes those of a container that are missing.
+func makeSubPaths(pod string, spec *runtime.Spec, c *runtime.Container) error {
+	for _, m := range c.Mounts {
+		dir := volumePath(pod, spec, m.Volume)
+		if _, err := os.Stat(filepath.Join(dir, m.SubPath)); m.SubPath != "" && errors.Is(err, fs.ErrNotExist) {
+			if err := runtime.MakeSubPath(dir, m.SubPath); err != nil {
+				return fmt.Errorf("subPath %q of volume %s: %w", m.SubPath, m.Volume, err)
+			}
+		}
+	}
+	return nil
+}
+
+// volumePath is where a volume is on the host; empty if the pod does not have it.
+func volumePath(pod string, spec *runtime.Spec, name string) string {
+	for i := range spec.Volumes {
+		switch v := &spec.Volumes[i]; {
+		case v.Name != name:
+		case v.HostPath != nil:
+			return v.HostPath.Path
+		default:
+			return volumeDir(pod, name)
+		}
+	}
+	return ""
 }
 
 // refill writes the files of Secrets again that a reboot has taken from memory, and

@@ -82,6 +82,9 @@ var cases = []struct {
 
 	{"SecurityUser", true, testSecurityUser},
 	{"SecurityNonRoot", true, testSecurityNonRoot},
+	{"SecurityWithEachVolume", true, testIdentitiesAndVolumes},
+	{"SecurityPrivateDirectories", true, testPrivateDirectories},
+	{"OOMScore", true, testOOMScore},
 
 	{"VolumeFiles", true, testVolumeFiles},
 	{"VolumeFilesChange", true, testFilesChange},

@@ -16,6 +16,7 @@ type Identity struct {
 	Groups      []uint32 `json:",omitempty"`
 	NoNewPrivs  bool     `json:",omitempty"`
 	Dropped     []uint8  `json:",omitempty"` // capabilities that it cannot get
+	OOMScoreAdj int      `json:",omitempty"` // 0: the shim's
 }
 
 // CapabilityNames are Linux' capabilities by number.
@@ -67,6 +68,17 @@ func (id *Identity) prepare(attr *os.ProcAttr, dir string) error {
 	return unix.Chdir(dir)
 }
 
+// rank gives this process the program's oom_score_adj, for it to inherit, until restore is called. A score that only
+// CAP_SYS_RESOURCE may set is left out.
+func (id *Identity) rank() (restore func()) {
+	const path = "/proc/self/oom_score_adj"
+	own, err := os.ReadFile(path)
+	if err != nil || id.OOMScoreAdj == 0 || os.WriteFile(path, fmt.Append(nil, id.OOMScoreAdj), 0) != nil {
+		return func() {}
+	}
+	return func() { _ = os.WriteFile(path, own, 0) } // at worst, the shim is as likely to be killed as its program
+}
+
 // limit takes from the calling thread what nothing below it can get back.
 func (id *Identity) limit() error {
 	for _, number := range id.Dropped {
@@ -85,6 +97,7 @@ func (id *Identity) limit() error {
 // become makes this process, of which the calling thread is locked, what a program of
 // the container is.
 func (id *Identity) become(dir string) error {
+	id.rank()
 	if err := unix.Chdir(dir); err != nil {
 		return err
 	}

@@ -47,7 +47,9 @@ func (o *Order) spawn(stdout, stderr *os.File) (proc.ID, error) {
 		defer group.Close()
 		attr.Sys.UseCgroupFD, attr.Sys.CgroupFD = true, int(group.Fd())
 	}
+	restore := o.Identity.rank()
 	p, err := os.StartProcess(path, o.Argv, attr)
+	restore()
 	if err != nil {
 		return proc.ID{}, badCommand(o.Argv[0], err)
 	}
