@@ -140,7 +140,7 @@ func (p *PodFace) status() map[string]any {
 	}
 	status := map[string]any{"phase": string(s.Phase), "conditions": append(p.conditions(s), p.ofMerge()...)}
 	if p.Template != nil {
-		status["qosClass"] = string(qosClass(&p.Template.Spec))
+		status["qosClass"] = string(QOSClass(&p.Template.Spec))
 	}
 	if reason, message := p.trouble(s); reason != "" {
 		status["reason"], status["message"] = reason, message
@@ -259,9 +259,9 @@ func (p *PodFace) ofMerge() []any {
 	return p.Workload.standing()
 }
 
-// qosClass is Kubernetes' class of a pod: Guaranteed if every container has
+// QOSClass is Kubernetes' class of a pod: Guaranteed if every container has
 // limits for cpu and memory and asks for no less, BestEffort if none says anything.
-func qosClass(spec *corev1.PodSpec) corev1.PodQOSClass {
+func QOSClass(spec *corev1.PodSpec) corev1.PodQOSClass {
 	asks, guaranteed := false, len(spec.Containers) > 0
 	for _, c := range Containers(spec) {
 		r := &c.Resources

@@ -2,19 +2,26 @@ package podspec
 
 import (
 	"slices"
-	"strings"
 
 	"holon/crdt/state/valid"
 	"holon/runtime"
 )
 
-// annotate adds to a container what Docker can be asked for and a pod's spec cannot.
+// extras are what Docker can be asked for and a pod's spec cannot.
+func (p *Pod) extras() valid.Extras { return p.Template.Annotations }
+
+// annotate adds them to a container.
 func (p *Pod) annotate(c *runtime.Container, volumes []runtime.Volume) {
-	c.Security.Name = p.Template.Annotations[valid.UserAnnotation]
-	populated := strings.Split(p.Template.Annotations[valid.PopulateAnnotation], ",")
+	c.Security.Name = p.extras().User(c.Name)
+	for name, limit := range p.extras().Ulimits(c.Name) {
+		if c.Ulimits == nil {
+			c.Ulimits = map[string]runtime.Ulimit{}
+		}
+		c.Ulimits[name] = runtime.Ulimit(limit)
+	}
 	for i := range c.Mounts {
 		m := &c.Mounts[i]
 		own := func(v runtime.Volume) bool { return v.Name == m.Volume && v.Files == nil && v.HostPath == nil }
-		m.Populate = m.SubPath == "" && slices.Contains(populated, m.Volume) && slices.ContainsFunc(volumes, own)
+		m.Populate = m.SubPath == "" && p.extras().Populates(m.Volume) && slices.ContainsFunc(volumes, own)
 	}
 }

@@ -17,6 +17,8 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/crdt/state/valid"
 	"holon/node/network"
 	"holon/runtime"
 )
@@ -64,21 +66,20 @@ type Sources interface {
 // address, which only the runtime knows, and what is sealed. It fails while a ConfigMap or
 // Secret that is not optional is missing.
 func (p *Pod) Spec() (*runtime.Spec, []SealedUse, error) {
-	spec, readOnly := p.outline(), map[string]bool{}
-	volumes := p.volumesOf()
-	sealed, err := p.volumes(spec, volumes)
+	spec := p.outline()
+	sealed, err := p.volumes(spec, p.volumesOf())
 	if err != nil {
 		return nil, nil, err
 	}
-	for i := range volumes {
-		if claim := volumes[i].PersistentVolumeClaim; claim != nil {
-			readOnly[volumes[i].Name] = claim.ReadOnly
-		}
+	readOnly := map[string]bool{}
+	for i := range spec.Volumes {
+		readOnly[spec.Volumes[i].Name] = spec.Volumes[i].ReadOnly
 	}
 	index, all := p.jobIndex(), state.Containers(&p.Template.Spec)
 	for i := range all {
 		container := p.fixedPart(i, &all[i])
 		container.Security = securityOf(p.Template.Spec.SecurityContext, all[i].SecurityContext)
+		container.OOMScoreAdj = p.oomScore(&all[i])
 		p.annotate(&container, spec.Volumes)
 		if container.Waits = !p.Begun[i]; !container.Waits {
 			container.Env = p.links()
@@ -138,8 +139,13 @@ func (p *Pod) outline() *runtime.Spec {
 	spec.Requests = runtime.Requests{CPU: requests.CPU, Memory: requests.Memory}
 	spec.Hostname = hostName(cmp.Or(t.Spec.Hostname, spec.Name))
 	p.surround(spec, &t.Spec)
+	spec.DockerDefaults = p.adopted(defaults.ContainerDefaults)
 	if s := t.Spec.SecurityContext; s != nil {
 		spec.FSGroup = s.FSGroup
+		spec.FSGroupOnRootMismatch = valid.Deref(s.FSGroupChangePolicy) == corev1.FSGroupChangeOnRootMismatch
+	}
+	if sysctls := p.extras().Sysctls(&t.Spec); len(sysctls) > 0 {
+		spec.Sysctls = sysctls
 	}
 	return spec
 }
@@ -150,7 +156,7 @@ func (p *Pod) fixedPart(at int, from *corev1.Container) runtime.Container {
 		Name: from.Name, Image: from.Image, PullPolicy: string(from.ImagePullPolicy),
 		Command: from.Command, Args: from.Args, WorkingDir: from.WorkingDir,
 		CPULimit:   from.Resources.Limits.Cpu().MilliValue(),
-		CPURequest: from.Resources.Requests.Cpu().MilliValue(),
+		CPURequest: requestsOf(from).CPU,
 		MemLimit:   from.Resources.Limits.Memory().Value(),
 		Stdin:      from.Stdin, TTY: from.TTY,
 		Message: runtime.Message{Path: from.TerminationMessagePath, FromLog: from.TerminationMessagePolicy == corev1.TerminationMessageFallbackToLogsOnError},

@@ -45,11 +45,12 @@ func (p *Pod) volume(v *corev1.Volume) (out runtime.Volume, sealed []SealedUse, 
 	switch {
 	case v.PersistentVolumeClaim != nil:
 		kept, err := p.Volume(&state.ClaimUse{Volume: v.Name, Claim: state.MakeKey(state.Claims, p.Workload.Namespace, v.PersistentVolumeClaim.ClaimName)})
+		out = runtime.Volume{Name: v.Name, Claim: kept, Made: true}
 		if err == nil && state.WrittenVolume(kept) {
 			out, err = p.writtenVolume(v.Name, kept)
-			return out, nil, err
 		}
-		return runtime.Volume{Name: v.Name, Claim: kept, Made: true}, nil, err
+		out.ReadOnly = v.PersistentVolumeClaim.ReadOnly
+		return out, nil, err
 	case v.Projected != nil:
 		return p.projectedVolume(v.Name, v.Projected)
 	case v.Secret != nil:
@@ -67,7 +68,7 @@ func (p *Pod) volume(v *corev1.Volume) (out runtime.Volume, sealed []SealedUse, 
 	case v.HostPath != nil:
 		return hostPath(v), nil, nil
 	default:
-		return emptyDir(v), nil, nil
+		return p.emptyDir(v), nil, nil
 	}
 	if err != nil {
 		return runtime.Volume{}, nil, err
@@ -119,12 +120,15 @@ func hostPath(v *corev1.Volume) runtime.Volume {
 	return runtime.Volume{Name: v.Name, HostPath: h}
 }
 
-func emptyDir(v *corev1.Volume) runtime.Volume {
+func (p *Pod) emptyDir(v *corev1.Volume) runtime.Volume {
 	out := runtime.Volume{Name: v.Name}
 	if e := v.EmptyDir; e != nil && e.Medium == corev1.StorageMediumMemory {
 		out.Memory = true
 		if e.SizeLimit != nil {
 			out.Limit = e.SizeLimit.Value()
+		}
+		if top, ok := p.extras().Tmpfs()[v.Name]; ok {
+			out.Top = new(runtime.Ownership(top))
 		}
 	}
 	return out
@@ -141,7 +145,7 @@ func (p *Pod) writtenVolume(name, volume string) (runtime.Volume, error) {
 	case v == nil:
 		return runtime.Volume{}, fmt.Errorf("persistentvolume %q not found", volume)
 	}
-	out := runtime.Volume{Name: name, Claim: volume}
+	out := runtime.Volume{Name: name, Claim: volume, Local: v.Spec.Local != nil}
 	if v.Spec.Local != nil {
 		out.HostPath = &runtime.HostPath{Path: v.Spec.Local.Path, Type: string(corev1.HostPathDirectory)}
 	} else {
