@@ -41,6 +41,9 @@ func (s *Server) serverSideApply(w http.ResponseWriter, r *http.Request, t *targ
 		case err == nil:
 			present = &current
 		case apierrors.IsNotFound(err):
+			if err := s.mayCreateByApply(r, t); err != nil {
+				return err
+			}
 			code = http.StatusCreated
 		default:
 			return err

@@ -2,7 +2,10 @@ package api
 
 import (
 	"net/http"
+	"slices"
 	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/crdt/state"
 	"holon/node/api/access"
@@ -23,53 +26,45 @@ func (s *Server) authorize(u access.User, h http.Header, i *intent) (access.User
 	return u, s.access.Allows(u, i.right)
 }
 
-// pathVerbs are what RBAC calls a method on something that is no object.
-var pathVerbs = map[string]string{
-	http.MethodGet: "get", http.MethodHead: "get", http.MethodPost: "create", http.MethodPut: "update",
-	http.MethodPatch: "patch", http.MethodDelete: "delete",
-}
+// sessions are the subresources of pods that act on them. A WebSocket can only be opened with GET,
+// which must not make the right to read enough.
+var sessions = []string{"attach", "exec", "portforward"}
 
-// rightOf is what RBAC calls what a request is about.
-func rightOf(r *http.Request, i *intent) rbac.Request {
-	if rest, ok := strings.CutPrefix(r.URL.Path, holonPath); ok && rest != "" && !isHolonObject(rest) {
-		ask := rbac.Request{Verb: pathVerbs[r.Method], Group: kinds.HolonGroup}
-		switch segments := strings.Split(rest, "/"); len(segments) {
-		case 4: // what/RESOURCE/NAMESPACE/NAME
-			ask.Resource, ask.Name = segments[0], segments[3]
-			if segments[2] != noNamespace {
-				ask.Namespace = segments[2]
-			}
-		default:
-			ask.Resource, ask.Name = segments[0], strings.Join(segments[1:], "/")
-		}
-		return ask
+// rightOf is what RBAC calls what a request is about; t is its target, if it has one.
+func rightOf(r *http.Request, t *target) rbac.Request {
+	if rest, ok := strings.CutPrefix(r.URL.Path, holonPath); ok && rest != "" && t == nil {
+		return commandRight(r.Method, rest)
 	}
-	t := i.target
-	if t == nil {
-		return rbac.Request{Verb: pathVerbs[r.Method], Path: r.URL.Path}
+	method := r.Method
+	if method == http.MethodHead { // of /healthz, say, which needs no more than GET does
+		method = http.MethodGet
 	}
-	ask := rbac.Request{
-		Verb: i.verb, Group: t.kind.Group, Resource: t.kind.Plural, Subresource: t.sub, Namespace: t.namespace, Name: t.name,
-	}
-	if t.sub != "" {
-		ask.Verb = subresourceVerb(r)
-	}
-	if t.kind.Key() == state.Namespaces {
-		ask.Namespace = t.name // as in Kubernetes: a RoleBinding there may let read it
+	query := r.URL.Query()
+	ask := rbac.RequestOf(method, r.URL.Path, saysTrue(query["watch"]), query.Get("fieldSelector"))
+	if ask.Verb == "get" && ask.Group == "" && ask.Resource == state.Pods && slices.Contains(sessions, ask.Subresource) {
+		ask.Verb = "create"
 	}
 	return ask
 }
 
-// subresourceVerb: what upgrades to a stream is a create, whatever its method.
-func subresourceVerb(r *http.Request) string {
-	if r.Header.Get("Upgrade") != "" {
-		return "create"
+// commandRight is the right to one of holon's own commands; see holonRoutes for the paths.
+func commandRight(method, path string) rbac.Request {
+	segments := strings.Split(path, "/")
+	ask := rbac.Request{Verb: rbac.VerbOf(method), Group: kinds.HolonGroup, Resource: segments[0], Name: strings.Join(segments[1:], "/")}
+	if len(segments) == 4 { // what/RESOURCE/NAMESPACE/NAME
+		if ask.Name = segments[3]; segments[2] != noNamespace {
+			ask.Namespace = segments[2]
+		}
 	}
-	return pathVerbs[r.Method]
+	return ask
 }
 
-// isHolonObject reports whether a path of holon's group is of a kind of the table.
-func isHolonObject(rest string) bool {
-	plural, _, _ := strings.Cut(rest, "/")
-	return kinds.Of(kinds.HolonGroup, kinds.HolonVersion, plural) != nil
+// mayCreateByApply refuses an apply that would create an object, unless a POST could create it too.
+// The request itself was only let in as a patch.
+func (s *Server) mayCreateByApply(r *http.Request, t *target) error {
+	if !t.kind.Can("create") {
+		return apierrors.NewNotFound(t.kind.GroupResource(), t.name)
+	}
+	return s.access.Allows(access.UserOf(r.Context()),
+		rbac.Request{Verb: "create", Group: t.kind.Group, Resource: t.kind.Plural, Namespace: t.namespace, Name: t.name})
 }

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"holon/node/api/kinds"
+	"holon/node/api/rbac"
 )
 
 // refusal is a kind of Kubernetes that holon has not. Who lists or watches it finds nothing,
@@ -123,7 +124,7 @@ func (f *refusal) answer(method string) error {
 		err.ErrStatus.Message = f.words()
 		return err
 	}
-	err := apierrors.NewMethodNotSupported(gr, pathVerbs[method])
+	err := apierrors.NewMethodNotSupported(gr, rbac.VerbOf(method))
 	err.ErrStatus.Message = f.words()
 	return err
 }

@@ -49,7 +49,7 @@ func intentOf(r *http.Request) *intent {
 	if i.target != nil {
 		i.verb = verbOf(r, i.target)
 	}
-	i.right, i.lasts = rightOf(r, i), lasts(r, i.target)
+	i.right, i.lasts = rightOf(r, i.target), lasts(r, i.target)
 	return i
 }
 
@@ -73,7 +73,7 @@ func targetOf(gv schema.GroupVersion, segments []string) *target {
 	if len(segments) >= 3 && segments[0] == "namespaces" && kinds.Of(group, version, segments[2]) != nil {
 		t.namespace, segments, inNamespace = segments[1], segments[2:], true
 	}
-	if len(segments) == 0 || len(segments) > 3 {
+	if len(segments) == 0 || len(segments) > 3 || slices.Contains(segments, "") {
 		return nil
 	}
 	t.kind = kinds.Of(group, version, segments[0])
@@ -94,7 +94,7 @@ func cutProxied(segments []string, path string) (rest []string, own string) {
 	if len(segments) < 5 || segments[0] != "namespaces" || segments[4] != proxySub {
 		return segments, ""
 	}
-	_, own, _ = strings.Cut(path, "/"+proxySub)
+	_, own, _ = strings.Cut(path, "/"+strings.Join(segments[:5], "/"))
 	return segments[:5], own
 }
 
@@ -235,7 +235,8 @@ func (s *Server) serveSubresource(w http.ResponseWriter, r *http.Request, t *tar
 
 // isTrue reads a boolean of the query as Kubernetes does: whatever is neither 0 nor false is
 // true, an empty value, too. Clients spell it in their own languages, Python as True.
-func isTrue(r *http.Request, parameter string) bool {
-	v := r.URL.Query()[parameter]
+func isTrue(r *http.Request, parameter string) bool { return saysTrue(r.URL.Query()[parameter]) }
+
+func saysTrue(v []string) bool {
 	return len(v) > 0 && v[0] != "0" && !strings.EqualFold(v[0], "false")
 }

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -112,6 +113,10 @@ func New(config Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	roles = slices.DeleteFunc(roles, func(role cache.Object) bool { // a cluster's own role of such a name stays
+		_, stored := config.Cache.Get(role.Key)
+		return stored && access.IsSystemRole(role)
+	})
 	if err := config.Cache.Apply(roles, nil); err != nil {
 		return nil, err
 	}

@@ -352,7 +352,7 @@ func (s *Server) replace(
 	if err != nil {
 		return cache.Object{}, err
 	}
-	if err := s.access.MayGrant(access.UserOf(ctx), t.kind.GroupResource(), t.key(), obj); err != nil {
+	if err := s.access.MayChange(access.UserOf(ctx), t.kind.GroupResource(), t.key(), obj, old); err != nil {
 		return cache.Object{}, err
 	}
 	entries := owners.Of(value)
@@ -369,7 +369,7 @@ func (s *Server) replace(
 	if opts.dryRun {
 		return cache.Object{Key: current.Key, RV: current.RV, Source: untried{value}}, nil
 	}
-	if current.IsGiven() { // whoever changes it makes it his own
+	if current.IsGiven() || access.IsSystemRole(current) { // whoever changes it makes it his own
 		value["metadata"] = clientMetadata(value, nil)
 		delete(value, "status")
 		stored, err := s.mutate(ctx, t, Mutation{Key: current.Key, New: value})

@@ -90,9 +90,8 @@ func (a *Access) ActsAs(u User, h http.Header) (User, error) {
 	}
 	ask := rbac.Request{Verb: "impersonate", Resource: "users", Name: name}
 	as := User{User: rbac.User{Name: name, Groups: groups}, serial: u.serial, life: u.life, bound: u.bound, by: u.Name}
-	if rest, is := strings.CutPrefix(name, rbac.AccountPrefix); is {
-		ask.Resource = state.ServiceAccounts
-		ask.Namespace, ask.Name, _ = strings.Cut(rest, ":")
+	if namespace, account, is := rbac.AccountOf(name); is {
+		ask.Resource, ask.Namespace, ask.Name = state.ServiceAccounts, namespace, account
 		if len(groups) == 0 {
 			as.Groups = accountGroups(ask.Namespace)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -21,12 +22,14 @@ import (
 // BuiltInRoles are the ClusterRoles that are always there, as objects.
 func BuiltInRoles() ([]cache.Object, error) {
 	var all []cache.Object
-	for _, name := range slices.Sorted(maps.Keys(rbac.BuiltIn)) {
+	roles := maps.Clone(rbac.BuiltIn)
+	maps.Copy(roles, rbac.System)
+	for _, name := range slices.Sorted(maps.Keys(roles)) {
 		key := cache.Key{Resource: state.ClusterRoles, Name: name}
 		value, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&rbacv1.ClusterRole{
 			TypeMeta:   metav1.TypeMeta{APIVersion: rbacv1.SchemeGroupVersion.String(), Kind: "ClusterRole"},
 			ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(state.DerivedUID("clusterrole", name).String())},
-			Rules:      rbac.BuiltIn[name],
+			Rules:      roles[name],
 		})
 		if err != nil {
 			return nil, err
@@ -34,6 +37,11 @@ func BuiltInRoles() ([]cache.Object, error) {
 		all = append(all, cache.Object{Key: key, Source: cache.Decoded(value)})
 	}
 	return all, nil
+}
+
+// IsSystemRole tells a role of rbac.System from one that somebody stored under its name.
+func IsSystemRole(o cache.Object) bool {
+	return o.Resource == state.ClusterRoles && o.Token == 0 && rbac.System[o.Name] != nil
 }
 
 // MayGrant refuses to whoever writes a role or a binding what he does not have himself,
@@ -44,40 +52,49 @@ func (a *Access) MayGrant(u User, of schema.GroupResource, key cache.Key, obj ru
 	}
 	policy, _ := a.current()
 	ask := rbac.Request{Verb: "escalate", Group: of.Group, Resource: of.Resource, Namespace: key.Namespace, Name: key.Name}
-	var rules []rbacv1.PolicyRule
+	var role rbac.Role
 	switch o := obj.(type) {
 	case *rbacv1.Role:
-		rules = o.Rules
+		role = rbac.Role{o.Rules}
 	case *rbacv1.ClusterRole:
-		rules = o.Rules
+		role = rbac.Role{o.Rules}
 	case *rbacv1.RoleBinding:
-		rules, ask = granted(policy, key, o.RoleRef)
+		role, ask = policy.Find(key.Namespace, o.RoleRef), binding(key.Namespace, o.RoleRef)
 	case *rbacv1.ClusterRoleBinding:
-		rules, ask = granted(policy, key, o.RoleRef)
+		role, ask = policy.Find("", o.RoleRef), binding("", o.RoleRef)
 	}
 	if policy.Allows(u.User, ask) {
 		return nil
 	}
-	if missing := policy.Missing(u.User, key.Namespace, rules); len(missing) > 0 {
+	if missing := policy.Missing(u.User, key.Namespace, slices.Concat(role...)); len(missing) > 0 {
 		return forbiddenGrant(of, key.Name, u.Name, missing)
 	}
-	if ask.Verb == "bind" && rules == nil {
+	if ask.Verb == "bind" && role == nil {
 		return Forbidden(u.Name, ask) // what the role will say one day, nobody knows
 	}
 	return nil
 }
 
-// granted is what a binding gives, and the right to give it whatever it is.
-func granted(p *rbac.Policy, key cache.Key, ref rbacv1.RoleRef) ([]rbacv1.PolicyRule, rbac.Request) {
-	ask := rbac.Request{Verb: "bind", Group: rbacv1.GroupName, Resource: strings.ToLower(ref.Kind) + "s", Name: ref.Name}
-	if ref.Kind == "Role" {
-		ask.Namespace = key.Namespace
+// binding is the right to bind a role in a namespace, whatever the role says.
+func binding(namespace string, ref rbacv1.RoleRef) rbac.Request {
+	return rbac.Request{Verb: "bind", Group: rbacv1.GroupName, Resource: strings.ToLower(ref.Kind) + "s", Namespace: namespace, Name: ref.Name}
+}
+
+// MayChange is MayGrant for an update. One that only changes finalizers and owners grants nothing.
+func (a *Access) MayChange(u User, of schema.GroupResource, key cache.Key, obj, old runtime.Object) error {
+	bare := func(o runtime.Object) runtime.Object {
+		o = o.DeepCopyObject()
+		m := o.(metav1.Object)
+		m.SetFinalizers(nil)
+		m.SetOwnerReferences(nil)
+		m.SetManagedFields(nil)
+		m.SetResourceVersion("")
+		return o
 	}
-	var rules []rbacv1.PolicyRule
-	for _, version := range p.Find(key.Namespace, ref) {
-		rules = append(rules, version...)
+	if of.Group != rbacv1.GroupName || equality.Semantic.DeepEqual(bare(obj), bare(old)) {
+		return nil
 	}
-	return rules, ask
+	return a.MayGrant(u, of, key, obj)
 }
 
 func forbiddenGrant(of schema.GroupResource, name, user string, missing []rbacv1.PolicyRule) error {

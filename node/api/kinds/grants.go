@@ -26,7 +26,7 @@ var grantKinds = []*Kind{
 		}),
 	}),
 	served(state.ClusterRoles, Kind{
-		Verbs: allVerbs, Fields: fields.ClusterRole, Validate: on(validClusterRole),
+		Verbs: allVerbs, Fields: fields.ClusterRole, Validate: on(validClusterRole), Advise: adviceOn(adviseClusterRole),
 		columns: roleColumns, row: row(func(r *rbacv1.ClusterRole) []any { return []any{r.Name, created(r.CreationTimestamp)} }),
 	}),
 	served(state.ClusterRoleBindings, Kind{
@@ -45,6 +45,16 @@ func validClusterRole(r *rbacv1.ClusterRole) field.ErrorList {
 			"changed: use another name"))
 	}
 	return errs
+}
+
+// adviseClusterRole warns of the labels with which Kubernetes adds rules to its built-in roles.
+func adviseClusterRole(r *rbacv1.ClusterRole) (advice []string) {
+	for _, role := range []string{"admin", "edit", "view"} {
+		if label := rbacv1.GroupName + "/aggregate-to-" + role; r.Labels[label] == "true" {
+			advice = append(advice, "the label "+label+" adds nothing to the role "+role+": holon does not aggregate ClusterRoles; bind this one as well")
+		}
+	}
+	return advice
 }
 
 var (

@@ -2,88 +2,107 @@ package rbac
 
 import (
 	"slices"
+	"strings"
 
 	rbacv1 "k8s.io/api/rbac/v1"
 )
 
-var (
-	readVerbs  = []string{"get", "list", "watch"}
-	writeVerbs = []string{"create", "delete", "deletecollection", "patch", "update"}
+// The roles here grant what Kubernetes' do, which testnet/upstream checks. That includes kinds that
+// holon does not have: charts name them in their Roles, and nobody can grant what he lacks.
+
+const (
+	read  = "get list watch"
+	write = "create delete deletecollection patch update"
 )
 
-// seen by whoever may view a namespace: all but Secrets, which would give away what their
-// readers may do.
+// on grants verbs on resources of a group. Both lists are separated by spaces.
+func on(group, verbs, resources string) rbacv1.PolicyRule {
+	return rbacv1.PolicyRule{APIGroups: []string{group}, Verbs: strings.Fields(verbs), Resources: strings.Fields(resources)}
+}
+
+func getting(paths string) rbacv1.PolicyRule {
+	return rbacv1.PolicyRule{Verbs: []string{"get"}, NonResourceURLs: strings.Fields(paths)}
+}
+
+// viewed leaves out Secrets, which would give their readers the rights of others.
 var viewed = []rbacv1.PolicyRule{
-	{APIGroups: []string{""}, Verbs: readVerbs, Resources: []string{
-		"configmaps", "endpoints", "events", "namespaces", "persistentvolumeclaims", "pods", "pods/log", "pods/status", "serviceaccounts", "services",
-	}},
-	{APIGroups: []string{"apps"}, Verbs: readVerbs, Resources: []string{
-		"controllerrevisions", "daemonsets", "deployments", "deployments/scale", "replicasets", "replicasets/scale", "statefulsets", "statefulsets/scale",
-	}},
-	{APIGroups: []string{"batch"}, Verbs: readVerbs, Resources: []string{"cronjobs", "jobs"}},
-	{APIGroups: []string{"events.k8s.io"}, Verbs: readVerbs, Resources: []string{"events"}},
-	{APIGroups: []string{"discovery.k8s.io"}, Verbs: readVerbs, Resources: []string{"endpointslices"}},
-	{APIGroups: []string{"networking.k8s.io"}, Verbs: readVerbs, Resources: []string{"ingresses", "networkpolicies"}},
-	{APIGroups: []string{"policy"}, Verbs: readVerbs, Resources: []string{"poddisruptionbudgets"}},
-	{APIGroups: []string{"metrics.k8s.io"}, Verbs: readVerbs, Resources: []string{"pods"}},
-	{APIGroups: []string{"holon.dev"}, Verbs: []string{"get"}, Resources: []string{"status", "why"}},
+	on("", read, `bindings configmaps endpoints events limitranges namespaces namespaces/status
+		persistentvolumeclaims persistentvolumeclaims/status pods pods/log pods/status
+		replicationcontrollers replicationcontrollers/scale replicationcontrollers/status
+		resourcequotas resourcequotas/status serviceaccounts services services/status`),
+	on("apps", read, `controllerrevisions daemonsets daemonsets/status deployments deployments/scale deployments/status
+		replicasets replicasets/scale replicasets/status statefulsets statefulsets/scale statefulsets/status`),
+	on("autoscaling", read, "horizontalpodautoscalers horizontalpodautoscalers/status"),
+	on("batch", read, "cronjobs cronjobs/status jobs jobs/status"),
+	on("discovery.k8s.io", read, "endpointslices"),
+	on("events.k8s.io", read, "events"),
+	on("extensions", read, `daemonsets daemonsets/status deployments deployments/scale deployments/status ingresses ingresses/status
+		networkpolicies replicasets replicasets/scale replicasets/status replicationcontrollers/scale`),
+	on("networking.k8s.io", read, "ingresses ingresses/status networkpolicies"),
+	on("policy", read, "poddisruptionbudgets poddisruptionbudgets/status"),
+	on("resource.k8s.io", read, "resourceclaims resourceclaims/status resourceclaimtemplates"),
+	on("metrics.k8s.io", read, "pods"), // which metrics-server adds to a Kubernetes cluster
+	on("holon.dev", "get", "status why"),
 }
 
-// edited by whoever may edit a namespace.
 var edited = []rbacv1.PolicyRule{
-	{APIGroups: []string{""}, Verbs: readVerbs, Resources: []string{"secrets"}},
-	{APIGroups: []string{""}, Verbs: writeVerbs, Resources: []string{
-		"configmaps", "events", "persistentvolumeclaims", "pods", "secrets", "serviceaccounts", "services",
-	}},
-	{APIGroups: []string{""}, Verbs: []string{"create", "get"}, Resources: []string{"pods/attach", "pods/exec", "pods/portforward"}},
-	{APIGroups: []string{""}, Verbs: slices.Concat([]string{"get"}, writeVerbs), Resources: []string{"pods/proxy", "services/proxy"}},
-	{APIGroups: []string{""}, Verbs: []string{"create"}, Resources: []string{"pods/eviction", "serviceaccounts/token"}},
-	{APIGroups: []string{""}, Verbs: []string{"impersonate"}, Resources: []string{"serviceaccounts"}},
-	{APIGroups: []string{"apps"}, Verbs: writeVerbs, Resources: []string{
-		"daemonsets", "deployments", "deployments/scale", "replicasets", "statefulsets", "statefulsets/scale",
-	}},
-	{APIGroups: []string{"networking.k8s.io"}, Verbs: writeVerbs, Resources: []string{"ingresses", "networkpolicies"}},
-	{APIGroups: []string{"events.k8s.io"}, Verbs: writeVerbs, Resources: []string{"events"}},
-	{APIGroups: []string{"batch"}, Verbs: writeVerbs, Resources: []string{"cronjobs", "jobs"}},
-	{APIGroups: []string{"policy"}, Verbs: writeVerbs, Resources: []string{"poddisruptionbudgets"}},
+	on("", read, "pods/attach pods/exec pods/portforward pods/proxy secrets services/proxy"),
+	on("", write, `configmaps events persistentvolumeclaims pods pods/attach pods/exec pods/portforward pods/proxy
+		replicationcontrollers replicationcontrollers/scale secrets serviceaccounts services services/proxy`),
+	on("", "create", "pods/eviction serviceaccounts/token"),
+	on("", "impersonate", "serviceaccounts"),
+	on("apps", write, "daemonsets deployments deployments/rollback deployments/scale replicasets replicasets/scale statefulsets statefulsets/scale"),
+	on("autoscaling", write, "horizontalpodautoscalers"),
+	on("batch", write, "cronjobs jobs"),
+	on("coordination.k8s.io", read+" "+write, "leases"),
+	on("events.k8s.io", write, "events"),
+	on("extensions", write, `daemonsets deployments deployments/rollback deployments/scale ingresses networkpolicies
+		replicasets replicasets/scale replicationcontrollers/scale`),
+	on("networking.k8s.io", write, "ingresses networkpolicies"),
+	on("policy", write, "poddisruptionbudgets"),
+	on("resource.k8s.io", write, "resourceclaims resourceclaimtemplates"),
 }
 
-// administered by whoever runs a namespace: he says who else may use it.
+// administered lets whoever runs a namespace say who else may use it.
 var administered = []rbacv1.PolicyRule{
-	{APIGroups: []string{"rbac.authorization.k8s.io"}, Verbs: append(append([]string{}, readVerbs...), writeVerbs...), Resources: []string{"rolebindings", "roles"}},
+	on("authorization.k8s.io", "create", "localsubjectaccessreviews"),
+	on(rbacv1.GroupName, read+" "+write, "rolebindings roles"),
 }
 
 // BuiltIn are ClusterRoles that every cluster has, under the names that Kubernetes gives
 // them. Nobody can change them.
 var BuiltIn = map[string][]rbacv1.PolicyRule{
-	"cluster-admin": {
-		{APIGroups: []string{"*"}, Resources: []string{"*"}, Verbs: []string{"*"}},
-		{NonResourceURLs: []string{"*"}, Verbs: []string{"*"}},
-	},
-	"admin": concat(viewed, edited, administered),
-	"edit":  concat(viewed, edited),
-	"view":  viewed,
+	"cluster-admin": {on("*", "*", "*"), {NonResourceURLs: []string{"*"}, Verbs: []string{"*"}}},
+	"admin":         slices.Concat(viewed, edited, administered),
+	"edit":          slices.Concat(viewed, edited),
+	"view":          viewed,
 }
 
-func concat(lists ...[]rbacv1.PolicyRule) (all []rbacv1.PolicyRule) {
-	for _, list := range lists {
-		all = append(all, list...)
+var (
+	discovery = []rbacv1.PolicyRule{getting("/api /api/* /apis /apis/* /healthz /livez /openapi /openapi/* /readyz /version /version/")}
+	basicUser = []rbacv1.PolicyRule{
+		on("authorization.k8s.io", "create", "selfsubjectaccessreviews selfsubjectrulesreviews"),
+		on("authentication.k8s.io", "create", "selfsubjectreviews"),
 	}
-	return all
+)
+
+// System are the ClusterRoles of Kubernetes that charts bind to. Earlier versions lacked them, so a
+// cluster may have stored one of its own, and that one counts.
+var System = map[string][]rbacv1.PolicyRule{
+	"system:auth-delegator":     {on("authentication.k8s.io", "create", "tokenreviews"), on("authorization.k8s.io", "create", "subjectaccessreviews")},
+	"system:basic-user":         basicUser,
+	"system:discovery":          discovery,
+	"system:public-info-viewer": {getting("/healthz /livez /readyz /version /version/")},
 }
 
 // BasicRules are what everybody with a credential may ask: what the server is, what kinds
 // there are, who he is and what he may do. Which objects there are it does not tell.
-var BasicRules = []rbacv1.PolicyRule{
-	{Verbs: []string{"create"}, APIGroups: []string{"authorization.k8s.io"}, Resources: []string{"selfsubjectaccessreviews", "selfsubjectrulesreviews"}},
-	{Verbs: []string{"create"}, APIGroups: []string{"authentication.k8s.io"}, Resources: []string{"selfsubjectreviews"}},
+var BasicRules = slices.Concat(basicUser, discovery, []rbacv1.PolicyRule{
+	getting("/ /version/*"),
 	// A link passes on the rights of its maker, and a view has only what other rights let its reader see.
-	{Verbs: []string{"create"}, APIGroups: []string{"holon.dev"}, Resources: []string{"links"}},
-	{Verbs: []string{"get"}, APIGroups: []string{"holon.dev"}, Resources: []string{"view"}},
-	{Verbs: []string{"get"}, NonResourceURLs: []string{
-		"/", "/api", "/api/*", "/apis", "/apis/*", "/openapi", "/openapi/*", "/version", "/version/*", "/healthz", "/livez", "/readyz",
-	}},
-}
+	on("holon.dev", "create", "links"),
+	on("holon.dev", "get", "view"),
+})
 
 // Basic reports whether everybody with a credential may do something.
 func Basic(r Request) bool { return ruled(BasicRules, r) }

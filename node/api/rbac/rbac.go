@@ -10,8 +10,10 @@ package rbac
 
 import (
 	"slices"
+	"strings"
 
 	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
 )
 
 // User is who asks.
@@ -93,13 +95,24 @@ func (p *Policy) Find(namespace string, ref rbacv1.RoleRef) Role {
 		if role, built := BuiltIn[ref.Name]; built {
 			return Role{role}
 		}
-		return p.Roles[Name{Name: ref.Name}]
+		role, stored := p.Roles[Name{Name: ref.Name}]
+		if rules, given := System[ref.Name]; given && !stored {
+			return Role{rules}
+		}
+		return role
 	}
 	return nil
 }
 
 // AccountPrefix begins the user names of ServiceAccounts.
 const AccountPrefix = "system:serviceaccount:"
+
+// AccountOf finds the ServiceAccount that a user name stands for. Any other name is an ordinary user's.
+func AccountOf(user string) (namespace, name string, is bool) {
+	rest, is := strings.CutPrefix(user, AccountPrefix)
+	namespace, name, _ = strings.Cut(rest, ":")
+	return namespace, name, is && len(validation.IsDNS1123Label(namespace)) == 0 && len(validation.IsDNS1123Subdomain(name)) == 0
+}
 
 func isSubject(u User, s rbacv1.Subject, namespace string) bool {
 	switch s.Kind {

@@ -19,7 +19,7 @@ func allows(rule *rbacv1.PolicyRule, r Request) bool {
 		return slices.ContainsFunc(rule.NonResourceURLs, func(pattern string) bool { return pathMatches(pattern, r.Path) })
 	}
 	return has(rule.APIGroups, r.Group) && resourceMatches(rule.Resources, r.Resource, r.Subresource) &&
-		(len(rule.ResourceNames) == 0 || r.Name != "" && slices.Contains(rule.ResourceNames, r.Name))
+		(len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, r.Name))
 }
 
 // has reports whether a list names a thing, or everything.
@@ -37,8 +37,8 @@ func resourceMatches(list []string, resource, sub string) bool {
 
 // pathMatches: a star stands at the end only.
 func pathMatches(pattern, path string) bool {
-	prefix, star := strings.CutSuffix(pattern, "*")
-	return pattern == path || star && strings.HasPrefix(path, prefix)
+	prefix := strings.TrimRight(pattern, "*")
+	return pattern == path || prefix != pattern && strings.HasPrefix(path, prefix)
 }
 
 // covers reports whether rules allow all that one rule does. Each combination that the
@@ -64,18 +64,15 @@ func covers(rules []rbacv1.PolicyRule, rule rbacv1.PolicyRule) bool {
 }
 
 func coversResource(rules []rbacv1.PolicyRule, verb, group, resource string, names []string) bool {
-	resource, sub, _ := strings.Cut(resource, "/")
-	within := func(own rbacv1.PolicyRule, name string) bool {
-		return has(own.Verbs, verb) && has(own.APIGroups, group) && resourceMatches(own.Resources, resource, sub) &&
-			(len(own.ResourceNames) == 0 || name != "" && slices.Contains(own.ResourceNames, name))
-	}
-	if len(names) == 0 {
-		names = []string{""}
-	}
-	for _, name := range names {
-		if !slices.ContainsFunc(rules, func(own rbacv1.PolicyRule) bool { return within(own, name) }) {
-			return false
+	_, sub, isSub := strings.Cut(resource, "/")
+	var named []string
+	for _, own := range rules {
+		if has(own.Verbs, verb) && has(own.APIGroups, group) && (has(own.Resources, resource) || isSub && slices.Contains(own.Resources, "*/"+sub)) {
+			if len(own.ResourceNames) == 0 {
+				return true
+			}
+			named = append(named, own.ResourceNames...)
 		}
 	}
-	return true
+	return len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(named, name) })
 }
