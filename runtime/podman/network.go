@@ -116,6 +116,11 @@ func (r *Runtime) startInfra(ctx context.Context, op string, infra *attempt) err
 	return err
 }
 
+// plumb finishes the network of a sandbox that runs, and returns its address.
+func (r *Runtime) plumb(ctx context.Context, _ *runtime.Spec, v *podView) (string, error) {
+	return r.podIP(ctx, v)
+}
+
 func outOfAddresses(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "failed to find free IP")
 }
