@@ -139,23 +139,6 @@ func TestHealthcheckOfTheImage(t *testing.T) {
 	}
 }
 
-func TestOutOfMemoryIsReported(t *testing.T) {
-	r := newRuntime(t, "oom", "n1")
-	spec := pod(t, r, "oom", `a=0123456789abcdef; while :; do a=$a$a; done`)
-	spec.Containers[0].MemLimit = 16 << 20
-	ensure(t, r, spec)
-	first := awaitState(t, r, spec.ID, 0, runtime.Exited)
-	if first.ExitCode == 0 {
-		t.Errorf("a container over its memory limit ended well: %+v", first)
-	}
-	if err := r.StartContainer(t.Context(), spec, "main", 1); err != nil {
-		t.Fatal(err)
-	}
-	if c := awaitState(t, r, spec.ID, 1, runtime.Exited); c.Last != first.Ended() {
-		t.Errorf("its next attempt says %+v of it, want %+v", c.Last, first.Ended())
-	}
-}
-
 // A container that was made and not started, whose file a power cut has taken, is not held up by
 // that for ever.
 func TestMessageFileIsMadeAgain(t *testing.T) {

@@ -99,13 +99,14 @@ func TestRequestsWeighBetweenPods(t *testing.T) {
 	}
 }
 
-func TestOOMKillIsReported(t *testing.T) {
+func TestOutOfMemoryIsReported(t *testing.T) {
 	r := newRuntime(t, "oom", "n1")
 	spec := pod(t, r, "oom", "exec dd if=/dev/zero of=/dev/null bs=200M")
 	spec.Containers[0].MemLimit = 32 << 20
 	ensure(t, r, spec)
-	if c := awaitState(t, r, spec.ID, 0, runtime.Exited); !c.OOMKilled || c.ExitCode != 137 {
-		t.Errorf("it ended as %+v", c)
+	first := awaitState(t, r, spec.ID, 0, runtime.Exited)
+	if !first.OOMKilled || first.ExitCode != 137 {
+		t.Errorf("it ended as %+v", first)
 	}
 	if _, err := os.Lstat(filepath.Join(testService.Dir, "oom")); err == nil {
 		t.Error("conmon's file is still in the service's working directory")
@@ -114,7 +115,7 @@ func TestOOMKillIsReported(t *testing.T) {
 	if err := r.StartContainer(t.Context(), spec, "main", 1); err != nil {
 		t.Fatal(err)
 	}
-	if c := awaitState(t, newRuntime(t, "oom", "n1"), spec.ID, 1, runtime.Exited); c.OOMKilled || !c.Last.OOMKilled {
+	if c := awaitState(t, newRuntime(t, "oom", "n1"), spec.ID, 1, runtime.Exited); c.OOMKilled || c.Last != first.Ended() {
 		t.Errorf("after another end, a new daemon sees %+v", c)
 	}
 }
