@@ -120,6 +120,8 @@ type Info struct {
 	OwnFiles bool
 	// Routable says that pods get the Network that they ask for.
 	Routable bool
+	// Secluded says that this host has no route to the addresses of pods: only Dial reaches them.
+	Secluded bool
 	// Storage is where images and what containers write lie on this host; empty: beside the
 	// node's own data, or nobody knows.
 	Storage string
@@ -170,6 +172,8 @@ type Spec struct {
 	Domain   string  `json:",omitempty"` // that Hostname is in, as `hostname -d` says it
 	Network  Network `json:",omitzero"`  // zero: the runtime's default
 	ShareIDs bool    `json:",omitempty"` // its containers see each other's processes
+	// DockerDNS makes the first of DNS.Servers answer at 127.0.0.11 too, where the runtime can.
+	DockerDNS bool `json:",omitempty"`
 	// What the pod has of the host instead of its own. In the host's network its address is
 	// HostIP, its ports are the host's, and so is its host name.
 	HostNetwork, HostPID, HostIPC bool `json:",omitempty"`

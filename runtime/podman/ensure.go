@@ -3,7 +3,6 @@
 package podman
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -158,11 +157,15 @@ func (r *Runtime) startSandbox(ctx context.Context, spec runtime.Spec, v *podVie
 		}
 		v.infra = again.infra
 	}
+	ip, err := r.plumb(ctx, &spec, v)
+	if err != nil {
+		return nil, err
+	}
 	infra, err := r.details(ctx, v.infra)
 	if err != nil {
 		return nil, err
 	}
-	box := &sandbox{pod: v.pod, ip: cmp.Or(v.labels[labelHostIP], infra.ip), infra: infra}
+	box := &sandbox{pod: v.pod, ip: ip, infra: infra}
 	if spec.Protect != nil {
 		if err := spec.Protect(ctx, box.ip); err != nil {
 			return nil, failed("start pod "+spec.Name, err)

@@ -41,7 +41,8 @@ type Node struct {
 	Name        string
 	HostIP      string
 	Allocatable state.Resources
-	DNS         string // the address that answers for names of the cluster; empty: none does
+	DNS         string      // the address that answers for names of the cluster; empty: none does
+	Resolver    runtime.DNS // what the host's resolv.conf says
 	Network     runtime.Network
 	RootCA      string // what the ConfigMap shows that each namespace is given; empty: there is none
 }
