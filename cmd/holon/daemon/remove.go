@@ -178,9 +178,9 @@ func (n *LocalNode) Snapshots() int {
 
 // ownFiles is all that holon puts into a data directory. The identity is last, so a deletion that was cut short can go on.
 var ownFiles = slices.Concat([]string{
-	local.PodmanDir(""), local.ProcessDir(""), local.SocketName, local.PIDFileName, local.KubeconfigName, local.NetworkSocketName,
-	local.NetworkPIDName, agent.FarSocketName, networkLog, meshDir, foundingFile, enabledSocketFile, podmanURLFile,
-}, node.Files())
+	local.PodmanDir(""), local.ProcessDir(""), local.SocketName, local.PIDFileName, local.KubeconfigName,
+	local.NetworkPIDName, networkLog, meshDir, foundingFile, enabledSocketFile, podmanURLFile,
+}, agent.Files(local.NetworkSocketName), node.Files())
 
 // Delete removes the node's files, and the data directory unless it has others, which it names. The pods must have stopped.
 func (n *LocalNode) Delete() (foreign []string, err error) {

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -38,5 +39,15 @@ func TestPodsAreNotTakenForStoppedWhilePodmanIsAway(t *testing.T) {
 	n = stoppedNode(t, podmanVolume)
 	if err := n.Leave(t.Context()); err != nil || exists(n.path("identity.json")) || !exists(n.path(podmanVolume)) {
 		t.Errorf("with a volume only: %v", err)
+	}
+}
+
+func TestTheFilesOfTheNetworkProcessAreDeleted(t *testing.T) {
+	n := stoppedNode(t)
+	for _, name := range []string{"access.log", "access.log.1", "network.log", "net.claim", "net.new", "net.sock"} {
+		must(t, os.WriteFile(n.path(name), nil, 0o600))
+	}
+	if foreign, err := n.Delete(); err != nil || exists(n.Dir) {
+		t.Errorf("it has kept %q: %v", foreign, err)
 	}
 }
