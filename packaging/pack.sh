@@ -17,7 +17,7 @@ stage() {
 	bin/holon package-files "$tree"
 	install -D "$program" "$tree/bin/holon"
 	install packaging/install.sh "$tree"
-	install -D -m 644 -t "$tree/share/holon/examples" examples/hello.yaml
+	install -D -m 644 -t "$tree/share/holon/examples" examples/*.yaml
 	install -D -m 644 -t "$tree/share/doc/holon" ./*.md
 	cp -r docs "$tree/share/doc/holon"
 	gzip -9n "$tree"/share/man/man1/*
