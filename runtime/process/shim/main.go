@@ -25,6 +25,7 @@ type Answer struct {
 //	exec DIR -- COMMAND...  become a command in its running container
 //	check                   do nothing, to show that the program can run here
 func Main(args []string) int {
+	dropOOMShield(oomScoreFile)
 	switch {
 	case len(args) == 1 && args[0] == "check":
 		return 0
