@@ -20,7 +20,7 @@ import (
 const (
 	restartHold   = 30 * time.Second // how long others hold stand-ins back for us
 	drainPatience = 30 * time.Second // for slots to move before their pods stop anyway
-	stopPatience  = 45 * time.Second // for pods to stop
+	stopPatience  = 45 * time.Second // for pods to stop, beyond their grace periods
 	pollEvery     = 200 * time.Millisecond
 	goodbye       = 300 * time.Millisecond // for the last frames to leave
 )
@@ -128,24 +128,24 @@ func (n *Node) Drain(ctx context.Context, progress func(string)) error {
 	if _, err := n.ask(ctx, core.Drain{On: true}); err != nil {
 		return err
 	}
-	others := 0
-	for _, m := range n.view.Load().Members {
-		if m.State == "alive" && m.Name != n.cfg.Identity.Name {
-			others++
-		}
-	}
-	if others > 0 {
+	if n.hasCompany() {
 		// What does not move in time is stopped.
 		_ = n.waitForRuns(ctx, drainPatience, "moving pods to other nodes", movableRuns, progress)
 	}
 	if _, err := n.ask(ctx, core.StopAll{}); err != nil {
 		return err
 	}
-	if err := n.waitForRuns(ctx, stopPatience, "stopping pods", allRuns, progress); err != nil {
+	v := n.view.Load()
+	if err := n.waitForRuns(ctx, stopTime(v.Runs, v.Grace), "stopping pods", allRuns, progress); err != nil {
 		return err
 	}
 	progress("no pods are left on " + n.cfg.Identity.Name)
 	return nil
+}
+
+// hasCompany reports whether another node is in reach.
+func (n *Node) hasCompany() bool {
+	return slices.ContainsFunc(n.view.Load().Members, func(m core.MemberView) bool { return m.State == "alive" && m.Name != n.cfg.Identity.Name })
 }
 
 func allRuns(v *core.View) int     { return v.Runs }
@@ -154,24 +154,34 @@ func movableRuns(v *core.View) int { return v.Runs - v.Staying }
 // waitForRuns waits until none of the runs that left counts is on this node. A runtime
 // that has not answered since the daemon began may have anything.
 func (n *Node) waitForRuns(ctx context.Context, patience time.Duration, what string, left func(*core.View) int, progress func(string)) error {
+	return n.await(ctx, patience, what, progress, func() (int, bool, error) {
+		v := n.view.Load()
+		return left(v), v.Blind, nil
+	})
+}
+
+// await waits until count finds no pods, and can be believed.
+func (n *Node) await(ctx context.Context, patience time.Duration, what string, progress func(string), count func() (pods int, blind bool, err error)) error {
 	deadline := n.now() + patience
 	said := ""
 	for {
-		v := n.view.Load()
-		state := fmt.Sprintf("%s: %d left", what, left(v))
-		if v.Blind {
+		left, blind, err := count()
+		state := fmt.Sprintf("%s: %d left", what, left)
+		if blind {
 			state = what + ": waiting for the container runtime to answer"
 		}
 		switch {
-		case left(v) == 0 && !v.Blind:
+		case err != nil:
+			return err
+		case left == 0 && !blind:
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case n.now() < deadline:
-		case v.Blind:
+		case blind:
 			return fmt.Errorf("the container runtime has not responded for %s, so its pods may still be running", patience)
 		default:
-			return fmt.Errorf("%d pods did not stop within %s; see `holon get pods -A -o wide`", left(v), patience)
+			return fmt.Errorf("%d pods did not stop within %s; see `holon get pods -A -o wide`", left, patience)
 		}
 		if state != said {
 			said = state

@@ -196,6 +196,8 @@ func (c *Core) asked(id uint64, op Op) {
 	case StopAll:
 		c.runner.stopping, c.runner.draining = true, true
 		c.changed(theEnd)
+	case ShutDown:
+		ack.Remaining = c.shutDown(op)
 	case Leave:
 		ack.Err = c.leave()
 	case EvictMember:

@@ -73,7 +73,7 @@ func (c *Core) ending(r *run, at int) Ending {
 // sidecars after all others, the last one first. Nil: they end at once, and there is
 // nothing to tell them.
 func (c *Core) endings(r *run) (groups [][]Ending) {
-	inTurn, p := false, c.runner.pod(r)
+	inTurn, p := c.runner.shutdown == halting, c.runner.pod(r) // the pod stays, so each container has to be named
 	groups = [][]Ending{nil}
 	for at, spec := range slices.Backward(p.Containers()) {
 		if seen := p.Sees(spec.Name); seen == nil || seen.State != runtime.Running {

@@ -157,6 +157,8 @@ type Ack struct {
 	Moves   []Move
 	Fates   *Fates
 	Volumes []KeptVolume // answers ListVolumes
+	// Remaining answers ShutDown.
+	Remaining Remaining
 }
 
 // Copied is the store at one moment.

@@ -58,6 +58,7 @@ type runner struct {
 	lastSeen  Instant              // when the runtime was observed last; 0: never since boot
 	draining  bool                 // this node goes down: slots shall move away, nothing starts
 	stopping  bool                 // everything here stops, wanted or not
+	shutdown  shutdownPhase        // of the machine
 	sweepAt   Instant              // when strangers are looked at again
 	next      Instant              // when the next pause ends; 0: nothing pauses. Known unless toRun is due
 	starting  int                  // Ensure and Restart orders under way
@@ -436,6 +437,8 @@ func (c *Core) drive(r *run) {
 		c.changed(ownWord)
 		c.fact(false, r.about(), "Killing", "stopping slot %d of %s on %s", r.slot.ID.Index, r.workload.Key, c.cfg.Node)
 		c.order(r, c.stopOf(r))
+	case n.shutdown == halting:
+		c.halt(r)
 	case !r.admitted:
 	case c.killCondemned(r):
 	case n.pod(r).Over():

@@ -310,6 +310,8 @@ func (c *Core) describe() *state.NodeStatus {
 	}
 	ready := state.Condition{Type: "Ready", True: true, Reason: "HolonReady", Message: "holon is ready to run pods"}
 	switch {
+	case c.runner.shutdown != staysUp:
+		ready = state.Condition{Type: "Ready", Reason: NodeShutdown, Message: "the machine is shutting down"}
 	case h.DiskError != "":
 		ready = state.Condition{Type: "Ready", Reason: state.DiskFailure, Message: h.DiskError}
 	case h.RuntimeError != "":
@@ -339,7 +341,7 @@ func (c *Core) reportRuns() (runs []state.RunStatus) {
 
 func (c *Core) reportRun(r *run) state.RunStatus {
 	p := c.runner.pod(r)
-	s, alive := p.Report(c.now, r.wanted && !r.evicted, &pod.Trouble{Refused: r.refused, Reason: r.reason, Message: r.message, Failed: r.failed})
+	s, alive := p.Report(c.now, r.wanted && !r.evicted && c.runner.shutdown != halting, &pod.Trouble{Refused: r.refused, Reason: r.reason, Message: r.message, Failed: r.failed})
 	s.Slot, s.Run, s.Revision, s.Refused, s.Message = r.slot.ID, r.id, r.revision, r.refused, r.message
 	s.IP, s.Stopping = c.addressOf(r), !r.wanted
 	s.Namespace, s.Name = r.workload.Namespace, podName(r.workload, r.slot.ID, r.revision, r.id)

@@ -34,6 +34,8 @@ type View struct {
 	Runs     int        // that this node still executes, and pods here without one
 	// Staying is, while this node goes down, how many of Runs no other node will take over.
 	Staying int
+	// Grace is, while this node goes down, the longest grace period of a pod here.
+	Grace time.Duration
 	// Blind: since this node booted the runtime has not told yet what runs here.
 	Blind bool
 	// Aside is what was put aside, the oldest first; Held, if not nil, a sync that
@@ -94,6 +96,9 @@ func (c *Core) view() *View {
 func (c *Core) summarize(v *View) {
 	v.At, v.Records, v.Draining, v.Runs, v.Aside = c.now, c.replica.Len(), c.drained(), len(c.runner.runs)+len(c.runner.strangers), c.replica.Aside()
 	v.Blind, v.Staying = c.runner.lastSeen == 0, c.runner.staying()
+	if v.Grace = 0; c.runner.draining {
+		v.Grace = c.runner.longestGrace()
+	}
 	v.Held = c.replica.Held()
 	v.ClockOff, v.time, v.Awaiting = c.clocks.Off(c.now, c.believed), c.clocks.Kept(), c.awaiting()
 	v.Strays, v.Lacked = c.strayCopies(v.Members), c.lacked()
