@@ -41,6 +41,7 @@ type daemon struct {
 	out       io.Writer
 	log       *slog.Logger
 	systemd   systemd
+	isService bool // this process is holon.service
 	store     *badger.Store
 	identity  node.Identity
 	founder   bool
@@ -218,7 +219,7 @@ func (d *daemon) newAPI(cache *cache.Cache) error {
 }
 
 // serve runs node and API until ctx ends; then the others are told that this
-// node will be back, unless it was emptied.
+// node will be back, unless it was emptied or its machine shuts down.
 func (d *daemon) serve(ctx context.Context) error {
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
@@ -246,8 +247,10 @@ func (d *daemon) serve(ctx context.Context) error {
 		case <-life.Done():
 			return nil
 		}
-		d.sayStopping()
-		d.node.SayRestarting(life)
+		if !d.shutDown(life) {
+			d.sayStopping()
+			d.node.SayRestarting(life)
+		}
 		end()
 		return nil
 	})

@@ -77,3 +77,14 @@ func newLogger(w io.Writer, verbose bool) *slog.Logger {
 	}
 	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level}))
 }
+
+// settleIn makes this process fit to look after its machine. The nodes of a testnet are only guests there.
+func (d *daemon) settleIn() {
+	if d.options.control {
+		return
+	}
+	if err := shieldFromOOMKiller(oomScoreFile); err != nil {
+		d.log.Debug("the daemon is not shielded from the OOM killer", "error", err) // as without root, or in a container
+	}
+	d.joinSystemd()
+}

@@ -176,9 +176,9 @@ func (s systemd) stop() error {
 	return err
 }
 
-// remove deletes what install has written.
+// remove deletes what install and the daemon have written.
 func (s systemd) remove() error {
-	if err := s.write(unitFiles{}); err != nil || !s.running() {
+	if err := errors.Join(s.write(unitFiles{}), s.removeOrder()); err != nil || !s.running() {
 		return err
 	}
 	return s.control("daemon-reload")
@@ -187,14 +187,23 @@ func (s systemd) remove() error {
 // is reports whether the service is "active", "enabled" or "failed".
 func (s systemd) is(state string) bool { return s.running() && s.control("is-"+state, unitName) == nil }
 
-// control takes no context: what it undoes after Ctrl-C must still be done.
 func (s systemd) control(args ...string) error {
+	_, err := s.ask(args...)
+	return err
+}
+
+// ask runs systemctl. It takes no context: what it undoes after Ctrl-C must still be done.
+func (s systemd) ask(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), systemctlTimeout)
 	defer cancel()
-	if text, err := exec.CommandContext(ctx, s.systemctl, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(text)))
+	var complaint strings.Builder
+	cmd := exec.CommandContext(ctx, s.systemctl, args...)
+	cmd.Stderr = &complaint
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)+complaint.String()))
 	}
-	return nil
+	return strings.TrimSpace(string(out)), err
 }
 
 // The quoting of command lines, see systemd.service(5).
