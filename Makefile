@@ -227,6 +227,6 @@ bench: deps build web bin/nginx $(CONSOLE_TESTS)/dist ## benchmarks of the parts
 
 .PHONY: clean
 clean: ## remove what the other targets made
-	$(if $(wildcard $(ROOTS)*),$(SUDO) rm -rf --one-file-system $(ROOTS) $(ROOTS).new)
+	$(if $(wildcard $(ROOTS)* $(MACHINE)*),$(SUDO) rm -rf --one-file-system $(ROOTS) $(ROOTS).new $(MACHINE) $(MACHINE).new)
 	rm -rf bin dist $(NODE_CLIENTS)/dist $(NODE_CLIENTS)/node_modules
 	rm -rf $(CONSOLE)/node_modules $(CONSOLE_TESTS)/dist $(CONSOLE_TESTS)/node_modules

@@ -20,7 +20,7 @@ install uninstall: build
 	@PREFIX="$(PREFIX:~/%=$(HOME)/%)" DESTDIR="$(DESTDIR)" packaging/pack.sh $@ bin/holon
 
 # The versions that updates are tested from, built from the history of this clone.
-RELEASED := 2738428 ca05d78 90154e2
+RELEASED := 2738428 ca05d78 921c3eb
 bin/released/%:
 	dir=$$(mktemp -d) && trap 'rm -r $$dir' EXIT && git archive $* | tar -x -C $$dir && cd $$dir && $(call link-holon,$(CURDIR)/$@,$*)
 
@@ -39,6 +39,17 @@ test-install: ## install, update and remove holon on Debian machines with system
 	@$(MAKE) --no-print-directory deb tarball ARCHS=amd64
 	packaging/pack.sh deb bin/next/holon amd64 $(VERSION)-next bin/next
 	$(INSTALL_TEST) -skip TestARM $(INSTALL_FLAGS)
+
+MACHINE := bin/_machine
+$(MACHINE): testnet/machines/image.sh packaging/debian/control
+	$(SUDO) $< $@
+
+.PHONY: test-machines
+test-machines: ## two stock Debian machines under qemu: cgroups v2, WireGuard, a reboot, uninstalling; on amd64
+	@$(MAKE) --no-print-directory needs deps DEBIAN="mmdebstrap qemu-system-x86 e2fsprogs openssh-client iproute2 curl" \
+	  COMMANDS="mmdebstrap qemu-system-x86_64 mkfs.ext4 ssh"
+	@$(MAKE) --no-print-directory $(MACHINE) deb ARCHS=amd64
+	go test -tags machines $(LIVE_FLAGS) -timeout 3h -v ./testnet/machines
 
 EMULATED := $(filter-out .,$(PURE))
 test-arm: ## a node from each ARM package, and the tests of the pure packages, under qemu-user

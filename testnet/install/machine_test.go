@@ -73,7 +73,9 @@ type machine struct {
 	t             *testing.T
 	name, address string
 	root          string
-	pid           string // of its systemd
+	command       []string  // that boots it
+	nspawn        *exec.Cmd // which ends with the machine
+	pid           string    // of its systemd
 }
 
 // nested is what Podman needs in a container, which cannot raise limits, as crun would, and may have no cgroup controllers.
@@ -94,32 +96,56 @@ func boot(t *testing.T, number int, from string, flags ...string) *machine {
 	host(t, `cd "$1"; mkdir -p storage fs/etc/containers; echo "$2" >fs/etc/containers/containers.conf
 		echo "127.0.0.1 localhost $3" >fs/etc/hosts`, dir, nested, m.name)
 	group := cgroup(t, m.name)
-	nspawn := exec.Command("sh", append([]string{"-ec", `for g in $0; do echo $$ >$g/cgroup.procs; done; exec "$@" >console 2>&1`, group,
+	m.command = append([]string{"-ec", `for g in $0; do echo $$ >$g/cgroup.procs; done; exec "$@" >>console 2>&1`, group,
 		"systemd-nspawn", "--boot", "--register=no", "--keep-unit", "--console=read-only", "--link-journal=no", "--resolv-conf=off",
 		"--directory=" + m.root, "--machine=" + m.name, "--network-bridge=lan", "--system-call-filter=@keyring bpf",
 		"--bind=" + dir + "/storage:/var/lib/containers", // Podman's overlays cannot lie on another one
-	}, flags...)...)
-	nspawn.Dir = dir
-	nspawn.Env = append(os.Environ(), "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1", "SYSTEMD_NSPAWN_API_VFS_WRITABLE=network")
-	nspawn.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
-	if err := nspawn.Start(); err != nil {
-		t.Fatal(err)
-	}
+	}, flags...)
 	t.Cleanup(func() {
 		if t.Failed() {
 			journal, _ := m.try("sudo journalctl --no-pager -n 15 -u holon; sudo tail /var/lib/holon/network.log")
 			t.Logf("%s:\n%s\n%s", m.name, host(t, `tail -n 5 "$1/console"`, dir), journal)
 		}
-		output("ip", "link", "delete", "vb-"+m.name) // the kernel would free the name too late for the next test
+		m.unplug()
 		output("sh", "-c", `kill -KILL $0`, m.pid)
-		nspawn.Process.Signal(syscall.SIGTERM)
-		nspawn.Wait()
+		if m.nspawn.Process != nil {
+			m.nspawn.Process.Signal(syscall.SIGTERM)
+			m.nspawn.Wait()
+		}
 	})
-	m.pid = await(t, `^\d+$`, func() (string, error) { return output("pgrep", "-x", "-P", fmt.Sprint(nspawn.Process.Pid), "systemd") })
-	m.await("running|degraded", "systemctl is-system-running || true")
-	m.run("sudo sh -ec 'ip address add " + m.address + "/24 dev host0; ip link set host0 up; ip route add default via 10.77.0.254'")
+	m.powerOn()
 	return m
 }
+
+func (m *machine) powerOn() {
+	m.t.Helper()
+	m.nspawn = exec.Command("sh", m.command...)
+	m.nspawn.Dir = filepath.Dir(m.root)
+	m.nspawn.Env = append(os.Environ(), "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1", "SYSTEMD_NSPAWN_API_VFS_WRITABLE=network")
+	m.nspawn.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	if err := m.nspawn.Start(); err != nil {
+		m.t.Fatal(err)
+	}
+	m.pid = await(m.t, `^\d+$`, func() (string, error) {
+		return output("pgrep", "-x", "-P", fmt.Sprint(m.nspawn.Process.Pid), "systemd")
+	})
+	m.await("running|degraded", "systemctl is-system-running || true")
+	m.run("sudo sh -ec 'ip address add " + m.address + "/24 dev host0; ip link set host0 up; ip route add default via 10.77.0.254'")
+}
+
+// powerOff shuts the machine down in good order.
+func (m *machine) powerOff() {
+	m.t.Helper()
+	m.try("sudo systemctl poweroff") // the shutdown may end this command
+	if err := m.nspawn.Wait(); err != nil {
+		m.t.Fatal(err)
+	}
+	m.pid = ""
+	m.unplug()
+}
+
+// unplug removes the machine's cable, whose name the kernel would free too late for the next boot.
+func (m *machine) unplug() { output("ip", "link", "delete", "vb-"+m.name) }
 
 // overlay mounts a writable copy of a directory.
 func overlay(t *testing.T, of, at string) {

@@ -12,6 +12,7 @@ import (
 )
 
 const (
+	lastRelease = "921c3eb"
 	nextPackage = "bin/next/holon_*_amd64.deb"
 	readyNodes  = `sudo holon get nodes --no-headers | awk '$2 == "Ready" { print $1 }' | xargs`
 )
@@ -146,7 +147,7 @@ func TestUpdateFromTheFirstServices(t *testing.T) {
 }
 
 func TestUpdateFromTheLastRelease(t *testing.T) {
-	c := found(t, released("90154e2"))
+	c := found(t, released(lastRelease))
 	c[0].run("sudo holon apply -f service.yaml")
 	c.undisturbed(t, c.urls(30080, 80), func() { c.install("new.deb") })
 }
