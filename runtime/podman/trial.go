@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/containers/podman/v5/libpod/define"
 	"github.com/containers/podman/v5/pkg/bindings/containers"
 	"github.com/containers/podman/v5/pkg/bindings/pods"
 	"github.com/containers/podman/v5/pkg/bindings/system"
@@ -78,6 +79,10 @@ func trialIn(ctx context.Context, pod *types.PodInspectReport, name string) erro
 	s := specgen.NewSpecGenerator(infra.Image, false)
 	s.Name, s.Pod = name+"-container", pod.ID // pods and containers share their names
 	s.Entrypoint = append([]string{infra.Path}, "--version")
+	if infra.Image == "" { // newer Podmans build no pause image: the same program comes as an init, in an empty root
+		s.Rootfs, s.RootfsOverlay, s.Init = infra.Rootfs, ptr(true), ptr(true)
+		s.Entrypoint[0] = define.ContainerInitPath
+	}
 	if len(missingControllers(info.Host)) == 0 {
 		s.ResourceLimits = &specs.LinuxResources{
 			CPU:    &specs.LinuxCPU{Period: ptr(uint64(cpuPeriod)), Quota: ptr(int64(cpuPeriod))},
