@@ -98,6 +98,17 @@ func (s *Service) FirstChoice(port int) iter.Seq[*Endpoint] {
 	}
 }
 
+// Candidates counts the endpoints that Choose lists.
+func (s *Service) Candidates(port int, nodePort bool) (n int) {
+	local := s.InternalLocal && !nodePort || s.ExternalLocal && nodePort
+	for i := range s.Endpoints {
+		if e := &s.Endpoints[i]; (e.Ready || e.Ending) && e.serves(port, local) {
+			n++
+		}
+	}
+	return n
+}
+
 // serves reports whether the endpoint has the i-th port, and is on this node if it has to be.
 func (e *Endpoint) serves(port int, local bool) bool {
 	return port < len(e.Ports) && e.Ports[port] != 0 && (!local || e.Near == SameNode)

@@ -73,6 +73,7 @@ type Problem struct {
 	Overlay         bool   `json:",omitempty"` // it is about the pod network
 	Unheard         string `json:",omitempty"` // the peer to which there is no tunnel
 	Policy          bool   `json:",omitempty"` // the kernel does not enforce Update.Policy
+	Firewall        bool   `json:",omitempty"` // the host's firewall blocks something
 	Text            string
 }
 
@@ -87,6 +88,8 @@ type Place struct {
 	ProxyOnly bool `json:",omitempty"`
 	// Pods is where pods have their addresses; zero: this node takes no part in the pod network.
 	Pods netip.Prefix `json:",omitzero"`
+	// Web is how the node answers for Ingresses.
+	Web Web `json:",omitzero"`
 }
 
 // Outside are the addresses at which others reach the node's own ports.
@@ -99,7 +102,8 @@ func (p *Place) Outside() []netip.Addr {
 
 // Equal reports whether two places are the same.
 func (p Place) Equal(o Place) bool {
-	return p.Range == o.Range && p.Local == o.Local && p.Pods == o.Pods && slices.Equal(p.NodePorts, o.NodePorts) && p.ProxyOnly == o.ProxyOnly
+	return p.Range == o.Range && p.Local == o.Local && p.Pods == o.Pods && slices.Equal(p.NodePorts, o.NodePorts) && p.ProxyOnly == o.ProxyOnly &&
+		p.Web.Equal(o.Web)
 }
 
 // The addresses of the API and the DNS server in a range, as in clusters made by kubeadm.
@@ -123,6 +127,16 @@ func (p Place) API() netip.Addr {
 
 // DNS is where a node's pods ask for names.
 func (p Place) DNS() netip.Addr { return at(p.Local, nameServer) }
+
+// Door is the only address of the range that is the host's own. Connections to Services are redirected to private ports there,
+// and programs of the host call Services from it.
+func (p Place) Door() netip.Addr { return at(p.Local, 0) }
+
+// An Entry is where clients come in: an address and port of a Service, or a node port.
+type Entry struct {
+	netip.AddrPort
+	UDP bool
+}
 
 // Here is where this node listens for an address of the range; zero: it is none of them.
 func (p Place) Here(a netip.Addr) netip.Addr {

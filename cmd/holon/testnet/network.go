@@ -40,7 +40,7 @@ func (t *testnet) killNetwork(ctx context.Context, n *node) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.Kill(ctx), nft.RemoveServices(t.servicesOf(n)), nft.RemovePolicies(t.servicesOf(n)))
+	return errors.Join(p.Kill(ctx), nft.RemoveServices(t.servicesOf(n)), nft.RemoveDoors(t.servicesOf(n)), nft.RemovePolicies(t.servicesOf(n)))
 }
 
 // endNetwork also takes back what a node has put into this host's network, whoever died before
@@ -52,5 +52,5 @@ func (t *testnet) endNetwork(ctx context.Context, n *node) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
-	return errors.Join(nft.RemoveServices(t.servicesOf(n)), nft.RemovePolicies(t.servicesOf(n)), route.Release(t.servicesOf(n)))
+	return errors.Join(nft.RemoveServices(t.servicesOf(n)), nft.RemoveDoors(t.servicesOf(n)), nft.RemovePolicies(t.servicesOf(n)), route.Release(t.servicesOf(n)))
 }

@@ -28,7 +28,6 @@ import (
 	"holon/node/network"
 	"holon/node/network/nft"
 	"holon/node/network/proxy"
-	"holon/node/network/route"
 )
 
 // Bounds.
@@ -70,6 +69,7 @@ func Run(ctx context.Context, cfg Config) error {
 	}
 	p := &path{cfg: cfg, table: &names.Table{}}
 	p.proxy = proxy.New(p.dial, cfg.Log)
+	p.proxy.Sockets = &p.doors
 	p.fast.Reaches = p.pods.inKernel
 	p.pages.listeners = map[netip.AddrPort]net.Listener{}
 	p.pages.requests = ingress.NewLogFile(filepath.Join(filepath.Dir(cfg.Socket), accessLogName), cfg.Log)
@@ -86,7 +86,7 @@ func Run(ctx context.Context, cfg Config) error {
 		}
 	})
 	err = l.await(ctx)
-	replaced := err != nil || watch(ctx, cfg.Socket, l.file, p.keepEnforcing)
+	replaced := err != nil || watch(ctx, cfg.Socket, l.file, func() { p.keepEnforcing(); p.keepDoors(l) })
 	_ = l.Close()
 	if replaced {
 		stop()
@@ -126,6 +126,7 @@ type path struct {
 	mu    sync.Mutex
 	place network.Place
 	table *names.Table
+	doors doors
 	dns   *dns.Server
 	pages pages
 	fast  nft.Services
@@ -199,7 +200,8 @@ func (p *path) Apply(ctx context.Context, u network.Update) ([]network.Problem, 
 	problems = append(problems, p.applyPods(&u)...)
 	p.table = p.table.Apply(u)
 	p.dns.Know(p.table)
-	return problems, err
+	// Last, because the former agent gets no new connections from then on.
+	return append(problems, p.doors.problems()...), errors.Join(err, p.doors.commit())
 }
 
 // settle claims the range, and answers names there.
@@ -209,7 +211,7 @@ func (p *path) settle(place network.Place) (err error) {
 		p.dns = nil
 		disown(&p.owned)
 		p.stopEnforcing()
-		_ = route.Release(p.place.Local)
+		_ = p.doors.release()
 	}
 	if p.owned == nil {
 		if p.owned, err = own(place.Local.String(), p.cfg.Socket); err != nil {
@@ -223,16 +225,20 @@ func (p *path) settle(place network.Place) (err error) {
 	if err := noteClaim(p.cfg.Socket, place); err != nil { // a full disk must not stop Services
 		p.cfg.Log.Warn("routes and nftables of a killed network process may stay on this host", "error", err)
 	}
-	if err := route.Claim(place.Local); err != nil {
+	if err := p.doors.claim(place); err != nil {
 		return err
 	}
 	p.place = place // from now on there is something to give back
 	at := netip.AddrPortFrom(place.DNS(), dnsPort)
-	server, err := dns.Listen(at, p.cfg.HostConfig, p.cfg.Log)
+	packets, err := p.doors.ListenUDP(at)
 	if err != nil {
 		return fmt.Errorf("answer names at %s: %w", at, err)
 	}
-	p.dns = server
+	streams, err := p.doors.Listen(at)
+	if err != nil {
+		return errors.Join(fmt.Errorf("answer names at %s: %w", at, err), packets.Close())
+	}
+	p.dns = dns.Serve(packets, streams, at.Addr(), p.cfg.HostConfig, p.cfg.Log)
 	return nil
 }
 
@@ -259,8 +265,8 @@ func (p *path) end() {
 	if exists(p.cfg.Socket) != nil { // else a signal ends this process, and the pods run on
 		p.stopEnforcing()
 	}
-	if err := route.Release(p.place.Local); err != nil {
-		p.cfg.Log.Warn("the range of Services stays this host's own", "error", err)
+	if err := p.doors.release(); err != nil {
+		p.cfg.Log.Warn("routes or rules for the range of Services stay on this host", "error", err)
 	}
 }
 
@@ -270,6 +276,7 @@ func (p *path) drain() {
 	defer p.mu.Unlock()
 	p.ended = true
 	p.fast.HandOver()
+	p.doors.table.HandOver()
 	disown(&p.owned)
 	if p.dns != nil {
 		p.dns.Close()

@@ -72,7 +72,7 @@ func removeLeftovers(socket string) error {
 
 func (c claim) releaseRange(socket string) error {
 	return unlessTaken(c.Range.String(), socket, func() error {
-		return errors.Join(nft.RemoveServices(c.Range), nft.RemovePolicies(c.Range), route.Release(c.Range))
+		return errors.Join(nft.RemoveServices(c.Range), nft.RemoveDoors(c.Range), nft.RemovePolicies(c.Range), route.Release(c.Range))
 	})
 }
 

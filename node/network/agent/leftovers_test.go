@@ -13,7 +13,7 @@ func TestWhatAKilledAgentLeftIsRemoved(t *testing.T) {
 	h := newHosts(t, 1)[0]
 	kill := func() { _ = h.agent.Process.Kill(); _ = h.agent.Wait() }
 	has := func(word string) bool {
-		return strings.Contains(h.sh("ip route show table local; nft list tables"), word)
+		return strings.Contains(h.sh("ip route show table local; nft list tables; ip link"), word)
 	}
 	end := func(socket string) {
 		if err := h.do(func() error { return End(t.Context(), socket) }); err != nil {
@@ -37,7 +37,7 @@ func TestWhatAKilledAgentLeftIsRemoved(t *testing.T) {
 	}
 
 	kill()
-	if end(h.client.Socket); has("10.112.0.0") {
+	if end(h.client.Socket); has("10.112.0.0") || has("holon-s") {
 		t.Error("the range is still there after the end")
 	}
 }

@@ -77,3 +77,14 @@ func (c *control) await(ctx context.Context) error {
 	c.once.Do(func() { c.err = errors.New("no daemon told it what to serve, so the former network agent goes on") })
 	return c.err
 }
+
+// inCharge is false as soon as another agent has begun to take over. The order matters: that one moves its socket from the
+// fresh path to this one's.
+func (c *control) inCharge() bool {
+	if next, err := net.Dial("unix", freshSocket(c.path)); err == nil {
+		_ = next.Close()
+		return false
+	}
+	now, err := os.Stat(c.path)
+	return err == nil && os.SameFile(c.file, now)
+}

@@ -212,13 +212,36 @@ func (w *world) triesTheNext() {
 	}
 }
 
+// refusesWithoutPods: scripts wait for a database until its port accepts, and load balancers check node ports that way.
 func (w *world) refusesWithoutPods() {
-	w.apply(true, w.service())
-	w.expect("")
-	w.apply(false, w.service(w.refusing()))
-	w.expect("")
-	w.apply(false, w.service(w.pod("a")))
-	w.expect("a")
+	apply := func(pods ...network.Endpoint) {
+		s := w.service(pods...)
+		s.Ports[0].NodePort = nodePort
+		if problems := w.apply(false, s); len(problems) > 0 {
+			w.t.Errorf("problems: %v", problems)
+		}
+	}
+	unready := w.pod("unready")
+	unready.Ready = false
+	for range 2 { // the second time, there were pods before
+		apply(unready)
+		for _, address := range []string{w.address(), w.nodePort()} {
+			if c, err := net.DialTimeout("tcp", address, patience); !errors.Is(err, syscall.ECONNREFUSED) {
+				w.t.Fatalf("without a pod, a connection to %s gives %v, %v", address, c, err)
+			}
+		}
+		if l, err := net.Listen("tcp", w.nodePort()); err == nil {
+			_ = l.Close()
+			w.t.Error("without a pod, another program can take the node port")
+		}
+		apply(w.refusing())
+		w.expect("")
+		apply(w.pod("a"))
+		w.expect("a")
+		if got := w.greetingAt(w.nodePort(), nil); got != "a" {
+			w.t.Errorf("%q answers at the node port", got)
+		}
+	}
 }
 
 func (w *world) keepsConnections() {
@@ -268,22 +291,25 @@ func (w *world) replaces() {
 }
 
 func (w *world) namesProblems() {
-	taken, err := net.Listen("tcp", w.address())
+	taken, err := net.Listen("tcp", w.nodePort())
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	defer taken.Close()
-	other := w.service(w.pod("b"))
+	s, other := w.service(w.pod("a")), w.service(w.pod("b"))
+	s.Ports[0].NodePort = nodePort
 	other.Name, other.Address = "other", netip.AddrFrom4([4]byte{10, 96, 0, 21})
-	problems := w.apply(true, w.service(w.pod("a")), other)
-	if len(problems) != 1 || problems[0].Name != w.service().Name {
+	problems := w.apply(true, s, other)
+	if len(problems) != 1 || problems[0].Name != s.Name {
 		w.t.Errorf("problems: %+v", problems)
 	}
 	_ = taken.Close()
 	if problems := w.apply(false); len(problems) > 0 {
 		w.t.Errorf("the port is free, and there are problems: %+v", problems)
 	}
-	w.expect("a")
+	if got := w.greetingAt(w.nodePort(), nil); got != "a" {
+		w.t.Errorf("%q answers at the node port", got)
+	}
 }
 
 // carriesAll: a pod answers only once the client has said all, with as many bytes.

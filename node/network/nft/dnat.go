@@ -43,6 +43,7 @@ type dnatTable struct {
 	backends *nftables.Set // service . index : pod
 	hairpins *nftables.Set // service . address of one of its pods
 	loopback *nftables.Set // services whose pods have loopback addresses
+	sole     *nftables.Set // services with one pod, and no other to try
 	tried    *nftables.Set // service . client . its port; filled by the kernel
 	detours  *nftables.Set // service . client; filled by the kernel
 }
@@ -79,6 +80,7 @@ func (t *dnatTable) addSets() {
 	t.backends = add(nftables.Set{Name: "backends", IsMap: true, DataType: nftables.MustConcatSetType(address, port)}, number)
 	t.hairpins = add(nftables.Set{Name: "hairpins"}, address)
 	t.loopback = add(nftables.Set{Name: "loopback"})
+	t.sole = add(nftables.Set{Name: "sole"})
 	t.tried = add(nftables.Set{Name: "tried", Size: triedMax, Timeout: triedFor}, address, port)
 	t.detours = add(nftables.Set{Name: "detours", Size: detoursMax, Timeout: detourFor}, address)
 }
@@ -100,7 +102,8 @@ func (t *dnatTable) follow(next plan, in scope) error {
 }
 
 // edit adds or deletes the elements of one port.
-func (t *dnatTable) edit(change func(*nftables.Set, []nftables.SetElement) error, at addrPort, pods []addrPort) {
+func (t *dnatTable) edit(change func(*nftables.Set, []nftables.SetElement) error, at addrPort, to choice) {
+	pods := to.pods
 	if len(pods) == 0 {
 		return
 	}
@@ -116,6 +119,9 @@ func (t *dnatTable) edit(change func(*nftables.Set, []nftables.SetElement) error
 	pick := &expr.Verdict{Kind: expr.VerdictGoto, Chain: t.picker(len(pods)).Name}
 	t.note(change(t.services, []nftables.SetElement{{Key: at[:], VerdictData: pick}}))
 	t.note(change(t.backends, backends))
+	if to.sole {
+		t.note(change(t.sole, []nftables.SetElement{{Key: at[:]}}))
+	}
 	if pods[0].addr().IsLoopback() {
 		t.note(change(t.loopback, []nftables.SetElement{{Key: at[:]}}))
 	} else {

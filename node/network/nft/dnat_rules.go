@@ -20,6 +20,10 @@ import (
 //  3. The client repeats the SYN. It is found in tried and left as it is, so it reaches the proxy, which asks pod after pod.
 //
 // That costs the client a second. The set detours spares it the next ones: for a while it goes straight to the proxy.
+// If the pod that refuses is the only one, the client gets its RST: the proxy could only accept it and then reset it.
+//
+// No rule reads an address from conntrack. The library encodes the direction for that in four bytes instead of one, and the
+// kernel logs a warning each time.
 
 // podBridges are the prefixes of bridges with pods: a node's own, Podman's default, and that of a private Podman service.
 // What comes in by other devices is left to the proxy.
@@ -27,7 +31,7 @@ var podBridges = []string{network.Bridge, "podman", "hln"}
 
 // Priorities of the chains, relative to the standard ones of NAT, -100 and 100.
 const (
-	beforeDNAT = -110 // a host port of Podman's claims all local addresses, and those of Services are local
+	beforeDNAT = -110 // and before the doors
 	beforeSNAT = 90   // and so before Podman's
 	afterSNAT  = 110  // replies come from the Service's address again
 )
@@ -110,36 +114,40 @@ func randomBackend(pods int) clause {
 // addReplies follows what becomes of a first try, and hides a failure from the client.
 func (t *dnatTable) addReplies(local netip.Prefix) {
 	reply, drop := t.conn.AddChain(&nftables.Chain{Table: t.Table, Name: "reply"}), verdict(expr.VerdictDrop)
-	addRule(t.conn, reply, tcpFlags(flagSYN, flagSYN), concat(saddr, sport, daddr, dport), forget(t.tried))
+	service, answered := concat(saddr, sport), concat(saddr, sport, daddr, dport)
+	addRule(t.conn, reply, tcpFlags(flagSYN, flagSYN), answered, forget(t.tried))
 	// Conntrack ends an entry at once only if the first reply is a RST, so that of an open connection gets through.
-	addRule(t.conn, reply, tcpFlags(flagRST, flagRST), ctStatus(statusDying, statusDying), concat(saddr, sport, daddr), remember(t.detours))
-	addRule(t.conn, reply, tcpFlags(flagRST, flagRST), ctStatus(statusDying, statusDying), drop) // even if that set is full
+	refused := slices.Concat(tcpFlags(flagRST, flagRST), ctStatus(statusDying, statusDying), answered, among(t.tried))
+	addRule(t.conn, reply, refused, service, among(t.sole), answered, forget(t.tried), verdict(expr.VerdictAccept))
+	addRule(t.conn, reply, refused, concat(saddr, sport, daddr), remember(t.detours))
+	addRule(t.conn, reply, refused, drop) // even if that set is full
 	for _, chain := range []*nftables.Chain{
 		t.hook("to-host", nftables.ChainTypeFilter, nftables.ChainHookInput, afterSNAT),
 		t.hook("to-pods", nftables.ChainTypeFilter, nftables.ChainHookPostrouting, afterSNAT),
 	} {
-		addRule(t.conn, chain, isICMP, translatedFrom(local), ctStatus(statusSeenReply, 0), drop) // "host unreachable"
-		addRule(t.conn, chain, saddr.in(local), translatedFrom(local), goTo(reply))
+		addRule(t.conn, chain, ctStatus(statusDNAT|statusSeenReply, statusDNAT), unreachableByTCP(local), drop)
+		addRule(t.conn, chain, saddr.in(local), translated, goTo(reply))
 	}
 }
 
-// translatedFrom matches the packets of connections that were made to a Service and sent to a pod.
-func translatedFrom(local netip.Prefix) clause {
-	original := daddr.in(local)
-	original[0] = &expr.Ct{Key: expr.CtKeyDST, Register: 1}
-	return slices.Concat(ctStatus(statusDNAT, statusDNAT), original)
+// unreachableByTCP matches ICMP's "destination unreachable" about a TCP segment that was sent to a range.
+func unreachableByTCP(within netip.Prefix) clause {
+	const unreachable, quoted = 3, 8 // the type, and where the header of that segment begins
+	protocol := field{expr.PayloadBaseTransportHeader, quoted + 9, 1}
+	sentTo := field{expr.PayloadBaseTransportHeader, quoted + daddr.offset, daddr.length}
+	return slices.Concat(isICMP, icmpType.is(unreachable), protocol.is(unix.IPPROTO_TCP), sentTo.in(within))
 }
 
 // addMasquerade replaces the client's address where replies would not come back through conntrack otherwise. Filters in
 // the forward hook still see the real one.
 func (t *dnatTable) addMasquerade(local netip.Prefix) {
 	chain := t.hook("sources", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, beforeSNAT)
-	masquerade := slices.Concat(translatedFrom(local), clause{&expr.Masq{}})
+	masquerade := slices.Concat(translated, clause{&expr.Masq{}})
 
-	// A process of the host calls from the Service's own address, which every other host takes for its own, too.
+	// A process of the host calls from an address of the range, which every other host takes for its own, too.
 	addRule(t.conn, chain, saddr.in(local), device(expr.MetaKeyOIFNAME, expr.CmpOpNeq, "lo"), masquerade)
 	// A pod answers its neighbour across the bridge, where conntrack sees it only with bridge-nf-call-iptables. With that
-	// setting the request is bridged as well, has no input device here, and keeps its source.
+	// setting the request is bridged as well, has no input device here, and keeps its source. Podman does the same for its host ports.
 	for _, bridge := range podBridges {
 		addRule(t.conn, chain, devices(expr.MetaKeyIIFNAME, bridge), devices(expr.MetaKeyOIFNAME, bridge), masquerade)
 	}

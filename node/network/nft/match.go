@@ -16,6 +16,13 @@ var (
 	flags = field{expr.PayloadBaseTransportHeader, 13, 1}
 )
 
+var icmpType = field{expr.PayloadBaseTransportHeader, 0, 1}
+
+// is compares a field of one byte.
+func (f field) is(value byte) clause {
+	return clause{f.load(1), &expr.Cmp{Register: 1, Data: []byte{value}}}
+}
+
 // Flags of TCP.
 const (
 	flagSYN = 0x02
@@ -23,7 +30,7 @@ const (
 	flagACK = 0x10
 )
 
-var isTCP, isICMP = l4proto(unix.IPPROTO_TCP), l4proto(unix.IPPROTO_ICMP)
+var isTCP, isUDP, isICMP = l4proto(unix.IPPROTO_TCP), l4proto(unix.IPPROTO_UDP), l4proto(unix.IPPROTO_ICMP)
 
 func l4proto(number byte) clause {
 	return clause{&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: 1}, &expr.Cmp{Register: 1, Data: []byte{number}}}
@@ -46,13 +53,21 @@ const (
 )
 
 // ctStatus is like tcpFlags.
-func ctStatus(mask, set uint32) clause {
+func ctStatus(mask, set uint32) clause { return ctBits(expr.CtKeySTATUS, mask, expr.CmpOpEq, set) }
+
+// inState matches packets in one of some states of conntrack.
+func inState(bits uint32) clause { return ctBits(expr.CtKeySTATE, bits, expr.CmpOpNeq, 0) }
+
+func ctBits(key expr.CtKey, mask uint32, op expr.CmpOp, value uint32) clause {
 	return clause{
-		&expr.Ct{Key: expr.CtKeySTATUS, Register: 1},
+		&expr.Ct{Key: key, Register: 1},
 		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: binary.NativeEndian.AppendUint32(nil, mask), Xor: make([]byte, 4)},
-		&expr.Cmp{Register: 1, Data: binary.NativeEndian.AppendUint32(nil, set)},
+		&expr.Cmp{Op: op, Register: 1, Data: binary.NativeEndian.AppendUint32(nil, value)},
 	}
 }
+
+// translated matches the packets, in both directions, of connections whose destination was changed.
+var translated = ctStatus(statusDNAT, statusDNAT)
 
 // devices is like device, for all names with a prefix.
 func devices(key expr.MetaKey, prefix string) clause {

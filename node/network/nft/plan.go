@@ -23,7 +23,14 @@ func addrPortOf(a netip.Addr, port int32) (at addrPort) {
 func (at addrPort) addr() netip.Addr { return netip.AddrFrom4([4]byte(at[:4])) }
 
 // A plan has the pods to which the kernel sends the connections of each TCP port. A port without any is left to the proxy.
-type plan map[addrPort][]addrPort
+type plan map[addrPort]choice
+
+type choice struct {
+	pods []addrPort
+	sole bool // the proxy would have no other pod to try
+}
+
+func (c choice) equal(o choice) bool { return c.sole == o.sole && slices.Equal(c.pods, o.pods) }
 
 // A scope selects the Services that are looked at, by their address on this node.
 type scope func(netip.Addr) bool
@@ -48,7 +55,7 @@ func planFor(place network.Place, services network.Services, in scope, reaches f
 	p := plan{}
 	for _, s := range services {
 		here := place.Here(s.Address)
-		if !here.IsValid() || !in(here) {
+		if !here.IsValid() || !in(here) || here == place.DNS() {
 			continue
 		}
 		for i, port := range s.Ports {
@@ -57,9 +64,9 @@ func planFor(place network.Place, services network.Services, in scope, reaches f
 			}
 			at := addrPortOf(here, port.Port)
 			if _, contested := p[at]; contested { // after a split, until one of the Services has moved
-				p[at] = nil
+				p[at] = choice{}
 			} else {
-				p[at] = backends(s, i, reaches)
+				p[at] = choice{backends(s, i, reaches), s.Candidates(i, false) == 1}
 			}
 		}
 	}
@@ -87,8 +94,8 @@ func backends(s *network.Service, port int, reaches func(*network.Endpoint) bool
 
 // changes lists the ports that lead elsewhere in the next plan for a scope.
 func (p plan) changes(next plan, in scope) (ports []addrPort) {
-	for at, pods := range next {
-		if !slices.Equal(p[at], pods) {
+	for at, to := range next {
+		if !p[at].equal(to) {
 			ports = append(ports, at)
 		}
 	}
@@ -102,8 +109,8 @@ func (p plan) changes(next plan, in scope) (ports []addrPort) {
 
 // translated counts the ports that are not left to the proxy.
 func (p plan) translated() (n int) {
-	for _, pods := range p {
-		n += min(len(pods), 1)
+	for _, to := range p {
+		n += min(len(to.pods), 1)
 	}
 	return n
 }

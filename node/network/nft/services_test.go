@@ -44,7 +44,7 @@ func TestWhatTheKernelGets(t *testing.T) {
 		s.Endpoints[0].Near = network.SameNode
 		c.change(&s)
 		p := planFor(labPlace, network.Services{{}: &s}, everywhere, notFar)
-		if pods := p[addrPortOf(netip.MustParseAddr(labService), 80)]; len(pods) != c.pods {
+		if pods := p[addrPortOf(netip.MustParseAddr(labService), 80)].pods; len(pods) != c.pods {
 			t.Errorf("%s: %d pods, want %d", name, len(pods), c.pods)
 		}
 	}
@@ -102,6 +102,21 @@ func TestAFailedTryGoesToTheProxy(t *testing.T) {
 					t.Error("the kernel has not had the first try")
 				}
 				l.expect(from, "proxy", labGateway)
+			}
+		})
+	}
+}
+
+// The proxy would accept the second try, and a script that waits for the port to open would go on too early.
+func TestTheOnlyPodRefusesForItself(t *testing.T) {
+	l := newLab(t)
+	server, client := l.pod(), l.pod()
+	l.tell(webService(server.Endpoint))
+	_ = server.listener.Close()
+	for _, from := range []func(func()){onHost, client.inside, onHost, client.inside} {
+		from(func() {
+			if c, err := net.DialTimeout("tcp", labService+":80", labPatience); !errors.Is(err, syscall.ECONNREFUSED) {
+				t.Errorf("a client gets %v, %v", c, err)
 			}
 		})
 	}
@@ -229,7 +244,7 @@ func TestChangesAddUp(t *testing.T) {
 		fast.Apply(&network.Update{Place: labPlace, Services: []network.Service{s}})
 		want := planFor(labPlace, fast.known, everywhere, notFar)
 		ports, err := table.conn.GetSetElements(table.services)
-		if err != nil || len(ports) != want.translated() || !maps.EqualFunc(table.plan, want, slices.Equal) {
+		if err != nil || len(ports) != want.translated() || !maps.EqualFunc(table.plan, want, choice.equal) {
 			t.Fatalf("step %d: %d ports by %v, want %v: %v", step, len(ports), table.plan, want, errors.Join(err, table.broken))
 		}
 	}

@@ -88,9 +88,11 @@ func (p *Proxy) Reach(ctx context.Context, namespace, name string, port int32) (
 		at = slices.IndexFunc(s.Ports, func(o network.Port) bool { return o.Port == port && o.Protocol == "TCP" })
 	}
 	if at < 0 {
-		return nil, fmt.Errorf("there is no Service %s/%s with port %d", namespace, name, port)
+		return nil, fmt.Errorf("%w: %s/%s, port %d", network.ErrNoService, namespace, name, port)
 	}
-	pod, _, err := p.first(ctx, s, at, network.Asker{Turn: rand.Uint32()})
+	anywhere := *s // ingress-nginx goes to the endpoints, whatever the Service's address does
+	anywhere.InternalLocal = false
+	pod, _, err := p.first(ctx, &anywhere, at, network.Asker{Turn: rand.Uint32()})
 	return pod, err
 }
 

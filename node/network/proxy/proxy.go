@@ -1,4 +1,4 @@
-// Package proxy is the data path in userspace: it listens where Services have their addresses, and
+// Package proxy is the data path in userspace: it listens for the addresses of Services, and
 // carries each TCP connection to a pod behind the Service. It needs no privilege of its own but for
 // the addresses and ports that it is to listen on, and works with any runtime.
 package proxy
@@ -6,6 +6,7 @@ package proxy
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -34,6 +35,9 @@ type Dial func(ctx context.Context, to network.Target) (net.Conn, error)
 
 // Proxy is a network.Network. Make it with New, and Close it.
 type Proxy struct {
+	// Sockets may be replaced before the first Apply. Node ports are always OnHost.
+	Sockets Sockets
+
 	dial     Dial
 	log      *slog.Logger
 	conns    atomic.Int64
@@ -43,7 +47,7 @@ type Proxy struct {
 	mu       sync.Mutex
 	place    network.Place
 	services network.Services
-	doors    map[entry]door
+	doors    map[network.Entry]door
 	settled  bool // all that is wanted is there
 
 	open sync.WaitGroup // connections and listeners
@@ -56,7 +60,7 @@ func New(dial Dial, log *slog.Logger) *Proxy {
 	if dial == nil {
 		dial = Direct
 	}
-	p := &Proxy{dial: dial, log: log, doors: map[entry]door{}}
+	p := &Proxy{Sockets: OnHost{}, dial: dial, log: log, doors: map[network.Entry]door{}}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	return p
 }
@@ -69,17 +73,50 @@ func Direct(ctx context.Context, to network.Target) (net.Conn, error) {
 	return (&net.Dialer{}).DialContext(ctx, to.Network(), to.String())
 }
 
-// entry is where clients of a Service come in, and door what listens there.
-type (
-	entry struct {
-		netip.AddrPort
-		udp bool
+// Sockets opens those that clients of Service addresses reach. The proxy calls it only from Apply, Drain and Close.
+type Sockets interface {
+	Listen(at netip.AddrPort) (net.Listener, error)
+	ListenUDP(at netip.AddrPort) (*net.UDPConn, error)
+	Closed(at network.Entry)
+}
+
+// OnHost is Sockets on the addresses themselves, which have to be the host's own. They take those ports from the host.
+type OnHost struct{}
+
+// Listen implements Sockets.
+func (OnHost) Listen(at netip.AddrPort) (net.Listener, error) {
+	return listen.TCP(context.Background(), listen.Beside, at.String())
+}
+
+// ListenUDP implements Sockets.
+func (OnHost) ListenUDP(at netip.AddrPort) (*net.UDPConn, error) {
+	c, err := listen.Beside.ListenPacket(context.Background(), "udp", at.String())
+	if err != nil {
+		return nil, err
 	}
-	door interface {
-		lead(to target)
-		Close() error // who is connected by TCP stays so
+	return c.(*net.UDPConn), nil
+}
+
+// Closed implements Sockets.
+func (OnHost) Closed(network.Entry) {}
+
+// door is what listens at an entry.
+type door interface {
+	lead(to target)
+	Close() error // who is connected by TCP stays so
+}
+
+// shut is a door without pods behind it. Nothing listens, so that a client is refused and not accepted for nobody.
+type shut struct{ held io.Closer } // keeps a node port from other programs; nil: there is nothing to keep
+
+func (shut) lead(target) {}
+
+func (s shut) Close() error {
+	if s.held == nil {
+		return nil
 	}
-)
+	return s.held.Close()
+}
 
 // target is where the connections of one listener go.
 type target struct {
@@ -114,36 +151,29 @@ func (p *Proxy) Apply(_ context.Context, u network.Update) ([]network.Problem, e
 	if u.Policy != nil {
 		p.judge.Store(network.NewJudge(u.Policy, u.Place))
 	}
-	if p.settled && p.place.Equal(u.Place) && p.services.SameDoors(&u) {
-		p.services.Learn(&u)
-		for _, s := range u.Services {
-			p.doorsOf(p.services[[2]string{s.Namespace, s.Name}], func(at entry, to target) { p.doors[at].lead(to) })
+	var problems []network.Problem
+	lead := func(at network.Entry, to target) {
+		if err := p.lead(at, to); err != nil {
+			text := fmt.Sprintf("cannot listen on %s: %v", at.AddrPort, listen.Reason(err))
+			problems = append(problems, network.Problem{Namespace: to.service.Namespace, Name: to.service.Name, Text: text})
 		}
-		return nil, nil
 	}
+	same := p.settled && p.place.Equal(u.Place) && p.services.SameDoors(&u)
 	p.place = u.Place
 	p.services.Learn(&u)
-	wanted, problems := p.wanted(), []network.Problem(nil)
-	for at, d := range p.doors {
-		if wanted[at].service == nil {
-			_ = d.Close()
-			delete(p.doors, at)
+	if same {
+		for _, s := range u.Services {
+			p.doorsOf(p.services[[2]string{s.Namespace, s.Name}], lead)
 		}
-	}
-	for at, to := range wanted {
-		if d := p.doors[at]; d != nil {
-			d.lead(to)
-			continue
+	} else {
+		wanted := p.wanted()
+		for at := range p.doors {
+			if wanted[at].service == nil {
+				p.closeDoor(at)
+			}
 		}
-		open := p.listen
-		if at.udp {
-			open = p.listenUDP
-		}
-		d, err := open(at.AddrPort, to, rand.Uint32()) // or all nodes would begin with the same pod
-		if err == nil {
-			p.doors[at] = d
-		} else {
-			problems = append(problems, network.Problem{Namespace: to.service.Namespace, Name: to.service.Name, Text: fmt.Sprintf("cannot listen on %s: %v", at, listen.Reason(err))})
+		for at, to := range wanted {
+			lead(at, to)
 		}
 	}
 	p.settled = len(problems) == 0
@@ -153,43 +183,82 @@ func (p *Proxy) Apply(_ context.Context, u network.Update) ([]network.Problem, e
 	return problems, nil
 }
 
+// lead makes an entry lead to a target, and opens or shuts its door if it has to.
+func (p *Proxy) lead(at network.Entry, to target) (err error) {
+	nobody := to.service.Candidates(to.port, to.nodePort) == 0 && (!at.UDP || !to.nodePort)
+	d := p.doors[at]
+	if _, isShut := d.(shut); d != nil && isShut == nobody {
+		d.lead(to)
+		return nil
+	}
+	p.closeDoor(at)
+	sockets := p.Sockets
+	if to.nodePort {
+		sockets = OnHost{}
+	}
+	switch {
+	case nobody && to.nodePort:
+		var held io.Closer
+		held, err = listen.Hold(at.AddrPort)
+		d = shut{held}
+	case nobody:
+		d = shut{}
+	case at.UDP:
+		d, err = p.listenUDP(sockets, at.AddrPort, to)
+	default:
+		d, err = p.listen(sockets, at.AddrPort, to)
+	}
+	if err == nil {
+		p.doors[at] = d
+	}
+	return err
+}
+
+func (p *Proxy) closeDoor(at network.Entry) {
+	if d := p.doors[at]; d != nil {
+		_ = d.Close()
+		delete(p.doors, at)
+		p.Sockets.Closed(at)
+	}
+}
+
 // Judge is that of the policies that the proxy was told last.
 func (p *Proxy) Judge() *network.Judge { return p.judge.Load() }
 
 // wanted lists where there are to be listeners, and for what.
-func (p *Proxy) wanted() map[entry]target {
-	wanted := make(map[entry]target, len(p.doors))
+func (p *Proxy) wanted() map[network.Entry]target {
+	wanted := make(map[network.Entry]target, len(p.doors))
 	for _, s := range p.services {
-		p.doorsOf(s, func(at entry, to target) { wanted[at] = to })
+		p.doorsOf(s, func(at network.Entry, to target) { wanted[at] = to })
 	}
 	return wanted
 }
 
-func (p *Proxy) doorsOf(s *network.Service, each func(entry, target)) {
+func (p *Proxy) doorsOf(s *network.Service, each func(network.Entry, target)) {
 	for i, port := range s.Ports {
 		if port.Protocol != "TCP" && port.Protocol != "UDP" {
 			continue // the API warns of it
 		}
 		udp := port.Protocol == "UDP"
-		if here := p.place.Here(s.Address); here.IsValid() {
-			each(entry{netip.AddrPortFrom(here, uint16(port.Port)), udp}, target{service: s, port: i})
+		if here := p.place.Here(s.Address); here.IsValid() && here != p.place.DNS() {
+			each(network.Entry{AddrPort: netip.AddrPortFrom(here, uint16(port.Port)), UDP: udp}, target{service: s, port: i})
 		}
 		if port.NodePort == 0 {
 			continue
 		}
 		for _, a := range p.place.Outside() {
-			each(entry{netip.AddrPortFrom(a, uint16(port.NodePort)), udp}, target{service: s, port: i, nodePort: true})
+			each(network.Entry{AddrPort: netip.AddrPortFrom(a, uint16(port.NodePort)), UDP: udp}, target{service: s, port: i, nodePort: true})
 		}
 	}
 }
 
-func (p *Proxy) listen(at netip.AddrPort, to target, turn uint32) (door, error) {
-	inner, err := listen.TCP(p.ctx, listen.Beside, at.String())
+func (p *Proxy) listen(sockets Sockets, at netip.AddrPort, to target) (door, error) {
+	inner, err := sockets.Listen(at)
 	if err != nil {
 		return nil, err
 	}
 	l := &listener{Listener: inner}
-	l.turn.Store(turn)
+	l.turn.Store(rand.Uint32()) // or all nodes would begin with the same pod
 	l.target.set(to)
 	p.open.Go(func() { p.accept(l) })
 	return l, nil
@@ -232,9 +301,8 @@ func (p *Proxy) done(l *listener) {
 // Drain ends all listeners and waits until who is connected has finished, or ctx ends.
 func (p *Proxy) Drain(ctx context.Context) {
 	p.mu.Lock()
-	for at, d := range p.doors {
-		_ = d.Close()
-		delete(p.doors, at)
+	for at := range p.doors {
+		p.closeDoor(at)
 	}
 	p.settled = false
 	p.mu.Unlock()

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -32,7 +31,7 @@ func (p *Proxy) race(ctx context.Context, pods []network.Target) (net.Conn, netw
 			}
 		}
 	}()
-	next, open, last := 0, 0, errors.New("no pod is ready")
+	next, open, last := 0, 0, network.ErrNoPod
 	hesitates := time.NewTimer(tryTimeout)
 	defer hesitates.Stop()
 	ask := func() {

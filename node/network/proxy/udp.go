@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -14,7 +15,6 @@ import (
 
 	"holon/node/network"
 	"holon/node/network/datagram"
-	"holon/node/network/listen"
 )
 
 const (
@@ -43,19 +43,19 @@ type flow struct{ asks chan []byte }
 
 func (s *socket) lead(to target) { s.target.set(to) }
 
-func (p *Proxy) listenUDP(at netip.AddrPort, to target, turn uint32) (door, error) {
-	packets, err := listen.Beside.ListenPacket(p.ctx, "udp", at.String())
+func (p *Proxy) listenUDP(sockets Sockets, at netip.AddrPort, to target) (door, error) {
+	packets, err := sockets.ListenUDP(at)
 	if err != nil {
 		return nil, err
 	}
-	s := &socket{UDPConn: packets.(*net.UDPConn)}
+	s := &socket{UDPConn: packets}
 	if at.Addr().IsUnspecified() {
 		if err := tellCalled(s.UDPConn); err != nil {
 			_ = s.Close()
 			return nil, err
 		}
 	}
-	s.turn.Store(turn)
+	s.turn.Store(rand.Uint32())
 	s.target.set(to)
 	p.open.Go(func() { p.hear(s) })
 	return s, nil

@@ -1,5 +1,5 @@
-// Package route makes a range of addresses this host's own, so that whoever listens on one of them is
-// reached from here and from containers, and leads that of pods into their tunnel. It is the only importer of its library.
+// Package route changes where this host sends packets: it diverts the range of Services, leads that of pods into their
+// tunnel, and makes the kernel forget flows that go the wrong way. It is the only importer of its library.
 package route
 
 import (
@@ -23,14 +23,14 @@ const defaultBits = 1
 // mark tells holon's routes from those of others.
 const mark = 104
 
-// Claim makes a range this host's own. It refuses one that has something else in it: who is there
-// would be out of reach.
+// Claim makes a whole range this host's own, for hosts that cannot use Divert. It refuses one that has something else in it:
+// who is there would be out of reach.
 func Claim(within netip.Prefix) error {
 	if loopback.Overlaps(within) {
 		return nil
 	}
-	if err := Free(within); err != nil {
-		return fmt.Errorf("%w, which is in the range of Services, %s; give all nodes another --service-range", err, within)
+	if err := freeForServices(within); err != nil {
+		return err
 	}
 	r, err := local(within)
 	if err != nil {
@@ -42,11 +42,22 @@ func Claim(within netip.Prefix) error {
 	return nil
 }
 
-// Release gives a range back; it is no error if this host does not have it.
+func freeForServices(within netip.Prefix) error {
+	if err := Free(within); err != nil {
+		return fmt.Errorf("%w, which is in the range of Services, %s; give all nodes another --service-range", err, within)
+	}
+	return nil
+}
+
+// Release undoes Claim and Divert; it is no error if this host does not have the range.
 func Release(within netip.Prefix) error {
 	if loopback.Overlaps(within) {
 		return nil
 	}
+	return errors.Join(RemoveDevice(DeadEnd(within)), disclaim(first(within)), disclaim(within))
+}
+
+func disclaim(within netip.Prefix) error {
 	r, err := local(within)
 	if err != nil {
 		return err
