@@ -166,6 +166,10 @@ type Service struct {
 	Ports           []Port     `json:",omitempty"`
 	Endpoints       []Endpoint `json:",omitempty"`
 
+	// Project is the Compose project that it is a service of, Aliases are more names by which that project's pods find it.
+	Project string   `json:",omitempty"`
+	Aliases []string `json:",omitempty"`
+
 	// Affinity is for how long after its last connection a client's address still leads to the same pod; 0: it does not.
 	Affinity time.Duration `json:",omitempty"`
 	// InternalLocal has the Service's address lead to pods of the same node only, ExternalLocal its node ports.
@@ -201,6 +205,7 @@ type Endpoint struct {
 func (s *Service) Equal(o *Service) bool {
 	return s.Namespace == o.Namespace && s.Name == o.Name && s.Gone == o.Gone && s.Address == o.Address && s.External == o.External &&
 		s.Affinity == o.Affinity && s.InternalLocal == o.InternalLocal && s.ExternalLocal == o.ExternalLocal && s.Prefer == o.Prefer &&
+		s.Project == o.Project && slices.Equal(s.Aliases, o.Aliases) &&
 		slices.Equal(s.Ports, o.Ports) && slices.EqualFunc(s.Endpoints, o.Endpoints, func(a, b Endpoint) bool {
 		return a.Pod == b.Pod && a.Node == b.Node && a.Host == b.Host && a.Address == b.Address && a.Far == b.Far && a.Routed == b.Routed &&
 			a.Near == b.Near && a.Ready == b.Ready && a.Ending == b.Ending && slices.Equal(a.Ports, b.Ports)

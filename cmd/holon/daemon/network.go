@@ -171,6 +171,7 @@ func (d *daemon) startNetwork() error {
 	if err := c.Start(); err != nil {
 		return err
 	}
+	d.giveScope(c.Process.Pid)
 	go func() { _ = c.Wait() }() // it outlives this daemon, or ends and is started again
 	return nil
 }
