@@ -9,6 +9,7 @@ run:
     - containers_image_openpgp
     - grpcnotrace
     - install # the tests of testnet/install
+    - machines # the test of testnet/machines
 
 linters:
   default: none

@@ -96,6 +96,7 @@ var imports = map[string][]string{
 		"node/ingress", "node/network/datagram", "node/network/listen",
 		"node/network/direct", "node/network/nft", "node/network/trunk", "node/network/wireguard",
 		"node/names", "node/names/dns", "node/network", "node/network/networktest", "node/network/proxy", "node/network/route",
+		"node/network/internal/firewall",
 	},
 	"node/ingress":   {"node/acme", "node/network", "node/network/proxy", "node/names"},
 	"node/names":     {"node/network"},
@@ -118,8 +119,10 @@ var imports = map[string][]string{
 		"crdt/state", "crdt/state/valid", "crdt/state/schema", "node/api/cache", "node/api/fields", "node/api/openapi", "node/api/rbac", "node/api/access", "node/api/kinds", "node/api/owners", "node/api/encoding",
 		"runtime",
 	},
-	"node/internal/adoption":   {"crdt/state", "crdt/state/defaults", "node/api/cache"},
-	"cmd/holon/internal/adopt": {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
+	"node/network/internal/firewall": {"node/network", "node/network/nft", "node/network/route"},
+	"testnet/live/real":              {"testnet/live/hosts"},
+	"node/internal/adoption":         {"crdt/state", "crdt/state/defaults", "node/api/cache"},
+	"cmd/holon/internal/adopt":       {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
 
 	"node/image":      {"p2p", "runtime"},
 	"node/image/auth": {"runtime"}, // of it a data type

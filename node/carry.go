@@ -100,7 +100,7 @@ func (n *Node) carryServices(ctx context.Context) {
 		return
 	}
 	said := map[network.Problem]bool{}
-	peers := locator{secret: n.cfg.Identity.tunnelSecret(), meets: n.meets}
+	peers := locator{secret: n.cfg.Identity.tunnelSecret(), meets: n.meets, exposed: n.exposed}
 	for {
 		select {
 		case <-ctx.Done():
@@ -144,6 +144,9 @@ func problemFact(node string, p network.Problem) core.Fact {
 	if p.Overlay {
 		f.Reason, f.Message = "PodNetworkDegraded", "the pod network on "+node+": "+p.Text
 	}
+	if p.Firewall {
+		f.Reason, f.Message = "FirewallBlocks", "the firewall on "+node+": "+p.Text
+	}
 	if p.Policy {
 		f.Reason, f.Message = "NetworkPolicyNotEnforced", "NetworkPolicies are not in force on "+node+": "+p.Text
 	}
@@ -177,6 +180,8 @@ func (c *carrier) troubles() (say []string) {
 			about = "Ingresses"
 		case p.Overlay:
 			about = "The pod network"
+		case p.Firewall:
+			about = "The firewall"
 		case p.Policy:
 			about = "NetworkPolicies"
 		}

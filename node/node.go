@@ -133,6 +133,7 @@ type Node struct {
 	carrier   carrier
 	policies  policies
 	views     views
+	exposure  exposure
 	adviser   adoption.Adviser
 
 	evictedOnce sync.Once
@@ -269,6 +270,11 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	n.spawn(func() { n.reachFar(ctx) })
 	n.spawn(func() { n.followIngresses(ctx) })
 	n.spawn(func() { n.followPolicies(ctx) })
+	if n.cfg.Network != nil && n.cfg.Core.PodRange.IsValid() {
+		n.spawn(func() {
+			n.exposure.follow(ctx, n.cfg.Cache, n.cfg.Identity.Name, func() { n.carrier.tell(&network.Update{}) })
+		})
+	}
 	n.spawn(func() { n.orderCertificates(ctx) })
 	<-ctx.Done()
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {

@@ -6,6 +6,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"net/netip"
+	"reflect"
 	"slices"
 
 	"holon/crdt/state"
@@ -41,6 +42,8 @@ func (id *Identity) Tunnel(port uint16) (*state.Tunnel, error) {
 type locator struct {
 	secret network.Keys
 	meets  func(node string) netip.Addr // zero: nowhere at the moment
+	// exposed is asked only while the node is in the pod network.
+	exposed func() network.Exposure
 
 	said, told *network.Overlay
 	met        map[claimed]netip.Addr // holds while the connection is gone, and the peer says the same
@@ -60,6 +63,9 @@ func (l *locator) locate(said *network.Overlay) *network.Overlay {
 	}
 	next, met := *l.said, map[claimed]netip.Addr{}
 	next.Secret, next.Peers = l.secret, slices.Clone(next.Peers)
+	if next.Subnet.IsValid() {
+		next.Exposure = l.exposed()
+	}
 	for i, p := range next.Peers {
 		key, at := claimed{p.Node, p.Address}, l.meets(p.Node)
 		if !at.IsValid() {
@@ -69,7 +75,7 @@ func (l *locator) locate(said *network.Overlay) *network.Overlay {
 			next.Peers[i].Address, met[key] = at, at
 		}
 	}
-	if l.met = met; said == nil && slices.Equal(next.Peers, l.told.Peers) {
+	if l.met = met; said == nil && reflect.DeepEqual(&next, l.told) {
 		return nil
 	}
 	l.told = &next

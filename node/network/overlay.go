@@ -22,6 +22,8 @@ type Overlay struct {
 	Port   uint16
 	Secret Keys   // the shell's to say
 	Peers  []Peer `json:",omitempty"`
+	// Exposure is added by the shell, too.
+	Exposure Exposure `json:",omitzero"`
 }
 
 // Keys are the public or the secret halves of those by which network processes know each other.

@@ -69,7 +69,7 @@ func (e *JoinFailed) Error() string {
 		fmt.Fprintf(&b, "\n  %s at %s: %v", t.Peer, strings.Join(t.Addrs, ", "), t.Err)
 	}
 	b.WriteString("\nNext: check that a member is up and can be reached from here, create a new token on it with 'holon token create', " +
-		"and try again")
+		"and try again. If it has a firewall, 'holon status' there says which ports to open")
 	if !e.MDNS {
 		b.WriteString(" (the LAN was not searched for members, because mDNS is off)")
 	}

@@ -12,6 +12,7 @@ import (
 
 	"holon/node/network"
 	"holon/node/network/direct"
+	"holon/node/network/internal/firewall"
 	"holon/node/network/nft"
 	"holon/node/network/route"
 	"holon/node/network/wireguard"
@@ -20,7 +21,6 @@ import (
 const (
 	reopenEvery   = 250 * time.Millisecond // the agent that this one replaces still has the device for a moment
 	reopenQuietly = 8                      // times, before that is a problem
-	firewallEvery = 30 * time.Second
 )
 
 // overlay keeps this host in the pod network. It has a goroutine of its own, because it has to go on without a daemon, and
@@ -30,6 +30,8 @@ type overlay struct {
 	told  atomic.Pointer[network.Overlay]
 	host  atomic.Pointer[direct.Host] // nil while its port cannot be had
 	state atomic.Pointer[overlayState]
+	// firewall has a goroutine of its own, since iptables may keep it waiting.
+	firewall *firewall.Keeper
 
 	news    chan struct{}
 	stop    context.CancelFunc
@@ -39,8 +41,6 @@ type overlay struct {
 	serve    func(context.Context, net.Conn)
 	tunnel   *wireguard.Tunnel
 	failures int // in a row
-	firewall error
-	looked   time.Time // at the firewall
 }
 
 // overlayState is what has come of it.
@@ -55,7 +55,9 @@ func startOverlay(place network.Place, told *network.Overlay, serve func(context
 	o := &overlay{place: place, serve: serve, news: make(chan struct{}, 1), stop: stop}
 	o.told.Store(told)
 	o.state.Store(&overlayState{})
+	o.firewall = firewall.New(place, o.told.Load)
 	o.running.Go(func() { o.run(ctx) })
+	o.running.Go(func() { o.firewall.Run(ctx) })
 	return o
 }
 
@@ -93,7 +95,7 @@ func (o *overlay) run(ctx context.Context) {
 		} else if o.closeTunnel(); o.failures < reopenQuietly {
 			o.failures, again, err = o.failures+1, time.After(reopenEvery), nil
 		}
-		o.report(told, deaf, err, o.keepFirewall())
+		o.report(told, deaf, err)
 		beat = false
 		select {
 		case <-ctx.Done():
@@ -144,21 +146,6 @@ func (o *overlay) closeTunnel() {
 	}
 }
 
-func (o *overlay) keepFirewall() error {
-	if time.Since(o.looked) < firewallEvery {
-		return o.firewall
-	}
-	if err := keepPasses(passes(o.place.Local)); err != nil {
-		return err
-	}
-	o.looked, o.firewall = time.Now(), nil
-	if table := nft.Blocking(network.Tunnel); table != "" {
-		o.firewall = fmt.Errorf("the firewall (nftables table %q) drops forwarded packets by default; let it accept those of the devices %s and %s",
-			table, network.Tunnel, network.Bridge)
-	}
-	return o.firewall
-}
-
 func (o *overlay) report(told *network.Overlay, errs ...error) {
 	s := overlayState{inKernel: map[string]bool{}}
 	for _, err := range errs {
@@ -184,6 +171,14 @@ func (o *overlay) report(told *network.Overlay, errs ...error) {
 	o.state.Store(&s)
 }
 
+func (o *overlay) problems() []network.Problem {
+	all := slices.Clone(o.state.Load().problems)
+	for _, text := range o.firewall.Findings() {
+		all = append(all, network.Problem{Firewall: true, Text: text})
+	}
+	return all
+}
+
 func unheardWords(p *network.Peer) string {
 	meanwhile := "its pods are reached through Services only"
 	if p.Via != "" {
@@ -203,8 +198,8 @@ func (o *overlay) release(ctx context.Context) {
 
 // removeOverlay takes out of the kernel what an overlay has put there, also one of an agent that has crashed.
 func removeOverlay() error {
-	if !nft.PodsRouted() {
+	if !nft.PodsRouted() && !nft.IsPublished() {
 		return route.RemoveDevice(network.Tunnel) // hosts that never had an overlay do not run iptables for it
 	}
-	return errors.Join(route.RemoveDevice(network.Tunnel), keepPasses(nil), nft.UnroutePods())
+	return errors.Join(route.RemoveDevice(network.Tunnel), firewall.Remove(), nft.UnroutePods())
 }

@@ -162,10 +162,10 @@ func TestOverlaySaysWhatIsWrong(t *testing.T) {
 		t.Errorf("a range that the LAN uses: %v", err)
 	}
 	a.sh(`nft 'add table inet wall; add chain inet wall through { type filter hook forward priority 0; policy drop; }'
-		ip link add taken up type vxlan id 1 dstport 6473`)
+		ip route add default dev eth0; ip link add taken up type vxlan id 1 dstport 6473`)
 	b.peer.Subnet = netip.MustParsePrefix("172.20.1.0/24")
 	a.meet(b.peer)
-	a.complains(`nftables table "wall"`)
+	a.complains("nft insert rule inet wall through iifname holon0 accept")
 	a.complains("give all nodes the same --pod-range")
 	a.complains("UDP port 6473 (--tunnel-port)")
 }

@@ -61,7 +61,7 @@ func (p *path) applyPods(u *network.Update) []network.Problem {
 	if o == nil {
 		return nil
 	}
-	return o.state.Load().problems
+	return o.problems()
 }
 
 // inKernel reports whether packets get to a pod without this process. Through a tunnel in userspace they would be slower than by the proxy.

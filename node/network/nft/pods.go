@@ -61,6 +61,8 @@ func UnroutePods() error {
 
 // Blocking names a table of the host's firewall that forwards only what it has a rule for, and has none that names a device;
 // empty: there is none. What one table drops no other can accept.
+//
+// Deprecated: a Witness tells what a firewall really drops.
 func Blocking(name string) string {
 	var c nftables.Conn
 	chains, _ := c.ListChains()

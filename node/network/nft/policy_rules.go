@@ -137,6 +137,7 @@ func (w *filterWriter) hook(name string, at *nftables.ChainHook, bridges []strin
 		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: open, Xor: make([]byte, 4)},
 		&expr.Cmp{Op: expr.CmpOpNeq, Register: 1, Data: make([]byte, 4)},
 	}, verdict(expr.VerdictAccept))
+	addRule(w.Conn, chain, isProbe, verdict(expr.VerdictAccept))
 	// Pods give themselves link-local IPv6 addresses that no policy knows.
 	for _, bridge := range bridges {
 		for _, side := range []expr.MetaKey{expr.MetaKeyIIFNAME, expr.MetaKeyOIFNAME} {
