@@ -92,6 +92,7 @@ type Host struct {
 	Wall         int64  // the wall clock, in milliseconds since 1970; 0: unknown. See ClusterTime
 	Spare        Spare
 	Enforcement  state.Enforcement
+	Resolver     runtime.DNS // what its resolv.conf says
 	// Network is where its data path listens for Services; zero: it has none.
 	Network network.Place
 	Unheard []string // see state.NodeStatus

@@ -567,6 +567,7 @@ func (c *Core) podOf(r *run) *podspec.Pod {
 		Name: podName(r.workload, r.slot.ID, r.revision, r.id), UID: podUID(r.workload, r.slot.ID, r.id),
 		Node: podspec.Node{
 			Name: c.cfg.Node, HostIP: c.host.HostIP, Allocatable: c.host.Allocatable, RootCA: c.cfg.RootCA, DNS: c.host.dns(), Network: c.podNetwork(),
+			Resolver: c.host.Resolver,
 		},
 		Sources: sources{c, r},
 	}
