@@ -12,7 +12,7 @@ func TestPages(t *testing.T) {
 	if err != nil || thumb == "" {
 		t.Fatal(thumb, err)
 	}
-	for path, want := range map[string]string{Path + "abc": "abc." + thumb, Path: "", Path + "a/b": "", "/abc": ""} {
+	for path, want := range map[string]string{Path + "abc": "abc." + thumb, Path: "", Path + "a/b": "", Path + "<b>": "", Path + "a\n": "", "/abc": ""} {
 		if page, ok := Page(path, thumb); ok != (want != "") || ok && page != want {
 			t.Errorf("%s: %q %v", path, page, ok)
 		}
