@@ -18,7 +18,7 @@ func TestAccessLog(t *testing.T) {
 		w.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "http://"+address, nil))
 	}
 	log := w.log.String()
-	for _, part := range []string{`path="/a\nstatus=200" status=503`, `ingress=shop/loud service=web error="nobody is`, "x status=404"} {
+	for _, part := range []string{`path="/a\nstatus=200" status=503`, `ingress=shop/loud service=web error="no pod is`, "x status=404"} {
 		if !strings.Contains(log, part) {
 			t.Errorf("%s is missing from\n%s", part, log)
 		}

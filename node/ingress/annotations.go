@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -30,16 +31,18 @@ const (
 // wishes are what the annotations of one Ingress ask for.
 type wishes struct {
 	network.HTTPOptions
-	https, forceHTTPS bool // for hosts with a certificate, for all
-	regexps           bool
-	accessLog         bool
-	canary            bool
-	permanent         string
-	permanentCode     int
-	perMinute         float64
-	burstFactor       int
-	cors              bool
-	origins           network.CORS
+	https, forceHTTPS    bool // for hosts with a certificate, for all
+	regexps              bool
+	accessLog            bool
+	canary               bool
+	permanent            string
+	permanentCode        int
+	temporalCode         int
+	perSecond, perMinute int
+	whitelist            []netip.Prefix // the older name of Allow
+	burstFactor          int
+	cors                 bool
+	origins              network.CORS
 
 	refused []string // protect something, and cannot be had
 	invalid []string // have a value that makes no sense
@@ -60,10 +63,10 @@ var idleValues = map[string]string{
 }
 
 // read sorts the annotations of an Ingress.
-func read(o *networkingv1.Ingress) wishes {
+func read(o *networkingv1.Ingress, asNginx bool) wishes {
 	w := wishes{
 		HTTPOptions: network.HTTPOptions{Protocol: "HTTP", BodyMax: bodyMax, Connect: connectTimeout, Send: sendTimeout, Read: readTimeout},
-		https:       true, permanentCode: 301, burstFactor: burstFactor,
+		https:       true, permanentCode: 301, temporalCode: 302, burstFactor: burstFactor,
 		origins: defaultCORS, accessLog: true,
 	}
 	for _, key := range slices.Sorted(maps.Keys(o.Annotations)) {
@@ -88,7 +91,7 @@ func read(o *networkingv1.Ingress) wishes {
 			w.idle = append(w.idle, key)
 		}
 	}
-	w.settle()
+	w.settle(asNginx)
 	return w
 }
 
@@ -97,6 +100,7 @@ func (w *wishes) setting(name, value string) {
 	take, known := settings[name]
 	off := value == "false" || value == "off"
 	switch {
+	case known && value == "" && !guards.MatchString(name) && name != "cors-allow-origin": // as charts write what is not set
 	case known:
 		if err := take(w, value); err == nil {
 			return
@@ -114,16 +118,27 @@ func (w *wishes) setting(name, value string) {
 }
 
 // settle brings together what several annotations say of one thing.
-func (w *wishes) settle() {
+func (w *wishes) settle(asNginx bool) {
 	w.NoAccessLog = !w.accessLog
-	w.regexps = w.regexps || w.Rewrite != ""
-	if w.Redirect == "" && w.permanent != "" {
+	if w.Redirect != "" {
+		w.RedirectCode = w.temporalCode
+	} else if w.permanent != "" {
 		w.Redirect, w.RedirectCode = w.permanent, w.permanentCode
 	}
+	if asNginx && strings.HasPrefix(w.AppRoot, "/") {
+		w.AppRoot = "$scheme://$http_host" + w.AppRoot
+	}
+	if w.Allow == nil {
+		w.Allow = w.whitelist
+	}
+	if w.perSecond > 0 {
+		w.Rate = &network.Rate{PerSecond: float64(w.perSecond), Burst: w.perSecond * w.burstFactor}
+	}
 	if w.perMinute > 0 {
-		w.Rate = &network.Rate{PerSecond: w.perMinute / 60, Burst: max(1, int(w.perMinute/60)) * w.burstFactor}
+		w.MinuteRate = &network.Rate{PerSecond: float64(w.perMinute) / 60, Burst: w.perMinute * w.burstFactor}
 	}
 	if w.cors {
+		w.origins.AllOptions = asNginx
 		w.CORS = &w.origins
 	}
 }

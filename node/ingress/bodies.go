@@ -73,6 +73,7 @@ func (q question) Read(b []byte) (int, error) {
 	n, err := q.ReadCloser.Read(b)
 	switch {
 	case err == nil:
+		e.seat.touch()
 		e.pod.asking(o.Send)
 	case errors.Is(err, io.EOF):
 		e.asking.Store(false)
@@ -100,22 +101,6 @@ func (a answer) Read(b []byte) (int, error) {
 	a.e.pod.answering(a.e.route.Ingress.Options.Read)
 	defer a.e.pod.answering(0)
 	return a.ReadCloser.Read(b)
-}
-
-// tunnel is a connection to a pod that speaks something else than HTTP by now. It ends when both sides are silent.
-type tunnel struct {
-	io.ReadWriteCloser
-	e *exchange
-}
-
-func (t tunnel) Read(b []byte) (int, error) {
-	defer t.e.pod.answering(t.e.route.Ingress.Options.Read)
-	return t.ReadWriteCloser.Read(b)
-}
-
-func (t tunnel) Write(b []byte) (int, error) {
-	defer t.e.pod.answering(t.e.route.Ingress.Options.Read)
-	return t.ReadWriteCloser.Write(b)
 }
 
 // buffers are for what goes through, as httputil.BufferPool.

@@ -30,34 +30,46 @@ type Problem struct {
 
 // Reasons of problems.
 const (
-	Refused  = "IngressRefused"  // none of its requests gets through
-	Ignored  = "IngressIgnored"  // it is as if it were not there
-	Taken    = "IngressTaken"    // an older Ingress has one of its rules
-	Invalid  = "IngressInvalid"  // a part of it makes no sense, and is left out
-	NoEffect = "IngressNoEffect" // a part of it changes nothing here
+	Refused   = "IngressRefused"   // none of its requests gets through
+	Ignored   = "IngressIgnored"   // it is as if it were not there
+	Taken     = "IngressTaken"     // an older Ingress has one of its rules
+	Invalid   = "IngressInvalid"   // a part of it makes no sense, and is left out
+	NoEffect  = "IngressNoEffect"  // a part of it changes nothing here
+	NoBackend = "IngressNoBackend" // a Service or port that it leads to is not there, or cannot be served
 )
 
-// Compile makes data of all objects that are to be served here. The older of two comes first.
+// Cluster is what Ingresses are compiled in.
+type Cluster struct {
+	Classes  []*networkingv1.IngressClass
+	Services Services // nil: backends are taken as they are written
+	// AsNginx compares paths, and treats app-root and OPTIONS, exactly as ingress-nginx does. Earlier versions did not.
+	AsNginx bool
+}
+
+// Compile is Cluster.Compile for one who knows only the classes.
 func Compile(classes []*networkingv1.IngressClass, objects []*networkingv1.Ingress) ([]network.Ingress, []Problem) {
-	c := compiler{taken: map[ruleKey]string{}, secured: map[string]bool{}}
+	return Cluster{Classes: classes}.Compile(objects)
+}
+
+// Compile makes data of all objects that are to be served here. The older of two comes first.
+func (in Cluster) Compile(objects []*networkingv1.Ingress) ([]network.Ingress, []Problem) {
+	c := compiler{
+		Cluster: in, taken: map[ruleKey]string{}, reported: map[Problem]bool{},
+		secured: map[string]bool{}, regexpHosts: map[string]bool{}, exact: map[string]bool{},
+	}
 	var served []*networkingv1.Ingress
+	var asked []wishes
 	for _, o := range oldestFirst(objects) {
-		if why, ours := belongs(classes, o); ours {
-			served = append(served, o)
+		if why, ours := belongs(in.Classes, o); ours {
+			served, asked = append(served, o), append(asked, read(o, in.AsNginx))
+			c.survey(o, &asked[len(asked)-1])
 		} else if why != "" {
 			c.report(o, Ignored, "%s", why)
 		}
 	}
-	for _, o := range served {
-		for _, cert := range certificatesOf(o) {
-			for _, host := range cert.Hosts {
-				c.secured[host] = true
-			}
-		}
-	}
 	var all []network.Ingress
-	for _, o := range served {
-		if made, ok := c.ingress(o); ok {
+	for i, o := range served {
+		if made, ok := c.ingress(o, &asked[i]); ok {
 			all = append(all, made)
 		}
 	}
@@ -73,17 +85,22 @@ func oldestFirst(objects []*networkingv1.Ingress) []*networkingv1.Ingress {
 
 // compiler knows what the objects before the present one have.
 type compiler struct {
-	taken    map[ruleKey]string // by which Ingress
-	secured  map[string]bool    // hosts that some Ingress has a certificate for
-	problems []Problem
+	Cluster
+	taken       map[ruleKey]string // by which Ingress
+	secured     map[string]bool    // hosts that some Ingress has a certificate for
+	regexpHosts map[string]bool    // all their paths are regular expressions
+	exact       map[string]bool    // host and path of the rules with that type
+	problems    []Problem
+	reported    map[Problem]bool
 }
 
 func (c *compiler) report(o *networkingv1.Ingress, reason, format string, args ...any) {
-	c.problems = append(c.problems, Problem{o.Namespace, o.Name, reason, fmt.Sprintf(format, args...)})
+	if p := (Problem{o.Namespace, o.Name, reason, fmt.Sprintf(format, args...)}); !c.reported[p] {
+		c.problems, c.reported[p] = append(c.problems, p), true
+	}
 }
 
-func (c *compiler) ingress(o *networkingv1.Ingress) (network.Ingress, bool) {
-	w := read(o)
+func (c *compiler) ingress(o *networkingv1.Ingress, w *wishes) (network.Ingress, bool) {
 	if w.canary {
 		c.report(o, Ignored, "%scanary: all requests go to the other Ingress", nginx)
 		return network.Ingress{}, false
@@ -98,14 +115,35 @@ func (c *compiler) ingress(o *networkingv1.Ingress) (network.Ingress, bool) {
 		c.report(o, NoEffect, "%s: only %s: \"true\" gets a certificate here; the self-signed one serves until there is one in the Secret",
 			strings.Join(w.issuers, ", "), acme.Annotation)
 	}
+	if w.issuer != "" {
+		c.checkOrders(o)
+	}
 	if len(w.refused) > 0 {
 		w.Refused = "it asks for protection that it would not have here: " + strings.Join(w.refused, ", ")
 		c.report(o, Refused, "not served, as %s", w.Refused)
 	}
 	return network.Ingress{
 		Namespace: o.Namespace, Name: o.Name,
-		Rules: c.rules(o, &w), Certificates: certificatesOf(o), Options: w.HTTPOptions, Issuer: w.issuer,
+		Rules: c.rules(o, w), Certificates: certificatesOf(o), Options: w.HTTPOptions, Issuer: w.issuer,
 	}, true
+}
+
+// checkOrders reports the certificates that an Ingress asks for and no ACME server can give.
+func (c *compiler) checkOrders(o *networkingv1.Ingress) {
+	if len(o.Spec.TLS) == 0 {
+		c.report(o, NoEffect, "%s: no certificate is ordered without spec.tls", acme.Annotation)
+	}
+	for _, cert := range certificatesOf(o) {
+		if cert.Secret == "" {
+			c.report(o, NoEffect, "%s: no certificate is ordered for an entry of spec.tls without secretName", acme.Annotation)
+		}
+		for _, host := range cert.Hosts {
+			if !acme.Provable(host) {
+				c.report(o, NoEffect, "%s: no certificate is ordered for %s: only full names can be proved over HTTP",
+					acme.Annotation, cmp.Or(host, "a rule without a host"))
+			}
+		}
+	}
 }
 
 // certificatesOf lists what the hosts of an Ingress prove themselves with. An entry without hosts is for all of them.

@@ -46,7 +46,14 @@ func TestAnnotations(t *testing.T) {
 		{"backend-protocol: grpc", `{"Protocol": "GRPC"}`, ""},
 		{"backend-protocol: FCGI", `{}`, "is none of HTTP"},
 		{"rewrite-target: /$1", `{"Rewrite": "/$1"}`, ""},
-		{"rewrite-target: /$uri", `{}`, "only a path with $1 to $9"},
+		{"rewrite-target: /app$uri?from=${host}", `{"Rewrite": "/app$uri?from=${host}"}`, ""},
+		{"rewrite-target: /$geoip_city", `{}`, "the variable $geoip_city is not supported"},
+		{"backend-protocol: auto_http", `{"Protocol": "AUTO_HTTP"}`, ""},
+		{"proxy-read-timeout: 99999999999", `{"Read": 315360000000000000}`, ""},
+		{"proxy-body-size: 2G", `{"BodyMax": 2147483648}`, ""},
+		{"temporal-redirect: /b\ntemporal-redirect-code: 307", `{"Redirect": "/b", "RedirectCode": 307}`, ""},
+		{"whitelist-source-range: 0.0.0.0/0\nallowlist-source-range: ::ffff:10.0.0.0/104", `{"Allow": ["10.0.0.0/8"]}`, ""},
+		{"limit-rps: 0\nlimit-whitelist: 10.0.0.1", `{"Unlimited": ["10.0.0.1/32"]}`, ""},
 		{"upstream-vhost: in.example", `{"Host": "in.example"}`, ""},
 		{"app-root: /app", `{"AppRoot": "/app"}`, ""},
 		{"permanent-redirect: https://a.example", `{"Redirect": "https://a.example", "RedirectCode": 301}`, ""},
@@ -56,7 +63,7 @@ func TestAnnotations(t *testing.T) {
 		{"whitelist-source-range: 10.0.0.0/8, 192.0.2.7", `{"Allow": ["10.0.0.0/8", "192.0.2.7/32"]}`, ""},
 		{"denylist-source-range: 2001:db8::1/32", `{"Deny": ["2001:db8::/32"]}`, ""},
 		{"limit-rps: 10", `{"Rate": {"PerSecond": 10, "Burst": 50}}`, ""},
-		{"limit-rps: 10\nlimit-rpm: 30\nlimit-burst-multiplier: 2", `{"Rate": {"PerSecond": 0.5, "Burst": 2}}`, ""},
+		{"limit-rps: 10\nlimit-rpm: 30\nlimit-burst-multiplier: 2", `{"Rate": {"PerSecond": 10, "Burst": 20}, "MinuteRate": {"PerSecond": 0.5, "Burst": 60}}`, ""},
 		{
 			"enable-cors: true\ncors-allow-origin: https://a.example, https://*.b.example\ncors-allow-credentials: false\n" +
 				"cors-max-age: 60\ncors-allow-methods: GET\ncors-allow-headers: X-A\ncors-expose-headers: *",
@@ -120,13 +127,13 @@ func TestConflicts(t *testing.T) {
 		object("b", 1, nil, "tie.example Prefix / b:80"),
 		object("a", 1, nil, "tie.example Prefix / a:80"),
 		object("canary", 3, map[string]string{"canary": "true", "canary-weight": "9"}, "shop.example Prefix /a canary:80"),
-		object("unreadable", 1, map[string]string{"use-regex": "true"}, "shop.example Prefix /admin(?!x) x:80"),
+		object("unreadable", 1, map[string]string{"use-regex": "true"}, "shop.example Prefix /admin(?1)x x:80"),
 	)
 	want := strings.TrimSpace(`
 shop/canary IngressIgnored: nginx.ingress.kubernetes.io/canary: all requests go to the other Ingress
 shop/old IngressInvalid: shop.example/a is there twice: the first counts
 shop/b IngressTaken: tie.example/ belongs to the Ingress shop/a, which is older
-shop/unreadable IngressInvalid: shop.example/admin(?!x) has "(?!", which nothing here reads: what begins with /admin is not served
+shop/unreadable IngressInvalid: shop.example/admin(?1)x has "(?1", which nothing here reads: what begins with /admin is not served
 shop/young IngressTaken: shop.example/a belongs to the Ingress shop/old, which is older
 shop/young IngressTaken: the default backend of shop.example belongs to the Ingress shop/old, which is older`)
 	if got := said(problems); got != want {

@@ -1,14 +1,11 @@
 package ingress
 
 import (
-	"bufio"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"io"
-	"net"
 	"net/http"
-	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,12 +18,18 @@ type exchange struct {
 	client  *http.ResponseController
 	streams bool // of HTTP/2, where a deadline ends the stream and not only what is being written
 
+	conn *clientConn // nil: it has not come through a listener of this package
+	seat seat
+
+	asker
 	id     string
-	from   netip.Addr
-	secure bool
+	origin string
 	route  *Route
-	port   int32
+	to     backend
+	link   *link // nil: the pod is not asked by net/http's HTTP/1
 	pod    patience
+
+	clientSpelling, podSpelling spelling
 
 	// What the client still has to send, while a pod wants it.
 	listens sync.Mutex   // held while somebody does
@@ -36,6 +39,7 @@ type exchange struct {
 
 	status  int
 	bytes   int64
+	whole   bool   // the answer has not broken off
 	why     string // it has not been answered as asked
 	tunnel  bool   // it is a connection that speaks something else than HTTP by now
 	tunnels *sync.WaitGroup
@@ -49,8 +53,9 @@ func exchangeOf(ctx context.Context) *exchange { return ctx.Value(exchangeKey{})
 func (e *exchange) Unwrap() http.ResponseWriter { return e.ResponseWriter }
 
 func (e *exchange) WriteHeader(status int) {
-	if e.status == 0 && (status >= 200 || status == http.StatusSwitchingProtocols) {
+	if e.status == 0 && status >= 200 {
 		e.status = status
+		e.finishHeader(e.Header())
 	}
 	if status >= 200 && e.asking.Load() {
 		e.hangUp()
@@ -59,10 +64,22 @@ func (e *exchange) WriteHeader(status int) {
 	e.ResponseWriter.WriteHeader(status)
 }
 
+// finishHeader is for all answers, errors too: without CORS a browser hides those from who wrote the page.
+func (e *exchange) finishHeader(h http.Header) {
+	if e.route != nil {
+		share(e.route.Ingress.Options.CORS, e.origin, h)
+	}
+	e.podSpelling.restore(h)
+	if h["Content-Type"] == nil {
+		h["Content-Type"] = nil // or net/http would guess one, and make a page of a user's upload
+	}
+}
+
 func (e *exchange) Write(b []byte) (int, error) {
 	if e.status == 0 {
-		e.status = http.StatusOK
+		e.WriteHeader(http.StatusOK)
 	}
+	e.seat.touch()
 	defer e.patient()()
 	n, err := e.ResponseWriter.Write(b)
 	e.bytes += int64(n)
@@ -102,18 +119,6 @@ func (e *exchange) patient() (written func()) {
 			_ = e.client.SetWriteDeadline(time.Time{})
 		}
 	}
-}
-
-// Hijack implements http.Hijacker. The server of the connection counts it no more by itself.
-func (e *exchange) Hijack() (net.Conn, *bufio.ReadWriter, error) {
-	e.tunnels.Add(1)
-	c, buffered, err := e.client.Hijack()
-	if err != nil {
-		e.tunnels.Done()
-		return nil, nil, err
-	}
-	e.tunnel, e.status = true, http.StatusSwitchingProtocols
-	return c, buffered, nil
 }
 
 // idMax bounds the ID that a client gives its request.

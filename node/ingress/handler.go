@@ -1,51 +1,64 @@
 package ingress
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"io"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
 	"holon/node/acme"
 )
 
-// statusGone is what nginx logs when a client did not wait for its answer.
-const statusGone = 499
-
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e := &exchange{
 		ResponseWriter: w, client: http.NewResponseController(w), streams: r.ProtoMajor > 1, tunnels: &s.tunnels,
-		id: requestID(r),
+		id: requestID(r), origin: r.Header.Get("Origin"),
+	}
+	if e.conn, _ = r.Context().Value(connKey{}).(*clientConn); e.conn != nil && !e.streams {
+		e.clientSpelling = e.conn.heard()
 	}
 	if r.ContentLength != 0 {
 		// net/http wants to hear small bodies out before it answers in place of a pod. Those for pods have their own times.
 		_ = e.client.SetReadDeadline(time.Now().Add(headerTimeout))
 	}
-	e.from, e.secure = s.asker(r)
+	e.asker = s.askerOf(r, r.TLS != nil || e.conn != nil && e.conn.secure)
 	defer s.done(e, r, time.Now())
-	table := s.known.Load().table
-	if page, asked := acme.Page(r.URL.Path, s.known.Load().accounts[strings.ToLower(plain(r.Host))]); asked {
-		_, _ = e.Write([]byte(page))
-		return
+	known := s.known.Load()
+	page, challenged := acme.Page(r.URL.Path, known.accounts[plain(r.Host)])
+	if !challenged {
+		e.route = known.table.Match(r.Host, r.URL.Path)
 	}
-	if e.route = table.Match(r.Host, r.URL.Path); e.route == nil {
-		e.refuse(http.StatusNotFound, unknown(table, r))
-		return
+	switch {
+	case !s.admit(e, r):
+		e.turnAway()
+	case challenged:
+		e.Header().Set("Content-Type", "text/plain")
+		e.Header().Set("X-Content-Type-Options", "nosniff")
+		_, _ = io.WriteString(e, page)
+	case e.route == nil: // the same words for all, so that nobody learns which hosts there are
+		e.refuse(http.StatusNotFound, "No Ingress has a rule for this host and path.")
+	default:
+		s.answer(e, r)
 	}
-	s.answer(e, r)
+	if e.streams && e.bytes > 0 { // the client may let the rest wait, and has to be counted meanwhile
+		_ = e.FlushError()
+	}
+	e.whole = true
 }
 
 // done runs even if the answer broke off, which net/http wants to hear of by a panic.
 func (s *Server) done(e *exchange, r *http.Request, began time.Time) {
-	if e.tunnel {
-		s.conns.Add(-1)
-		s.tunnels.Done()
-	} else {
+	if !e.tunnel {
 		e.end()
+	}
+	if !e.whole && e.conn != nil && !r.ProtoAtLeast(1, 1) { // the end of the connection would pass for that of the answer
+		reset(e.conn)
+	}
+	if e.seat.conn != nil {
+		s.bounds.leave(&e.seat)
 	}
 	s.logAccess(e, r, began)
 }
@@ -53,28 +66,29 @@ func (s *Server) done(e *exchange, r *http.Request, began time.Time) {
 // answer goes through what the options of an Ingress want before a pod is asked.
 func (s *Server) answer(e *exchange, r *http.Request) {
 	o, rule := &e.route.Ingress.Options, e.route.Rule
-	share(o.CORS, r.Header.Get("Origin"), e.Header()) // errors, too: a browser hides the others from who wrote the page
 	switch {
 	case o.Refused != "":
 		e.why = o.Refused
 		e.refuse(http.StatusServiceUnavailable, "This address is closed: it asks for protection that it would not have here.")
 	case rule.HTTPS && !e.secure:
-		http.Redirect(e, r, "https://"+plain(r.Host)+s.cfg.HTTPSPort+r.URL.RequestURI(), http.StatusPermanentRedirect)
+		e.redirect("https://"+plain(r.Host)+s.cfg.HTTPSPort+sentTarget(r), http.StatusPermanentRedirect)
 	case !admitted(e.from, o.Allow, o.Deny):
 		e.refuse(http.StatusForbidden, fmt.Sprintf("%s may not come here.", e.from))
 	case !s.limits.admit(e.route.Ingress, e.from, time.Now()):
 		e.Header().Set("Retry-After", "1")
 		e.refuse(http.StatusTooManyRequests, fmt.Sprintf("%s asks too often.", e.from))
-	case o.AppRoot != "" && r.URL.Path == "/":
-		http.Redirect(e, r, o.AppRoot, http.StatusFound)
-	case o.CORS != nil && preflight(r):
+	case o.AppRoot != "" && clean(r.URL.Path) == "/":
+		e.redirect(e.location(o.AppRoot, r), http.StatusFound)
+	case preflight(o.CORS, r):
 		e.WriteHeader(http.StatusNoContent)
 	case o.Redirect != "":
-		http.Redirect(e, r, o.Redirect, o.RedirectCode)
+		e.redirect(e.location(o.Redirect, r), o.RedirectCode)
+	case absolute(e.route.rewrite):
+		e.redirect(withQuery(e.location(e.route.rewrite, r), r.URL.RawQuery), http.StatusFound)
 	case o.BodyMax > 0 && r.ContentLength > o.BodyMax:
 		e.refuse(http.StatusRequestEntityTooLarge, tooLarge(o.BodyMax))
 	case rule.Service == "":
-		e.refuse(http.StatusServiceUnavailable, "This address leads to no Service.")
+		e.refuse(http.StatusServiceUnavailable, sentence(cmp.Or(rule.Trouble, "this address leads to no Service")))
 	case r.Method == http.MethodConnect:
 		e.refuse(http.StatusMethodNotAllowed, "This is no proxy for other addresses.")
 	default:
@@ -82,12 +96,43 @@ func (s *Server) answer(e *exchange, r *http.Request) {
 	}
 }
 
+func (e *exchange) redirect(to string, status int) {
+	e.Header().Set("Location", escape(to, ""))
+	e.WriteHeader(status)
+}
+
+// admit counts a request; false: there is no room for it.
+func (s *Server) admit(e *exchange, r *http.Request) bool {
+	if e.conn == nil { // somebody else's server has it
+		return true
+	}
+	size := len(r.RequestURI)
+	for name, values := range r.Header {
+		for _, value := range values {
+			size += len(name) + len(value) + lineCost
+		}
+	}
+	e.seat.conn, e.seat.weight, e.seat.client = e.conn, 1+size/headerUnit, network64(e.from)
+	if e.route != nil {
+		e.seat.service = [2]string{e.route.Ingress.Namespace, e.route.Rule.Service}
+	}
+	if !s.bounds.admit(&e.seat) {
+		e.seat.conn = nil
+	}
+	return e.seat.conn != nil
+}
+
 // ask carries the request to a pod.
 func (s *Server) ask(e *exchange, r *http.Request) {
 	i, rule := e.route.Ingress, e.route.Rule
-	if e.port = rule.Port; e.port == 0 {
-		if e.port = s.cfg.Port(i.Namespace, rule.Service, rule.PortName); e.port == 0 {
-			e.refuse(http.StatusServiceUnavailable, fmt.Sprintf("There is no Service %s with a port called %s.", rule.Service, rule.PortName))
+	e.to = backend{i.Namespace, rule.Service, rule.External, rule.Port}
+	if rule.Alias[1] != "" {
+		e.to.namespace, e.to.service = rule.Alias[0], rule.Alias[1]
+	}
+	if e.to.port == 0 {
+		if e.to.port = s.cfg.Port(i.Namespace, rule.Service, rule.PortName); e.to.port == 0 {
+			e.refuse(http.StatusServiceUnavailable,
+				sentence(cmp.Or(rule.Trouble, fmt.Sprintf("there is no Service %s with a port called %s", rule.Service, rule.PortName))))
 			return
 		}
 	}
@@ -109,56 +154,4 @@ func (s *Server) ask(e *exchange, r *http.Request) {
 		r.Body = question{r.Body, e}
 	}
 	s.forward.ServeHTTP(e, r)
-}
-
-// failed is an httputil.ReverseProxy's ErrorHandler.
-func failed(_ http.ResponseWriter, r *http.Request, err error) { exchangeOf(r.Context()).fail(r, err) }
-
-// fail answers in place of a pod.
-func (e *exchange) fail(r *http.Request, err error) {
-	service, large := e.route.Rule.Service, (*http.MaxBytesError)(nil)
-	e.why = err.Error()
-	switch {
-	case errors.As(err, &large):
-		e.refuse(http.StatusRequestEntityTooLarge, tooLarge(large.Limit))
-	case errors.As(err, new(unreachable)):
-		e.refuse(http.StatusServiceUnavailable, fmt.Sprintf("No pod of the Service %s can be reached.", service))
-	case e.awaited.Load() != 0 && time.Since(time.Unix(0, e.awaited.Load())) >= pieceTimeout:
-		e.refuse(http.StatusRequestTimeout, "The request takes too long to come.")
-	case errors.Is(err, errSlow), errors.Is(context.Cause(r.Context()), errSlow):
-		e.refuse(http.StatusGatewayTimeout, fmt.Sprintf("The Service %s takes too long to answer.", service))
-	case errors.As(err, new(clientError)), r.Context().Err() != nil:
-		e.status = statusGone
-		panic(http.ErrAbortHandler) // or net/http would say that all is well
-	default:
-		e.refuse(http.StatusBadGateway, fmt.Sprintf("The Service %s broke the connection off, or its answer makes no sense.", service))
-	}
-}
-
-// refuse answers with a short page.
-func (e *exchange) refuse(status int, text string) {
-	http.Error(e, fmt.Sprintf("%d %s\n\n%s\nRequest %s", status, http.StatusText(status), text, e.id), status)
-}
-
-func tooLarge(most int64) string {
-	return fmt.Sprintf("The request has more than %d bytes. The annotation %sproxy-body-size changes that.", most, nginx)
-}
-
-// namesMax bounds how many hosts the page for an unknown one names.
-const namesMax = 20
-
-func unknown(t *Table, r *http.Request) string {
-	if t.Knows(r.Host) {
-		return fmt.Sprintf("%s has nothing at %s.", plain(r.Host), r.URL.Path)
-	}
-	names := t.Hosts()
-	more := max(0, len(names)-namesMax)
-	text := fmt.Sprintf("Nothing here is called %s.", plain(r.Host))
-	switch names = names[:len(names)-more]; {
-	case len(names) == 0:
-		return text + " There is no Ingress with a host yet."
-	case more > 0:
-		names = append(slices.Clip(names), fmt.Sprintf("and %d more", more))
-	}
-	return text + " These names are known:\n\n" + strings.Join(names, "\n") + "\n"
 }

@@ -12,12 +12,6 @@ import (
 	"time"
 )
 
-// A backend is a port of a Service.
-type backend struct {
-	namespace, service string
-	port               int32
-}
-
 // podConn is a connection of the shortcut.
 type podConn struct {
 	conn net.Conn
@@ -25,6 +19,7 @@ type podConn struct {
 	in   *bufio.Reader
 	out  *bufio.Writer
 
+	spelled      speller
 	opened, used time.Time
 	headerBytes  int           // read of this answer
 	eachPiece    time.Duration // for a piece of its body to come; 0: the header is being read
@@ -38,6 +33,7 @@ func newPodConn(conn net.Conn, to backend) *podConn {
 
 func (c *podConn) expectHeader(within time.Duration) {
 	c.headerBytes, c.eachPiece = 0, 0
+	c.spelled.expect()
 	_ = c.conn.SetDeadline(time.Now().Add(within))
 }
 
@@ -57,6 +53,7 @@ func (c *podConn) Read(b []byte) (int, error) {
 	}
 	n, err := c.conn.Read(b)
 	c.headerBytes += n
+	c.spelled.see(b[:n])
 	return n, err
 }
 

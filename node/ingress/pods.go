@@ -25,20 +25,36 @@ const (
 	triesMax     = 3
 )
 
+// A backend is a port of a Service, or of the host outside the cluster that the Service stands for.
+type backend struct {
+	namespace, service string
+	external           string
+	port               int32
+}
+
+// address names a backend as a host of the web. Only an external one ends in a dot, so none is taken for a Service.
+func (b backend) address() string {
+	host := b.service + "." + b.namespace
+	if b.external != "" {
+		host = b.external + "."
+	}
+	return host + ":" + strconv.Itoa(int(b.port))
+}
+
 // pods carries requests to Services. It implements http.RoundTripper.
 type pods struct {
-	dial           func(ctx context.Context, namespace, service string, port int32) (net.Conn, error)
+	dial           func(ctx context.Context, to backend) (net.Conn, error)
 	calls, streams http.Transport // HTTP/1.1, and HTTP/2 for gRPC
 	renewed        atomic.Int64   // when idle connections were dropped last, in Unix seconds
 }
 
-func newPods(dial func(ctx context.Context, namespace, service string, port int32) (net.Conn, error)) *pods {
+func newPods(dial func(ctx context.Context, to backend) (net.Conn, error)) *pods {
 	p := &pods{dial: dial}
+	p.calls.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return p.open(ctx, "") }
+	p.calls.DialTLSContext = func(ctx context.Context, _, at string) (net.Conn, error) { return p.open(ctx, plain(at)) }
+	p.streams.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return p.connect(ctx, exchangeOf(ctx)) }
+	p.streams.TLSClientConfig, p.streams.TLSHandshakeTimeout = podTLS(""), podHandshake
 	for _, t := range []*http.Transport{&p.calls, &p.streams} {
-		t.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return p.connect(ctx, exchangeOf(ctx)) }
-		// Certificates of pods are for names that nobody here knows; ingress-nginx does not look at them either.
-		t.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
-		t.TLSHandshakeTimeout = podHandshake
 		t.IdleConnTimeout, t.MaxIdleConns, t.MaxIdleConnsPerHost = podIdle, podIdleMax, podIdleEach
 		t.MaxResponseHeaderBytes, t.DisableCompression = podHeaderMax, true
 		t.Protocols = &http.Protocols{}
@@ -50,11 +66,48 @@ func newPods(dial func(ctx context.Context, namespace, service string, port int3
 	return p
 }
 
+// podTLS does not look at certificates: those of pods are for names that nobody here knows. Nor does ingress-nginx.
+func podTLS(name string) *tls.Config { return &tls.Config{ServerName: name, InsecureSkipVerify: true} }
+
+// A link is a connection of HTTP/1 to a pod, as net/http gets it.
+type link struct {
+	net.Conn
+	spelled speller
+}
+
+func (l *link) Read(b []byte) (int, error) {
+	n, err := l.Conn.Read(b)
+	l.spelled.see(b[:n])
+	return n, err
+}
+
+func (l *link) CloseWrite() error { return closeWrite(l.Conn) }
+func (l *link) NetConn() net.Conn { return l.Conn }
+
+// open makes a link, with TLS if there is a name for the server.
+func (p *pods) open(ctx context.Context, serverName string) (net.Conn, error) {
+	c, err := p.connect(ctx, exchangeOf(ctx))
+	if err != nil {
+		return nil, err
+	}
+	if serverName == "" {
+		return &link{Conn: c}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, podHandshake)
+	defer cancel()
+	secured := tls.Client(c, podTLS(serverName))
+	if err := secured.HandshakeContext(ctx); err != nil {
+		_ = c.Close()
+		return nil, err
+	}
+	return &link{Conn: secured}, nil
+}
+
 // connect opens a connection to a pod of the Service that a request is for.
 func (p *pods) connect(ctx context.Context, e *exchange) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.route.Ingress.Options.Connect)
 	defer cancel()
-	c, err := p.dial(ctx, e.route.Ingress.Namespace, e.route.Rule.Service, e.port)
+	c, err := p.dial(ctx, e.to)
 	if err != nil {
 		return nil, unreachable{err}
 	}
@@ -66,11 +119,6 @@ type unreachable struct{ error }
 
 func (u unreachable) Unwrap() error { return u.error }
 
-// address names a port of a Service, as a host of the web. Neither name has a dot.
-func address(namespace, service string, port int32) string {
-	return service + "." + namespace + ":" + strconv.Itoa(int(port))
-}
-
 // RoundTrip tries again where that cannot do anything twice: what asks for the same result, and has heard nothing.
 func (p *pods) RoundTrip(r *http.Request) (*http.Response, error) {
 	p.renew(time.Now().Unix())
@@ -81,7 +129,12 @@ func (p *pods) RoundTrip(r *http.Request) (*http.Response, error) {
 	for try := 1; ; try++ {
 		var heard atomic.Bool
 		ctx := httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{
-			GotConn:              func(httptrace.GotConnInfo) { e.pod.asking(e.route.Ingress.Options.Read) },
+			GotConn: func(got httptrace.GotConnInfo) {
+				if e.link, _ = got.Conn.(*link); e.link != nil {
+					e.link.spelled.expect()
+				}
+				e.pod.asking(e.route.Ingress.Options.Read)
+			},
 			GotFirstResponseByte: func() { heard.Store(true) },
 		})
 		answer, err := by.RoundTrip(r.WithContext(ctx))

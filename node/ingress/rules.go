@@ -5,10 +5,12 @@ import (
 	"errors"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
 
+	"holon/node/acme"
 	"holon/node/network"
 )
 
@@ -35,54 +37,100 @@ func (k ruleKey) String() string {
 	return host + cmp.Or(k.path, "/")
 }
 
+// Place says in words which requests a rule is for.
+func Place(r *network.HTTPRule) string { return keyOf(r).String() }
+
+// eachPath visits the paths of an Ingress. A rule without any sends all its requests to the default backend.
+func eachPath(o *networkingv1.Ingress, visit func(host string, path *networkingv1.HTTPIngressPath)) {
+	for _, rule := range o.Spec.Rules {
+		for i := 0; rule.HTTP != nil && i < len(rule.HTTP.Paths); i++ {
+			visit(strings.ToLower(rule.Host), &rule.HTTP.Paths[i])
+		}
+	}
+}
+
+// survey notes what an Ingress means for the rules of other Ingresses.
+func (c *compiler) survey(o *networkingv1.Ingress, w *wishes) {
+	for _, cert := range certificatesOf(o) {
+		for _, host := range cert.Hosts {
+			c.secured[host] = true
+		}
+	}
+	eachPath(o, func(host string, path *networkingv1.HTTPIngressPath) {
+		if c.AsNginx && !w.canary && w.makesRegexp(path) {
+			c.regexpHosts[host] = true
+		}
+		if typeOf(path) == networkingv1.PathTypeExact {
+			c.exact[host+path.Path] = true
+		}
+	})
+}
+
+func (w *wishes) makesRegexp(path *networkingv1.HTTPIngressPath) bool {
+	return w.regexps || w.Rewrite != "" && w.Rewrite != cmp.Or(path.Path, "/")
+}
+
 // rules lists what an Ingress leads where, but for what another one has already.
 func (c *compiler) rules(o *networkingv1.Ingress, w *wishes) (all []network.HTTPRule) {
-	self := o.Namespace + "/" + o.Name
 	add := func(r network.HTTPRule, to *networkingv1.IngressBackend) {
-		r.HTTPS = w.forceHTTPS || w.https && c.hasCertificate(r.Host)
-		if to.Service != nil {
-			r.Service, r.Port, r.PortName = to.Service.Name, to.Service.Port.Number, to.Service.Port.Name
+		// An ACME client of the user's own has to be reached before there is a certificate.
+		r.HTTPS = (w.forceHTTPS || w.https && c.hasCertificate(r.Host)) && !strings.HasPrefix(r.Path+"/", acme.Path)
+		if c.take(o, keyOf(&r)) {
+			c.lead(o, w, &r, to)
+			all = append(all, r)
 		}
-		switch key := keyOf(&r); c.taken[key] {
-		case "":
-			c.taken[key] = self
-		case self:
-			c.report(o, Invalid, "%s is there twice: the first counts", key)
-			return
-		default:
-			c.report(o, Taken, "%s belongs to the Ingress %s, which is older", key, c.taken[key])
-			return
-		}
-		if to.Service == nil {
-			c.report(o, Invalid, "%s leads to no Service: only those are served", keyOf(&r))
-		}
-		all = append(all, r)
 	}
-	for _, rule := range o.Spec.Rules {
-		if rule.HTTP == nil {
-			continue // all its requests are for the default backend
-		}
-		for i := range rule.HTTP.Paths {
-			path := &rule.HTTP.Paths[i]
-			r := network.HTTPRule{Host: strings.ToLower(rule.Host)}
-			r.Match, r.Path = compared(path, w.regexps)
-			to := &path.Backend
-			if _, err := pattern(r.Path); r.Match == network.PathRegexp && err != nil {
+	eachPath(o, func(host string, path *networkingv1.HTTPIngressPath) {
+		r, to := network.HTTPRule{Host: host}, &path.Backend
+		if r.Match, r.Path = c.compared(host, path, w); r.Match == network.PathRegexp {
+			if _, err := newPattern(r.Path); err != nil {
 				// Were it left out, a wider rule could open what this Ingress guards.
 				literal := r.Path[:strings.IndexAny(r.Path, special)]
-				c.report(o, Invalid, "%s%s has %q, which nothing here reads: what begins with %s is not served",
-					r.Host, r.Path, unread(err), literal)
+				c.report(o, Invalid, "%s%s has %q, which nothing here reads: what begins with %s is not served", host, r.Path, unread(err), literal)
 				r.Path, to = regexp.QuoteMeta(literal), nowhere
 			}
-			add(r, to)
 		}
-	}
-	if to := o.Spec.DefaultBackend; to != nil {
-		for _, host := range hostsOf(o) {
+		add(r, to)
+	})
+	for _, host := range hostsOf(o) {
+		if to := o.Spec.DefaultBackend; to != nil {
 			add(network.HTTPRule{Host: host, Match: network.PathDefault}, to)
+		}
+		// ingress-nginx redirects the root of the host even if the Ingress has other paths only.
+		root := network.HTTPRule{Host: host, Match: network.PathExact, Path: "/"}
+		if c.AsNginx && w.AppRoot != "" && !slices.ContainsFunc(all, func(r network.HTTPRule) bool { return r.Host == host && r.Path == "/" }) {
+			add(root, nowhere)
 		}
 	}
 	return all
+}
+
+// take gives a rule to an Ingress, unless one has it.
+func (c *compiler) take(o *networkingv1.Ingress, key ruleKey) bool {
+	switch self := o.Namespace + "/" + o.Name; c.taken[key] {
+	case "":
+		c.taken[key] = self
+		return true
+	case self:
+		c.report(o, Invalid, "%s is there twice: the first counts", key)
+	default:
+		c.report(o, Taken, "%s belongs to the Ingress %s, which is older", key, c.taken[key])
+	}
+	return false
+}
+
+// lead fills in where a rule leads.
+func (c *compiler) lead(o *networkingv1.Ingress, w *wishes, r *network.HTTPRule, to *networkingv1.IngressBackend) {
+	if to.Service == nil {
+		c.report(o, Invalid, "%s leads to no Service: only those are served", keyOf(r))
+		return
+	}
+	r.Service, r.Port, r.PortName = to.Service.Name, to.Service.Port.Number, to.Service.Port.Name
+	if redirects := w.Redirect != "" || absolute(w.Rewrite); c.Services != nil && to != nowhere && !redirects {
+		if r.Trouble = c.Services.resolve(o.Namespace, r); r.Trouble != "" {
+			c.report(o, NoBackend, "%s", r.Trouble)
+		}
+	}
 }
 
 var nowhere = &networkingv1.IngressBackend{Service: &networkingv1.IngressServiceBackend{}}
@@ -90,31 +138,39 @@ var nowhere = &networkingv1.IngressBackend{Service: &networkingv1.IngressService
 // special are the characters that make a path a regular expression where there may be some. A dot alone does not.
 const special = `()[]{}*+?|^$\`
 
-// compared says how a path is compared with those of requests.
-func compared(path *networkingv1.HTTPIngressPath, regexps bool) (network.PathMatch, string) {
-	text, exact := cmp.Or(path.Path, "/"), path.PathType != nil && *path.PathType == networkingv1.PathTypeExact
-	switch {
-	case regexps && strings.ContainsAny(text, special):
-		if exact {
-			text += "$"
-		}
-		return network.PathRegexp, text
-	case exact:
-		return network.PathExact, text
+func typeOf(path *networkingv1.HTTPIngressPath) networkingv1.PathType {
+	if path.PathType == nil {
+		return networkingv1.PathTypeImplementationSpecific
 	}
-	return network.PathPrefix, text
+	return *path.PathType
 }
 
-// pattern is what a regular expression of a path means: as ingress-nginx, from the beginning and in any case.
-func pattern(path string) (*regexp.Regexp, error) {
-	return regexp.Compile("(?i)^" + strings.TrimPrefix(path, "^"))
+// compared says how a path is compared with those of requests.
+func (c *compiler) compared(host string, path *networkingv1.HTTPIngressPath, w *wishes) (network.PathMatch, string) {
+	text, kind := cmp.Or(path.Path, "/"), typeOf(path)
+	open := !strings.HasSuffix(text, "/")
+	switch ownRegexp := !c.AsNginx && (w.regexps || w.Rewrite != "") && strings.ContainsAny(text, special); {
+	case c.regexpHosts[host] && kind == networkingv1.PathTypePrefix && open && c.exact[host+text] && !w.makesRegexp(path):
+		return network.PathRegexp, text + "/" // leaves the bare path to the exact rule
+	case c.regexpHosts[host]: // whatever its type, and whichever Ingress has asked for it
+		return network.PathRegexp, text
+	case ownRegexp && kind == networkingv1.PathTypeExact:
+		return network.PathRegexp, text + "$"
+	case ownRegexp:
+		return network.PathRegexp, text
+	case kind == networkingv1.PathTypeExact:
+		return network.PathExact, text
+	case c.AsNginx && kind == networkingv1.PathTypeImplementationSpecific && open:
+		return network.PathBeginning, text
+	}
+	return network.PathPrefix, text
 }
 
 // unread is the part of a regular expression that an error is about.
 func unread(err error) string {
 	var wrong *syntax.Error
 	if errors.As(err, &wrong) {
-		return wrong.Expr
+		return strings.TrimPrefix(wrong.Expr, "(?i)^")
 	}
 	return err.Error()
 }

@@ -1,6 +1,7 @@
 package ingress
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -10,16 +11,19 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/netip"
+	"strconv"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"holon/node/network"
 )
 
-// Bounds of what clients may hold.
+// Bounds of one connection. See capacity for all together.
 const (
-	connsMax      = 8192             // open at once, WebSockets with them
+	streamsMax    = 128              // requests at once on a connection of HTTP/2, as in nginx
+	frameMax      = 16 << 10         // bytes of a frame of HTTP/2, for which net/http makes room before it has come
 	headerMax     = 64 << 10         // bytes
 	headerTimeout = 10 * time.Second // for the whole header to come
 	pieceTimeout  = time.Minute      // between two pieces of a body that a client sends or takes
@@ -37,7 +41,7 @@ type Config struct {
 	Port func(namespace, service, name string) int32
 	// Certificate is asked for hosts that no Ingress brings one for. Nil, or none without an error: a self-signed one serves.
 	Certificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)
-	// Proxies are before the nodes, and are believed when they say who asks, and how.
+	// Proxies are before the nodes, and are believed when they say who asks, and how. Settle replaces them.
 	Proxies []netip.Prefix
 	// HTTPSPort is where clients find HTTPS, such as ":8443"; empty: where everybody looks.
 	HTTPSPort string
@@ -50,14 +54,16 @@ type Config struct {
 type Server struct {
 	cfg        Config
 	known      atomic.Pointer[knowledge]
+	place      atomic.Pointer[network.Place]
 	forward    *httputil.ReverseProxy
 	pods       *pods
 	idle       idleConns
 	limits     limits
+	bounds     bounds
 	selfSigned func() (*tls.Certificate, error)
 
 	http    http.Server
-	conns   atomic.Int64
+	tls     *tls.Config
 	tunnels sync.WaitGroup // connections that speak something else than HTTP by now
 	stop    context.CancelFunc
 }
@@ -71,7 +77,10 @@ type knowledge struct {
 
 // New makes a server that knows no Ingress yet.
 func New(cfg Config) *Server {
-	s := &Server{cfg: cfg, pods: newPods(cfg.Dial), selfSigned: sync.OnceValues(selfSign)}
+	s := &Server{cfg: cfg, bounds: bounds{max: nodeCapacity, log: cfg.Log}, selfSigned: sync.OnceValues(selfSign)}
+	s.pods = newPods(s.dial)
+	s.tls = &tls.Config{GetCertificate: s.certificate, MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}}
+	s.Settle(network.Place{Web: network.Web{Proxies: cfg.Proxies}})
 	s.known.Store(&knowledge{certificates: &certificates{}})
 	quiet := slog.NewLogLogger(cfg.Log.Handler(), slog.LevelDebug) // it is about clients that went away, mostly
 	s.forward = &httputil.ReverseProxy{
@@ -82,15 +91,17 @@ func New(cfg Config) *Server {
 	s.stop = stop
 	var speaks http.Protocols
 	speaks.SetHTTP1(true)
-	speaks.SetHTTP2(true)
-	speaks.SetUnencryptedHTTP2(true) // gRPC without TLS
+	speaks.SetUnencryptedHTTP2(true) // and with TLS: see clientConn
 	s.http = http.Server{
-		Handler: s, BaseContext: func(net.Listener) context.Context { return ctx }, ConnState: s.count, ErrorLog: quiet,
-		TLSConfig: &tls.Config{GetCertificate: s.certificate, MinVersion: tls.VersionTLS12}, Protocols: &speaks,
+		Handler: s, BaseContext: func(net.Listener) context.Context { return ctx }, ConnContext: begin, ConnState: changed, ErrorLog: quiet,
+		Protocols: &speaks, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: streamsMax, MaxReadFrameSize: frameMax},
 		ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: headerMax,
 	}
 	return s
 }
+
+// Settle tells the server where its node is.
+func (s *Server) Settle(place network.Place) { s.place.Store(&place) }
 
 // Apply makes all requests from now on go by these Ingresses. Problems are about certificates.
 func (s *Server) Apply(all []network.Ingress) []Problem {
@@ -99,9 +110,7 @@ func (s *Server) Apply(all []network.Ingress) []Problem {
 	for i := range all {
 		for _, c := range all[i].Certificates {
 			for _, host := range c.Hosts {
-				if all[i].Thumbprint != "" {
-					accounts[host] = all[i].Thumbprint
-				}
+				accounts[host] = cmp.Or(accounts[host], all[i].Thumbprint) // the oldest Ingress has the host
 			}
 		}
 	}
@@ -110,10 +119,10 @@ func (s *Server) Apply(all []network.Ingress) []Problem {
 }
 
 // Serve answers HTTP until Shutdown. It may be called for several listeners.
-func (s *Server) Serve(l net.Listener) error { return ended(s.http.Serve(l)) }
+func (s *Server) Serve(l net.Listener) error { return ended(s.http.Serve(clients{l, s, nil})) }
 
 // ServeTLS answers HTTPS until Shutdown.
-func (s *Server) ServeTLS(l net.Listener) error { return ended(s.http.ServeTLS(l, "", "")) }
+func (s *Server) ServeTLS(l net.Listener) error { return ended(s.http.Serve(clients{l, s, s.tls})) }
 
 func ended(err error) error {
 	if errors.Is(err, http.ErrServerClosed) {
@@ -139,15 +148,20 @@ func (s *Server) Shutdown(ctx context.Context) {
 	s.idle.close()
 }
 
-// count refuses connections that are too many. A hijacked one is counted until its request ends.
-func (s *Server) count(c net.Conn, state http.ConnState) {
-	switch state {
-	case http.StateNew:
-		if open := s.conns.Add(1); open > connsMax {
-			s.cfg.Log.Warn("too many connections from clients: one is refused", "open", open)
-			_ = c.Close()
-		}
-	case http.StateClosed:
-		s.conns.Add(-1)
+// errInternal is why a name outside the cluster is not followed.
+var errInternal = errors.New("the name leads to a node's own address or into the cluster")
+
+func (s *Server) dial(ctx context.Context, to backend) (net.Conn, error) {
+	if to.external == "" {
+		return s.cfg.Dial(ctx, to.namespace, to.service, to.port)
 	}
+	// The address is checked once the name is resolved. A node reaches its pods whatever the NetworkPolicies say.
+	outside := net.Dialer{Control: func(_, address string, _ syscall.RawConn) error {
+		a, place := addressOf(address), s.place.Load()
+		if hostOnly(a) || holds([]netip.Prefix{place.Pods, place.Range, place.Local}, a) {
+			return errInternal
+		}
+		return nil
+	}}
+	return outside.DialContext(ctx, "tcp", net.JoinHostPort(to.external, strconv.Itoa(int(to.port))))
 }

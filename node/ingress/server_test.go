@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -14,7 +13,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -24,19 +22,22 @@ import (
 
 	"github.com/gorilla/websocket"
 	networkingv1 "k8s.io/api/networking/v1"
+
+	"holon/node/network"
 )
 
 // world is a server on loopback, and pods behind Services of the namespace shop.
 type world struct {
 	*Server
-	t      testing.TB
-	plain  string // address
-	secure string
-	pods   sync.Map // "service:port" -> address
-	dials  atomic.Int64
-	log    lines
-	client *http.Client
-	runs   sync.WaitGroup
+	t       testing.TB
+	plain   string // address
+	secure  string
+	pods    sync.Map // "service:port" -> address
+	dials   atomic.Int64
+	log     lines
+	cluster Cluster
+	client  *http.Client
+	runs    sync.WaitGroup
 }
 
 type lines struct {
@@ -57,13 +58,17 @@ func (l *lines) String() string {
 }
 
 func newWorld(t testing.TB, objects ...*networkingv1.Ingress) *world {
-	w := &world{t: t}
+	return worldIn(t, Cluster{}, objects...)
+}
+
+func worldIn(t testing.TB, in Cluster, objects ...*networkingv1.Ingress) *world {
+	w := &world{t: t, cluster: in}
 	w.Server = New(Config{
 		Dial: func(ctx context.Context, namespace, service string, port int32) (net.Conn, error) {
 			w.dials.Add(1)
 			at, ok := w.pods.Load(fmt.Sprintf("%s/%s:%d", namespace, service, port))
 			if !ok {
-				return nil, fmt.Errorf("nobody is behind %s", service)
+				return nil, network.ErrNoPod
 			}
 			return (&net.Dialer{}).DialContext(ctx, "tcp", at.(string))
 		},
@@ -107,7 +112,7 @@ func newWorld(t testing.TB, objects ...*networkingv1.Ingress) *world {
 }
 
 func (w *world) know(objects ...*networkingv1.Ingress) {
-	all, _ := compiled(w.t, objects...)
+	all, _ := compiledIn(w.t, w.cluster, objects...)
 	if problems := w.Apply(all); len(problems) > 0 {
 		w.t.Error(problems)
 	}
@@ -230,9 +235,9 @@ func TestAnswers(t *testing.T) {
 		text, to  string
 	}{
 		{"GET http://shop.example/app", "", 200, "GET shop.example /app", ""},
-		{"GET http://shop.example/other", "", 404, "shop.example has nothing at /other.", ""},
-		{"GET http://unknown.example/", "", 404, "Nothing here is called unknown.example. These names are known:\n\naway.example\nclosed", ""},
-		{"GET http://shop.example/none", "", 503, "No pod of the Service none can be reached.", ""},
+		{"GET http://shop.example/other", "", 404, "No Ingress has a rule for this host and path.", ""},
+		{"GET http://unknown.example/", "", 404, "\n\nNo Ingress has a rule for this host and path.\nRequest ", ""},
+		{"GET http://shop.example/none", "", 503, "The Service none has no pod that is ready.", ""},
 		{"GET http://shop.example/name", "", 503, "There is no Service web with a port called grpc.", ""},
 		{"GET http://shop.example/broken", "", 502, "The Service broken broke the connection off", ""},
 		{"GET http://closed.example/", "", 503, "This address is closed", ""},
@@ -345,9 +350,7 @@ func TestWebSocket(t *testing.T) {
 	if _, _, err := c.ReadMessage(); err == nil {
 		t.Error("still connected")
 	}
-	if open := w.conns.Load(); open != 0 {
-		t.Errorf("%d connections are counted", open)
-	}
+	w.awaitHeld(0, 0)
 }
 
 func TestStreams(t *testing.T) {
@@ -434,21 +437,6 @@ func TestProtocols(t *testing.T) {
 				t.Errorf("%s://%s: %s %s %v, want %s", scheme, host, answer.Proto, text, answer.Trailer, want)
 			}
 		}
-	}
-}
-
-func TestConnectionsAreBounded(t *testing.T) {
-	w := newWorld(t)
-	w.conns.Store(connsMax)
-	c, err := net.Dial("tcp", w.plain)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(headerTimeout / 2))
-	text, err := io.ReadAll(c)
-	if errors.Is(err, os.ErrDeadlineExceeded) || len(text) > 0 || !strings.Contains(w.log.String(), "too many connections") {
-		t.Errorf("%q, and the log says %s", text, w.log.String())
 	}
 }
 
@@ -616,6 +604,8 @@ func TestProxiesBefore(t *testing.T) {
 		{"10.0.0.1:1", "", "", "10.0.0.1", false},
 		{"10.0.0.1:1", "192.0.2.9", "https", "192.0.2.9", true},
 		{"10.0.0.1:1", "1.1.1.1, 192.0.2.9, 10.0.0.2", "http", "192.0.2.9", false},
+		{"10.0.0.1:1", "192.0.2.9:4711", "https, http", "192.0.2.9", true},
+		{"[fe80::1%eth0]:1", "", "", "fe80::1", false},
 		{"[::ffff:10.0.0.1]:1", "nonsense, 10.0.0.2", "HTTPS", "10.0.0.2", true},
 	} {
 		r := httptest.NewRequest("GET", "http://shop.example/", nil)
@@ -626,8 +616,8 @@ func TestProxiesBefore(t *testing.T) {
 		if c.scheme != "" {
 			r.Header.Set("X-Forwarded-Proto", c.scheme)
 		}
-		if from, secure := s.asker(r); from.String() != c.from || secure != c.secure {
-			t.Errorf("%+v: %s %v", c, from, secure)
+		if a := s.askerOf(r, false); a.from.String() != c.from || a.secure != c.secure {
+			t.Errorf("%+v: %+v", c, a)
 		}
 	}
 }

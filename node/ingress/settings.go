@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
-	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"holon/node/network"
 )
@@ -26,24 +26,17 @@ var settings = map[string]setting{
 	"enable-access-log":  truth(func(w *wishes) *bool { return &w.accessLog }),
 	"canary":             truth(func(w *wishes) *bool { return &w.canary }),
 
-	"rewrite-target": func(w *wishes, value string) error {
-		if rest := group.ReplaceAllString(value, ""); strings.ContainsAny(rest, "$?") {
-			return errors.New("only a path with $1 to $9 can be had")
-		}
-		w.Rewrite = value
-		return nil
-	},
+	"rewrite-target": template(func(w *wishes) *string { return &w.Rewrite }),
 	"upstream-vhost": func(w *wishes, value string) error {
-		if strings.ContainsAny(value, "$ ") {
-			return errors.New("only the name of a host can be had")
+		if !visible(value) || strings.Contains(value, "/") {
+			return fmt.Errorf("%q is not the name of a host", value)
 		}
-		w.Host = value
-		return nil
+		return template(func(w *wishes) *string { return &w.Host })(w, value)
 	},
 	"backend-protocol": func(w *wishes, value string) error {
 		value = strings.ToUpper(value)
-		if !slices.Contains([]string{"HTTP", "HTTPS", "GRPC", "GRPCS"}, value) {
-			return fmt.Errorf("%q is none of HTTP, HTTPS, GRPC and GRPCS", value)
+		if !slices.Contains([]string{"HTTP", "HTTPS", "AUTO_HTTP", "GRPC", "GRPCS"}, value) {
+			return fmt.Errorf("%q is none of HTTP, HTTPS, AUTO_HTTP, GRPC and GRPCS, so pods are asked by HTTP", value)
 		}
 		w.Protocol = value
 		return nil
@@ -57,18 +50,18 @@ var settings = map[string]setting{
 	"app-root":                target(func(w *wishes) *string { return &w.AppRoot }),
 	"permanent-redirect":      target(func(w *wishes) *string { return &w.permanent }),
 	"permanent-redirect-code": number(func(w *wishes) *int { return &w.permanentCode }, 300, 308),
-	"temporal-redirect": func(w *wishes, value string) error {
-		w.RedirectCode = 302
-		return target(func(w *wishes) *string { return &w.Redirect })(w, value)
-	},
+	"temporal-redirect":       target(func(w *wishes) *string { return &w.Redirect }),
+	"temporal-redirect-code":  number(func(w *wishes) *int { return &w.temporalCode }, 300, 307),
 
-	"whitelist-source-range": prefixes(func(w *wishes) *[]netip.Prefix { return &w.Allow }),
+	"whitelist-source-range": prefixes(func(w *wishes) *[]netip.Prefix { return &w.whitelist }),
 	"allowlist-source-range": prefixes(func(w *wishes) *[]netip.Prefix { return &w.Allow }),
 	"denylist-source-range":  prefixes(func(w *wishes) *[]netip.Prefix { return &w.Deny }),
 
-	"limit-rps":              func(w *wishes, value string) error { return w.limit(value, 60) },
-	"limit-rpm":              func(w *wishes, value string) error { return w.limit(value, 1) },
+	"limit-rps":              number(func(w *wishes) *int { return &w.perSecond }, 0, 1e6),
+	"limit-rpm":              number(func(w *wishes) *int { return &w.perMinute }, 0, 1e6),
 	"limit-burst-multiplier": number(func(w *wishes) *int { return &w.burstFactor }, 1, 1000),
+	"limit-whitelist":        prefixes(func(w *wishes) *[]netip.Prefix { return &w.Unlimited }),
+	"limit-allowlist":        prefixes(func(w *wishes) *[]netip.Prefix { return &w.Unlimited }),
 
 	"enable-cors":            truth(func(w *wishes) *bool { return &w.cors }),
 	"cors-allow-origin":      corsOrigins,
@@ -76,7 +69,7 @@ var settings = map[string]setting{
 	"cors-allow-headers":     words(func(w *wishes) *string { return &w.origins.Headers }),
 	"cors-expose-headers":    words(func(w *wishes) *string { return &w.origins.Expose }),
 	"cors-allow-credentials": truth(func(w *wishes) *bool { return &w.origins.Credentials }),
-	"cors-max-age":           number(func(w *wishes) *int { return &w.origins.MaxAge }, 0, math.MaxInt32),
+	"cors-max-age":           number(func(w *wishes) *int { return &w.origins.MaxAge }, -1, math.MaxInt32),
 }
 
 var defaultCORS = network.CORS{
@@ -86,8 +79,6 @@ var defaultCORS = network.CORS{
 	Credentials: true,
 	MaxAge:      1728000,
 }
-
-var group = regexp.MustCompile(`\$[1-9]`)
 
 func truth(of func(*wishes) *bool) setting {
 	return func(w *wishes, value string) error {
@@ -111,17 +102,20 @@ func number(of func(*wishes) *int, least, most int) setting {
 	}
 }
 
+// forever is as long as any timeout. People write a row of nines for it, which would overflow.
+const forever = 10 * 365 * 24 * time.Hour
+
 // duration takes seconds, and what other controllers have for them: 60s.
 func duration(of func(*wishes) *time.Duration) setting {
 	return func(w *wishes, value string) error {
-		if _, err := strconv.Atoi(value); err == nil {
-			value += "s"
-		}
 		d, err := time.ParseDuration(value)
+		if seconds, whole := strconv.ParseInt(value, 10, 64); whole == nil && seconds > 0 {
+			d, err = time.Duration(min(seconds, int64(forever/time.Second)))*time.Second, nil
+		}
 		if err != nil || d <= 0 {
 			return fmt.Errorf("%q is no number of seconds", value)
 		}
-		*of(w) = d
+		*of(w) = min(d, forever)
 		return nil
 	}
 }
@@ -137,52 +131,48 @@ func size(value string, otherwise int64) (int64, error) {
 	return n * unit, nil
 }
 
+// template takes text with variables.
+func template(of func(*wishes) *string) setting {
+	return func(w *wishes, value string) error {
+		if strings.ContainsFunc(value, unicode.IsControl) {
+			return fmt.Errorf("%q has control characters", value)
+		}
+		err := checkVariables(value)
+		if err == nil {
+			*of(w) = value
+		}
+		return err
+	}
+}
+
 // target takes where to send somebody: a path, or an address of the web.
 func target(of func(*wishes) *string) setting {
 	return func(w *wishes, value string) error {
-		to, err := url.Parse(value)
-		if err != nil || strings.Contains(value, "$") || to.Scheme != "http" && to.Scheme != "https" && !strings.HasPrefix(value, "/") {
+		if !absolute(value) && !strings.HasPrefix(value, "/") {
 			return fmt.Errorf("%q is neither a path nor an address with http or https", value)
 		}
-		*of(w) = value
-		return nil
+		return template(of)(w, value)
 	}
 }
 
 func prefixes(of func(*wishes) *[]netip.Prefix) setting {
 	return func(w *wishes, value string) error {
 		for text := range strings.SplitSeq(value, ",") {
-			text = strings.TrimSpace(text)
-			p, err := netip.ParsePrefix(text)
-			if a, noPrefix := netip.ParseAddr(text); noPrefix == nil {
-				p, err = netip.PrefixFrom(a, a.BitLen()), nil
-			}
+			p, err := network.ParseRange(strings.TrimSpace(text))
 			if err != nil {
-				return fmt.Errorf("%q is no range of addresses", text)
+				return err
 			}
-			*of(w) = append(*of(w), p.Masked())
+			*of(w) = append(*of(w), p)
 		}
 		return nil
 	}
-}
-
-// limit takes the tighter of two limits.
-func (w *wishes) limit(value string, perMinute float64) error {
-	n, err := strconv.Atoi(value)
-	if err != nil || n < 0 {
-		return fmt.Errorf("%q is no number of requests", value)
-	}
-	if rate := float64(n) * perMinute; rate > 0 && (w.perMinute == 0 || rate < w.perMinute) {
-		w.perMinute = rate
-	}
-	return nil
 }
 
 var wordList = regexp.MustCompile(`^[A-Za-z0-9_\-*, ]*$`)
 
 func words(of func(*wishes) *string) setting {
 	return func(w *wishes, value string) error {
-		if !wordList.MatchString(value) {
+		if value = strings.Join(strings.Fields(value), " "); !wordList.MatchString(value) {
 			return fmt.Errorf("%q is no list of names", value)
 		}
 		*of(w) = value
@@ -190,16 +180,24 @@ func words(of func(*wishes) *string) setting {
 	}
 }
 
-var origin = regexp.MustCompile(`^(\*|[a-z][a-z0-9+.\-]*://(\*\.)?[A-Za-z0-9.\-]+(:\d+)?)$`)
+var origin = regexp.MustCompile(`^(\*|null|[a-z][a-z0-9+.\-]*://(\*\.)?[A-Za-z0-9.\-]+(:\d+)?)$`)
 
+// corsOrigins keeps the origins that it can read. A mistake must not bring back the default, which allows all.
 func corsOrigins(w *wishes, value string) error {
-	var all []string
-	for text := range strings.SplitSeq(value, ",") {
-		if text = strings.TrimSpace(text); !origin.MatchString(text) {
-			return fmt.Errorf("%q is no origin such as https://shop.example", text)
-		}
-		all = append(all, text)
+	if value == "" {
+		return errors.New("it is empty, which allows all origins")
 	}
-	w.origins.Origins = all
+	w.origins.Origins = nil
+	var wrong []string
+	for text := range strings.SplitSeq(value, ",") {
+		if text = strings.TrimSpace(text); origin.MatchString(text) {
+			w.origins.Origins = append(w.origins.Origins, text)
+		} else if text != "" {
+			wrong = append(wrong, strconv.Quote(text))
+		}
+	}
+	if wrong != nil {
+		return fmt.Errorf("%s is no origin such as https://shop.example, and is left out", strings.Join(wrong, ", "))
+	}
 	return nil
 }

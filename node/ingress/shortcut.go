@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
 )
 
@@ -21,8 +20,8 @@ import (
 func (e *exchange) fetches(r *http.Request) bool {
 	h, host := r.Header, e.podHost(r)
 	return (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.ContentLength == 0 &&
-		e.route.Ingress.Options.Protocol == "HTTP" && h["Upgrade"] == nil && h["Te"] == nil &&
-		host != "" && visible(host) && visible(r.URL.RawQuery) && r.URL.Opaque == "" // net/http has checked the rest
+		e.protocol() == "HTTP" && h["Upgrade"] == nil && h["Te"] == nil &&
+		host != "" && visible(host) // net/http has checked the rest
 }
 
 func visible(text string) bool {
@@ -31,8 +30,7 @@ func visible(text string) bool {
 
 // shortcut asks again, on a new connection, while a pod hangs up without a word.
 func (s *Server) shortcut(e *exchange, r *http.Request) {
-	to := backend{e.route.Ingress.Namespace, e.route.Rule.Service, e.port}
-	c := s.idle.take(to)
+	c := s.idle.take(e.to)
 	for dials := 0; ; c = nil {
 		if c == nil {
 			conn, err := s.pods.connect(r.Context(), e)
@@ -40,7 +38,7 @@ func (s *Server) shortcut(e *exchange, r *http.Request) {
 				e.fail(r, cmp.Or(r.Context().Err(), err)) // a client that has left is not the fault of the pods
 				return
 			}
-			c, dials = newPodConn(conn, to), dials+1
+			c, dials = newPodConn(conn, e.to), dials+1
 		}
 		err := s.fetch(e, r, c)
 		if err == nil {
@@ -74,6 +72,7 @@ func (s *Server) fetch(e *exchange, r *http.Request, c *podConn) error {
 	if err != nil {
 		return err
 	}
+	e.podSpelling = c.spelled.spelling()
 	c.expectBody(e.route.Ingress.Options.Read)
 	if err := e.relay(answer, c.in); err != nil {
 		e.why = err.Error()
@@ -89,22 +88,17 @@ func (e *exchange) writeRequest(w *bufio.Writer, r *http.Request) error {
 			_, _ = w.WriteString(part) // Flush has the error
 		}
 	}
-	target := *r.URL
-	e.rewrite(&target)
-	write(r.Method, " ", target.RequestURI(), " HTTP/1.1\r\nHost: ", e.podHost(r), "\r\n")
-	own, connection := e.forwarded(r), r.Header["Connection"]
+	write(r.Method, " ", e.podTarget(r), " HTTP/1.1\r\nHost: ", e.podHost(r), "\r\n")
+	h, connection := make(http.Header, len(r.Header)+8), r.Header["Connection"]
 	for name, values := range r.Header {
-		replaced := name == "Host" || name == "Content-Length" || slices.ContainsFunc(own[:], func(f field) bool { return f.name == name })
-		if replaced || forgeable(name) || hopByHop(name, connection) {
-			continue
-		}
-		for _, value := range values {
-			write(name, ": ", value, "\r\n")
+		if name != "Host" && name != "Content-Length" && !hopByHop(name, connection) {
+			h[name] = values
 		}
 	}
-	for _, f := range own {
-		if f.value != "" {
-			write(f.name, ": ", f.value, "\r\n")
+	e.podHeader(h, r)
+	for name, values := range h {
+		for _, value := range values {
+			write(name, ": ", value, "\r\n")
 		}
 	}
 	write("\r\n")
@@ -139,22 +133,16 @@ func (e *exchange) readHeader(pod *bufio.Reader, r *http.Request) (*http.Respons
 			return nil, errors.New("the pod answers with the status " + answer.Status)
 		}
 		h := e.Header()
-		own := maps.Clone(h)
 		maps.Copy(h, answer.Header)
 		e.WriteHeader(answer.StatusCode)
 		clear(h)
-		maps.Copy(h, own)
 	}
 }
 
 // relay sends the client a pod's answer.
 func (e *exchange) relay(answer *http.Response, pod *bufio.Reader) error {
-	e.dropCORS(answer.Header)
 	h, connection := e.Header(), answer.Header["Connection"]
 	for name, values := range answer.Header {
-		if own := h[name]; own != nil {
-			values = slices.Concat(own, values)
-		}
 		if !hopByHop(name, connection) {
 			h[name] = values
 		}

@@ -88,7 +88,7 @@ func TestPatience(t *testing.T) {
 				}
 			}, "xxx", 3 * (pieceTimeout - time.Second),
 		},
-		"a pod that cannot be reached": {nil, func(c net.Conn) { say(c, closing(ask)) }, "503 Service Unavailable", 5 * time.Second},
+		"a pod that cannot be reached": {nil, func(c net.Conn) { say(c, closing(ask)) }, "504 Gateway Timeout", 5 * time.Second},
 		"a pod that says nothing": {
 			func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, func(c net.Conn) { say(c, closing(ask)) },
 			"504 Gateway Timeout", 2 * time.Minute,

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -25,8 +24,8 @@ type Route struct {
 	Ingress *network.Ingress
 	Rule    *network.HTTPRule
 
-	pattern *regexp.Regexp // of a Regexp
-	rewrite string         // as package regexp writes groups; empty: paths stay as they are
+	pattern pattern // of a Regexp or Beginning
+	rewrite string  // empty: paths stay as they are
 }
 
 // paths are the rules of one host.
@@ -46,7 +45,9 @@ func NewTable(all []network.Ingress) *Table {
 		}
 	}
 	for _, p := range t.hosts {
-		slices.SortStableFunc(p.patterns, func(a, b *Route) int { return cmp.Compare(len(b.Rule.Path), len(a.Rule.Path)) })
+		slices.SortStableFunc(p.patterns, func(a, b *Route) int { // as ingress-nginx orders them
+			return cmp.Or(cmp.Compare(len(b.Rule.Path), len(a.Rule.Path)), cmp.Compare(b.Rule.Path, a.Rule.Path))
+		})
 	}
 	return t
 }
@@ -59,16 +60,19 @@ func (t *Table) add(r *Route) {
 	}
 	// ingress-nginx changes nothing either where a rule's path is the target.
 	if target := r.Ingress.Options.Rewrite; target != r.Rule.Path && r.Rule.Match != network.PathDefault {
-		r.rewrite = group.ReplaceAllStringFunc(target, func(g string) string { return "${" + g[1:] + "}" })
+		r.rewrite = target
 	}
 	switch r.Rule.Match {
 	case network.PathExact:
 		addFirst(p.exact, r.Rule.Path, r)
 	case network.PathPrefix:
 		addFirst(p.prefixes, strings.TrimRight(r.Rule.Path, "/"), r)
+	case network.PathBeginning:
+		r.pattern = beginning(r.Rule.Path)
+		p.patterns = append(p.patterns, r)
 	case network.PathRegexp:
 		var err error
-		if r.pattern, err = pattern(r.Rule.Path); err == nil { // Compile has seen to it
+		if r.pattern, err = newPattern(r.Rule.Path); err == nil { // Compile has seen to it
 			p.patterns = append(p.patterns, r)
 		}
 	case network.PathDefault:
@@ -131,7 +135,9 @@ func (p *paths) match(path string) *Route {
 		if best != nil && len(best.Rule.Path) >= len(r.Rule.Path) {
 			break
 		}
-		if r.pattern.MatchString(path) {
+		if groups, err := r.pattern(path); err != nil { // the next rule might open what this one guards
+			return &Route{Ingress: r.Ingress, Rule: &network.HTTPRule{Trouble: "the path takes too long to compare with a regular expression"}}
+		} else if groups != nil {
 			return r
 		}
 	}
@@ -147,22 +153,23 @@ func (p *paths) longest(path string) *Route {
 	}
 }
 
-// Rewrite is the path that pods hear in place of the client's; empty: they hear that one.
+// Rewrite is the path that pods hear in place of the client's, as far as it follows from that alone; empty: they hear that one.
 func (r *Route) Rewrite(path string) string {
 	if r.rewrite == "" {
 		return ""
 	}
-	var to []byte
-	if path = clean(path); r.pattern != nil {
-		to = r.pattern.ExpandString(nil, r.rewrite, path, r.pattern.FindStringSubmatchIndex(path))
-	} else {
-		to = none.ExpandString(nil, r.rewrite, "", []int{0, 0})
-	}
-	return "/" + strings.TrimPrefix(string(to), "/")
+	return "/" + strings.TrimPrefix(fill(r.rewrite, func(name string) string { return r.group(name, path) }), "/")
 }
 
-// none has no groups, so each of them is empty.
-var none = regexp.MustCompile("")
+// group is the value of a variable from $1 to $9.
+func (r *Route) group(name, path string) string {
+	if r.pattern != nil && isGroup(name) {
+		if groups, _ := r.pattern(clean(path)); int(name[0]-'0') < len(groups) {
+			return groups[name[0]-'0']
+		}
+	}
+	return ""
+}
 
 // plain is the host of a request without port, in lower case.
 func plain(host string) string {

@@ -55,7 +55,11 @@ func object(name string, age time.Duration, annotations map[string]string, rules
 
 // compiled goes the way that data goes in use: through JSON.
 func compiled(t interface{ Fatal(...any) }, objects ...*networkingv1.Ingress) ([]network.Ingress, []Problem) {
-	all, problems := Compile(nil, objects)
+	return compiledIn(t, Cluster{}, objects...)
+}
+
+func compiledIn(t interface{ Fatal(...any) }, in Cluster, objects ...*networkingv1.Ingress) ([]network.Ingress, []Problem) {
+	all, problems := in.Compile(objects)
 	text, err := json.Marshal(all)
 	if err != nil {
 		t.Fatal(err)

@@ -3,6 +3,7 @@ package network
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -30,6 +31,11 @@ type HTTPRule struct {
 	Port     int32  `json:",omitempty"` // 0: the one called PortName
 	PortName string `json:",omitempty"`
 	HTTPS    bool   `json:",omitempty"` // who asks without TLS is sent there
+
+	// An ExternalName Service stands for another Service (namespace and name), or for a host outside the cluster.
+	Alias    [2]string `json:",omitzero"`
+	External string    `json:",omitempty"`
+	Trouble  string    `json:",omitempty"` // why the Service cannot be served
 }
 
 // PathMatch is how a path is compared.
@@ -37,10 +43,11 @@ type PathMatch string
 
 // The ways to compare a path.
 const (
-	PathExact   PathMatch = "Exact"
-	PathPrefix  PathMatch = "Prefix"  // by elements: /a has /a/b below it, and not /ab
-	PathRegexp  PathMatch = "Regexp"  // from the path's beginning, in any case
-	PathDefault PathMatch = "Default" // where no other rule of the host has the path
+	PathExact     PathMatch = "Exact"
+	PathPrefix    PathMatch = "Prefix"    // by elements: /a has /a/b below it, and not /ab
+	PathBeginning PathMatch = "Beginning" // by characters: /a has /ab below it
+	PathRegexp    PathMatch = "Regexp"    // from the path's beginning, in any case
+	PathDefault   PathMatch = "Default"   // where no other rule of the host has the path
 )
 
 // Certificate is for some hosts. Whoever knows Secrets fills Chain and Key in.
@@ -55,9 +62,10 @@ type HTTPOptions struct {
 	// Refused is why no request gets through: the Ingress asks for protection that it would not have here.
 	Refused string `json:",omitempty"`
 
-	Protocol string        // "HTTP", "HTTPS", "GRPC" or "GRPCS": what the pods speak
+	// Host, Rewrite, AppRoot and Redirect may have variables of nginx, such as $host, and $1 to $9 from a rule's Regexp.
+	Protocol string        // "HTTP", "HTTPS", "AUTO_HTTP", "GRPC" or "GRPCS": what the pods speak
 	Host     string        `json:",omitempty"` // what they hear as Host; empty: what the client said
-	Rewrite  string        `json:",omitempty"` // the path that they hear, with $1 to $9 from a rule's Regexp; empty: the client's
+	Rewrite  string        `json:",omitempty"` // the path that they hear; empty: the client's
 	BodyMax  int64         `json:",omitempty"` // bytes of a request; 0: any
 	Connect  time.Duration // for a pod to be reached
 	Send     time.Duration // between two pieces of a request that a pod takes
@@ -69,8 +77,12 @@ type HTTPOptions struct {
 
 	Allow []netip.Prefix `json:",omitempty"` // the only clients; none: all
 	Deny  []netip.Prefix `json:",omitempty"`
-	Rate  *Rate          `json:",omitempty"`
 	CORS  *CORS          `json:",omitempty"`
+
+	// Both rates apply, but not to the Unlimited.
+	Rate       *Rate          `json:",omitempty"`
+	MinuteRate *Rate          `json:",omitempty"`
+	Unlimited  []netip.Prefix `json:",omitempty"`
 
 	NoAccessLog bool `json:",omitempty"`
 }
@@ -88,7 +100,8 @@ type CORS struct {
 	Headers     string
 	Expose      string `json:",omitempty"`
 	Credentials bool
-	MaxAge      int // seconds
+	MaxAge      int  // seconds
+	AllOptions  bool `json:",omitempty"` // no OPTIONS request of an allowed origin reaches a pod, preflight or not
 }
 
 // Web is how one node answers for Ingresses.
@@ -106,6 +119,21 @@ func (w Web) Equal(o Web) bool {
 
 // Ports are those for HTTP and HTTPS.
 func (w Web) Ports() (plain, secure uint16) { return cmp.Or(w.HTTP, 80), cmp.Or(w.HTTPS, 443) }
+
+// ParseRange reads a network such as 10.0.0.0/8, or one address. IPv4 in IPv6 becomes IPv4, as clients' addresses do.
+func ParseRange(text string) (netip.Prefix, error) {
+	p, err := netip.ParsePrefix(text)
+	if a, noRange := netip.ParseAddr(text); noRange == nil {
+		p, err = netip.PrefixFrom(a, a.BitLen()), nil
+	}
+	if err != nil {
+		return p, fmt.Errorf("%q is no range of addresses", text)
+	}
+	if p.Addr().Is4In6() && p.Bits() >= 96 {
+		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
+	}
+	return p.Masked(), nil
+}
 
 // Why no pod of a Service was even asked for a connection. An Ingress has its own words for each.
 var (

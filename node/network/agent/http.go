@@ -6,7 +6,9 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
+	"syscall"
 
 	"holon/node/ingress"
 	"holon/node/network"
@@ -16,7 +18,7 @@ import (
 // accessLogName is that of the file beside the socket in which requests are logged.
 const accessLogName = "access.log"
 
-// pages answers HTTP for Ingresses, at ports 80 and 443 of the node, while there are any.
+// pages answers HTTP for Ingresses, at two ports of the node, while there are any.
 type pages struct {
 	server    *ingress.Server
 	requests  *ingress.LogFile
@@ -26,45 +28,53 @@ type pages struct {
 	problems  []network.Problem // with certificates
 }
 
-var webPorts = map[uint16]func(*ingress.Server, net.Listener) error{80: (*ingress.Server).Serve, 443: (*ingress.Server).ServeTLS}
-
 // apply makes it answer by what it is told. A port that cannot be had is tried again with each call.
 func (p *pages) apply(ctx context.Context, u *network.Update, place *network.Place) []network.Problem {
+	p.server.Settle(*place)
 	if u.HTTP != nil {
 		p.told, p.problems = u.HTTP, nil
 		for _, said := range p.server.Apply(u.HTTP.Ingresses) {
 			p.problems = append(p.problems, network.Problem{Namespace: said.Namespace, Name: said.Name, Ingress: true, Text: said.Text})
 		}
 	}
-	wanted := map[netip.AddrPort]bool{}
-	if p.told != nil && len(p.told.Ingresses) > 0 {
+	plain, secure := place.Web.Ports()
+	var wanted []netip.AddrPort
+	if p.told != nil && len(p.told.Ingresses) > 0 && !place.Web.Off {
 		for _, a := range place.Outside() {
-			for port := range webPorts {
-				wanted[netip.AddrPortFrom(a, port)] = true
-			}
+			wanted = append(wanted, netip.AddrPortFrom(a, plain), netip.AddrPortFrom(a, secure))
 		}
 	}
 	for at, l := range p.listeners {
-		if !wanted[at] {
+		if !slices.Contains(wanted, at) || l.(outside).secure != (at.Port() == secure) {
 			_ = l.Close()
 			delete(p.listeners, at)
 		}
 	}
 	problems := slices.Clip(p.problems) // what is added is for this answer alone
-	for at := range wanted {
+	for _, at := range wanted {
 		if p.listeners[at] != nil {
 			continue
 		}
 		l, err := listen.TCP(ctx, listen.Beside, at.String())
 		if err != nil {
-			problems = append(problems, network.Problem{Ingress: true, Text: fmt.Sprintf("cannot listen on %s: %v", at, listen.Reason(err))})
+			problems = append(problems, network.Problem{Ingress: true, Text: cannotListen(at, listen.Reason(err))})
 			continue
 		}
-		p.listeners[at] = l
-		from := outside{l, place.Local}
-		p.running.Go(func() { _ = webPorts[at.Port()](p.server, from) })
+		from, serve := outside{l, place.Local, at.Port() == secure}, p.server.Serve
+		if p.listeners[at] = from; from.secure {
+			serve = p.server.ServeTLS
+		}
+		p.running.Go(func() { _ = serve(from) })
 	}
 	return problems
+}
+
+func cannotListen(at netip.AddrPort, reason error) string {
+	if !strings.HasPrefix(reason.Error(), syscall.EADDRINUSE.Error()) {
+		return fmt.Sprintf("cannot listen on %s: %v", at, reason)
+	}
+	return fmt.Sprintf("another program, or a pod that publishes it, has port %d (%v): stop that, or set ingress-ports on this node to "+
+		"other ports or none", at.Port(), reason)
 }
 
 // end takes no more connections, and returns when those that are open have ended, or ctx has.
@@ -78,7 +88,8 @@ func (p *pages) end(ctx context.Context) {
 // has not must not be answered.
 type outside struct {
 	net.Listener
-	but netip.Prefix
+	but    netip.Prefix
+	secure bool
 }
 
 func (o outside) Accept() (net.Conn, error) {
