@@ -4,12 +4,14 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/pem"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	apiruntime "k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
 	"holon/node/acme"
@@ -19,142 +21,153 @@ import (
 	"holon/node/network"
 )
 
-// An Ingress that asks for certificates gets them into the Secrets that it names, where all nodes find them. The
-// first node in reach orders them; on both sides of a split there may be two, of which one is kept.
+// An Ingress that asks for certificates gets them into the Secrets that it names, where all nodes find them. An
+// acme.Planner says when it is this node's turn; on both sides of a split there may be two orders, of which one is kept.
 const (
 	accountSecret = "acme-account" // in the namespace of the Ingress
 	accountKey    = "key.pem"
 
-	certifyEvery    = time.Minute
-	certifyTimeout  = 3 * time.Minute
-	certifyRetry    = time.Minute // doubled with each failure
-	certifyRetryMax = 6 * time.Hour
-	renewPart       = 3 // is renewed when a third of its life is left
+	certifyEvery   = time.Second // the planner is asked, while there are wishes
+	certifyTimeout = 3 * time.Minute
+	adviceTimeout  = 15 * time.Second
 )
 
-// wish is a certificate that an Ingress lacks.
-type wish struct {
-	ingress, secret cache.Key
-	hosts           []string
-	server          string
-	old             *cache.Object // that ends soon; nil: there is none
-}
-
-type failure struct {
-	times int
-	next  time.Time
-}
-
-// orderCertificates orders what certificates are missing or end soon, one at a time.
+// orderCertificates does the planner's tasks, one at a time.
 func (n *Node) orderCertificates(ctx context.Context) {
 	if !n.servicesKnown(ctx) {
 		return
 	}
-	failed := map[cache.Key]failure{}
-	look := time.NewTicker(certifyEvery)
-	defer look.Stop()
-	var seen cache.Mark
-	for {
+	var planner acme.Planner
+	var wishes []acme.Wish
+	var seen ingressMarks
+	for ctx.Err() == nil {
 		changed, now := n.cfg.Cache.Changed(), n.cfg.Cache.Now()
-		if mark := now.Mark(state.Ingresses); mark != seen {
-			if seen = mark; n.isFirst() {
-				n.orderMissing(ctx, now, failed)
+		if marks := ingressMarksOf(now); marks != seen {
+			all, _, err := n.ingressesIn(now)
+			if err != nil { // followIngresses says so
+				sleep(ctx, carryEvery)
+				continue
+			}
+			seen, wishes = marks, certificateWishes(now, all)
+		}
+		switch task, ok := planner.Next(n.certifyMoment(), wishes); {
+		case ok && task.Order != "":
+			n.order(ctx, &task)
+		case ok:
+			limited, cancel := context.WithTimeout(ctx, adviceTimeout)
+			if advice, err := acme.Advise(limited, task.Server, task.Leaf); err == nil { // many servers give none
+				planner.Advised(n.certifyMoment(), &task.Wish, advice)
+			}
+			cancel()
+		case sleep(ctx, certifyEvery) && len(wishes) == 0:
+			select {
+			case <-ctx.Done():
+			case <-changed:
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-changed:
-		case <-look.C:
-			seen = cache.Mark{}
-		}
 	}
 }
 
-func (n *Node) orderMissing(ctx context.Context, now *cache.State, failed map[cache.Key]failure) {
-	all, _, err := n.ingressesIn(now)
-	if err != nil {
-		return // that is said by followIngresses
+func (n *Node) certifyMoment() acme.Moment {
+	m := acme.Moment{Uptime: n.now(), Nodes: 1}
+	if t, ok := n.ClusterTime(); ok {
+		m.Time = t
 	}
-	for _, w := range n.wishes(now, all) {
-		if f := failed[w.secret]; time.Now().Before(f.next) {
-			continue
-		}
-		about := state.MakeKey(state.Ingresses, w.ingress.Namespace, w.ingress.Name)
-		limited, cancel := context.WithTimeout(ctx, certifyTimeout)
-		err := n.obtain(limited, &w)
-		cancel()
-		switch {
-		case ctx.Err() != nil:
-			return
-		case err != nil:
-			f := failed[w.secret]
-			f.times++
-			f.next = time.Now().Add(min(certifyRetry<<min(f.times-1, 10), certifyRetryMax))
-			failed[w.secret] = f
-			n.journal(core.Fact{Warning: true, Reason: "CertificateFailed", About: about, Message: fmt.Sprintf("no certificate for %v: %v; next try in %v",
-				w.hosts, err, time.Until(f.next).Round(time.Second))})
-		default:
-			delete(failed, w.secret)
-			n.journal(core.Fact{Reason: "CertificateIssued", About: about, Message: fmt.Sprintf("Secret %s has a certificate for %v", w.secret.Name, w.hosts)})
+	for _, member := range n.view.Load().Members {
+		if self := n.cfg.Identity.Name; member.InReach() && member.Name != self {
+			if m.Nodes++; member.Name < self {
+				m.Rank++
+			}
 		}
 	}
+	return m
 }
 
-// wishes are the certificates that are missing or end soon. What somebody has put into a Secret himself stays.
-func (n *Node) wishes(now *cache.State, all []network.Ingress) (list []wish) {
+// certificateWishes has one wish for each Secret, with the hosts of all who name it. What a user has put into a Secret stays.
+func certificateWishes(now *cache.State, all []network.Ingress) (list []acme.Wish) {
 	for i := range all {
-		if all[i].Issuer == "" {
-			continue
-		}
 		for _, c := range all[i].Certificates {
-			w := wish{
-				ingress: cache.Key{Resource: state.Ingresses, Namespace: all[i].Namespace, Name: all[i].Name},
-				secret:  cache.Key{Resource: state.Secrets, Namespace: all[i].Namespace, Name: c.Secret}, hosts: c.Hosts, server: all[i].Issuer,
+			hosts := slices.DeleteFunc(slices.Clone(c.Hosts), func(host string) bool { return !acme.Provable(host) })
+			secret := now.Find(cache.Key{Resource: state.Secrets, Namespace: all[i].Namespace, Name: c.Secret})
+			if all[i].Issuer == "" || c.Secret == "" || len(hosts) == 0 || secret != nil && issuerOf(secret) == "" {
+				continue
 			}
-			w.old = now.Find(w.secret)
-			if c.Secret != "" && (w.old == nil || isIssued(w.old) && endsSoon(c.Chain, time.Now())) {
-				list = append(list, w)
+			at := slices.IndexFunc(list, func(w acme.Wish) bool { return w.Namespace == all[i].Namespace && w.Secret == c.Secret })
+			if at < 0 {
+				at, list = len(list), append(list, acme.Wish{
+					Namespace: all[i].Namespace, Secret: c.Secret, Ingress: all[i].Name, Server: all[i].Issuer,
+					Issuer: issuerOf(secret), Leaf: acme.Leaf(c.Chain, c.Key),
+				})
 			}
+			list[at].Hosts = slices.Compact(slices.Sorted(slices.Values(append(list[at].Hosts, hosts...))))
 		}
 	}
 	return list
 }
 
-func isIssued(o *cache.Object) bool {
-	return cache.MetaMap(o.Value(), "annotations")[acme.ServerAnnotation] != nil
+// issuerOf is the ACME server that a Secret is from; empty: it is a user's, or nil.
+func issuerOf(secret *cache.Object) (server string) {
+	if secret != nil {
+		server, _ = cache.MetaMap(secret.Value(), "annotations")[acme.ServerAnnotation].(string)
+	}
+	return server
 }
 
-// endsSoon reports whether a certificate is in the last part of its life, or none at all.
-func endsSoon(chain []byte, now time.Time) bool {
-	block, _ := pem.Decode(chain)
-	if block == nil {
-		return true
+// order tells in an Event what became of it.
+func (n *Node) order(ctx context.Context, task *acme.Task) {
+	limited, cancel := context.WithTimeout(ctx, certifyTimeout)
+	defer cancel()
+	began, fact := n.now(), core.Fact{Reason: "CertificateIssued", About: state.MakeKey(state.Ingresses, task.Namespace, task.Ingress)}
+	switch err := n.obtain(limited, task); {
+	case ctx.Err() != nil || errors.Is(err, errOvertaken):
+		return
+	case err != nil:
+		fact.Warning, fact.Reason = true, "CertificateFailed"
+		fact.Message = fmt.Sprintf("%s got no certificate for %v: %.600v; next try in %v",
+			n.cfg.Identity.Name, task.Hosts, err, max(0, task.Next-(n.now()-began)).Round(time.Second))
+	default:
+		fact.Message = fmt.Sprintf("Secret %s has a certificate for %v (ordered because %s)", task.Secret, task.Hosts, task.Order)
 	}
-	leaf, err := x509.ParseCertificate(block.Bytes)
-	return err != nil || leaf.NotAfter.Sub(now) < leaf.NotAfter.Sub(leaf.NotBefore)/renewPart
+	n.journal(fact)
 }
+
+var errOvertaken = errors.New("somebody else has written the Secret meanwhile")
 
 // obtain orders a certificate and stores it.
-func (n *Node) obtain(ctx context.Context, w *wish) error {
-	account, err := n.accountOf(ctx, w.secret.Namespace)
+func (n *Node) obtain(ctx context.Context, task *acme.Task) error {
+	account, err := n.accountOf(ctx, task.Namespace)
 	if err != nil {
 		return err
 	}
-	chain, key, err := acme.Obtain(ctx, w.server, account, w.hosts)
+	var replaced *x509.Certificate
+	if task.Renewal {
+		replaced = task.Leaf
+	}
+	chain, key, err := acme.Renew(ctx, task.Server, account, task.Hosts, replaced)
 	if err != nil {
 		return err
 	}
-	m := api.Mutation{Key: w.secret, New: secretWith(w.secret, corev1.SecretTypeTLS, map[string][]byte{corev1.TLSCertKey: chain, corev1.TLSPrivateKeyKey: key},
-		map[string]any{acme.ServerAnnotation: w.server})}
-	if w.old != nil {
-		opened, err := n.Open(*w.old)
+	at := cache.Key{Resource: state.Secrets, Namespace: task.Namespace, Name: task.Secret}
+	data := map[string][]byte{corev1.TLSCertKey: chain, corev1.TLSPrivateKeyKey: key}
+	m := api.Mutation{Key: at, New: secretWith(at, corev1.SecretTypeTLS)}
+	if old := n.cfg.Cache.Now().Find(at); old != nil {
+		held, err := n.dataOf(old)
 		if err != nil {
 			return err
 		}
-		m.UID, m.Old = cache.UIDOf(w.old.Value()), opened.Value()
+		if issuerOf(old) == "" || !acme.Leaf(held[corev1.TLSCertKey], held[corev1.TLSPrivateKeyKey]).Equal(task.Leaf) {
+			return errOvertaken
+		}
+		opened, err := n.Open(*old)
+		if err != nil {
+			return err
+		}
+		m.UID, m.Old, m.New = cache.UIDOf(old.Value()), opened.Value(), apiruntime.DeepCopyJSON(opened.Value()) // with what users have added
 	}
-	_, err = n.Mutate(ctx, m)
+	err = errors.Join(putData(m.New, data), unstructured.SetNestedField(m.New, task.Server, "metadata", "annotations", acme.ServerAnnotation))
+	if err == nil {
+		_, err = n.Mutate(ctx, m)
+	}
 	return err
 }
 
@@ -169,7 +182,10 @@ func (n *Node) accountOf(ctx context.Context, namespace string) ([]byte, error) 
 		if err != nil {
 			return nil, err
 		}
-		made := secretWith(at, corev1.SecretTypeOpaque, map[string][]byte{accountKey: key}, nil)
+		made := secretWith(at, corev1.SecretTypeOpaque)
+		if err := putData(made, map[string][]byte{accountKey: key}); err != nil {
+			return nil, err
+		}
 		if _, err := n.Mutate(ctx, api.Mutation{Key: at, New: made}); err != nil && !errors.Is(err, api.ErrExists) {
 			return nil, err
 		}
@@ -177,7 +193,11 @@ func (n *Node) accountOf(ctx context.Context, namespace string) ([]byte, error) 
 			return nil, ctx.Err()
 		}
 	}
-	return n.accountIn(n.cfg.Cache.Now(), namespace)
+	account, err := n.accountIn(n.cfg.Cache.Now(), namespace)
+	if _, unread := acme.Thumbprint(account); err == nil && unread != nil {
+		err = fmt.Errorf("%s of the Secret %s: %w; delete the Secret to get a new account", accountKey, accountSecret, unread)
+	}
+	return account, err
 }
 
 // accountIn is the key of an account in one state; nil: there is none.
@@ -203,14 +223,13 @@ func (n *Node) dataOf(sealed *cache.Object) (map[string][]byte, error) {
 	return secrets[0].Data, nil
 }
 
-func secretWith(k cache.Key, kind corev1.SecretType, data map[string][]byte, annotations map[string]any) map[string]any {
-	values := map[string]any{}
+func secretWith(k cache.Key, kind corev1.SecretType) map[string]any {
+	return map[string]any{"apiVersion": "v1", "kind": "Secret", "metadata": map[string]any{"name": k.Name, "namespace": k.Namespace}, "type": string(kind)}
+}
+
+func putData(secret map[string]any, data map[string][]byte) (err error) {
 	for name, value := range data {
-		values[name] = base64.StdEncoding.EncodeToString(value)
+		err = errors.Join(err, unstructured.SetNestedField(secret, base64.StdEncoding.EncodeToString(value), "data", name))
 	}
-	meta := map[string]any{"name": k.Name, "namespace": k.Namespace}
-	if annotations != nil {
-		meta["annotations"] = annotations
-	}
-	return map[string]any{"apiVersion": "v1", "kind": "Secret", "metadata": meta, "type": string(kind), "data": values}
+	return err
 }

@@ -1,14 +1,9 @@
 package node
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
-	"math/big"
+	"fmt"
+	"strings"
 	"testing"
-	"time"
 
 	"holon/crdt/state"
 	"holon/node/acme"
@@ -16,21 +11,8 @@ import (
 	"holon/node/network"
 )
 
-// TestWhichCertificatesAreOrdered: what is missing, and what was ordered and ends soon; nothing that a user has brought.
-func TestWhichCertificatesAreOrdered(t *testing.T) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	chain := func(left time.Duration) []byte {
-		now := time.Now()
-		template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: now.Add(left - 90*24*time.Hour), NotAfter: now.Add(left)}
-		der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	}
+// TestWhichCertificatesAreWished: one for each Secret, with all hosts that can be proved; nothing that a user has brought.
+func TestWhichCertificatesAreWished(t *testing.T) {
 	c := cache.New(1, 1, nil)
 	store := func(name string, annotations map[string]any) {
 		err := c.Apply([]cache.Object{{Key: cache.Key{Resource: state.Secrets, Namespace: "shop", Name: name}, Source: cache.Decoded(map[string]any{
@@ -38,22 +20,23 @@ func TestWhichCertificatesAreOrdered(t *testing.T) {
 		})}}, nil)
 		_ = err // without a reserve on disk nothing fails
 	}
-	ordered := map[string]any{acme.ServerAnnotation: "https://acme.example/dir"}
-	store("fresh", ordered)
-	store("old", ordered)
+	store("ordered", map[string]any{acme.ServerAnnotation: "former"})
 	store("own", nil)
+	of := func(secret string, hosts ...string) network.Certificate {
+		return network.Certificate{Secret: secret, Hosts: hosts}
+	}
 	all := []network.Ingress{
-		{Namespace: "shop", Name: "web", Issuer: "https://acme.example/dir", Certificates: []network.Certificate{
-			{Secret: "missing", Hosts: []string{"a.example"}}, {Secret: "fresh", Chain: chain(80 * 24 * time.Hour)},
-			{Secret: "old", Chain: chain(20 * 24 * time.Hour)}, {Secret: "own", Chain: chain(time.Hour)}, {},
+		{Namespace: "shop", Name: "web", Issuer: "one", Certificates: []network.Certificate{
+			of("shared", "b.example", "*.example"), of("ordered", "c.example"), of("own", "d.example"), of("", "e.example"), of("star", "*.example", ""),
 		}},
-		{Namespace: "shop", Name: "other", Certificates: []network.Certificate{{Secret: "missing too"}}},
+		{Namespace: "shop", Name: "younger", Issuer: "two", Certificates: []network.Certificate{of("shared", "a.example", "b.example")}},
+		{Namespace: "shop", Name: "other", Certificates: []network.Certificate{of("unasked", "f.example")}},
 	}
 	var got []string
-	for _, w := range (&Node{}).wishes(c.Now(), all) {
-		got = append(got, w.secret.Name)
+	for _, w := range certificateWishes(c.Now(), all) {
+		got = append(got, fmt.Sprintf("%s %s %v %q", w.Secret, w.Server, w.Hosts, w.Issuer))
 	}
-	if len(got) != 2 || got[0] != "missing" || got[1] != "old" {
-		t.Errorf("ordered are %q", got)
+	if strings.Join(got, "; ") != `shared one [a.example b.example] ""; ordered one [c.example] "former"` {
+		t.Errorf("wished are %q", got)
 	}
 }

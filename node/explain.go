@@ -17,8 +17,12 @@ import (
 
 // Why explains a placement from what the core published with its last plan.
 func (n *Node) Why(_ context.Context, k cache.Key) (api.Why, error) {
-	if k.Resource == state.Services {
+	_, there := n.cfg.Cache.Get(k)
+	switch {
+	case k.Resource == state.Services:
 		return n.whyService(k)
+	case k.Resource == state.Ingresses && there:
+		return n.whyIngress(k)
 	}
 	owner := k
 	if k.Resource == state.Pods {
@@ -26,6 +30,9 @@ func (n *Node) Why(_ context.Context, k cache.Key) (api.Why, error) {
 		owner = apiKey(refOf(pod).Workload)
 	}
 	said, ok := n.reasons.Load(state.MakeKey(owner.Resource, owner.Namespace, owner.Name))
+	if !ok && there && k.Resource != state.Pods && !state.IsWorkload(k.Resource) {
+		return n.whyIn(k, "it exists, but 'holon why' explains only workloads, pods, Services and Ingresses: see 'holon describe'"), nil
+	}
 	if _, exists := n.cfg.Cache.Get(owner); !ok || !exists {
 		return api.Why{}, fmt.Errorf("%w: no workload %s %s/%s", api.ErrNotFound, k.Resource, k.Namespace, k.Name)
 	}
@@ -128,12 +135,16 @@ func (n *Node) Status(context.Context) (api.ClusterStatus, error) {
 	notes := slices.Clone(n.host.current.Runtime.Notes)
 	n.host.mu.Unlock()
 	s.ServicePath = n.carrier.servicePath()
+	if r := n.cfg.Core.PodRange; r.IsValid() {
+		s.PodRange = r.String()
+	}
 	lost := []string{}
 	for _, m := range v.Members {
 		info := api.MemberInfo{Name: m.Name, Peer: string(m.Peer), State: m.State, Since: (n.now() - m.Since).Round(time.Second).String(), Addrs: m.Addrs}
 		info.SinceTime, info.LastHeard = n.views.history.Member(m.Name)
 		if m.Status != nil {
 			info.Runtime, info.Server = m.Status.Runtime, m.Status.Server
+			info.NoPolicies = m.Status.Enforcement.WhyNot()
 			info.Level = max(m.Status.Level, state.FirstLevel)
 		}
 		if m.State == "unreachable" {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"time"
 
@@ -10,19 +11,30 @@ import (
 	apiruntime "k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/node/acme"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/core"
 	"holon/node/ingress"
+	"holon/node/internal/adoption"
 	"holon/node/network"
 )
 
 // ingressPause lets changes that come together be read as one.
 const ingressPause = 100 * time.Millisecond
 
-// ingressKinds are those that say what is answered by HTTP.
-var ingressKinds = [...]string{state.Ingresses, state.IngressClasses, state.Secrets}
+// ingressKinds are those that say what is answered by HTTP. A Namespace holds the defaults that the cluster has adopted.
+var ingressKinds = [...]string{state.Ingresses, state.IngressClasses, state.Secrets, state.Services, state.Namespaces}
+
+type ingressMarks [len(ingressKinds)]cache.Mark
+
+func ingressMarksOf(now *cache.State) (marks ingressMarks) {
+	for i, resource := range ingressKinds {
+		marks[i] = now.Mark(resource)
+	}
+	return marks
+}
 
 // followIngresses tells the data path what Ingress objects ask for, whenever they change. Before the Services
 // are known it says nothing: one that went on while this node was down answers by what it was told last.
@@ -30,22 +42,21 @@ func (n *Node) followIngresses(ctx context.Context) {
 	if !n.servicesKnown(ctx) {
 		return
 	}
-	var told [len(ingressKinds)]cache.Mark
+	var told ingressMarks
 	var served []network.Ingress
 	var shownAt []string // nil: their status is due
 	said := map[ingress.Problem]bool{}
 	for {
 		changed := n.cfg.Cache.Changed()
 		now := n.cfg.Cache.Now()
-		var marks [len(ingressKinds)]cache.Mark
-		for i, resource := range ingressKinds {
-			marks[i] = now.Mark(resource)
-		}
-		if marks != told {
+		if marks := ingressMarksOf(now); marks != told {
 			all, problems, err := n.ingressesIn(now)
 			if err == nil {
-				told, served, shownAt = marks, all, nil
-				n.carrier.tell(&network.Update{HTTP: &network.HTTP{Ingresses: all}})
+				if marks[0] != told[0] || told == (ingressMarks{}) || !reflect.DeepEqual(all, served) { // most Services and Secrets change nothing
+					n.carrier.tell(&network.Update{HTTP: &network.HTTP{Ingresses: all}})
+					served, shownAt = all, nil
+				}
+				told = marks
 				said = n.sayOfIngresses(problems, said)
 			} else {
 				n.log.Warn("Ingresses stay as they were told last", "error", err)
@@ -107,7 +118,8 @@ func (n *Node) ingressesIn(now *cache.State) ([]network.Ingress, []ingress.Probl
 	if err != nil {
 		return nil, nil, err
 	}
-	all, problems := ingress.Compile(classes, objects)
+	in := ingress.Cluster{Classes: classes, Services: servicesIn(now), AsNginx: adoption.Cluster(now).Has(defaults.NginxRouting)}
+	all, problems := in.Compile(objects)
 	for i := range all {
 		for j := range all[i].Certificates {
 			c := &all[i].Certificates[j]
@@ -125,14 +137,22 @@ func (n *Node) ingressesIn(now *cache.State) ([]network.Ingress, []ingress.Probl
 			continue
 		}
 		account, err := n.accountIn(now, all[i].Namespace)
-		if account != nil && err == nil {
-			all[i].Thumbprint, err = acme.Thumbprint(account)
-		}
 		if err != nil {
 			return nil, nil, err
 		}
+		all[i].Thumbprint, _ = acme.Thumbprint(account) // a broken key fails its orders, and must not hold up other Ingresses
 	}
 	return all, problems, nil
+}
+
+func servicesIn(now *cache.State) ingress.Services {
+	return func(namespace, name string) *corev1.Service {
+		s, object := &corev1.Service{}, now.Find(cache.Key{Resource: state.Services, Namespace: namespace, Name: name})
+		if object == nil || kinds.IntoGo(object.Value(), s) != nil {
+			return nil
+		}
+		return s
+	}
 }
 
 func typed[T any, P interface {

@@ -75,7 +75,7 @@ func (n *Node) carryOut(ctx context.Context, o core.Order) error {
 		if o.Kind == core.Restart {
 			return n.cfg.Runtime.StartContainer(ctx, spec, o.Container, o.Attempt)
 		}
-		return n.cfg.Runtime.EnsurePod(ctx, spec)
+		return n.blameIngresses(n.cfg.Runtime.EnsurePod(ctx, spec), &spec)
 	})
 }
 

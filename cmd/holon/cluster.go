@@ -120,13 +120,15 @@ func newWhyCommand(a *app) *cobra.Command {
 		Use:   "why KIND/NAME",
 		Short: "Explain where pods run, or why they do not",
 		Long: `Explain why the pods of a workload run where they do, or why they do not run.
-For a Service, show which pods get its connections.
+For a Service, show which pods get its connections. For an Ingress, show where
+its rules lead and how its certificates are.
 
 ` + glossary,
 		Example: `  holon why deploy/web
   holon why pod web-6d4cf56db6-x7k2p -o json
   holon --context n3 why deploy/web     # as n3 sees it
-  holon why service/web                 # who gets connections, and who does not`,
+  holon why service/web                 # who gets connections, and who does not
+  holon why ingress/web                 # whether it is served, and by what`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if all {
 				return term.NoArgs(cmd, args)
@@ -168,7 +170,7 @@ func printWhy(w io.Writer, why api.Why) {
 		name = why.Namespace + "/" + name
 	}
 	term.PrintWrapped(w, "", fmt.Sprintf("%s %s, as seen by %s (%s)", why.Kind, name, why.Node, viewWords(why.Majority)))
-	if why.Kind != "Service" {
+	if why.Scheduler != "" || len(why.Slots) > 0 { // it is a workload
 		term.Fprintf(w, "Scheduler:  %s\n", cmp.Or(why.Scheduler, "none"))
 		term.PrintWrapped(w, "Standbys:   ", cmp.Or(strings.Join(why.Standbys, ", "), "none"))
 	}
