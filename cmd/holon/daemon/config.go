@@ -131,14 +131,16 @@ const sampleHead = `# Settings of this machine's holon node. The keys are the fl
 
 // sampleValues are shown for the flags that have no fixed default.
 var sampleValues = map[string]string{
-	"data-dir":      local.SystemDataDir,
-	"host-ip":       "192.0.2.10",
-	"join":          "holon1.AAAA...",
-	"listen":        "[/ip4/0.0.0.0/udp/7946/quic-v1, /ip4/0.0.0.0/tcp/7946]",
-	"name":          "shop1",
-	"pod-range":     state.PodRange.String(),
-	"podman-url":    "unix:///run/podman/podman.sock",
-	"service-range": state.ServiceRange.String(),
+	"data-dir":        local.SystemDataDir,
+	"host-ip":         "192.0.2.10",
+	"ingress-ports":   "[80, 443]",
+	"trusted-proxies": "[192.0.2.1, 10.0.0.0/8]",
+	"join":            "holon1.AAAA...",
+	"listen":          "[/ip4/0.0.0.0/udp/7946/quic-v1, /ip4/0.0.0.0/tcp/7946]",
+	"name":            "shop1",
+	"pod-range":       state.PodRange.String(),
+	"podman-url":      "unix:///run/podman/podman.sock",
+	"service-range":   state.ServiceRange.String(),
 }
 
 const sampleColumns = 80

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -43,28 +44,42 @@ func TestConfigAsPeopleSaveIt(t *testing.T) {
 	}
 }
 
+func TestIngressSettings(t *testing.T) {
+	for text, want := range map[string]string{
+		"": "{false 0 0 []}", "ingress-ports: none": "{true 0 0 []}", "ingress-ports: [8080, 8443]": "{false 8080 8443 []}",
+		"ingress-ports: 8080,8443": "{false 8080 8443 []}", "trusted-proxies: 192.0.2.1, 10.1.2.3/8": "{false 0 0 [192.0.2.1/32 10.0.0.0/8]}",
+	} {
+		if o, err := configured(t, text); err != nil || fmt.Sprint(o.web) != want {
+			t.Errorf("%s: %v, %v", text, o.web, err)
+		}
+	}
+}
+
 func TestConfigErrorsNameTheLine(t *testing.T) {
 	for line, want := range map[string]string{
-		"dataDir: /x":         `unknown key "dataDir", did you mean "data-dir"?`,
-		"install: true":       "install can only be given on the command line",
-		"testnet-control: on": "testnet-control can only be given on the command line",
-		"name: b":             "name is already set in line 2",
-		"profile: wan":        `profile "wan" is not lan or edge`,
-		"profile: [lan, b]":   "profile takes one value",
-		"profile: {a: b}":     "profile cannot have settings nested in it",
-		"verbose: maybe":      `verbose "maybe" is not true or false`,
-		"tunnel-port: 70000":  `tunnel-port "70000" is not a port number`,
-		"data-dir: ~/holon":   `data-dir "~/holon" is not an absolute path`,
-		"api-listen: 6443":    `api-listen "6443" is not an address`,
-		"listen: 0.0.0.0:1":   `listen "0.0.0.0:1" is not a multiaddr`,
-		"pod-range: 10.0.0.0": `pod-range "10.0.0.0"`,
-		"join: hello":         "join: this is not a join token",
-		"profile=edge":        "could not find expected ':'",
-		" profile: edge":      "mapping values are not allowed",
-		"profile: 'edge":      "found unexpected end of stream",
-		"\tprofile: edge":     "YAML cannot be indented with tabs",
-		"profile:\u00a0edge":  "this line has a no-break space",
-		"# B\xfcro":           "this is not UTF-8",
+		"dataDir: /x":             `unknown key "dataDir", did you mean "data-dir"?`,
+		"install: true":           "install can only be given on the command line",
+		"testnet-control: on":     "testnet-control can only be given on the command line",
+		"name: b":                 "name is already set in line 2",
+		"profile: wan":            `profile "wan" is not lan or edge`,
+		"profile: [lan, b]":       "profile takes one value",
+		"profile: {a: b}":         "profile cannot have settings nested in it",
+		"verbose: maybe":          `verbose "maybe" is not true or false`,
+		"tunnel-port: 70000":      `tunnel-port "70000" is not a port number`,
+		"data-dir: ~/holon":       `data-dir "~/holon" is not an absolute path`,
+		"api-listen: 6443":        `api-listen "6443" is not an address`,
+		"listen: 0.0.0.0:1":       `listen "0.0.0.0:1" is not a multiaddr`,
+		"pod-range: 10.0.0.0":     `pod-range "10.0.0.0"`,
+		"ingress-ports: 80":       `ingress-ports "80" is not two ports`,
+		"ingress-ports: [80, 80]": `ingress-ports "80,80" is not two ports`,
+		"trusted-proxies: lan":    `trusted-proxies "lan" is not an address or a network`,
+		"join: hello":             "join: this is not a join token",
+		"profile=edge":            "could not find expected ':'",
+		" profile: edge":          "mapping values are not allowed",
+		"profile: 'edge":          "found unexpected end of stream",
+		"\tprofile: edge":         "YAML cannot be indented with tabs",
+		"profile:\u00a0edge":      "this line has a no-break space",
+		"# B\xfcro":               "this is not UTF-8",
 
 		"join:\ndata-dir: /nowhere": "join is empty",
 	} {

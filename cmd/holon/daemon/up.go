@@ -21,6 +21,7 @@ import (
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node"
+	"holon/node/network"
 	"holon/p2p/cert"
 	"holon/p2p/libp2p"
 	"holon/p2p/swim"
@@ -47,6 +48,9 @@ type options struct {
 	servicePath  string
 	podRange     string // empty: state.PodRange
 	tunnelPort   uint16
+	// web is what ingressPorts and trustedProxies say.
+	web                          network.Web
+	ingressPorts, trustedProxies []string
 
 	// For the test network.
 	podmanURL string
@@ -125,6 +129,10 @@ func newOptions(version string) *options {
 	f.StringVar(&o.podRange, "pod-range", "", "IPv4 network from which each node takes a /24 for its pods, the same on all nodes; with "+
 		noPodRange+", other hosts reach this node's pods through Services only (default "+state.PodRange.String()+")")
 	f.Uint16Var(&o.tunnelPort, "tunnel-port", tunnelPort, "UDP and TCP port at which other nodes reach this node's pods")
+	f.StringSliceVar(&o.ingressPorts, "ingress-ports", nil, "ports for HTTP and HTTPS at which this node answers for Ingresses while there "+
+		"are any, or "+noIngressPorts+" (default 80,443)")
+	f.StringSliceVar(&o.trustedProxies, "trusted-proxies", nil, "addresses or networks of reverse proxies in front of this node; Ingresses "+
+		"believe their X-Forwarded-For and X-Forwarded-Proto headers")
 	f.StringVar(&o.serviceListen, "service-listen", "", "network to listen on in place of --service-range; for test networks only")
 	f.BoolVar(&o.control, "testnet-control", false, "let the socket's owner play partition; for test networks only")
 	f.StringSliceVar(&o.blocked, "testnet-block", nil, "nodes not to see until the control says otherwise; for test networks only")
@@ -184,6 +192,9 @@ func (o *options) complete() error {
 			return term.Usagef("--host-ip %q: %v", o.hostIP, err)
 		}
 		o.hostIP = addr.String()
+	}
+	if o.web, err = parseWeb(o.ingressPorts, o.trustedProxies); err != nil {
+		return err
 	}
 	_, err = o.place()
 	return err
@@ -277,6 +288,7 @@ func (d *daemon) prepare(ctx context.Context) error {
 
 // up is the life of a daemon.
 func (d *daemon) up(ctx context.Context) error {
+	d.settleIn()
 	if err := d.prepare(ctx); err != nil {
 		return err
 	}
