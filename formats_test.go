@@ -72,6 +72,7 @@ var decoders = map[string]string{
 	"node/image decodeImages":          "image",
 	"node/image Store.ask":             "image",
 	"node/image Store.order":           "image",
+	"node/image Store.Find":            "image",
 	"node/image archive.begin":         "image",
 	"node/image archive.finish":        "image",
 	"node/image checkManifest":         "- Docker's own manifest of an archive",

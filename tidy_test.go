@@ -121,6 +121,8 @@ var imports = map[string][]string{
 	},
 	"node/network/internal/firewall": {"node/network", "node/network/nft", "node/network/route"},
 	"testnet/live/real":              {"testnet/live/hosts"},
+	"testnet/machines":               {},
+	"testnet/upstream":               {"node/api/rbac"},
 	"node/internal/adoption":         {"crdt/state", "crdt/state/defaults", "node/api/cache"},
 	"cmd/holon/internal/adopt":       {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
 
