@@ -3,13 +3,19 @@
 package install
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -19,26 +25,52 @@ const (
 	failuresShown = 10
 )
 
-// Each request has a connection of its own, so none is ever retried.
-var browser = http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+// target is a page, and where its client is.
+type target struct {
+	url   string
+	from  string // for messages
+	netns string // the file of the client's network namespace; empty: that of the test
+}
 
-func fetch(url string) error {
-	response, err := browser.Get(url)
+func (t target) dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
+	var dialing sync.WaitGroup
+	dialing.Go(func() {
+		if t.netns != "" {
+			runtime.LockOSThread() // and never unlocked, so the thread ends with this goroutine
+			var ns *os.File
+			if ns, err = os.Open(t.netns); err != nil {
+				return
+			}
+			defer ns.Close()
+			if err = unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
+				return
+			}
+		}
+		conn, err = new(net.Dialer).DialContext(ctx, network, address)
+	})
+	dialing.Wait()
+	return conn, err
+}
+
+// fetch uses a connection of its own, so no request is ever retried.
+func (t target) fetch() error {
+	browser := http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, DialContext: t.dial}}
+	response, err := browser.Get(t.url)
 	if err != nil {
-		return err
+		return fmt.Errorf("from %s: %w", t.from, err)
 	}
 	defer response.Body.Close()
 	if page, err := io.ReadAll(response.Body); err != nil || string(page) != "hello\n" {
-		return fmt.Errorf("%s: %s %q: %v", url, response.Status, page, err)
+		return fmt.Errorf("from %s: %s: %s %q: %v", t.from, t.url, response.Status, page, err)
 	}
 	return nil
 }
 
-// underLoad requests the URLs in turn for as long as work takes, and at least requestsMin times. No request may fail.
-func underLoad(t *testing.T, urls []string, work func()) {
+// underLoad requests the targets in turn for as long as work takes, and at least requestsMin times. No request may fail.
+func underLoad(t *testing.T, targets []target, work func()) {
 	t.Helper()
-	for _, url := range urls {
-		await(t, "", func() (string, error) { return "", fetch(url) })
+	for _, target := range targets {
+		await(t, "", func() (string, error) { return "", target.fetch() })
 	}
 	var (
 		sent, failed atomic.Int64
@@ -48,7 +80,7 @@ func underLoad(t *testing.T, urls []string, work func()) {
 	for range clients {
 		running.Go(func() {
 			for pace := time.Tick(requestEvery); !done.Load() || sent.Load() < requestsMin && !t.Failed(); <-pace {
-				if err := fetch(urls[int(sent.Add(1))%len(urls)]); err != nil && failed.Add(1) <= failuresShown {
+				if err := targets[int(sent.Add(1))%len(targets)].fetch(); err != nil && failed.Add(1) <= failuresShown {
 					t.Errorf("%s %v", time.Now().Format(time.StampMilli), err)
 				}
 			}

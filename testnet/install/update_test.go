@@ -53,11 +53,25 @@ func (c cluster) await(pattern, script string) {
 	}
 }
 
-func (c cluster) urls(ports ...int) (all []string) {
+// outside is these ports of each machine, for a client on the LAN.
+func (c cluster) outside(ports ...int) (all []target) {
 	for _, m := range c {
 		for _, port := range ports {
-			all = append(all, fmt.Sprintf("http://%s:%d/", m.address, port))
+			all = append(all, target{url: fmt.Sprintf("http://%s:%d/", m.address, port), from: "outside"})
 		}
+	}
+	return all
+}
+
+// everyWay is every way to the Service: its node port and Ingress, and its own address from each machine and each pod.
+func (c cluster) everyWay() []target {
+	all := c.outside(30080, 80)
+	url := "http://" + c[0].run("sudo holon get service web -o jsonpath={.spec.clusterIP}") + "/"
+	for _, m := range c {
+		pod := m.expect(`^\d+$`, "sudo podman ps --format '{{.Pid}} {{.Command}}' | awk '/sh -c/ { print $1 }'")
+		all = append(all,
+			target{url, m.name, "/proc/" + m.pid + "/ns/net"},
+			target{url, "the pod on " + m.name, "/proc/" + m.pid + "/root/proc/" + pod + "/ns/net"})
 	}
 	return all
 }
@@ -71,9 +85,9 @@ func (c cluster) containers() (all []string) {
 }
 
 // undisturbed checks that an update costs no request and no container, and that only the new program runs afterwards.
-func (c cluster) undisturbed(t *testing.T, urls []string, update func()) {
+func (c cluster) undisturbed(t *testing.T, targets []target, update func()) {
 	before := c.containers()
-	underLoad(t, urls, func() {
+	underLoad(t, targets, func() {
 		update()
 		version := regexp.QuoteMeta(strings.Fields(c[0].run("holon version"))[1])
 		c.await(`(\nm\d +Ready +`+version+` +\d+){3}$`, "sudo holon update --check")
@@ -134,7 +148,7 @@ func (c cluster) upgradeThroughSplits() {
 
 func TestUpdateFromTheFirstRelease(t *testing.T) {
 	c := found(t, released("2738428"))
-	c.undisturbed(t, c.urls(8080), c.upgradeThroughSplits)
+	c.undisturbed(t, c.outside(8080), c.upgradeThroughSplits)
 	c[0].run("sudo holon apply -f service.yaml")
 	c.await("hello", helloPage) // Services reach the pods from before there were any
 }
@@ -143,13 +157,13 @@ func TestUpdateFromTheFirstRelease(t *testing.T) {
 func TestUpdateFromTheFirstServices(t *testing.T) {
 	c := found(t, released("ca05d78"))
 	c[0].run(`sudo holon apply -f service.yaml; sudo holon patch service web -p '{"spec":{"trafficDistribution":"PreferSameNode"}}'`)
-	c.undisturbed(t, c.urls(30080, 80), c.upgradeThroughSplits)
+	c.undisturbed(t, c.outside(30080, 80), c.upgradeThroughSplits)
 }
 
 func TestUpdateFromTheLastRelease(t *testing.T) {
 	c := found(t, released(lastRelease))
 	c[0].run("sudo holon apply -f service.yaml")
-	c.undisturbed(t, c.urls(30080, 80), func() { c.install("new.deb") })
+	c.undisturbed(t, c.everyWay(), func() { c.install("new.deb") })
 }
 
 // The next version is this one under another name, which replaces the network process too. Two of three requests cross machines.
@@ -160,7 +174,7 @@ func TestUpdateToTheNextVersion(t *testing.T) {
 		m.run("sudo dpkg -i old.deb")
 	})
 	c[0].run("sudo holon apply -f service.yaml")
-	c.undisturbed(t, c.urls(30080, 80), func() {
+	c.undisturbed(t, c.everyWay(), func() {
 		for _, file := range []string{"new.deb", "old.deb", "new.deb"} {
 			c.install(file)
 			c.checkTurns(t)
