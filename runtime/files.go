@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"golang.org/x/sys/unix"
 )
 
 // WriteFiles makes a volume's directory hold files, each of which appears as a whole or
@@ -27,6 +29,9 @@ func WriteFiles(dir string, files []File, group *int64, mounted ...string) error
 	defer root.Close()
 	v := volumeDir{root, files, group, mounted}
 	var failed firstOf
+	if group != nil && os.Geteuid() == 0 {
+		failed.add(Ownership{Mode: unix.S_ISGID | 0o755, GID: uint32(*group)}.givePath(dir))
+	}
 	for _, f := range files {
 		if err := v.write(f); err != nil {
 			failed.add(fmt.Errorf("file %s: %w", f.Path, err))

@@ -51,12 +51,15 @@ func (s *Spec) ShareClaims(ctx context.Context, kept Kept) error {
 	return nil
 }
 
-// usersOf lists the users other than root that are known to use a volume.
+// usersOf lists the users of the containers that mount a volume; nil if one of them leaves that to its image.
 func (s *Spec) usersOf(volume string) (users []uint32) {
 	for i := range s.Containers {
-		c := &s.Containers[i]
-		if u := c.Security.User; u != nil && *u != 0 && slices.ContainsFunc(c.Mounts, func(m Mount) bool { return m.Volume == volume }) {
-			users = append(users, uint32(*u))
+		switch c := &s.Containers[i]; {
+		case !slices.ContainsFunc(c.Mounts, func(m Mount) bool { return m.Volume == volume }):
+		case c.Security.User == nil:
+			return nil
+		case *c.Security.User != 0:
+			users = append(users, uint32(*c.Security.User))
 		}
 	}
 	return users

@@ -3,6 +3,7 @@ package runtime
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -65,5 +66,31 @@ func TestWhenClaimsAreShared(t *testing.T) {
 	}
 	if info, err := os.Stat(outside); err != nil || ownershipOf(info) != (Ownership{Mode: 0o600}) {
 		t.Errorf("a link was followed out of the volume: %v, %v", info, err)
+	}
+}
+
+func TestUsersOfAVolume(t *testing.T) {
+	as := func(user *int64, volume string) Container {
+		return Container{Security: Security{User: user}, Mounts: []Mount{{Volume: volume}}}
+	}
+	spec := Spec{Containers: []Container{as(new(int64(7)), "a"), as(new(int64(0)), "a"), as(new(int64(8)), "b"), as(nil, "b")}}
+	if a, b := spec.usersOf("a"), spec.usersOf("b"); !slices.Equal(a, []uint32{7}) || b != nil {
+		t.Errorf("users %v and %v", a, b)
+	}
+}
+
+func TestTheDirectoriesOfFilesHaveTheGroup(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give files away")
+	}
+	defer unix.Umask(unix.Umask(0o077))
+	dir := t.TempDir()
+	if err := WriteFiles(dir, []File{{Path: "a/b"}}, new(int64(9))); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{dir, dir + "/a"} {
+		if info, err := os.Stat(path); err != nil || ownershipOf(info) != (Ownership{0o2755, 0, 9}) {
+			t.Errorf("%s: %+v, %v", path, info, err)
+		}
 	}
 }

@@ -66,7 +66,7 @@ var podSpecRules = rules{
 		"securityContext.appArmorProfile":          noProfiles,
 		"securityContext.seLinuxChangePolicy":      noProfiles,
 		"securityContext.seLinuxOptions":           noProfiles,
-		"securityContext.supplementalGroupsPolicy": "not supported: groups from the image are always added",
+		"securityContext.supplementalGroupsPolicy": "not supported: groups from the image are added unless runAsGroup is set",
 	},
 	refused: map[string]string{
 		"ephemeralContainers": "containers cannot be added to an existing pod; use kubectl exec, or kubectl debug --copy-to",

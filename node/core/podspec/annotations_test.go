@@ -85,3 +85,22 @@ func TestOOMScoresAsKubelets(t *testing.T) {
 		}
 	}
 }
+
+// timed are Sources that can make tokens.
+type timed struct{ stored }
+
+func (timed) Timed() bool { return true }
+
+func TestAPodsOnlyUserReadsItsToken(t *testing.T) {
+	for _, c := range []struct {
+		second *corev1.SecurityContext
+		want   uint32
+	}{{nil, 0o444}, {&corev1.SecurityContext{RunAsUser: new(int64(8))}, 0o400}} {
+		pod := Pod{Sources: timed{}, Template: &corev1.PodTemplateSpec{Spec: corev1.PodSpec{
+			SecurityContext: &corev1.PodSecurityContext{RunAsUser: new(int64(7))}, Containers: []corev1.Container{{}, {SecurityContext: c.second}},
+		}}}
+		if f, err := pod.tokenFile("v", &corev1.ServiceAccountTokenProjection{}, new(int32(0o400))); err != nil || f.Mode != c.want {
+			t.Errorf("mode %o, %v; want %o", f.Mode, err, c.want)
+		}
+	}
+}

@@ -132,8 +132,12 @@ func (p *Pod) tokenFile(volume string, source *corev1.ServiceAccountTokenProject
 	if !p.Timed() {
 		return file{}, fmt.Errorf("volume %s: cannot create a token until a reachable node knows what time it is", volume)
 	}
+	perm := fileMode(mode, nil)
+	if hasOneUser(&p.Template.Spec) { // kubelet gives that user the file; nobody else is there to read it
+		perm |= 0o444
+	}
 	return file{
-		File: runtime.File{Path: source.Path, Mode: fileMode(mode, nil)},
+		File: runtime.File{Path: source.Path, Mode: perm},
 		use:  &SealedUse{Token: &AccountToken{Account: account, Audience: source.Audience, Life: tokenLife(source)}},
 	}, nil
 }

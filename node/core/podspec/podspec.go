@@ -72,6 +72,7 @@ func (p *Pod) Spec() (*runtime.Spec, []SealedUse, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	spec.DockerDefaults = p.adopted(defaults.ContainerDefaults)
 	readOnly := map[string]bool{}
 	for i := range spec.Volumes {
 		readOnly[spec.Volumes[i].Name] = spec.Volumes[i].ReadOnly
@@ -140,7 +141,6 @@ func (p *Pod) outline() *runtime.Spec {
 	spec.Requests = runtime.Requests{CPU: requests.CPU, Memory: requests.Memory}
 	spec.Hostname = hostName(cmp.Or(t.Spec.Hostname, spec.Name))
 	p.surround(spec, &t.Spec)
-	spec.DockerDefaults = p.adopted(defaults.ContainerDefaults)
 	if s := t.Spec.SecurityContext; s != nil {
 		spec.FSGroup = s.FSGroup
 		spec.FSGroupOnRootMismatch = valid.Deref(s.FSGroupChangePolicy) == corev1.FSGroupChangeOnRootMismatch

@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"holon/crdt/state"
 	"holon/runtime"
 )
 
@@ -45,6 +46,19 @@ func securityOf(pod *corev1.PodSecurityContext, container *corev1.SecurityContex
 	s.Privileged, s.ReadOnlyRoot = is(container.Privileged), is(container.ReadOnlyRootFilesystem)
 	s.NoNewPrivs = container.AllowPrivilegeEscalation != nil && !*container.AllowPrivilegeEscalation
 	return s
+}
+
+// hasOneUser reports whether all containers of a pod have the same runAsUser.
+func hasOneUser(pod *corev1.PodSpec) bool {
+	users := map[int64]bool{}
+	for _, c := range state.Containers(pod) {
+		user := securityOf(pod.SecurityContext, c.SecurityContext).User
+		if user == nil {
+			return false
+		}
+		users[*user] = true
+	}
+	return len(users) == 1
 }
 
 func spelled(capabilities []corev1.Capability) (out []string) {
