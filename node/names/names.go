@@ -26,11 +26,19 @@ func Of(namespace, name string) string { return name + "." + namespace + "." + s
 // domains first, as kubelet has it.
 const Dots = "ndots:5"
 
+// kubeDNS is the Service that charts expect the name server to have, for example in nginx's resolver directive.
+var kubeDNS = [2]string{"kube-system", "kube-dns"}
+
+// Server is the name of the name server.
+var Server = Of(kubeDNS[0], kubeDNS[1])
+
 // Table knows the Services of a cluster. The zero value knows none.
 type Table struct {
 	place    network.Place
 	services network.Services
 	reverse  map[netip.Addr][2]string // keys of services
+	projects map[netip.Addr]project   // see composed
+	aliases  map[[2]string][]*network.Service
 }
 
 // Apply takes an update over, as a network.Network does. The table that it returns shares nothing
@@ -41,10 +49,14 @@ func (t *Table) Apply(u network.Update) *Table {
 	}
 	next := &Table{place: u.Place, services: maps.Clone(t.services)}
 	next.services.Learn(&u)
+	next.projects, next.aliases = composed(next.services), aliased(next.services)
 	if next.reverse = t.reverse; t.place.Equal(u.Place) && t.services.SameDoors(&u) {
 		return next
 	}
 	next.reverse = make(map[netip.Addr][2]string, len(next.services))
+	if next.place.Local.IsValid() {
+		next.reverse[next.place.DNS()] = kubeDNS
+	}
 	for key, s := range next.services {
 		if here := next.place.Here(s.Address); here.IsValid() {
 			next.reverse[here] = key
@@ -86,7 +98,7 @@ func (t *Table) Look(name string) Answer {
 		}
 	}
 	if labels[len(labels)-1] != "svc" {
-		return Answer{Ours: true}
+		return Answer{Ours: true, Known: labels[len(labels)-1] == "pod" && len(labels) < 3}
 	}
 	labels = labels[:len(labels)-1]
 	switch len(labels) {
@@ -114,9 +126,18 @@ func (t *Table) Look(name string) Answer {
 // named finds the Service of the labels name and namespace. Neither can have an underscore, but the names in Compose
 // files do: my_db finds my-db.
 func (t *Table) named(labels []string) (*network.Service, bool) {
-	s, ok := t.services[[2]string{strings.ReplaceAll(labels[1], "_", "-"), strings.ReplaceAll(labels[0], "_", "-")}]
+	key := [2]string{hyphens(labels[1]), hyphens(labels[0])}
+	s, ok := t.services[key]
+	if !ok && key == kubeDNS && t.place.Range.IsValid() {
+		return &network.Service{
+			Namespace: key[0], Name: key[1], Address: network.Place{Local: t.place.Range}.DNS(),
+			Ports: []network.Port{{Name: "dns", Protocol: "UDP", Port: 53}, {Name: "dns-tcp", Protocol: "TCP", Port: 53}},
+		}, true
+	}
 	return s, ok
 }
+
+func hyphens(name string) string { return strings.ReplaceAll(name, "_", "-") }
 
 func (t *Table) has(namespace string) bool {
 	for _, s := range t.services {
@@ -124,16 +145,22 @@ func (t *Table) has(namespace string) bool {
 			return true
 		}
 	}
-	return false
+	return namespace == kubeDNS[0]
 }
 
 func (t *Table) service(s *network.Service) Answer {
 	a := Answer{Ours: true, Known: true, Alias: s.External}
 	switch {
 	case s.External != "":
+		if address, err := netip.ParseAddr(s.External); err == nil { // as CoreDNS does
+			a.Alias, a.Addrs = "", []netip.Addr{address}
+		}
 	case s.Address.IsValid():
 		if here := t.place.Here(s.Address); here.IsValid() {
 			a.Addrs = []netip.Addr{here}
+			for _, p := range s.Ports {
+				a.Hosts = append(a.Hosts, Host{Of(s.Namespace, s.Name), here, uint16(p.Port)})
+			}
 		}
 	default: // without a head: the pods themselves, and as with CoreDNS no such name where none is ready
 		a.Known = slices.ContainsFunc(s.Endpoints, func(e network.Endpoint) bool { return e.Ready })

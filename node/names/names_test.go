@@ -27,7 +27,7 @@ func table() *Table {
 		{Namespace: "shop", Name: "on", Endpoints: []network.Endpoint{
 			{Host: "on-0", Address: address("10.244.1.2"), Ready: true, Far: true, Routed: true},
 		}},
-		db, {Namespace: "shop", Name: "far", External: "example.org"},
+		db, {Namespace: "shop", Name: "far", External: "example.org"}, {Namespace: "shop", Name: "numeric", External: "192.0.2.7"},
 	}})
 }
 
@@ -42,9 +42,18 @@ func TestLook(t *testing.T) {
 	}
 	headless := with("10.88.0.2", "10.88.0.4")
 	headless.Hosts = []Host{{"db-0.db.shop.svc.cluster.local", address("10.88.0.2"), 3306}}
+	web := with("240.1.33.7")
+	web.Hosts = []Host{{"web.default.svc.cluster.local", address("240.1.33.7"), 80}}
+	server := with("240.1.32.10")
+	server.Hosts = []Host{{Server, address("240.1.32.10"), 53}, {Server, address("240.1.32.10"), 53}}
 	for name, want := range map[string]Answer{
-		"web.default.svc.cluster.local":             with("240.1.33.7"),
-		"WEB.Default.svc.Cluster.local":             with("240.1.33.7"),
+		"kube-dns.kube-system.svc.cluster.local":    server,
+		"_dns._udp." + Server:                       {Ours: true, Known: true, Hosts: server.Hosts[:1]},
+		"kube-system.svc.cluster.local":             known,
+		"shop.pod.cluster.local":                    known,
+		"numeric.shop.svc.cluster.local":            with("192.0.2.7"),
+		"web.default.svc.cluster.local":             web,
+		"WEB.Default.svc.Cluster.local":             web,
 		"web.shop.svc.cluster.local":                unknown,
 		"db.shop.svc.cluster.local":                 headless,
 		"on-0.on.shop.svc.cluster.local":            with("10.244.1.2"), // on another host

@@ -5,11 +5,13 @@ package carried
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/node/network"
 )
 
@@ -25,6 +27,7 @@ func Service(s *state.Service, endpoints []state.Endpoint) network.Service {
 		out.Address = s.Given.Address
 	}
 	policies(&s.Spec, &out)
+	composed(s.Object, &out)
 	for i := range s.Spec.Ports {
 		p := &s.Spec.Ports[i]
 		port := network.Port{Name: p.Name, Protocol: string(cmp.Or(p.Protocol, corev1.ProtocolTCP)), Port: p.Port}
@@ -41,6 +44,20 @@ func Service(s *state.Service, endpoints []state.Endpoint) network.Service {
 		})
 	}
 	return out
+}
+
+// aliasesAnnotation lists, by commas, the names of a Compose service that no Service can have.
+const aliasesAnnotation = "compose.holon.dev/aliases"
+
+// composed adds what the name server has to know of a Compose service.
+func composed(object map[string]any, out *network.Service) {
+	meta, _ := object["metadata"].(map[string]any)
+	labels, _ := meta["labels"].(map[string]any)
+	notes, _ := meta["annotations"].(map[string]any)
+	out.Project, _ = labels[defaults.ProjectLabel].(string)
+	if aliases, _ := notes[aliasesAnnotation].(string); aliases != "" && out.Project != "" {
+		out.Aliases = strings.Split(aliases, ",")
+	}
 }
 
 // policies adds which of its pods a Service wants a client to get.
