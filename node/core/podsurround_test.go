@@ -7,12 +7,10 @@ import (
 	"holon/runtime"
 )
 
-// TestSurroundings of a pod reach its order; a resolver only with the policy for it.
+// TestSurroundings of a pod reach its order.
 func TestSurroundings(t *testing.T) {
-	for policy, want := range map[string]*runtime.DNS{
-		"None":    {Servers: []string{"192.0.2.1"}, Searches: []string{"a.example"}, Options: []string{"ndots:3", "rotate"}},
-		"Default": nil,
-	} {
+	want := &runtime.DNS{Servers: []string{"192.0.2.1"}, Searches: []string{"a.example"}, Options: []string{"ndots:3", "rotate"}}
+	for _, policy := range []string{"None", "Default"} {
 		_, o := orderOf(t, object{
 			"containers": []any{object{"name": "app", "image": "app"}}, "shareProcessNamespace": true, "dnsPolicy": policy,
 			"hostAliases": []any{object{"ip": "192.0.2.9", "hostnames": []any{"x", "y"}}},

@@ -1,8 +1,12 @@
 package podspec
 
 import (
+	"net/netip"
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 
+	"holon/crdt/state/defaults"
 	"holon/node/names"
 	"holon/runtime"
 )
@@ -17,6 +21,7 @@ func (p *Pod) surround(spec *runtime.Spec, from *corev1.PodSpec) {
 	spec.DNS = p.resolver(from)
 	if !from.HostNetwork {
 		spec.Network = p.Node.Network
+		spec.DockerDNS = p.asksCluster(from) && p.Template.Labels[defaults.ProjectLabel] != ""
 	}
 	subdomain := from.Subdomain
 	if p.Workload.Set() {
@@ -29,23 +34,53 @@ func (p *Pod) surround(spec *runtime.Spec, from *corev1.PodSpec) {
 
 // resolver is what the pod looks names up with; nil: as its node does.
 func (p *Pod) resolver(from *corev1.PodSpec) *runtime.DNS {
-	dns := runtime.DNS{}
-	cluster := from.DNSPolicy == corev1.DNSClusterFirstWithHostNet || !from.HostNetwork && (from.DNSPolicy == "" || from.DNSPolicy == corev1.DNSClusterFirst)
+	var base names.Resolver
 	switch {
-	case cluster && p.Node.DNS != "":
-		dns = runtime.DNS{Servers: []string{p.Node.DNS}, Searches: names.Searches(p.Workload.Namespace), Options: []string{names.Dots}}
-	case from.DNSPolicy != corev1.DNSNone:
-		return nil
-	}
-	if more := from.DNSConfig; more != nil {
-		dns.Servers, dns.Searches = append(dns.Servers, more.Nameservers...), append(dns.Searches, more.Searches...)
-		for _, o := range more.Options {
-			option := o.Name
-			if o.Value != nil {
-				option += ":" + *o.Value
-			}
-			dns.Options = append(dns.Options, option)
+	case p.asksCluster(from):
+		base = names.Resolver{Servers: []string{p.Node.DNS}, Searches: names.Searches(p.Workload.Namespace), Options: []string{names.Dots}}
+		if len(p.Node.Resolver.Searches) > 0 && p.adopted(defaults.HostSearchDomains) {
+			base.Searches = append(base.Searches, p.Node.Resolver.Searches...)
 		}
+	case from.DNSPolicy == corev1.DNSNone:
+	case from.DNSConfig == nil:
+		return nil
+	default:
+		base = p.hostResolver(from.HostNetwork)
 	}
-	return &dns
+	return new(runtime.DNS(base.With(resolverOf(from.DNSConfig))))
+}
+
+// asksCluster reports whether the pod's first name server is the cluster's.
+func (p *Pod) asksCluster(from *corev1.PodSpec) bool {
+	first := !from.HostNetwork && (from.DNSPolicy == "" || from.DNSPolicy == corev1.DNSClusterFirst)
+	return p.Node.DNS != "" && (first || from.DNSPolicy == corev1.DNSClusterFirstWithHostNet)
+}
+
+// hostResolver is the host's, without the servers that the pod cannot reach. If that leaves none, as on a host that asks its own
+// dnsmasq, the cluster's server passes questions on to them.
+func (p *Pod) hostResolver(hostNetwork bool) names.Resolver {
+	r := names.Resolver(p.Node.Resolver)
+	r.Servers = slices.DeleteFunc(slices.Clone(r.Servers), func(server string) bool {
+		a, err := netip.ParseAddr(server)
+		return err != nil || a.Zone() != "" || a.IsLoopback() && !hostNetwork
+	})
+	if len(r.Servers) == 0 && p.Node.DNS != "" {
+		r.Servers = []string{p.Node.DNS}
+	}
+	return r
+}
+
+func resolverOf(config *corev1.PodDNSConfig) (r names.Resolver) {
+	if config == nil {
+		return r
+	}
+	r.Servers, r.Searches = config.Nameservers, config.Searches
+	for _, o := range config.Options {
+		option := o.Name
+		if o.Value != nil && *o.Value != "" {
+			option += ":" + *o.Value
+		}
+		r.Options = append(r.Options, option)
+	}
+	return r
 }
