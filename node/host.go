@@ -2,12 +2,19 @@ package node
 
 import (
 	"context"
+	"errors"
 	"net/netip"
+	"os"
 	"sync"
 	"time"
 
 	"holon/node/core"
+	"holon/node/names"
+	"holon/runtime"
 )
+
+// hostResolver is where this host says how it looks names up.
+const hostResolver = "/etc/resolv.conf"
 
 // Pace of asking the runtime how it is.
 const (
@@ -68,7 +75,7 @@ func (n *Node) watchHost(ctx context.Context) {
 	for {
 		wait := hostEvery
 		h := n.lookAtHost(ctx)
-		if h.RuntimeError != "" || h.DiskError != "" {
+		if h.RuntimeError != "" || h.DiskError != "" || h.Runtime.Name == "" {
 			wait = hostRetry
 		}
 		if !n.tell(ctx, core.HostChanged{Host: h}) {
@@ -87,15 +94,20 @@ func (n *Node) lookAtHost(ctx context.Context) core.Host {
 	ctx, cancel := context.WithTimeout(ctx, infoTimeout)
 	defer cancel()
 	info, err := n.cfg.Runtime.Info(ctx)
+	resolver, unread := os.ReadFile(hostResolver)
 	n.host.mu.Lock()
 	defer n.host.mu.Unlock()
 	h := &n.host.current
 	h.Wall = time.Now().UnixMilli()
 	h.RuntimeError, h.DiskError = "", ""
-	if err != nil {
-		h.RuntimeError = err.Error()
-	} else {
+	switch {
+	case err == nil:
 		h.Runtime = info
+	case !errors.Is(err, runtime.ErrSlow): // else the node is still starting, which moves no pods
+		h.RuntimeError = err.Error()
+	}
+	if unread == nil {
+		h.Resolver = runtime.DNS(names.ParseResolver(string(resolver)))
 	}
 	if failing := n.disk.failing.Load(); failing != nil {
 		h.DiskError = *failing

@@ -92,7 +92,10 @@ func portOf(port intstr.IntOrString, ports []corev1.ContainerPort) (int, error) 
 
 // dialPod connects to a port of a pod, or of the host that the asker names.
 func (n *Node) dialPod(ctx context.Context, p core.Target, host string, port int) (net.Conn, error) {
-	if host == "" && p.IP == "" {
+	n.host.mu.Lock()
+	secluded := n.host.current.Runtime.Secluded
+	n.host.mu.Unlock()
+	if host == "" && (p.IP == "" || secluded) {
 		return n.cfg.Runtime.Dial(ctx, p.Run, port)
 	}
 	if host == "" {

@@ -12,15 +12,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
 )
 
-// Dial implements runtime.Runtime. Root enters the pod's network, so that programs that
-// listen on localhost are reached, too, as by the kubelet. Others connect to the pod's
-// address if it has one, and root does where localhost refuses.
+// Dial implements runtime.Runtime. It enters the pod's network if it may, so that programs that listen on localhost are
+// reached, too, as by the kubelet. Root may, and so may the user whose rootless Podman it is. Others connect to the pod's address.
 func (r *Runtime) Dial(ctx context.Context, run runtime.RunID, port int) (net.Conn, error) {
 	op := fmt.Sprintf("connect to port %d of pod %s", port, podName(run))
 	v, err := r.view(ctx, run)
@@ -40,19 +40,21 @@ func (r *Runtime) Dial(ctx context.Context, run runtime.RunID, port int) (net.Co
 			return conn, nil
 		} // else it listens on localhost only
 	}
-	conn, err := dialWithin(ctx, v.infra.Pid, net.JoinHostPort("127.0.0.1", at))
-	if errors.Is(err, errOutside) || errors.Is(err, unix.ECONNREFUSED) { // or it listens on the pod's address only
-		ip, ipErr := r.podIP(ctx, v)
-		if ipErr != nil {
-			return nil, ipErr
-		}
-		switch {
-		case ip != "":
-			var dialer net.Dialer
-			conn, err = dialer.DialContext(ctx, "tcp", net.JoinHostPort(ip, at))
-		case errors.Is(err, errOutside):
-			err = fmt.Errorf("%w, and the pod has no address that can be reached from outside: publish a hostPort", err)
-		}
+	ip, err := r.podIP(ctx, v)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := net.Conn(nil), errOutside
+	if s, down := r.link.open(ctx); down == nil && isLocal(s) { // else its process IDs are not ours
+		conn, err = dialPod(ctx, v.infra.Pid, ip, at)
+	}
+	switch {
+	case !errors.Is(err, errOutside):
+	case ip == "":
+		err = fmt.Errorf("%w, and the pod has no address that can be reached from outside: publish a hostPort", err)
+	default:
+		var dialer net.Dialer
+		conn, err = dialer.DialContext(ctx, "tcp", net.JoinHostPort(ip, at))
 	}
 	if err != nil {
 		return nil, failed(op, err)
@@ -60,16 +62,37 @@ func (r *Runtime) Dial(ctx context.Context, run runtime.RunID, port int) (net.Co
 	return conn, nil
 }
 
+// dialPod connects from inside a pod's network to localhost, or else to the pod's address.
+func dialPod(ctx context.Context, pid int, ip, port string) (net.Conn, error) {
+	conn, refused := dialWithin(ctx, pid, "tcp", net.JoinHostPort("127.0.0.1", port))
+	if !errors.Is(refused, unix.ECONNREFUSED) {
+		return conn, refused
+	}
+	if ip == "" { // a rootless Podman does not tell. Connecting a UDP socket picks the address, and sends nothing
+		route, err := dialWithin(ctx, pid, "udp", "192.0.2.1:9")
+		if err != nil {
+			return nil, refused
+		}
+		defer route.Close()
+		ip = route.LocalAddr().(*net.UDPAddr).IP.String()
+	}
+	return dialWithin(ctx, pid, "tcp", net.JoinHostPort(ip, port))
+}
+
 // errOutside: this process may not enter the pod's network, or there is none to be seen.
 var errOutside = errors.New("cannot enter the pod's network")
 
 // dialWithin connects from inside the network namespace of a process. A socket belongs to
 // the namespace of the thread that makes it, whoever uses it later.
-func dialWithin(ctx context.Context, pid int, address string) (conn net.Conn, err error) {
-	outside := within(pid, func() {
-		var dialer net.Dialer
-		conn, err = dialer.DialContext(ctx, "tcp", address)
-	})
+func dialWithin(ctx context.Context, pid int, network, address string) (conn net.Conn, err error) {
+	var dialer net.Dialer
+	outside := within(pid, func() { conn, err = dialer.DialContext(ctx, network, address) })
+	if errors.Is(outside, unix.EPERM) {
+		dialer.Control = func(_, _ string, c syscall.RawConn) error {
+			return errors.Join(c.Control(func(fd uintptr) { outside = moveSocket(int(fd), pid) }), outside)
+		}
+		conn, err = dialer.DialContext(ctx, network, address)
+	}
 	if outside != nil {
 		return nil, fmt.Errorf("%w: %w", errOutside, outside)
 	}

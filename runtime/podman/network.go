@@ -117,8 +117,22 @@ func (r *Runtime) startInfra(ctx context.Context, op string, infra *attempt) err
 }
 
 // plumb finishes the network of a sandbox that runs, and returns its address.
-func (r *Runtime) plumb(ctx context.Context, _ *runtime.Spec, v *podView) (string, error) {
-	return r.podIP(ctx, v)
+// A pod can run without these finishes, so their failures are only logged.
+func (r *Runtime) plumb(ctx context.Context, spec *runtime.Spec, v *podView) (string, error) {
+	ip, err := r.podIP(ctx, v)
+	if err != nil || ip == "" || spec.HostNetwork {
+		return ip, err
+	}
+	if info, err := r.Info(ctx); err != nil || !info.Routable {
+		return ip, err
+	}
+	r.steadyBridge(ip)
+	if spec.DockerDNS && spec.DNS != nil && len(spec.DNS.Servers) > 0 {
+		if err := redirectDockerDNS(v.infra.Pid, ip, spec.DNS.Servers[0]); err != nil {
+			r.cfg.Logger.Warn("a pod has no name server at "+dockerDNS.String(), "pod", spec.Name, "err", err)
+		}
+	}
+	return ip, nil
 }
 
 func outOfAddresses(err error) bool {
