@@ -13,6 +13,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/network"
+	"holon/node/network/policy"
 )
 
 // whyService says where a Service leads from this node, and of each pod that it selects why it gets
@@ -46,11 +47,40 @@ func (n *Node) whyService(k cache.Key) (api.Why, error) {
 	}
 	why.Reasons = append(why.Reasons, whereItLeads(services[0], behind)...)
 	why.Reasons = append(why.Reasons, n.policiesInTheWay(k)...)
+	if services[0].Spec.ClusterIP == corev1.ClusterIPNone {
+		why.Reasons = append(why.Reasons, n.headlessObstacles(k)...)
+	}
 	why.Pods = podsBehind(services[0], behind, now.List(state.Pods, k.Namespace))
 	if services[0].Spec.Selector != nil && len(why.Pods) == 0 {
 		why.Reasons = append(why.Reasons, nobodyHas(services[0].Spec.Selector, now.List(state.Pods, k.Namespace)))
 	}
 	return why, nil
+}
+
+func (n *Node) headlessObstacles(k cache.Key) []string {
+	n.carrier.mu.Lock()
+	s := n.carrier.known[[2]string{k.Namespace, k.Name}]
+	n.carrier.mu.Unlock()
+	p := n.policy()
+	if s == nil || p == nil {
+		return nil
+	}
+	return obstacles(s, p.Pods)
+}
+
+// obstacles says what stands between clients and the pods that the name of a headless Service stands for. Policies are explained
+// port by port elsewhere, but a Compose service declares none.
+func obstacles(s *network.Service, pods []network.Pod) (say []string) {
+	for _, e := range s.Endpoints {
+		if e.Far && !e.Routed {
+			say = append(say, fmt.Sprintf("on this node its name leaves out %s: the pod network does not reach %s", e.Pod, e.Node))
+		}
+		at := slices.IndexFunc(pods, func(p network.Pod) bool { return p.Namespace == s.Namespace && p.Pod == e.Pod })
+		if len(s.Ports) == 0 && at >= 0 && pods[at].Ingress.Isolated() {
+			say = append(say, fmt.Sprintf("NetworkPolicy %s decides who may connect to %s", policy.List(pods[at].Ingress.By), e.Pod))
+		}
+	}
+	return say
 }
 
 // whereItLeads says of each port how many endpoints it has.
@@ -64,26 +94,17 @@ func whereItLeads(s *corev1.Service, behind []*discoveryv1.EndpointSlice) (say [
 	at := s.Spec.ClusterIP
 	if at == corev1.ClusterIPNone {
 		at = "its name"
+		if len(s.Spec.Ports) == 0 { // as that of a Compose service
+			ready, rest := countEndpoints(behind)
+			say = append(say, fmt.Sprintf("its name leads to %d endpoints, on every port%s", ready, notReady(rest)))
+		}
 	}
 	for i := range s.Spec.Ports {
 		p := &s.Spec.Ports[i]
-		ready, rest := 0, 0
-		for _, slice := range behind {
-			if !slices.ContainsFunc(slice.Ports, func(o discoveryv1.EndpointPort) bool { return o.Name != nil && *o.Name == p.Name }) {
-				continue
-			}
-			for _, e := range slice.Endpoints {
-				if e.Conditions.Ready == nil || *e.Conditions.Ready {
-					ready++
-				} else {
-					rest++
-				}
-			}
-		}
-		text := fmt.Sprintf("%s port %d leads to %d endpoints", at, p.Port, ready)
-		if rest > 0 {
-			text += fmt.Sprintf("; %d more are not ready", rest)
-		}
+		ready, rest := countEndpoints(slices.DeleteFunc(slices.Clone(behind), func(slice *discoveryv1.EndpointSlice) bool {
+			return !slices.ContainsFunc(slice.Ports, func(o discoveryv1.EndpointPort) bool { return o.Name != nil && *o.Name == p.Name })
+		}))
+		text := fmt.Sprintf("%s port %d leads to %d endpoints%s", at, p.Port, ready, notReady(rest))
 		if ready+rest == 0 && p.TargetPort.StrVal != "" {
 			text += fmt.Sprintf(": no container has a port called %q", p.TargetPort.StrVal)
 		}
@@ -92,12 +113,32 @@ func whereItLeads(s *corev1.Service, behind []*discoveryv1.EndpointSlice) (say [
 	return say
 }
 
+func countEndpoints(behind []*discoveryv1.EndpointSlice) (ready, rest int) {
+	for _, slice := range behind {
+		for _, e := range slice.Endpoints {
+			if e.Conditions.Ready == nil || *e.Conditions.Ready {
+				ready++
+			} else {
+				rest++
+			}
+		}
+	}
+	return ready, rest
+}
+
+func notReady(endpoints int) string {
+	if endpoints == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; %d more are not ready", endpoints)
+}
+
 // podsBehind lists the pods that a Service selects, and why those that get nothing do not.
 func podsBehind(s *corev1.Service, behind []*discoveryv1.EndpointSlice, pods []cache.Object) (lines []string) {
 	ready := map[string]bool{}
 	for _, slice := range behind {
-		if len(slice.Ports) == 0 {
-			continue // they have none of those that the Service leads to
+		if len(slice.Ports) == 0 && s.Spec.ClusterIP != corev1.ClusterIPNone {
+			continue // they have none of those that the Service leads to; the name of a headless one leads to every port
 		}
 		for _, e := range slice.Endpoints {
 			if e.TargetRef != nil {

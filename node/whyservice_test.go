@@ -11,6 +11,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/network"
 )
 
 // TestWhyAServiceLeadsNowhere names what is in the way, and the pods that it is about.
@@ -35,6 +36,7 @@ func TestWhyAServiceLeadsNowhere(t *testing.T) {
 		}}}
 	}
 	web, named := map[string]string{"app": "web"}, discoveryv1.EndpointPort{Name: &http, Port: &number}
+	composed := &corev1.Service{Spec: corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone, Selector: web}}
 	for _, c := range []struct {
 		service *corev1.Service
 		behind  []*discoveryv1.EndpointSlice
@@ -43,6 +45,7 @@ func TestWhyAServiceLeadsNowhere(t *testing.T) {
 	}{
 		{service(web, intstr.FromInt32(8080)), slice(named), "10.96.1.1 port 80 leads to 1 endpoints; 1 more are not ready", "a on n1 gets connections: Running, b on n1 gets none: Running"},
 		{service(web, intstr.FromString("www")), slice(), `10.96.1.1 port 80 leads to 0 endpoints: no container has a port called "www"`, "a on n1 gets none: Running, b on n1 gets none: Running"},
+		{composed, slice(), "its name leads to 1 endpoints, on every port; 1 more are not ready", "a on n1 gets connections: Running, b on n1 gets none: Running"},
 		{service(map[string]string{"app": "wbe"}, intstr.FromInt32(8080)), nil, "10.96.1.1 port 80 leads to 0 endpoints", ""},
 	} {
 		if leads := strings.Join(whereItLeads(c.service, c.behind), ", "); leads != c.leads {
@@ -62,5 +65,19 @@ func TestWhyAServiceLeadsNowhere(t *testing.T) {
 		if got := nobodyHas(selector, pods); got != want {
 			t.Errorf("it says %q, want %q", got, want)
 		}
+	}
+}
+
+func TestWhatStandsBeforeAHeadlessService(t *testing.T) {
+	s := &network.Service{Namespace: "shop", Endpoints: []network.Endpoint{
+		{Pod: "a", Node: "n1"}, {Pod: "b", Node: "n2", Far: true}, {Pod: "c", Node: "n3", Far: true, Routed: true},
+	}}
+	pods := []network.Pod{
+		{Party: network.Party{Namespace: "shop", Pod: "a"}, Ingress: network.Isolation{By: []string{"backend"}}},
+		{Party: network.Party{Namespace: "shop", Pod: "c"}},
+	}
+	want := []string{"NetworkPolicy backend decides who may connect to a", "on this node its name leaves out b: the pod network does not reach n2"}
+	if got := obstacles(s, pods); !slices.Equal(got, want) {
+		t.Errorf("it says %q, want %q", got, want)
 	}
 }
