@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// sessionsMax bounds how many clients are remembered, of all Services together. Who was away for the longest is
-// forgotten first, and goes on where the hash of its address leads: mostly to the same pod.
+// sessionsMax bounds how many clients are remembered, of all Services together. The Service with the most forgets first,
+// and whoever was away for the longest. That client goes on where the hash of its address leads: mostly to the same pod.
 const sessionsMax = 16384
 
 // Sessions remember which pods clients were connected with, for Services with an Affinity: the hash alone would move
@@ -16,7 +16,7 @@ const sessionsMax = 16384
 type Sessions struct {
 	mu       sync.Mutex
 	byClient map[visitor]*list.Element
-	visits   list.List // the latest first
+	visits   map[[2]string]*list.List // by Service, the latest first
 }
 
 type visitor struct {
@@ -55,16 +55,27 @@ func (x *Sessions) Went(s *Service, client netip.Addr, to Target, now time.Time)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.byClient == nil {
-		x.byClient = map[visitor]*list.Element{}
+		x.byClient, x.visits = map[visitor]*list.Element{}, map[[2]string]*list.List{}
 	}
-	v := &visit{visitor{s.Namespace, s.Name, client}, to.name(), now}
+	v, service := &visit{visitor{s.Namespace, s.Name, client}, to.name(), now}, [2]string{s.Namespace, s.Name}
 	if element := x.byClient[v.visitor]; element != nil {
 		element.Value = v
-		x.visits.MoveToFront(element)
+		x.visits[service].MoveToFront(element)
 		return
 	}
-	x.byClient[v.visitor] = x.visits.PushFront(v)
-	if x.visits.Len() > sessionsMax {
-		delete(x.byClient, x.visits.Remove(x.visits.Back()).(*visit).visitor)
+	if x.visits[service] == nil {
+		x.visits[service] = list.New()
+	}
+	if x.byClient[v.visitor] = x.visits[service].PushFront(v); len(x.byClient) <= sessionsMax {
+		return
+	}
+	for other, visits := range x.visits {
+		if visits.Len() > x.visits[service].Len() {
+			service = other
+		}
+	}
+	most := x.visits[service]
+	if delete(x.byClient, most.Remove(most.Back()).(*visit).visitor); most.Len() == 0 {
+		delete(x.visits, service)
 	}
 }

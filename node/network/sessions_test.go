@@ -35,12 +35,17 @@ func TestSessionsAreBounded(t *testing.T) {
 	var x Sessions
 	s, now := &Service{Affinity: time.Hour}, time.Unix(1, 0)
 	client := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}) }
+	quiet := &Service{Name: "quiet", Affinity: time.Hour}
+	x.Went(quiet, client(0), Target{Pod: "b"}, now)
 	for i := range sessionsMax + 1 {
 		x.Went(s, client(i), Target{Pod: "a"}, now)
 		x.Went(s, client(0), Target{Pod: "a"}, now) // who comes often stays
 	}
-	if len(x.byClient) != sessionsMax || x.visits.Len() != sessionsMax {
-		t.Errorf("%d and %d are kept, at most %d may be", len(x.byClient), x.visits.Len(), sessionsMax)
+	if kept := x.visits[[2]string{}].Len() + 1; len(x.byClient) != sessionsMax || kept != sessionsMax {
+		t.Errorf("%d and %d are kept, at most %d may be", len(x.byClient), kept, sessionsMax)
+	}
+	if x.Last(quiet, client(0), now) != "b" {
+		t.Error("the clients of one Service have displaced that of another")
 	}
 	if x.Last(s, client(0), now) != "a" || x.Last(s, client(1), now) != "" || x.Last(s, client(sessionsMax), now) != "a" {
 		t.Error("it is not the one who was away for the longest that is forgotten")

@@ -56,7 +56,7 @@ func (o *options) place() (p network.Place, err error) {
 	default:
 		return p, term.Usagef("--service-path %q: use auto or proxy", o.servicePath)
 	}
-	p.Range = state.ServiceRange
+	p.Range, p.Web = state.ServiceRange, o.web
 	if o.serviceRange != "" {
 		if p.Range, err = parseRange(o.serviceRange); err != nil {
 			return p, term.Usagef("--service-range %q: %v", o.serviceRange, err)

@@ -86,7 +86,7 @@ func Run(ctx context.Context, cfg Config) error {
 		}
 	})
 	err = l.await(ctx)
-	replaced := err != nil || watch(ctx, cfg.Socket, l.file, func() { p.keepEnforcing(); p.keepDoors(l) })
+	replaced := err != nil || watch(ctx, cfg.Socket, l.file, func() { p.keepEnforcing(); p.keepDoors(l); p.resetLost() })
 	_ = l.Close()
 	if replaced {
 		stop()

@@ -66,7 +66,10 @@ type refusal string
 
 func (r refusal) Error() string { return string(r) }
 
-func broken(err error) bool { return err != nil && !errors.As(err, new(refusal)) }
+// Refused reports whether an error of Apply is about the host. Any other is about the agent, and may pass by itself.
+func Refused(err error) bool { return errors.As(err, new(refusal)) }
+
+func broken(err error) bool { return err != nil && !Refused(err) }
 
 func (c *Client) tell(u network.Update) ([]network.Problem, error) {
 	var said answer

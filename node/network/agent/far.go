@@ -20,6 +20,9 @@ const FarSocketName = "far.sock"
 // FarTimeout bounds how long a pod may take to answer its own node.
 const FarTimeout = time.Second
 
+// directMax bounds the connections and flows that the agents of all other hosts have with this one.
+const directMax = 8192
+
 // dial reaches a pod, through its node if that is on another host.
 func (p *path) dial(ctx context.Context, to network.Target) (net.Conn, error) {
 	if to.Far == "" {
@@ -29,7 +32,7 @@ func (p *path) dial(ctx context.Context, to network.Target) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := trunk.Request(ctx, c, trunk.AskFor(to)); err != nil {
+	if c, err = trunk.Open(ctx, c, trunk.AskFor(to)); err != nil {
 		return nil, err
 	}
 	if to.UDP {
@@ -59,7 +62,11 @@ func (p *path) toNode(ctx context.Context, node string) (net.Conn, error) {
 // serveDirect connects the agents of other hosts with pods of this node.
 func (p *path) serveDirect(own string) func(context.Context, net.Conn) {
 	handle := Relay(OwnPods(func(ask trunk.Ask) (network.Target, error) { return p.proxy.Admit(ask, own) }))
-	return func(ctx context.Context, c net.Conn) { trunk.Receive(ctx, c, handle) }
+	handle = trunk.Share(directMax, directMax, handle)
+	return func(ctx context.Context, c net.Conn) {
+		proxy.Watch(c)
+		trunk.Receive(ctx, c, handle)
+	}
 }
 
 // Connect gives the connection that somebody asks for.
@@ -80,16 +87,20 @@ func OwnPods(admit func(trunk.Ask) (network.Target, error)) Connect {
 func Relay(connect Connect) func(context.Context, trunk.Ask, net.Conn) {
 	return func(ctx context.Context, ask trunk.Ask, c net.Conn) {
 		pod, err := connect(ctx, ask)
-		if err == nil {
-			defer pod.Close()
-			defer context.AfterFunc(ctx, func() { _ = pod.Close() })() // it may never end by itself
+		if err != nil {
+			_ = trunk.Answer(c, err)
+			return
 		}
-		switch _, datagrams := pod.(*net.UDPConn); {
-		case trunk.Answer(c, err) != nil:
-		case datagrams:
-			datagram.Join(datagram.Over(c), pod)
-		default:
-			proxy.Join(c, pod)
+		client, err := trunk.Accept(c, ask)
+		if err != nil {
+			proxy.Abort(pod)
+			return
+		}
+		defer context.AfterFunc(ctx, func() { proxy.Abort(pod); proxy.Abort(client) })() // they may never end by themselves
+		if _, datagrams := pod.(*net.UDPConn); datagrams {
+			datagram.Join(datagram.Over(client), pod)
+		} else {
+			proxy.Join(client, pod)
 		}
 	}
 }

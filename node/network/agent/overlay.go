@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -47,6 +48,7 @@ type overlay struct {
 type overlayState struct {
 	problems []network.Problem
 	inKernel map[string]bool // the nodes whose pods the kernel reaches by itself
+	lost     []netip.Prefix  // the subnets of those from which neither the daemon nor the tunnel is heard
 }
 
 // startOverlay hands the direct connections of peers to serve.
@@ -164,6 +166,8 @@ func (o *overlay) report(told *network.Overlay, errs ...error) {
 			s.problems = append(s.problems, network.Problem{Overlay: true, Text: text})
 		case p.Live && slices.Contains(unheard, p.Node):
 			s.problems = append(s.problems, network.Problem{Overlay: true, Unheard: p.Node, Text: unheardWords(&p)})
+		case slices.Contains(unheard, p.Node) && p.Via == "":
+			s.lost = append(s.lost, p.Subnet)
 		case slices.Contains(heard, p.Node) && p.Via == "" && o.tunnel.InKernel():
 			s.inKernel[p.Node] = true
 		}

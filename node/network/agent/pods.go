@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/netip"
+	"slices"
 	"sync/atomic"
 
 	"holon/node/network"
@@ -18,6 +20,7 @@ type pods struct {
 	overlay atomic.Pointer[overlay] // nil: there is none; connections read it
 	owned   net.Listener
 	settled bool
+	lost    []netip.Prefix // see resetLost
 }
 
 // settlePods refuses a place whose pod range this host cannot have, and removes what a former agent has left if it has none.
@@ -68,6 +71,30 @@ func (p *path) applyPods(u *network.Update) []network.Problem {
 func (x *pods) inKernel(e *network.Endpoint) bool {
 	o := x.overlay.Load()
 	return !e.Far || e.Routed && o != nil && o.state.Load().inKernel[e.Node]
+}
+
+// resetLost resets the connections that the fast path has led to the pods of a host, once that host is lost.
+// Their clients would wait for minutes, or for ever if they expect an answer. The proxy watches its own.
+func (p *path) resetLost() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	o := p.pods.overlay.Load()
+	if o == nil {
+		return
+	}
+	before := p.pods.lost
+	p.pods.lost = o.state.Load().lost
+	for _, subnet := range p.pods.lost {
+		if slices.Contains(before, subnet) {
+			continue
+		}
+		err := route.Reset(func(f route.Flow) bool {
+			return p.place.Local.Contains(f.Called.Addr()) && subnet.Contains(f.Reached.Addr())
+		})
+		if err != nil {
+			p.cfg.Log.Warn("connections to the pods of a lost host may hang", "subnet", subnet, "error", err)
+		}
+	}
 }
 
 // told is what the next agent is to go on with.

@@ -8,18 +8,20 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"holon/node/network"
+	"holon/node/network/internal/share"
 	"holon/node/network/listen"
 )
 
 // Bounds.
 const (
-	connsMax         = 8192            // from all peers at once
-	handshakesMax    = 512             // of those who have not shown a key yet
+	connsMax         = 16384           // from all peers at once; who serves them shares fewer out, so this is seldom reached
+	handshakesMax    = 512             // of those who have not shown a key yet, shared among their addresses
 	handshakeTimeout = 5 * time.Second // for them
 	dialTimeout      = time.Second     // leaves a client time for the other way
 	acceptPause      = 100 * time.Millisecond
@@ -128,7 +130,8 @@ func (h *Host) dial(ctx context.Context, p *peer) (net.Conn, error) {
 }
 
 func (h *Host) accept(serve func(context.Context, net.Conn)) {
-	var conns, handshakes atomic.Int64
+	var conns atomic.Int64
+	handshakes := &share.Table[struct{}, netip.Addr]{Max: handshakesMax, PerService: handshakesMax}
 	for {
 		raw, err := h.listener.Accept()
 		switch {
@@ -137,17 +140,24 @@ func (h *Host) accept(serve func(context.Context, net.Conn)) {
 		case err != nil:
 			time.Sleep(acceptPause) // out of descriptors, most likely
 			continue
-		case conns.Load() >= connsMax || handshakes.Load() >= handshakesMax:
+		case conns.Load() >= connsMax:
+			_ = raw.Close()
+			continue
+		}
+		came := time.Now()
+		shaken, _ := handshakes.Take(struct{}{}, raw.RemoteAddr().(*net.TCPAddr).AddrPort().Addr(), share.Guest{
+			Idle: func() time.Duration { return time.Since(came) }, Patience: dialTimeout, Evict: func() { _ = raw.SetDeadline(came) },
+		})
+		if shaken == nil {
 			_ = raw.Close()
 			continue
 		}
 		conns.Add(1)
-		handshakes.Add(1)
 		h.running.Go(func() {
 			defer conns.Add(-1)
 			defer raw.Close()
 			c, from, err := h.admit(raw)
-			if handshakes.Add(-1); err == nil {
+			if shaken(); err == nil {
 				defer context.AfterFunc(from.member, func() { _ = c.Reset() })()
 				serve(from.member, c)
 			}

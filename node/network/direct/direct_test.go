@@ -81,3 +81,20 @@ func TestNobodyWaitsForAClosedPort(t *testing.T) {
 		t.Errorf("it is taken to answer: %v", err)
 	}
 }
+
+func TestAStrangerCannotKeepMembersOut(t *testing.T) {
+	a, toA := echoing(t, "a")
+	b, toB := echoing(t, "b")
+	b.Follow([]network.Peer{toA})
+	stranger := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+	for range handshakesMax + 10 {
+		c, err := stranger.Dial("tcp", toB.Endpoint().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+	}
+	if _, err := call(t, a, toB); err != nil {
+		t.Error(err)
+	}
+}

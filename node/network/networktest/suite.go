@@ -41,6 +41,7 @@ func Run(t *testing.T, make func(t *testing.T) network.Network) {
 		"a taken port is a problem of its Service alone":  (*world).namesProblems,
 		"what is whole replaces what was known":           (*world).replaces,
 		"both directions carry all bytes, and their ends": (*world).carriesAll,
+		"connections end as they were ended":              (*world).passesEnds,
 		"a client's address leads to one pod":             (*world).keepsClients,
 		"an address may lead to pods of the node alone":   (*world).staysInside,
 		"a node port may lead to pods of the node alone":  (*world).staysInsideFromOutside,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -14,64 +13,25 @@ import (
 	"holon/node/network/trunk"
 )
 
-// alive finds out within half a minute that a pod's or a client's machine is gone.
-var alive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
-
-// carry connects a client with the first pod that answers, and carries bytes until both have said all.
-func (p *Proxy) carry(client *net.TCPConn, l *listener) {
-	pod := p.reach(client.RemoteAddr(), l)
+// carry connects a client with the first pod that answers, and carries bytes until both have said all, or ctx ends.
+func (p *Proxy) carry(ctx context.Context, client *net.TCPConn, l *listener) {
+	pod := p.reach(ctx, client.RemoteAddr(), l)
 	if pod == nil {
-		abort(client) // as if nobody listened: an end would look like an empty answer
+		Abort(client) // as if nobody listened: an end would look like an empty answer
 		return
 	}
-	defer context.AfterFunc(p.ctx, func() { abort(client); abort(pod) })()
+	defer context.AfterFunc(ctx, func() { Abort(client); Abort(pod) })()
 	Join(client, pod)
 }
 
-// Join carries what a client and a pod say to each other until both have said all, and closes both.
-func Join(client, pod net.Conn) {
-	for _, c := range []net.Conn{client, pod} {
-		if c, ok := c.(*net.TCPConn); ok {
-			_ = c.SetKeepAliveConfig(alive)
-		}
-	}
-	asked := make(chan struct{})
-	go func() {
-		defer close(asked)
-		// A pod that has heard enough may still answer, so an error ends this direction only.
-		_, _ = io.Copy(pod, client)
-		finish(pod)
-	}()
-	if _, err := io.Copy(client, pod); err != nil {
-		abort(client) // an end would look like a whole answer
-		abort(pod)
-	}
-	finish(client)
-	<-asked
-	_ = client.Close()
-	_ = pod.Close()
-}
-
-// halfOpenMax is how long one side may go on after the other has said all: as long as kube-proxy
-// has the kernel wait.
-const halfOpenMax = time.Hour
-
-// finish tells one side that the other has said all, and listens to it no longer than halfOpenMax.
-func finish(to net.Conn) {
-	if half, ok := to.(interface{ CloseWrite() error }); ok {
-		_ = half.CloseWrite()
-	}
-	_ = to.SetReadDeadline(time.Now().Add(halfOpenMax))
-}
-
 // reach connects a client to a pod behind the Service; nil: none answers.
-func (p *Proxy) reach(client net.Addr, l *listener) net.Conn {
+func (p *Proxy) reach(ctx context.Context, client net.Addr, l *listener) net.Conn {
 	to := l.target.Load()
 	by := network.Asker{NodePort: to.nodePort, Turn: l.turn.Add(1)}
 	if from, ok := client.(*net.TCPAddr); ok {
 		by.Client = from.AddrPort().Addr().Unmap()
 	}
-	pod, _, err := p.first(p.ctx, to.service, to.port, by)
+	pod, _, err := p.first(ctx, to.service, to.port, by)
 	if err != nil {
 		p.log.Debug("no pod answers", "service", to.service.Name, "error", err)
 	}
@@ -131,21 +91,32 @@ func (p *Proxy) first(ctx context.Context, s *network.Service, port int, by netw
 		return nil, network.Target{}, err
 	}
 	pod, at, err := p.race(ctx, pods[:min(len(pods), triesMax)])
-	if err == nil {
-		p.sessions.Went(s, by.Client, at, time.Now())
+	if err != nil {
+		return nil, at, err
 	}
-	return pod, at, err
+	if at.Far != "" || at.Pod == "" { // it is on another machine
+		watch(pod, func() time.Duration { return p.patienceWith(s, at) })
+	}
+	p.sessions.Went(s, by.Client, at, time.Now())
+	return pod, at, nil
 }
 
-// abort resets a connection.
-func abort(c net.Conn) {
-	switch c := c.(type) {
-	case *net.TCPConn:
-		_ = c.SetLinger(0)
-	case interface{ Reset() error }:
-		_ = c.Reset()
+// patienceWith is how long the machine of a Service's pod may be silent.
+func (p *Proxy) patienceWith(s *network.Service, pod network.Target) time.Duration {
+	p.mu.Lock()
+	now := p.services[[2]string{s.Namespace, s.Name}]
+	p.mu.Unlock()
+	if now != nil && serves(now, &pod) {
+		return deadAfter
 	}
-	_ = c.Close()
+	return givenUpAfter
+}
+
+// serves reports whether a pod is still behind a Service.
+func serves(s *network.Service, pod *network.Target) bool {
+	return slices.ContainsFunc(s.Endpoints, func(e network.Endpoint) bool {
+		return e.Pod == pod.Pod && e.Address == pod.Addr() && (e.Ready || e.Ending)
+	})
 }
 
 func closed(err error) bool { return errors.Is(err, net.ErrClosed) }

@@ -81,9 +81,9 @@ func (p *troubled) othersAreServed() {
 
 func (p *troubled) awaitOpen(want int64) {
 	p.t.Helper()
-	for began := time.Now(); p.conns.Load() != want; time.Sleep(time.Millisecond) {
+	for began := time.Now(); int64(p.conns.Len()) != want; time.Sleep(time.Millisecond) {
 		if time.Since(began) > time.Minute {
-			p.t.Fatalf("%d connections are open, want %d", p.conns.Load(), want)
+			p.t.Fatalf("%d connections are open, want %d", p.conns.Len(), want)
 		}
 	}
 }
@@ -100,19 +100,90 @@ func TestAThousandConnectionsToAPodThatDoesNotAccept(t *testing.T) {
 	p.awaitOpen(0)
 }
 
-func TestTooManyConnectionsToAPodThatHangs(t *testing.T) {
-	p := newTroubled(t, func(context.Context) (net.Conn, error) { return podThat(func(net.Conn) { <-t.Context().Done() }), nil })
-	p.clients(sickPort, connsPerPortMax)
-	p.awaitOpen(connsPerPortMax)
+func TestOneClientFillsAPort(t *testing.T) {
+	p := newTroubled(t, func(context.Context) (net.Conn, error) {
+		return podThat(func(c net.Conn) { _, _ = io.Copy(c, c) }), nil
+	})
+	other := func() net.Conn {
+		from := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+		c, err := from.Dial("tcp", netip.AddrPortFrom(troubledAddress, sickPort).String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = c.Close() })
+		return c
+	}
+	echoes := func(c net.Conn) bool {
+		_, _ = c.Write([]byte{1})
+		_, err := c.Read([]byte{0})
+		return err == nil
+	}
+	early := other() // the one that is idle for the longest
 	const excess = 100
-	for _, c := range p.clients(sickPort, excess) {
-		_, _ = io.ReadAll(c) // until it is refused
+	p.clients(sickPort, connsPerPortMax+excess)
+	if !echoes(other()) || !echoes(early) {
+		t.Error("another client is shut out")
 	}
 	p.othersAreServed()
+	time.Sleep(patience + patience/10)
+	if !echoes(p.clients(sickPort, 1)[0]) {
+		t.Error("idle connections shut their own client out")
+	}
 	p.awaitOpen(connsPerPortMax)
 	p.Close()
 	if n := strings.Count(p.logged.String(), "too many connections"); n == 0 || n > excess/10 {
-		t.Errorf("%d refusals are logged in %d lines", excess, n)
+		t.Errorf("%d connections too many are logged in %d lines", excess, n)
+	}
+}
+
+// A resolver asks each question from a new port.
+func TestNewFlowsDisplaceIdleOnes(t *testing.T) {
+	pod, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pod.Close()
+	go func() { // it tells each flow by which port it knows it
+		for _, from, err := pod.ReadFrom(make([]byte, 1)); err == nil; _, from, err = pod.ReadFrom(make([]byte, 1)) {
+			_, _ = pod.WriteTo([]byte(from.String()), from)
+		}
+	}()
+	p := New(nil, slog.New(slog.DiscardHandler))
+	defer p.Close()
+	at := pod.LocalAddr().(*net.UDPAddr).AddrPort()
+	if problems, err := p.Apply(t.Context(), network.Update{Place: troubledPlace, Services: []network.Service{{
+		Name: "dns", Address: troubledAddress, Ports: []network.Port{{Protocol: "UDP", Port: sickPort}},
+		Endpoints: []network.Endpoint{{Pod: "dns", Address: at.Addr(), Ready: true, Ports: []int32{int32(at.Port())}}},
+	}}}); err != nil || len(problems) > 0 {
+		t.Fatal(problems, err)
+	}
+	dial := func() net.Conn {
+		c, err := net.Dial("udp", netip.AddrPortFrom(troubledAddress, sickPort).String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = c.Close() })
+		_ = c.SetDeadline(time.Now().Add(time.Minute))
+		return c
+	}
+	ask := func(c net.Conn) string {
+		b := make([]byte, 100)
+		_, _ = c.Write([]byte{1})
+		n, err := c.Read(b)
+		if err != nil {
+			t.Fatalf("with %d flows: %v", p.flows.Len(), err)
+		}
+		return string(b[:n])
+	}
+	busy := dial()
+	knownAs := ask(busy)
+	for range flowsPerPortMax + 500 {
+		if ask(dial()); ask(busy) != knownAs {
+			t.Fatal("a busy flow was dropped")
+		}
+	}
+	if p.flows.Len() > flowsPerPortMax {
+		t.Errorf("there are %d flows", p.flows.Len())
 	}
 }
 

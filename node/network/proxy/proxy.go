@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"holon/node/network"
+	"holon/node/network/internal/share"
 	"holon/node/network/listen"
 )
 
@@ -24,6 +25,7 @@ import (
 const (
 	connsMax        = 8192                   // open at once through one proxy; each needs two descriptors, and pipes while data flows
 	connsPerPortMax = 2048                   // of them through one port, so that one Service leaves room for others
+	patience        = time.Second            // of idleness, after which a connection makes room for one of its own client
 	triesMax        = 8                      // pods that are asked for one connection
 	tryTimeout      = 700 * time.Millisecond // for a pod to answer before the next one is asked, too
 	answerTimeout   = 3 * time.Second        // for a pod to answer at all
@@ -40,7 +42,8 @@ type Proxy struct {
 
 	dial     Dial
 	log      *slog.Logger
-	conns    atomic.Int64
+	conns    seats
+	flows    seats
 	sessions network.Sessions
 	judge    atomic.Pointer[network.Judge]
 
@@ -55,12 +58,28 @@ type Proxy struct {
 	stop context.CancelFunc
 }
 
+// seats are shared among the ports of Services, and the addresses of their clients.
+type seats = share.Table[servicePort, netip.Addr]
+
+// servicePort stays the same while its door is shut and opened again. A node port has a share of its own.
+type servicePort struct {
+	namespace, name string
+	port            int32
+	nodePort        bool
+}
+
+func (t *target) servicePort() servicePort {
+	return servicePort{t.service.Namespace, t.service.Name, t.service.Ports[t.port].Port, t.nodePort}
+}
+
 // New makes a proxy that listens nowhere yet.
 func New(dial Dial, log *slog.Logger) *Proxy {
 	if dial == nil {
 		dial = Direct
 	}
 	p := &Proxy{Sockets: OnHost{}, dial: dial, log: log, doors: map[network.Entry]door{}}
+	p.conns.Max, p.conns.PerService = connsMax, connsPerPortMax
+	p.flows.Max, p.flows.PerService = flowsMax, flowsPerPortMax
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	return p
 }
@@ -139,7 +158,6 @@ type listener struct {
 	net.Listener
 	target aim
 	turn   atomic.Uint32
-	conns  atomic.Int64
 }
 
 func (l *listener) lead(to target) { l.target.set(to) }
@@ -275,27 +293,26 @@ func (p *Proxy) accept(l *listener) {
 			pause(p.ctx, tryTimeout) // out of descriptors, most likely
 			continue
 		}
-		client := c.(*net.TCPConn)
-		if all, here := p.conns.Add(1), l.conns.Add(1); all > connsMax || here > connsPerPortMax {
-			if time.Since(warned) > warnEvery {
-				warned = time.Now()
-				p.log.Warn("too many connections: new ones are refused; check whether the pods answer",
-					"service", l.target.Load().service.Name, "open", here-1, "total", all-1)
-			}
-			p.done(l)
-			abort(client)
+		client, to := c.(*net.TCPConn), l.target.Load()
+		ctx, evict := context.WithCancel(p.ctx)
+		guest := share.Guest{Idle: func() time.Duration { return idleFor(client) }, Patience: patience, Evict: evict}
+		leave, crowded := p.conns.Take(to.servicePort(), client.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap(), guest)
+		if crowded && time.Since(warned) > warnEvery {
+			warned = time.Now()
+			p.log.Warn("too many connections: the clients with the most lose some; check whether the pods answer",
+				"service", to.service.Name, "total", p.conns.Len())
+		}
+		if leave == nil {
+			evict()
+			Abort(client)
 			continue
 		}
 		p.open.Go(func() {
-			defer p.done(l)
-			p.carry(client, l)
+			defer evict()
+			defer leave()
+			p.carry(ctx, client, l)
 		})
 	}
-}
-
-func (p *Proxy) done(l *listener) {
-	p.conns.Add(-1)
-	l.conns.Add(-1)
 }
 
 // Drain ends all listeners and waits until who is connected has finished, or ctx ends.

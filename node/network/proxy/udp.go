@@ -15,12 +15,18 @@ import (
 
 	"holon/node/network"
 	"holon/node/network/datagram"
+	"holon/node/network/internal/share"
 )
 
 const (
 	flowLook  = time.Second      // between two looks whether a flow still has its pod
 	flowIdle  = 30 * time.Second // without a datagram ends a flow, as in the kernel's table
 	flowQueue = 64               // datagrams that wait for a pod to be found; what comes then is lost, as UDP may be
+
+	flowsMax        = 8192    // at once through one proxy; each needs a descriptor
+	flowsPerPortMax = 2048    // of them through one port
+	queuedMax       = 4 << 20 // bytes that wait in the queues of one port, beyond one small datagram of each flow
+	smallDatagram   = 2 << 10
 )
 
 // socket is where datagrams for a Service come in.
@@ -29,7 +35,7 @@ type socket struct {
 	target aim
 	turn   atomic.Uint32
 	flows  sync.Map // by caller, *flow
-	count  atomic.Int64
+	queued atomic.Int64
 }
 
 // caller is a client, and by which address of this host it called: the answer has to come from there.
@@ -39,7 +45,33 @@ type caller struct {
 }
 
 // flow is what one client says to one pod.
-type flow struct{ asks chan []byte }
+type flow struct {
+	asks chan []byte
+	share.Clock
+
+	mu   sync.Mutex
+	over bool // nothing is queued any more
+}
+
+// queue drops a datagram for which there is no room.
+func (f *flow) queue(s *socket, b []byte) {
+	f.Touch()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	roomy := s.queued.Load() < queuedMax || len(f.asks) == 0 && len(b) <= smallDatagram
+	if roomy && !f.over && len(f.asks) < cap(f.asks) {
+		s.queued.Add(int64(len(b)))
+		f.asks <- slices.Clone(b)
+	}
+}
+
+func (f *flow) end(s *socket) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for f.over = true; len(f.asks) > 0; {
+		s.queued.Add(-int64(len(<-f.asks)))
+	}
+}
 
 func (s *socket) lead(to target) { s.target.set(to) }
 
@@ -90,32 +122,24 @@ func (p *Proxy) hear(s *socket) {
 			}
 			continue // a client that does not want its answer any more
 		}
-		f := p.flowOf(ctx, s, caller{from, string(called[:k])})
-		if f == nil {
-			continue
-		}
-		select {
-		case f.asks <- append([]byte(nil), b[:n]...):
-		default:
-		}
+		p.flowOf(ctx, s, caller{from, string(called[:k])}).queue(s, b[:n])
 	}
 }
 
-// flowOf finds the flow of a client or begins one; nil: there are too many.
+// flowOf finds the flow of a client or begins one. There is always room: resolvers send each question from a new port, and
+// the client of an idle flow that is dropped only gets another.
 func (p *Proxy) flowOf(ctx context.Context, s *socket, by caller) *flow {
 	if f, known := s.flows.Load(by); known {
 		return f.(*flow)
 	}
-	if all, here := p.conns.Add(1), s.count.Add(1); all > connsMax || here > connsPerPortMax {
-		p.conns.Add(-1)
-		s.count.Add(-1)
-		p.log.Debug("too many clients by UDP: one is not heard", "service", s.target.Load().service.Name)
-		return nil
-	}
 	f := &flow{asks: make(chan []byte, flowQueue)}
+	f.Touch()
+	ctx, cancel := context.WithCancel(ctx)
+	end := func() { s.flows.CompareAndDelete(by, f); cancel() }
 	s.flows.Store(by, f)
+	leave, _ := p.flows.Take(s.target.Load().servicePort(), by.client.Addr().Unmap(), share.Guest{Idle: f.Idle, Evict: end})
 	p.open.Go(func() {
-		defer func() { s.flows.Delete(by); p.conns.Add(-1); s.count.Add(-1) }()
+		defer func() { end(); leave(); f.end(s) }()
 		p.follow(ctx, s, by, f)
 	})
 	return f
@@ -132,13 +156,13 @@ func (p *Proxy) follow(ctx context.Context, s *socket, by caller, f *flow) {
 	var answers sync.WaitGroup
 	defer answers.Wait()
 	defer pod.Close()
-	var heard atomic.Bool // since the last look
+	defer context.AfterFunc(ctx, func() { _ = pod.Close() })() // a write to a stream may wait
 	over := make(chan struct{})
 	answers.Go(func() {
 		defer close(over)
 		from := answerFrom(by.called)
 		for datagram.Receive(pod, func(b []byte) error {
-			heard.Store(true)
+			f.Touch()
 			_, _, err := s.WriteMsgUDPAddrPort(b, from, by.client)
 			return err
 		}) == nil {
@@ -147,19 +171,15 @@ func (p *Proxy) follow(ctx context.Context, s *socket, by caller, f *flow) {
 	})
 	look := time.NewTicker(flowLook)
 	defer look.Stop()
-	last := time.Now()
 	for {
 		select {
 		case b := <-f.asks:
-			heard.Store(true)
+			s.queued.Add(-int64(len(b)))
 			if _, err := pod.Write(b); err != nil {
 				return
 			}
 		case <-look.C:
-			if heard.Swap(false) {
-				last = time.Now()
-			}
-			if time.Since(last) > flowIdle || !s.target.Load().has(&at) {
+			if f.Idle() > flowIdle || !serves(s.target.Load().service, &at) { // nobody hears of that otherwise, if a client only talks
 				return
 			}
 		case <-over:
@@ -168,13 +188,6 @@ func (p *Proxy) follow(ctx context.Context, s *socket, by caller, f *flow) {
 			return
 		}
 	}
-}
-
-// has reports whether a pod still serves: nobody hears of it otherwise, if a client only talks.
-func (t *target) has(pod *network.Target) bool {
-	return slices.ContainsFunc(t.service.Endpoints, func(e network.Endpoint) bool {
-		return e.Pod == pod.Pod && e.Address == pod.Addr() && (e.Ready || e.Ending)
-	})
 }
 
 // answerFrom makes of what the kernel said of a datagram what it wants to hear with the answer: the address, and no

@@ -1,29 +1,80 @@
 package trunk
 
 import (
+	"context"
 	"errors"
+	"net"
 	"sync"
+	"time"
 
 	"github.com/libp2p/go-yamux/v5"
+
+	"holon/node/network"
+	"holon/node/network/internal/share"
 )
 
-// shares counts the connections of one trunk by pod, so that a pod that hangs leaves room for the others.
-type shares struct {
-	mu   sync.Mutex
-	open map[[2]string]int
-}
+// patience is how long a TCP connection may be idle before it makes room for another one of its own client.
+const patience = time.Second
 
 var errPodFull = errors.New("too many connections to this pod")
 
-// add counts a connection in or out, and returns how many its pod has.
-func (s *shares) add(ask Ask, delta int) int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	pod := [2]string{ask.Namespace, ask.Pod}
-	if s.open[pod] += delta; s.open[pod] == 0 {
-		delete(s.open, pod)
+// Share bounds the connections that a handler has at once, and those to one pod, so that a pod that hangs and a client
+// that floods leave room for the others. The context of a connection ends when it has to make room.
+func Share(all, perPod int, handle func(context.Context, Ask, net.Conn)) func(context.Context, Ask, net.Conn) {
+	type pod struct {
+		namespace, name string
+		udp             bool
 	}
-	return s.open[pod]
+	seats := &share.Table[pod, network.Party]{Max: all, PerService: perPod}
+	return func(ctx context.Context, ask Ask, c net.Conn) {
+		ctx, evict := context.WithCancel(ctx)
+		defer evict()
+		clock := new(share.Clock)
+		clock.Touch()
+		guest := share.Guest{Idle: clock.Idle, Patience: patience, Evict: evict}
+		if ask.UDP {
+			guest.Patience = 0
+		}
+		leave, _ := seats.Take(pod{ask.Namespace, ask.Pod, ask.UDP}, ask.From, guest)
+		if leave == nil {
+			_ = Answer(c, errPodFull)
+			return
+		}
+		defer leave()
+		handle(ctx, ask, clocked{c, clock})
+	}
+}
+
+// clocked notes when data moves.
+type clocked struct {
+	net.Conn
+	clock *share.Clock
+}
+
+func (c clocked) Read(b []byte) (int, error) {
+	defer c.clock.Touch()
+	return c.Conn.Read(b)
+}
+
+func (c clocked) Write(b []byte) (int, error) {
+	defer c.clock.Touch()
+	return c.Conn.Write(b)
+}
+
+func (c clocked) NetConn() net.Conn { return c.Conn }
+
+func (c clocked) CloseWrite() error {
+	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return nil
+}
+
+func (c clocked) Reset() error {
+	if hard, ok := c.Conn.(interface{ Reset() error }); ok {
+		return hard.Reset()
+	}
+	return c.Close()
 }
 
 // windows bounds by how much the receive windows of one trunk grow together. A client that does not

@@ -1,7 +1,9 @@
 package trunk
 
 import (
+	"context"
 	"net"
+	"sync"
 	"testing"
 	"time"
 )
@@ -15,19 +17,39 @@ func TestAPodThatHangsLeavesRoomForOthers(t *testing.T) {
 			waiting = append(waiting, c)
 		}
 	}
-	if len(waiting) != connsPerPodMax {
-		t.Errorf("one pod has %d connections, want %d", len(waiting), connsPerPodMax)
+	if len(waiting) < connsPerPodMax {
+		t.Errorf("one pod got %d connections, want %d", len(waiting), connsPerPodMax)
 	}
 	if _, err := say(all, "web", "hello"); err != nil || opened.Load() != 1 {
 		t.Errorf("another pod, after %d streams: %v", opened.Load(), err)
 	}
-	_ = waiting[0].Close()
-	for began := time.Now(); ; time.Sleep(time.Millisecond) {
-		if _, err := all.Dial(t.Context(), hangs); err == nil {
-			break
-		} else if time.Since(began) > time.Minute {
-			t.Fatalf("a closed connection still counts: %v", err)
+	hangs.From.Pod = "another client"
+	if _, err := all.Dial(t.Context(), hangs); err != nil {
+		t.Errorf("another client of that pod: %v", err)
+	}
+}
+
+func TestFlowsToOnePodDisplaceEachOther(t *testing.T) {
+	const perPod = 10
+	var open, handlers sync.WaitGroup
+	began := make(chan context.Context, 3*perPod)
+	handle := Share(100, perPod, func(ctx context.Context, _ Ask, _ net.Conn) { began <- ctx; open.Done(); <-ctx.Done() })
+	ctx, stop := context.WithCancel(t.Context())
+	defer handlers.Wait()
+	defer stop()
+	for range cap(began) {
+		open.Add(1)
+		handlers.Go(func() { handle(ctx, Ask{Pod: "dns", UDP: true}, nil) })
+		open.Wait()
+	}
+	living := 0
+	for range cap(began) {
+		if (<-began).Err() == nil {
+			living++
 		}
+	}
+	if living != perPod {
+		t.Errorf("%d flows are open, want %d", living, perPod)
 	}
 }
 

@@ -24,6 +24,7 @@ import (
 const (
 	connsMax       = 2048     // open at once from one node
 	connsPerPodMax = 1024     // of them to one pod
+	askingMax      = 256      // more, whose requests have to be heard before room is made for them
 	growthMax      = 32 << 20 // see windows
 	windowMax      = 1 << 20  // bytes on their way in one connection
 	askMax         = 4 << 10
@@ -42,6 +43,8 @@ type Ask struct {
 	Namespace, Pod string
 	Port           int32
 	UDP            bool `json:",omitempty"` // what follows are datagrams, see package datagram
+	// Framed asks for frames, see the type framed. An older node ignores it, and its answer says so.
+	Framed bool `json:",omitempty"`
 	// From is the client. An older node names none, which only rules for all peers allow.
 	From network.Party `json:",omitzero"`
 }
@@ -59,7 +62,7 @@ type Trunks struct {
 func config() *yamux.Config {
 	c := yamux.DefaultConfig()
 	c.EnableKeepAlive = false // the mesh knows when a peer is gone
-	c.MaxIncomingStreams, c.MaxStreamWindowSize, c.LogOutput = connsMax, windowMax, io.Discard
+	c.MaxIncomingStreams, c.MaxStreamWindowSize, c.LogOutput = connsMax+askingMax, windowMax, io.Discard
 	return c
 }
 
@@ -72,10 +75,7 @@ func (t *Trunks) Dial(ctx context.Context, ask Ask) (net.Conn, error) {
 		}
 		c, err := session.OpenStream(ctx)
 		if err == nil {
-			if err := Request(ctx, c, ask); err != nil {
-				return nil, err
-			}
-			return c, nil
+			return Open(ctx, c, ask)
 		}
 		t.drop(ask.Node, session) // it may have ended while nobody used it
 		if again == 1 || ctx.Err() != nil {
@@ -160,15 +160,7 @@ func Serve(ctx context.Context, s Stream, handle func(context.Context, Ask, net.
 	defer open.Wait()
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = session.Close() })()
-	pods := shares{open: map[[2]string]int{}}
-	admit := func(ctx context.Context, ask Ask, c net.Conn) {
-		defer pods.add(ask, -1)
-		if pods.add(ask, +1) > connsPerPodMax {
-			_ = Answer(c, errPodFull)
-			return
-		}
-		handle(ctx, ask, c)
-	}
+	admit := Share(connsMax, connsPerPodMax, handle)
 	for {
 		c, err := session.AcceptStream()
 		if err != nil {
@@ -181,11 +173,30 @@ func Serve(ctx context.Context, s Stream, handle func(context.Context, Ask, net.
 // The answer to an Ask.
 const (
 	connected = 'y'
+	inFrames  = 'f' // connected, as Ask.Framed wants it
 	refused   = 'n'
 )
 
 // Request asks at the other end of a connection, which is closed if it fails.
 func Request(ctx context.Context, c net.Conn, ask Ask) error {
+	ask.Framed = false
+	_, err := request(ctx, c, ask)
+	return err
+}
+
+// Open is Request for a connection that is to end as it was ended, if the other side can do that.
+func Open(ctx context.Context, c net.Conn, ask Ask) (net.Conn, error) {
+	ask.Framed = !ask.UDP
+	switch said, err := request(ctx, c, ask); {
+	case err != nil:
+		return nil, err
+	case said == inFrames:
+		return &framed{Conn: c}, nil
+	}
+	return c, nil
+}
+
+func request(ctx context.Context, c net.Conn, ask Ask) (answer byte, err error) {
 	deadline := time.Now().Add(askTimeout)
 	if d, ok := ctx.Deadline(); ok {
 		deadline = d
@@ -202,13 +213,13 @@ func Request(ctx context.Context, c net.Conn, ask Ask) error {
 	if err == nil {
 		_, err = io.ReadFull(c, said[:])
 	}
-	if err == nil && said[0] != connected {
+	if err == nil && said[0] != connected && said[0] != inFrames {
 		err = fmt.Errorf("%s does not connect to port %d of pod %s/%s", ask.Node, ask.Port, ask.Namespace, ask.Pod)
 	}
 	if err != nil {
-		return errors.Join(err, c.Close())
+		return 0, errors.Join(err, c.Close())
 	}
-	return c.SetDeadline(time.Time{})
+	return said[0], c.SetDeadline(time.Time{})
 }
 
 // Receive reads what a connection asks for, and hands both over.
@@ -235,6 +246,17 @@ func Answer(c net.Conn, err error) error {
 		return errors.Join(err, failed)
 	}
 	return c.SetDeadline(time.Time{})
+}
+
+// Accept says that the connection that was asked for is there, and returns what to carry it in.
+func Accept(c net.Conn, ask Ask) (net.Conn, error) {
+	if !ask.Framed {
+		return c, Answer(c, nil)
+	}
+	if _, err := c.Write([]byte{inFrames}); err != nil {
+		return nil, err
+	}
+	return &framed{Conn: c}, c.SetDeadline(time.Time{})
 }
 
 // conn is a stream of the mesh as the library wants it. A write to a peer that does not read is ended

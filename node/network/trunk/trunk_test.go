@@ -46,7 +46,8 @@ func trunks(t *testing.T) (all *Trunks, opened *atomic.Int32) {
 		here, there := pair(t)
 		opened.Add(1)
 		serving.Go(func() {
-			Serve(ctx, there, func(_ context.Context, ask Ask, c net.Conn) {
+			Serve(ctx, there, func(ctx context.Context, ask Ask, c net.Conn) {
+				defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 				var err error
 				if ask.Pod != "web" && ask.Pod != "echo" {
 					err = errors.New("there is no such pod")
