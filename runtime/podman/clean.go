@@ -62,7 +62,7 @@ func (s *Service) clean(ctx context.Context) error {
 		problems = append(problems, s.Stop(ctx), s.removeAll(ctx))
 	}
 	problems = append(problems, killAll(ctx, s.Dir), traces.remove())
-	if s.settings.Bridge != "" {
+	if s.settings.Bridge != "" && os.Geteuid() == 0 { // those of a rootless Podman are in a network of its own, which has ended
 		problems = append(problems, removeRules(ctx, s.settings), removeBridge(ctx, s.settings.Bridge))
 	}
 	return errors.Join(append(problems, runtime.RemoveAll(s.Dir))...)
@@ -89,6 +89,9 @@ func (s *Service) removeAll(ctx context.Context) error {
 		if err == nil || ctx.Err() != nil {
 			break
 		}
+	}
+	if err == nil && os.Geteuid() != 0 { // images have files of subordinate users, which only Podman may remove
+		err = s.run(ctx, "rmi", "--all", "--force")
 	}
 	return err
 }

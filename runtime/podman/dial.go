@@ -36,16 +36,20 @@ func (r *Runtime) Dial(ctx context.Context, run runtime.RunID, port int) (net.Co
 			return nil, runtime.UndeclaredPort(op)
 		}
 		var dialer net.Dialer
-		if conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(ip, at)); err == nil {
-			return conn, nil
-		} // else it listens on localhost only
+		for _, host := range r.hostAddresses(ctx, ip) {
+			var conn net.Conn
+			if conn, err = dialer.DialContext(ctx, "tcp", net.JoinHostPort(host, at)); err == nil {
+				return conn, nil
+			}
+		}
+		return nil, failed(op, err)
 	}
 	ip, err := r.podIP(ctx, v)
 	if err != nil {
 		return nil, err
 	}
 	conn, err := net.Conn(nil), errOutside
-	if s, down := r.link.open(ctx); down == nil && isLocal(s) { // else its process IDs are not ours
+	if r.local(ctx) { // else its process IDs are not ours
 		conn, err = dialPod(ctx, v.infra.Pid, ip, at)
 	}
 	switch {
@@ -60,6 +64,20 @@ func (r *Runtime) Dial(ctx context.Context, run runtime.RunID, port int) (net.Co
 		return nil, failed(op, err)
 	}
 	return conn, nil
+}
+
+// local reports whether Podman runs on this host.
+func (r *Runtime) local(ctx context.Context) bool {
+	s, err := r.link.open(ctx)
+	return err == nil && isLocal(s)
+}
+
+// hostAddresses are those at which a pod in its host's network may listen.
+func (r *Runtime) hostAddresses(ctx context.Context, ip string) []string {
+	if r.local(ctx) {
+		return []string{ip, "127.0.0.1"}
+	}
+	return []string{ip}
 }
 
 // dialPod connects from inside a pod's network to localhost, or else to the pod's address.

@@ -221,7 +221,7 @@ func TestConformance(t *testing.T) {
 				t.Fatalf("no container %s in %+v", container, pod)
 			},
 			HostIP:      "127.0.0.1",
-			IPReachable: true,
+			IPReachable: os.Geteuid() == 0,
 			Serve: func(port int) ([]string, string) {
 				return []string{"/bin/sh", "-c", fmt.Sprintf("while :; do echo hello | nc -l -p %d; done", port)}, testImage
 			},
