@@ -29,7 +29,7 @@ func WriteFiles(dir string, files []File, group *int64, mounted ...string) error
 	defer root.Close()
 	v := volumeDir{root, files, group, mounted}
 	var failed firstOf
-	if group != nil && os.Geteuid() == 0 {
+	if files != nil && group != nil && os.Geteuid() == 0 { // without files, the directory is the pod's to write
 		failed.add(Ownership{Mode: unix.S_ISGID | 0o755, GID: uint32(*group)}.givePath(dir))
 	}
 	for _, f := range files {
