@@ -132,6 +132,31 @@ func TestATokenEndsWithItsPod(t *testing.T) {
 	f.do("POST", accountsPath+"/default/token", `{"spec":{"boundObjectRef":{"kind":"Pod","apiVersion":"v1","name":"p"}}}`).want(t, 422, "runs as the ServiceAccount bot")
 }
 
+func TestAProgramMayReadItsPodsTokenOnce(t *testing.T) {
+	f := serve(t)
+	f.backend.setTime(someday)
+	pod := cache.Object{Key: cache.Key{Resource: state.Pods, Namespace: "default", Name: "p"}, Source: cache.Decoded{"metadata": map[string]any{"uid": "1"}}}
+	check(t, f.cache.Apply([]cache.Object{pod}, nil))
+	const ofPod = `"boundObjectRef":{"kind":"Pod","apiVersion":"v1","name":"p"}`
+	const mounted = `"expirationSeconds":3607`
+	once := f.account("default", `{`+mounted+`,`+ofPod+`}`)
+	others := []*http.Client{
+		f.account("default", `{`+mounted+`}`),
+		f.account("default", `{"expirationSeconds":3600,`+ofPod+`}`),
+		f.account("default", `{"audiences":["https://kubernetes.default.svc","vault"],`+mounted+`,`+ofPod+`}`),
+	}
+	f.backend.setTime(someday.Add(2 * time.Hour))
+	for _, other := range others {
+		f.whoami(other).want(t, 401, "expired")
+	}
+	f.backend.setTime(someday.AddDate(0, 0, 365))
+	f.whoami(once).want(t, 401, "expired")
+	f.backend.setTime(someday.AddDate(0, 0, 364))
+	f.whoami(once).want(t, 201)
+	check(t, f.cache.Apply(nil, []cache.Key{pod.Key}))
+	f.whoami(once).want(t, 401, "ended together with its pod p")
+}
+
 func TestImpersonation(t *testing.T) {
 	f := serve(t)
 	self := "/apis/authentication.k8s.io/v1/selfsubjectreviews"

@@ -22,6 +22,11 @@ const (
 	AccountLifeMin = 10 * time.Minute
 	AccountLifeMax = 1 << 32 * time.Second
 	audiencesMax   = 32
+
+	// Pods get a new token every hour, but many programs read theirs only once. So, as in Kubernetes, a token
+	// for the API that is bound to a pod and asks for exactly automountedLife is good for extendedLife.
+	automountedLife = 3607 * time.Second
+	extendedLife    = 365 * 24 * time.Hour
 )
 
 // Issuer makes tokens and says whose they are. Every member can, with the key of the
@@ -43,7 +48,7 @@ type AccountTokenRequest struct {
 	Life        time.Duration // 0: accountLife
 }
 
-// AccountToken is a token for a request, and until when it is good.
+// AccountToken is a token for a request, and when to have another one.
 type AccountToken struct {
 	Token     string
 	Audiences []string
@@ -91,6 +96,9 @@ func (i *Issuer) AccountToken(ask AccountTokenRequest) (AccountToken, error) {
 	life := lifeFrom(now, ask.Life)
 	c := &claims{Issuer: apiAudience, Subject: accountName(ask.Namespace, ask.Account), Audience: ask.Audiences, Serial: serial.Text(16), Account: bound}
 	c.IssuedAt, c.Expires = life.seconds()
+	if ask.Life == automountedLife && bound.Pod != nil && slices.Equal(ask.Audiences, []string{apiAudience}) {
+		c.Expires = life.from.Add(extendedLife).Unix()
+	}
 	token, err := i.CA.sign(c)
 	return AccountToken{Token: token, Audiences: ask.Audiences, Expires: life.until}, err
 }
