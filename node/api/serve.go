@@ -43,6 +43,8 @@ type Config struct {
 	Hosts []string
 	// ServiceAddress is that of the API as a Service; zero: it has none.
 	ServiceAddress netip.Addr
+	// ServiceRange is where a Service may ask for an address; zero: anywhere.
+	ServiceRange netip.Prefix
 	// Listen is the TCP address for TLS ("127.0.0.1:6443"); empty: none.
 	Listen string
 	// SocketPath is the unix socket for this node's owner; empty: none.
@@ -83,6 +85,7 @@ type Server struct {
 	terminating  terminating
 	events       eventMirror
 	conflicts    sync.Mutex // one mirrors them at a time
+	reserving    sync.Mutex // see reserve
 	access       *access.Access
 	issuer       *access.Issuer
 }

@@ -161,6 +161,11 @@ func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object,
 		}
 		return cache.Object{}, err
 	}
+	release, err := s.reserve(ctx, t, obj, nil)
+	if err != nil {
+		return cache.Object{}, err
+	}
+	defer release()
 	if opts.dryRun {
 		m := value["metadata"].(map[string]any)
 		m["uid"], m["creationTimestamp"] = randomUID(), time.Now().UTC().Format(time.RFC3339)
@@ -366,6 +371,11 @@ func (s *Server) replace(
 	if reflect.DeepEqual(value, oldValue) {
 		return current, nil
 	}
+	release, err := s.reserve(ctx, t, obj, old)
+	if err != nil {
+		return cache.Object{}, err
+	}
+	defer release()
 	if opts.dryRun {
 		return cache.Object{Key: current.Key, RV: current.RV, Source: untried{value}}, nil
 	}

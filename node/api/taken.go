@@ -1,0 +1,104 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"holon/crdt/state"
+	"holon/node/api/access"
+	"holon/node/api/cache"
+	"holon/node/api/kinds"
+	"holon/node/api/rbac"
+)
+
+// reserve refuses a Service that asks for an address or a node port which it cannot get, in Kubernetes' words.
+// Old is what obj replaces, if anything. The caller releases once the write is shown, so that of two requests
+// to this node only one succeeds. Between nodes, node/core/allot settles it afterwards.
+func (s *Server) reserve(ctx context.Context, t *target, obj, old runtime.Object) (release func(), err error) {
+	service, is := obj.(*corev1.Service)
+	if !is {
+		return func() {}, nil
+	}
+	was, _ := old.(*corev1.Service)
+	asked := requestedBy(service, was)
+	if len(asked) == 0 {
+		return func() {}, nil
+	}
+	s.reserving.Lock()
+	holders := holdersOf(s.config.Cache.Now(), cache.Key{Resource: state.Services, Namespace: t.namespace, Name: service.Name})
+	var errs field.ErrorList
+	for _, w := range asked {
+		address, isAddress := w.value.(string)
+		ip, _ := netip.ParseAddr(address)
+		switch holder, taken := holders[w.value]; {
+		case taken:
+			errs = append(errs, field.Invalid(w.at, w.value, w.taken+s.holderWords(ctx, holder)+"; choose another, or leave it out"))
+		case isAddress && s.config.ServiceRange.IsValid() && !s.config.ServiceRange.Contains(ip):
+			errs = append(errs, field.Invalid(w.at, w.value, fmt.Sprintf("provided IP is not in the valid range %s; choose another, or leave it out", s.config.ServiceRange)))
+		}
+	}
+	if len(errs) > 0 {
+		s.reserving.Unlock()
+		return nil, apierrors.NewInvalid(t.kind.GroupKind(), service.Name, errs)
+	}
+	return s.reserving.Unlock, nil
+}
+
+// requested is an address (a string) or a node port (an int32) that a Service names.
+type requested struct {
+	value any
+	at    *field.Path
+	taken string // what to say if another has it
+}
+
+// requestedBy leaves out what the Service named before, so that one which lost a port in a partition can still be edited.
+func requestedBy(service, was *corev1.Service) (asked []requested) {
+	spec := field.NewPath("spec")
+	if ip := service.Spec.ClusterIP; ip != "" && ip != corev1.ClusterIPNone {
+		asked = append(asked, requested{ip, spec.Child("clusterIP"), "provided IP is already allocated"})
+	}
+	for i, port := range service.Spec.Ports {
+		if port.NodePort != 0 {
+			asked = append(asked, requested{port.NodePort, spec.Child("ports").Index(i).Child("nodePort"), "provided port is already allocated"})
+		}
+	}
+	if was != nil {
+		for _, had := range requestedBy(was, nil) {
+			asked = slices.DeleteFunc(asked, func(w requested) bool { return w.value == had.value })
+		}
+	}
+	return asked
+}
+
+// holdersOf says which Service, other than one, shows each address and node port.
+func holdersOf(now *cache.State, but cache.Key) map[any]cache.Key {
+	holders := map[any]cache.Key{}
+	for _, o := range now.List(state.Services, "") {
+		var service corev1.Service
+		if o.Key == but || kinds.IntoGo(o.Value(), &service) != nil {
+			continue
+		}
+		if service.Spec.Type == corev1.ServiceTypeClusterIP { // a merge may have left it node ports, which it does not hold
+			service.Spec.Ports = nil
+		}
+		for _, w := range requestedBy(&service, nil) {
+			holders[w.value] = o.Key
+		}
+	}
+	return holders
+}
+
+// holderWords names a Service only to those who may see it.
+func (s *Server) holderWords(ctx context.Context, holder cache.Key) string {
+	if s.access.Allows(access.UserOf(ctx), rbac.Request{Verb: "get", Resource: state.Services, Namespace: holder.Namespace, Name: holder.Name}) != nil {
+		return ""
+	}
+	return fmt.Sprintf(" to the Service %s/%s", holder.Namespace, holder.Name)
+}
