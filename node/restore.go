@@ -58,7 +58,7 @@ func NewRestorer(store Store, dir string, id Identity, opens SecretKeys) (*Resto
 }
 
 // Add creates the object that a record holds. It reports false for what a new
-// cluster does not get: holon's own bookkeeping, nodes, and what is deleted.
+// cluster does not get: holon's own bookkeeping, nodes and their credentials, and what is deleted.
 func (r *Restorer) Add(key state.Key, rec *crdt.Record) (bool, error) {
 	create, err := r.recreate(key, rec)
 	if err != nil || create == nil {
@@ -77,7 +77,7 @@ func (r *Restorer) Add(key state.Key, rec *crdt.Record) (bool, error) {
 // recreate is the write that makes a stored object again; nil if there is none.
 func (r *Restorer) recreate(key state.Key, rec *crdt.Record) (*core.Mutate, error) {
 	live := rec.Live()
-	if live == nil || key.Internal() || key.Resource() == state.Nodes {
+	if live == nil || key.Internal() || key.Resource() == state.Nodes || key.Resource() == state.IssuedCredentials {
 		return nil, nil
 	}
 	uid, err := newUID()

@@ -1,16 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
@@ -21,6 +20,7 @@ import (
 const (
 	credentialsPath = "/apis/holon.dev/v1/credentials"
 	revocationsPath = "/apis/holon.dev/v1/revocations"
+	issuedPath      = "/apis/holon.dev/v1/issuedcredentials"
 )
 
 // kubeconfigFor makes a credential and a kubeconfig with it, one context per node that this
@@ -88,17 +88,22 @@ RoleBindings say what the user may do, as in Kubernetes.
 
 A revocation cannot be undone. Nodes that are cut off accept the credential
 until they hear of the revocation, or until the credential expires (--ttl).`,
-		"  holon credential revoke 3f9c2a17e0\n  holon credential revoke --user eve --reason 'has left'\n  holon get revocations",
+		"  holon get issuedcredentials\n  holon credential revoke 3f9c2a17e0\n  holon credential revoke --user eve --reason 'has left'\n  holon get revocations",
 		credentialRevokeCommand(a))
 }
 
 func credentialRevokeCommand(a *app) *cobra.Command {
 	var user, reason string
+	var unlisted bool
 	c := &cobra.Command{
 		Use:   "revoke [SERIAL]",
 		Short: "Revoke one credential, or all credentials of a user",
 		Long: `Revoke one credential by the serial number that was printed with it, or with
---user every credential that the user has or will get. This cannot be undone.`,
+--user every credential that the user has or will get. This cannot be undone.
+
+Earlier versions wrote a new kubeconfig for a node's owner at each start, and
+kept no list of them. --unlisted revokes all of those, except for the last one
+of each node, which 'holon get issuedcredentials' shows.`,
 		Example:           "  holon credential revoke 3f9c2a17e0\n  holon credential revoke --user eve --reason 'has left'",
 		Args:              term.Args(0, 1, "the serial number of a credential, or --user"),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -107,14 +112,24 @@ func credentialRevokeCommand(a *app) *cobra.Command {
 			if len(args) == 1 {
 				spec.Serial = strings.TrimLeft(strings.ToLower(args[0]), "0")
 			}
-			if (spec.Serial == "") == (spec.User == "") {
+			switch {
+			case unlisted && (len(args) > 0 || user != ""):
+				return term.Usagef("--unlisted cannot be used with a serial number or --user")
+			case !unlisted && (spec.Serial == "") == (spec.User == ""):
 				return term.Usagef("specify either the serial number of a credential or --user")
 			}
 			c, err := a.Connect()
 			if err != nil {
 				return err
 			}
-			body, err := json.Marshal(access.Revocation{ObjectMeta: metav1.ObjectMeta{Name: revocationName(spec)}, Spec: spec})
+			revocation := access.NewRevocation(spec)
+			if unlisted {
+				if revocation, err = unlistedRevocation(cmd.Context(), c); err != nil {
+					return err
+				}
+				revocation.Spec.Reason = cmp.Or(reason, revocation.Spec.Reason)
+			}
+			body, err := json.Marshal(revocation)
 			if err != nil {
 				return err
 			}
@@ -126,16 +141,30 @@ func credentialRevokeCommand(a *app) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&user, "user", "", "revoke all credentials that this user has or will get")
+	c.Flags().BoolVar(&unlisted, "unlisted", false, "revoke the owners' kubeconfigs that earlier versions wrote and did not list")
 	c.Flags().StringVar(&reason, "reason", "", "reason to show when the credential is rejected")
 	return c
 }
 
-// revocationName is the same for the same thing, so that two sides of a partition that
-// revoke it make one object.
-func revocationName(spec access.RevocationSpec) string {
-	if spec.Serial != "" {
-		return "serial-" + spec.Serial
+// readLedger asks a node for the members and for the credentials that they have issued.
+func readLedger(ctx context.Context, c *client.Client) (status api.ClusterStatus, ledger access.Ledger, err error) {
+	var list struct {
+		Items access.Ledger `json:"items"`
 	}
-	sum := sha256.Sum256([]byte(spec.User))
-	return "user-" + hex.EncodeToString(sum[:8])
+	if err = c.Get(ctx, client.StatusPath, nil, &status); err == nil {
+		err = c.Get(ctx, issuedPath, nil, &list)
+	}
+	return status, list.Items, err
+}
+
+// unlistedRevocation is refused while it would lock a member's owner out.
+func unlistedRevocation(ctx context.Context, c *client.Client) (*access.Revocation, error) {
+	status, ledger, err := readLedger(ctx, c)
+	if err != nil && !apierrors.IsNotFound(err) { // which is what an earlier version says of the list
+		return nil, err
+	}
+	if behind := status.NotUpdated(ledger, ""); len(behind) > 0 {
+		return nil, fmt.Errorf("this would also revoke the present kubeconfig of %s; update or evict those nodes first", strings.Join(behind, ", "))
+	}
+	return ledger.Unlisted(), nil
 }

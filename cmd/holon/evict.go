@@ -30,6 +30,10 @@ other nodes no longer admit it, its pods move to other nodes, and Secrets are
 encrypted with a new key. The evicted node stops its pods and shuts down as soon
 as it hears of this; if it is cut off now, that is when it returns.
 
+The kubeconfig in the node's data directory is revoked, with its copies.
+Credentials that the node issued to others are listed, and stay valid. Its disk
+still holds the cluster's CA key, so eviction alone does not stop a thief.
+
 The node counts towards the majority until more than half of the counted members
 have agreed.
 
@@ -83,11 +87,14 @@ func (a *app) evict(cmd *cobra.Command, name string, e api.MemberEviction, yes b
 	if err := a.agreedToPart(cmd.Context(), c, name, yes); err != nil {
 		return err
 	}
+	if err := a.agreedToRevoke(cmd.Context(), c, name, yes); err != nil {
+		return err
+	}
 	body, err := json.Marshal(e)
 	if err != nil {
 		return err
 	}
-	_, err = c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: evictPath + "/" + url.PathEscape(name), Body: body})
+	answer, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: evictPath + "/" + url.PathEscape(name), Body: body})
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("%s is not a known member; 'holon status' lists the members", name)
 	}
@@ -97,6 +104,11 @@ func (a *app) evict(cmd *cobra.Command, name string, e api.MemberEviction, yes b
 	if _, err := fmt.Fprintf(a.Out, "node/%s %s\n", name, did); err != nil {
 		return err
 	}
+	var evicted api.MemberEvicted
+	if err := c.Decode(answer, &evicted); err != nil {
+		return err
+	}
+	a.tellCredentials(name, evicted.Credentials)
 	a.warnOpenTokens(cmd.Context(), c)
 	return nil
 }

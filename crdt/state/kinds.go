@@ -46,7 +46,8 @@ const (
 	ClusterRoles        = "clusterroles.rbac.authorization.k8s.io"
 	ClusterRoleBindings = "clusterrolebindings.rbac.authorization.k8s.io"
 	Revocations         = "revocations.holon.dev" // of credentials, never deleted
-	Snapshots           = "snapshots.holon.dev"   // that nodes keep copies for
+	IssuedCredentials   = "issuedcredentials.holon.dev"
+	Snapshots           = "snapshots.holon.dev" // that nodes keep copies for
 
 	Members   = "members.holon.dev"   // one per admitted peer, named by peer ID
 	Slots     = "slots.holon.dev"     // one per slot, named <workload UID>-<index>
@@ -185,6 +186,7 @@ var kinds = []Kind{
 	// Who renewed a Lease last holds it, and whoever lost it asks again.
 	{Resource: Leases, APIVersion: "coordination.k8s.io/v1", Kind: "Lease", Source: Stored, Reader: Anybody, LastWins: true},
 	{Resource: Revocations, APIVersion: "holon.dev/v1", Kind: "Revocation", Cluster: true, Source: Stored, Reader: Anybody},
+	{Resource: IssuedCredentials, APIVersion: "holon.dev/v1", Kind: "IssuedCredential", Cluster: true, Source: Stored, Reader: Anybody},
 	{Resource: Snapshots, APIVersion: "holon.dev/v1", Kind: "Snapshot", Short: "snap", Cluster: true, Source: Stored, Reader: Planners},
 	{Resource: Events, APIVersion: "v1", Kind: "Event", Short: "ev", Source: Derived},
 

@@ -37,12 +37,16 @@ func (s *Server) createCredential(w http.ResponseWriter, r *http.Request) error 
 		return apierrors.NewServiceUnavailable("this node has no key to sign credentials with")
 	}
 	c, err := s.issuer.Credential(ask)
+	if err == nil {
+		err = s.listIssued(r.Context(), c, false)
+	}
 	switch {
 	case errors.Is(err, access.ErrNoTime):
 		return apierrors.NewServiceUnavailable(err.Error())
 	case err != nil:
 		return ofBackend(err, holonResource("credentials"), ask.User)
 	}
+	s.forgetExpired(r.Context())
 	s.log.Info("credential issued", "user", c.User, "groups", c.Groups, "serial", c.Serial, "expires", c.Expires, "token", ask.Token, "by", access.NameOf(r.Context()))
 	writeJSON(w, r, http.StatusCreated, c)
 	return nil

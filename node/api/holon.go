@@ -82,7 +82,7 @@ type Progress struct {
 //	GET    datakeys        POST datakeys   the latter makes a new one
 //	POST   credentials                     a CredentialRequest; answers a Credential
 //	POST   drain           POST leave      JSON lines, see Progress
-//	POST   evict/NAME                      a MemberEviction
+//	POST   evict/NAME                      a MemberEviction; answers a MemberEvicted
 //	POST   rebalance                       a RebalanceRequest
 //	GET    whatif?lose=NODE&lose=NODE
 //	GET    snapshot                        bytes, see crdt/snapshot
@@ -159,26 +159,6 @@ func (s *Server) clusterStatus(w http.ResponseWriter, r *http.Request) error {
 		return ofBackend(err, holonResource("status"), "")
 	}
 	writeJSON(w, r, http.StatusOK, status)
-	return nil
-}
-
-// evictMember takes another node out of the cluster.
-func (s *Server) evictMember(w http.ResponseWriter, r *http.Request) error {
-	body, err := readBody(w, r)
-	if err != nil {
-		return err
-	}
-	var e MemberEviction
-	if len(body) > 0 {
-		if err := json.Unmarshal(body, &e); err != nil {
-			return apierrors.NewBadRequest("the body cannot be read as an eviction: " + err.Error())
-		}
-	}
-	name := r.PathValue("name")
-	if err := s.config.Backend.EvictMember(r.Context(), name, e); err != nil {
-		return ofBackend(err, holonResource("members"), name)
-	}
-	writeJSON(w, r, http.StatusOK, successStatus())
 	return nil
 }
 

@@ -3,6 +3,7 @@ package live
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -45,8 +46,24 @@ func TestEvictedMeansEvicted(t *testing.T) {
 	}
 	eventually(t, "the claim has its data there", func() error { return says(first.ask("volume", "ls"), "default/data", "second", "bound") })
 
+	second.must("kubeconfig", "--user", "eve")
+	eventually(t, "the first hears of eve", func() error { return says(first.ask("get", "issuedcredentials"), "eve") })
+	ownersAccess := func() result { // with the second's kubeconfig, at the first
+		config, server := []byte(first.must("kubeconfig", "--data-dir", dir)), regexp.MustCompile(`server: \S+`)
+		config = server.ReplaceAll(config, []byte(server.FindString(first.must("kubeconfig"))))
+		if err := os.WriteFile(filepath.Join(base, "copy"), config, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return command(t, "", "--kubeconfig", filepath.Join(base, "copy"), "get", "secrets")
+	}
+	if r := ownersAccess(); r.code != 0 {
+		t.Fatal(r)
+	}
+
 	r := first.ask("node", "evict", "second")
-	for _, want := range []string{"second has the only data of default/data", "anyone with one of these tokens can still join"} {
+	for _, want := range []string{
+		"second has the only data of default/data", "anyone with one of these tokens can still join", "the kubeconfig of second is revoked", " eve ",
+	} {
 		if r.code != 0 || !strings.Contains(r.err, want) {
 			t.Errorf("the eviction does not say %q: %v", want, r)
 		}
@@ -62,12 +79,18 @@ func TestEvictedMeansEvicted(t *testing.T) {
 			t.Errorf("with %s it ends with code %d, want %d", name, code, hopeless)
 		}
 	}
+	if r := ownersAccess(); r.code == 0 || !strings.Contains(r.err, "its node second was evicted") {
+		t.Errorf("the kubeconfig of the evicted node: %v", r)
+	}
 	if sees(first, "second") == nil {
 		t.Error("it is back")
 	}
 
 	again := boot("--join", first.must("token", "create")).awaitUp()
 	eventually(t, "a new token brings it back", func() error { return sees(first, "second") })
+	if r := ownersAccess(); r.code != 0 {
+		t.Errorf("the kubeconfig of the new member: %v", r)
+	}
 	again.stop()
 	boot("--join", token).awaitUp() // the unit still says so, and it is a member
 	eventually(t, "it stays one", func() error { return sees(first, "second") })

@@ -53,7 +53,8 @@ type daemon struct {
 	api       *api.Server
 	profiled  bool // this process may be profiled, see profile.go
 	addresses atomic.Pointer[addresses]
-	owner     access.Credential // of the kubeconfig beside the data
+	owner     access.Credential     // of the kubeconfig beside the data
+	listOwner func(context.Context) // tells the cluster of it
 
 	serviceRange    netip.Prefix      // a node without a network gives addresses, too
 	networkProblems []network.Problem // found at the start
@@ -205,7 +206,7 @@ func (d *daemon) newAPI(cache *cache.Cache) error {
 	config := api.Config{
 		Backend: d.node, Cache: cache, Logger: d.log, CA: ca, Hosts: d.certificateHosts(*d.addresses.Load()), ServiceAddress: d.place.API(),
 		Listen: d.options.apiListen, SocketPath: filepath.Join(d.options.dataDir, local.SocketName),
-		Viewer: d.node, Console: d.newConsole(ca),
+		ServiceRange: d.serviceRange, Viewer: d.node, Console: d.newConsole(ca),
 	}
 	if d.options.runtime == "process" {
 		config.Review = reviewForProcesses
@@ -237,6 +238,7 @@ func (d *daemon) serve(ctx context.Context) error {
 		if err := ignoreMissing(os.Remove(d.options.path(foundingFile))); err != nil {
 			return err
 		}
+		d.listOwner(life)
 		d.printServer("is up")
 		d.inviteFromTerminal(life)
 		return nil
@@ -266,16 +268,7 @@ func (d *daemon) publish() error {
 	if err := local.WriteProcess(filepath.Join(d.options.dataDir, local.PIDFileName)); err != nil {
 		return err
 	}
-	ca, err := access.LoadCA(d.identity.CACert, d.identity.CAKey)
-	if err != nil {
-		return err
-	}
-	clientCert, clientKey, err := ca.AdminCert()
-	if err != nil {
-		return err
-	}
-	d.owner = access.Credential{User: access.AdminUser, CA: ca.CertPEM(), Cert: clientCert, Key: clientKey}
-	return d.writeKubeconfig()
+	return d.issueOwner()
 }
 
 func (d *daemon) unpublish() {

@@ -32,7 +32,7 @@ type Access struct {
 	mu      sync.Mutex
 	marks   grants // of what the rest was made of
 	policy  *rbac.Policy
-	revoked map[string]string // serial or user, see Revocation: why
+	revoked *revocations
 }
 
 // New judges by the objects of a cache and by cluster time. What it lets in for long
@@ -42,7 +42,7 @@ func New(cache *cache.Cache, time func() (time.Time, bool)) *Access {
 }
 
 // current is what is granted and what is revoked now.
-func (a *Access) current() (*rbac.Policy, map[string]string) {
+func (a *Access) current() (*rbac.Policy, *revocations) {
 	now := a.cache.Now()
 	marks := grantsOf(now)
 	a.mu.Lock()
@@ -136,19 +136,6 @@ func (a *Access) Allows(u User, ask rbac.Request) error {
 		return nil
 	}
 	return Forbidden(u.Name, ask)
-}
-
-// revocationOf says in words that a user, his credential, or who acts as him is revoked.
-func revocationOf(revoked map[string]string, u User) error {
-	if why, is := revoked[serialOf(u.serial)]; is && u.serial != "" {
-		return denied("this credential (serial %s, user %q) is revoked: %s", u.serial, u.Bearer(), why)
-	}
-	for _, name := range []string{u.Bearer(), u.Name} {
-		if why, is := revoked[userOf(name)]; is {
-			return denied("user %q is revoked: %s", name, why)
-		}
-	}
-	return nil
 }
 
 func Forbidden(user string, ask rbac.Request) error {

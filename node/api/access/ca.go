@@ -30,7 +30,7 @@ const (
 	AdminGroup = rbac.MastersGroup
 )
 
-// serialBits is the length of random serial numbers (RFC 5280 allows 20 octets).
+// serialBits is how many random bits a serial number has (RFC 5280 allows 20 octets). See marked for one more.
 const serialBits = 127
 
 // CA is the cluster's certificate authority for the API. It has nothing to do
@@ -148,7 +148,7 @@ func newSerial() (*big.Int, error) {
 	if err != nil {
 		return nil, fmt.Errorf("serial number: %w", err)
 	}
-	return serial, nil
+	return marked(serial), nil
 }
 
 func certTemplate(subject pkix.Name) (*x509.Certificate, error) {

@@ -51,16 +51,21 @@ func (ca *CA) clientCert(name string, groups []string, life lifetime) (certPEM, 
 	if err != nil {
 		return nil, nil, "", err
 	}
-	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	if life.ends() {
 		template.NotBefore, template.NotAfter = life.from, life.until
 	}
+	certPEM, keyPEM, err = ca.issueClient(template)
+	return certPEM, keyPEM, template.SerialNumber.Text(16), err
+}
+
+func (ca *CA) issueClient(template *x509.Certificate) (certPEM, keyPEM []byte, err error) {
+	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	der, key, err := ca.issue(template)
 	if err != nil {
-		return nil, nil, "", err
+		return nil, nil, err
 	}
 	keyPEM, err = encodeKey(key)
-	return encodeCert(der), keyPEM, template.SerialNumber.Text(16), err
+	return encodeCert(der), keyPEM, err
 }
 
 // Credential makes what was asked for, see Check.

@@ -17,6 +17,15 @@ var (
 )
 
 var Revocation = merged(
-	rules{honoured: []string{"metadata", "spec", "spec.serial", "spec.user", "spec.reason"}, filled: []string{"apiVersion", "kind"}}.at(""),
+	rules{
+		honoured: []string{"metadata", "spec", "spec.serial", "spec.user", "spec.unlisted", "spec.unlisted.except", "spec.reason"},
+		filled:   []string{"apiVersion", "kind"},
+	}.at(""),
+	metadataRules.at("metadata"),
+)
+
+// IssuedCredential is written by nodes only.
+var IssuedCredential = merged(
+	rules{honoured: []string{"metadata"}, filled: []string{"apiVersion", "kind", "spec"}}.at(""),
 	metadataRules.at("metadata"),
 )

@@ -127,7 +127,7 @@ var ScaleKind = schema.GroupVersionKind{Group: "autoscaling", Version: "v1", Kin
 var All = slices.Concat(ordinaryKinds, grantKinds, reviewKinds, []*Kind{
 	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, networkPolicyKind,
 	eventsKind, serviceAccountKind, leaseKind, claimKind, volumeKind, storageClassKind,
-	autoscalerKind, oldAutoscalerKind, revocationKind, snapshotKind, ConflictKind, nodeMetricsKind, podMetricsKind,
+	autoscalerKind, oldAutoscalerKind, revocationKind, issuedKind, snapshotKind, ConflictKind, nodeMetricsKind, podMetricsKind,
 })
 
 var ordinaryKinds = []*Kind{

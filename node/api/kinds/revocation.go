@@ -33,7 +33,9 @@ func validRevocation(r *access.Revocation) field.ErrorList {
 	at := field.NewPath("spec")
 	errs := apivalidation.ValidateObjectMeta(&r.ObjectMeta, false, apivalidation.NameIsDNSSubdomain, field.NewPath("metadata"))
 	switch {
-	case (r.Spec.Serial == "") == (r.Spec.User == ""):
+	case r.Spec.Unlisted != nil && r.Spec.Serial+r.Spec.User != "":
+		errs = append(errs, field.Forbidden(at.Child("unlisted"), "cannot be combined with a serial or a user"))
+	case r.Spec.Unlisted == nil && (r.Spec.Serial == "") == (r.Spec.User == ""):
 		errs = append(errs, field.Invalid(at, "", "name either a serial or a user"))
 	case r.Spec.User == access.AdminUser:
 		errs = append(errs, field.Forbidden(at.Child("user"), "every node writes a credential of this user for its owner: revoke a serial"))

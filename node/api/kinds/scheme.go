@@ -46,7 +46,7 @@ func newScheme() *runtime.Scheme {
 	utilruntime.Must(storagev1.AddToScheme(s))
 	utilruntime.Must(networkingv1.AddToScheme(s))
 	utilruntime.Must(metricsv1beta1.AddToScheme(s))
-	s.AddKnownTypes(schema.GroupVersion{Group: HolonGroup, Version: HolonVersion}, &access.Revocation{}, &Conflict{}, &Snapshot{})
+	s.AddKnownTypes(schema.GroupVersion{Group: HolonGroup, Version: HolonVersion}, &access.Revocation{}, &access.IssuedCredential{}, &Conflict{}, &Snapshot{})
 	return s
 }
 

@@ -1,0 +1,27 @@
+package daemon
+
+import (
+	"context"
+	"os"
+
+	"holon/cmd/holon/local"
+)
+
+// issueOwner replaces the kubeconfig in the data directory.
+func (d *daemon) issueOwner() error {
+	former, err := os.ReadFile(d.options.path(local.KubeconfigName))
+	if err := ignoreMissing(err); err != nil {
+		return err
+	}
+	owner, list, err := d.api.OwnerCredential(string(d.identity.Peer()), former)
+	if err != nil {
+		return err
+	}
+	d.owner = owner
+	d.listOwner = func(ctx context.Context) {
+		if err := list(ctx); err != nil && ctx.Err() == nil {
+			d.log.Warn("cannot list this node's kubeconfig among the issued credentials; the next start tries again", "error", err)
+		}
+	}
+	return d.writeKubeconfig()
+}
