@@ -101,12 +101,13 @@ func (s shell) await(t *testing.T, pattern, script string) {
 type machine struct {
 	shell
 	name, address string
+	console       string // the file with its screen
 }
 
 // boot starts the machine with this number from the image of image.sh, which stays as it is.
 func boot(t *testing.T, number int, accelerator []string) *machine {
 	dir := t.TempDir()
-	m := &machine{name: fmt.Sprint("m", number), address: fmt.Sprint("10.77.0.", number)}
+	m := &machine{name: fmt.Sprint("m", number), address: fmt.Sprint("10.77.0.", number), console: filepath.Join(dir, "console")}
 	m.shell = shell{"ssh", "-F", "none", "-i", image + "key", "-l", "root"}
 	for _, option := range []string{
 		"BatchMode=yes", "StrictHostKeyChecking=no", "UserKnownHostsFile=/dev/null", "LogLevel=error", "ConnectTimeout=60", "ServerAliveInterval=30",
@@ -116,8 +117,7 @@ func boot(t *testing.T, number int, accelerator []string) *machine {
 	}
 	m.shell = append(m.shell, m.address)
 
-	console := filepath.Join(dir, "console")
-	qemu := exec.Command("qemu-system-x86_64", append(accelerator, "-m", "1536", "-nodefaults", "-display", "none", "-serial", "file:"+console,
+	qemu := exec.Command("qemu-system-x86_64", append(accelerator, "-m", "1536", "-nodefaults", "-display", "none", "-serial", "file:"+m.console,
 		"-kernel", image+"vmlinuz", "-initrd", image+"initrd", "-append", "root=/dev/vda ro console=ttyS0 mitigations=off systemd.hostname="+m.name,
 		"-drive", "file="+image+"disk,format=raw,if=virtio,snapshot=on", "-device", "virtio-rng-pci",
 		"-netdev", "tap,id=lan,script=no,downscript=no,ifname="+m.name,
@@ -130,13 +130,19 @@ func boot(t *testing.T, number int, accelerator []string) *machine {
 	t.Cleanup(func() {
 		if t.Failed() {
 			journal, _ := m.try("journalctl --no-pager -n 100 -u holon -u podman")
-			screen, _ := shell{"bash", "-c"}.try("tail " + console)
+			screen, _ := shell{"bash", "-c"}.try("tail " + m.console)
 			t.Logf("%s:\n%s\n%s", m.name, screen, journal)
 		}
 		qemu.Process.Kill()
 		qemu.Wait()
 	})
 	return m
+}
+
+// boots counts how often the machine's kernel has started.
+func (m *machine) boots() int {
+	screen, _ := os.ReadFile(m.console)
+	return strings.Count(string(screen), "] Linux version ")
 }
 
 // give copies the file that a pattern names in the checkout to root's home.

@@ -3,12 +3,13 @@
 package machines
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"testing"
+	"time"
 )
 
 // story is two machines, and the administrator's laptop, where commands run at full speed.
@@ -119,20 +120,29 @@ func (s *story) network(t *testing.T) {
 func (s *story) restart(t *testing.T) {
 	const survivors = "pgrep -f '^(sleep [12]d|httpd|/usr/bin/holon network)'; cat /srv/diary/db"
 	before := s.m2.run(t, survivors)
-	s.m2.run(t, "systemctl restart holon; holon update")
+	s.m2.run(t, "systemctl restart holon; holon update --timeout 10m")
 	s.m2.expect(t, "^"+before+"$", survivors)
 	s.laptop.await(t, allReady, readyPods)
 }
 
 func (s *story) reboot(t *testing.T) {
-	const bootID = "cat /proc/sys/kernel/random/boot_id"
-	before := s.m2.run(t, bootID)
+	const condition = `holon get node m2 -o jsonpath='{.status.conditions[?(@.type=="Ready")].reason} '; `
 	s.m2.run(t, "systemd-run --on-active=1 --timer-property=AccuracySec=1 systemctl reboot") // so that this command ends first
-	s.laptop.await(t, "^NodeShutdown$", `holon get node m2 -o jsonpath='{.status.conditions[?(@.type=="Ready")].reason}'`)
-	s.laptop.await(t, "^hello@m1 hello@m1$", readyPods)
+	var seen []string
+	for deadline := time.Now().Add(patience); s.m2.boots() < 2; time.Sleep(lookEvery) {
+		if time.Now().After(deadline) {
+			t.Fatalf("m2 has not rebooted; m1 saw %q", seen)
+		}
+		now, _ := s.laptop.try(condition + readyPods)
+		seen = slices.Compact(append(seen, now))
+	}
+	t.Logf("m1 saw %q", seen)
+	if !slices.Contains(seen, "NodeShutdown hello@m1 hello@m1") {
+		t.Error("no stand-in took over while m2 was shutting down")
+	}
 	s.laptop.expect(t, "Hello from m1", page+s.m1.address+":30080")
 
-	s.m2.await(t, "", fmt.Sprintf("test $(%s) != %s", bootID, before))
+	s.m2.await(t, "running|degraded", "systemctl is-system-running || true")
 	t.Log(s.m2.run(t, "journalctl -b -1 -o short-monotonic -u holon | sed -n '/is shutting down/,$p'"))
 	s.m2.expect(t, "^$", "journalctl -b -1 | { grep -E 'timed out. Killing|with signal SIGKILL|ordering cycle' || true; }")
 	s.laptop.await(t, allReady, readyPods)

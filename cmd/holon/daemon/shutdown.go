@@ -57,10 +57,9 @@ func (d *daemon) joinSystemd() {
 
 // shutDown ends the pods if the machine is shutting down, and reports whether it is.
 func (d *daemon) shutDown(ctx context.Context) bool {
-	if !d.isService || d.left.Load() || !d.systemd.stopping() {
+	if !d.isService || d.left.Load() {
 		return false
 	}
-	d.printf("the machine is shutting down; the pods of %s start again after the boot", d.identity.Name)
 	ctx, done := context.WithCancel(ctx)
 	var extending sync.WaitGroup
 	defer extending.Wait()
@@ -70,6 +69,10 @@ func (d *daemon) shutDown(ctx context.Context) bool {
 			d.log.Warn("systemd may not wait for pods with a long grace period", "error", err)
 		}
 	})
+	if !d.systemd.stopping() { // on an overloaded machine, even this answer can take longer than systemd waits
+		return false
+	}
+	d.printf("the machine is shutting down; the pods of %s start again after the boot", d.identity.Name)
 	if err := d.node.ShutDown(ctx, func(step string) { d.printf("%s", step) }); err != nil {
 		d.log.Warn("systemd ends the remaining pods", "error", err)
 	}
