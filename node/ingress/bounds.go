@@ -19,7 +19,7 @@ type capacity struct {
 	requests    int // under way, WebSockets with them
 }
 
-var nodeCapacity = capacity{waiting: 4096, waitingEach: 2048, headerBytes: 8 << 20, requests: 8192}
+var nodeCapacity = capacity{waiting: 4096, waitingEach: 1024, headerBytes: 4 << 20, requests: 8192}
 
 const (
 	headerFree = 4 << 10 // bytes of a header that are not counted: each connection has a buffer of that size anyway

@@ -160,6 +160,8 @@ func (c *clientConn) CloseWrite() error {
 	return closeWrite(c.socket)
 }
 
+func (c *clientConn) NetConn() net.Conn { return c.socket }
+
 // Reset tells the client that something is missing, which an orderly end would hide.
 func (c *clientConn) Reset() error {
 	c.bounds.forget(c)

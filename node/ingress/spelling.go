@@ -35,6 +35,13 @@ func (s *speller) see(b []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := 0; i < len(b) && !s.ended; i++ {
+		if s.inValue {
+			end := bytes.IndexByte(b[i:], '\n')
+			if end < 0 {
+				return
+			}
+			i += end
+		}
 		switch c := b[i]; {
 		case c == '\r':
 		case c == '\n' && s.column > 0:

@@ -74,6 +74,7 @@ func (t end) moved() {
 }
 
 func (t end) CloseWrite() error { return closeWrite(t.Conn) }
+func (t end) NetConn() net.Conn { return t.Conn }
 func (t end) Reset() error      { reset(t.Conn); return nil }
 
 func closeWrite(c net.Conn) error {

@@ -147,7 +147,7 @@ func ending(r io.Reader) string {
 func TestTunnelsEndAsTheyWereEnded(t *testing.T) {
 	const upgrade = "Connection: Upgrade\r\nUpgrade: x\r\n\r\n"
 	for _, secure := range []bool{false, true} {
-		for _, how := range []string{"client closes half", "pod closes half", "pod resets"} {
+		for _, how := range []string{"client closes half", "pod closes half", "client resets", "pod resets"} {
 			w := newWorld(t, object("x", 0, nil, "shop.example Prefix / web:80"))
 			pods := make(chan *net.TCPConn)
 			w.rawPod("web:80", func(c *net.TCPConn, in *bufio.Reader) {
