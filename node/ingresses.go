@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"math"
 	"reflect"
 	"slices"
 	"time"
@@ -45,7 +46,7 @@ func (n *Node) followIngresses(ctx context.Context) {
 	var told ingressMarks
 	var served []network.Ingress
 	var shownAt []string // nil: their status is due
-	said := map[ingress.Problem]bool{}
+	var complaints complaints
 	for {
 		changed := n.cfg.Cache.Changed()
 		now := n.cfg.Cache.Now()
@@ -57,12 +58,14 @@ func (n *Node) followIngresses(ctx context.Context) {
 					served, shownAt = all, nil
 				}
 				told = marks
-				said = n.sayOfIngresses(problems, said)
+				complaints.learn(problems, n.now())
 			} else {
 				n.log.Warn("Ingresses stay as they were told last", "error", err)
 				changed = nil // it may be a key that is on its way
 			}
 		}
+		due, pause := complaints.due(n.now())
+		n.sayOfIngresses(due)
 		if at := addressesInReach(n.view.Load()); !slices.Equal(at, shownAt) {
 			n.showIngresses(served, at)
 			shownAt = at
@@ -71,7 +74,7 @@ func (n *Node) followIngresses(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-changed:
-		case <-time.After(carryEvery):
+		case <-time.After(pause):
 		}
 		select {
 		case <-ctx.Done():
@@ -174,14 +177,49 @@ func (n *Node) isFirst() bool {
 	return !slices.ContainsFunc(n.view.Load().Members, func(m core.MemberView) bool { return m.InReach() && m.Name < n.cfg.Identity.Name })
 }
 
-// sayOfIngresses makes Events of what is new. All nodes find the same, so the first one in reach says it.
-func (n *Node) sayOfIngresses(problems []ingress.Problem, said map[ingress.Problem]bool) map[ingress.Problem]bool {
-	now := map[ingress.Problem]bool{}
-	first := n.isFirst()
+// sayOfIngresses makes Events. All nodes find the same, so the first one in reach says it.
+func (n *Node) sayOfIngresses(problems []ingress.Problem) {
 	for _, p := range problems {
-		if now[p] = true; first && !said[p] {
+		if n.isFirst() {
 			n.journal(core.Fact{Warning: true, Reason: p.Reason, About: state.MakeKey(state.Ingresses, p.Namespace, p.Name), Message: p.Text})
 		}
 	}
-	return now
+}
+
+// backendGrace is how long a Service may be missing without a word: it often comes after its Ingress in the same file.
+const backendGrace = 2 * time.Second
+
+// complaints are the problems of Ingresses, each to be said once for as long as it lasts.
+type complaints struct {
+	all []ingress.Problem
+	at  map[ingress.Problem]core.Instant // when it is due
+}
+
+const saidAlready = core.Instant(math.MaxInt64)
+
+func (c *complaints) learn(problems []ingress.Problem, now core.Instant) {
+	at := map[ingress.Problem]core.Instant{}
+	for _, p := range problems {
+		switch before, known := c.at[p]; {
+		case known:
+			at[p] = before
+		case p.Reason == ingress.NoBackend:
+			at[p] = now + backendGrace
+		default:
+			at[p] = now
+		}
+	}
+	c.all, c.at = problems, at
+}
+
+// due returns what is to be said now, and how soon to ask again.
+func (c *complaints) due(now core.Instant) (say []ingress.Problem, again time.Duration) {
+	again = carryEvery
+	for _, p := range c.all {
+		if c.at[p] <= now {
+			say, c.at[p] = append(say, p), saidAlready
+		}
+		again = min(again, c.at[p]-now)
+	}
+	return say, again
 }

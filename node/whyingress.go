@@ -65,7 +65,7 @@ func (n *Node) whereIngressesAreServed(now *cache.State) (say []string) {
 	plain, secure := web.Ports()
 	switch {
 	case n.cfg.Network == nil:
-		return []string{"this node serves no Ingresses: it has no network process, which needs root"}
+		return []string{"this node serves no Ingresses: it has no network process, which needs root and a service-path"}
 	case web.Off:
 		return []string{"this node serves no Ingresses: its ingress-ports are none"}
 	}

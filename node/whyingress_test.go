@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/ingress"
 	"holon/node/network"
 	"holon/runtime"
 )
@@ -69,6 +71,24 @@ func TestWhyAnIngress(t *testing.T) {
 	n.carrier.problems = []network.Problem{{Ingress: true, Text: "port 80 is taken"}}
 	if got, _ := ask(state.Ingresses, "web"); !strings.Contains(got, "port 80 is taken") || strings.Contains(got, "answers at") {
 		t.Error(got)
+	}
+}
+
+func TestAServiceMayComeAfterItsIngress(t *testing.T) {
+	late, lost, refused := ingress.Problem{Name: "late", Reason: ingress.NoBackend}, ingress.Problem{Name: "lost", Reason: ingress.NoBackend},
+		ingress.Problem{Name: "refused", Reason: ingress.Refused}
+	var c complaints
+	var now core.Instant
+	for _, step := range []struct{ problems, want []ingress.Problem }{
+		{[]ingress.Problem{late, lost, refused}, []ingress.Problem{refused}},
+		{[]ingress.Problem{lost, refused}, []ingress.Problem{lost}},
+		{[]ingress.Problem{lost, refused}, nil},
+	} {
+		c.learn(step.problems, now)
+		said, again := c.due(now)
+		if now += again; !slices.Equal(said, step.want) {
+			t.Errorf("it says %v, want %v", said, step.want)
+		}
 	}
 }
 
