@@ -125,7 +125,7 @@ func newOptions(version string) *options {
 	f.StringVar(&o.serviceRange, "service-range", "", "IPv4 network from which Services get their addresses, the same on all nodes "+
 		"(default "+state.ServiceRange.String()+")")
 	f.StringVar(&o.servicePath, "service-path", "auto", "what carries connections to Services: proxy, or auto, which uses nftables "+
-		"where it can")
+		"where it can; none runs pods without Services, as without root")
 	f.StringVar(&o.podRange, "pod-range", "", "IPv4 network from which each node takes a /24 for its pods, the same on all nodes; with "+
 		noPodRange+", other hosts reach this node's pods through Services only (default "+state.PodRange.String()+")")
 	f.Uint16Var(&o.tunnelPort, "tunnel-port", tunnelPort, "UDP and TCP port at which other nodes reach this node's pods")
@@ -148,7 +148,8 @@ func (o *options) addFlags(c *cobra.Command) {
 	_ = c.MarkFlagFilename("config", "yaml", "yml")
 	_ = c.MarkFlagDirname("data-dir")
 	_ = c.RegisterFlagCompletionFunc("profile", cobra.FixedCompletions([]string{"edge", "lan"}, cobra.ShellCompDirectiveNoFileComp))
-	_ = c.RegisterFlagCompletionFunc("service-path", cobra.FixedCompletions([]string{"auto", "proxy"}, cobra.ShellCompDirectiveNoFileComp))
+	paths := cobra.FixedCompletions([]string{"auto", "proxy", "none"}, cobra.ShellCompDirectiveNoFileComp)
+	_ = c.RegisterFlagCompletionFunc("service-path", paths)
 	runtimes := cobra.FixedCompletions([]string{"auto", "podman", "process"}, cobra.ShellCompDirectiveNoFileComp)
 	_ = c.RegisterFlagCompletionFunc("runtime", runtimes)
 }
