@@ -9,21 +9,32 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
+	"io"
 	"math/big"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
 )
@@ -119,7 +130,61 @@ func startPebble(t *testing.T, resolver string) string {
 	return "https://" + at + "/dir"
 }
 
-// TestCertificatesByACME: an Ingress that asks for one gets a certificate, and every node has it.
+// advising stands before an ACME server, and wants a certificate renewed whenever it is told so.
+type advising struct {
+	url      string
+	renewNow atomic.Bool  // for those who ask from now on, until one has been replaced
+	replaced atomic.Int64 // orders that name the certificate they replace
+}
+
+func startAdvising(t *testing.T, directory string) *advising {
+	t.Helper()
+	a := &advising{}
+	behind, err := url.Parse(directory)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := tls.LoadX509KeyPair(pebbleTrust.cert, pebbleTrust.key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: behind.Scheme, Host: behind.Host})
+	forward.Transport = &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // it is this test's own
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "renewalInfo") && a.renewNow.Load() && a.replaced.Load() == 0 {
+			w.Header().Set("Content-Type", "application/json")
+			fmt.Fprint(w, `{"suggestedWindow": {"start": "2020-01-01T00:00:00Z", "end": "2020-01-02T00:00:00Z"}}`)
+			return
+		}
+		body, _ := io.ReadAll(r.Body)
+		var signed struct{ Payload string }
+		_ = json.Unmarshal(body, &signed)
+		if payload, _ := base64.RawURLEncoding.DecodeString(signed.Payload); bytes.Contains(payload, []byte(`"replaces"`)) {
+			a.replaced.Add(1)
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		forward.ServeHTTP(w, r)
+	}))
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	a.url = server.URL + behind.Path
+	return a
+}
+
+// shown is the certificate that a node shows for a host; nil: it does not answer.
+func shown(address, host string) *x509.Certificate {
+	config := &tls.Config{ServerName: host, InsecureSkipVerify: true} //nolint:gosec // it is looked at
+	c, err := tls.DialWithDialer(&net.Dialer{Timeout: time.Second}, "tcp", net.JoinHostPort(address, "443"), config)
+	if err != nil {
+		return nil
+	}
+	defer c.Close()
+	return c.ConnectionState().PeerCertificates[0]
+}
+
+// TestCertificatesByACME: an Ingress that asks for one gets a certificate, and every node has it. It gets another
+// one for a new host, and when the server advises that.
 func TestCertificatesByACME(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("the server looks at port 80 of a node, where only root may listen")
@@ -128,24 +193,38 @@ func TestCertificatesByACME(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kube, err := kubernetes.NewForConfig(config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	kube := kubernetes.NewForConfigOrDie(config)
 	nodes, err := kube.CoreV1().Nodes().List(t.Context(), metav1.ListOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var addresses []string
-	for _, n := range nodes.Items {
-		addresses = append(addresses, n.Status.Addresses[0].Address)
+	last := nodes.Items[len(nodes.Items)-1].Status.Addresses[0].Address // not the one that orders
+	server := startAdvising(t, startPebble(t, leadTo(t, net.ParseIP(last))))
+	await := func(what string, so func() bool) {
+		t.Helper()
+		for end := time.Now().Add(patience); !so(); time.Sleep(lookAt) {
+			if time.Now().After(end) {
+				events, _ := kube.CoreV1().Events("default").List(t.Context(), metav1.ListOptions{FieldSelector: "involvedObject.name=shop"})
+				for _, e := range events.Items {
+					t.Log(e.Message)
+				}
+				t.Fatal("never so: ", what)
+			}
+		}
 	}
-	server := startPebble(t, leadTo(t, net.ParseIP(addresses[len(addresses)-1]))) // not the one that orders
-	const host, secret = "shop.example", "shop-tls"
-	_, err = kube.NetworkingV1().Ingresses("default").Create(t.Context(), &networkingv1.Ingress{
-		ObjectMeta: metav1.ObjectMeta{Name: "shop", Annotations: map[string]string{"kubernetes.io/tls-acme": "true", "holon.dev/acme-server": server}},
+	allShow := func(host string) func() bool {
+		return func() bool {
+			return !slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool {
+				leaf := shown(n.Status.Addresses[0].Address, host)
+				return leaf == nil || !strings.Contains(leaf.Issuer.String(), "Pebble") || leaf.VerifyHostname(host) != nil
+			})
+		}
+	}
+	ingresses, secrets := kube.NetworkingV1().Ingresses("default"), kube.CoreV1().Secrets("default")
+	_, err = ingresses.Create(t.Context(), &networkingv1.Ingress{
+		ObjectMeta: metav1.ObjectMeta{Name: "shop", Annotations: map[string]string{"kubernetes.io/tls-acme": "true", "holon.dev/acme-server": server.url}},
 		Spec: networkingv1.IngressSpec{
-			TLS:            []networkingv1.IngressTLS{{Hosts: []string{host}, SecretName: secret}},
+			TLS:            []networkingv1.IngressTLS{{Hosts: []string{"shop.example"}, SecretName: "shop-tls"}},
 			DefaultBackend: &networkingv1.IngressBackend{Service: &networkingv1.IngressServiceBackend{Name: "shop", Port: networkingv1.ServiceBackendPort{Number: 80}}},
 		},
 	}, metav1.CreateOptions{})
@@ -153,31 +232,31 @@ func TestCertificatesByACME(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := kube.NetworkingV1().Ingresses("default").Delete(context.Background(), "shop", metav1.DeleteOptions{}); err != nil {
+		if err := ingresses.Delete(context.Background(), "shop", metav1.DeleteOptions{}); err != nil {
 			t.Error(err)
 		}
 	})
-	for _, address := range addresses {
-		issuer, last := "", time.Now().Add(patience)
-		for !strings.Contains(issuer, "Pebble") {
-			if time.Now().After(last) {
-				events, _ := kube.CoreV1().Events("default").List(t.Context(), metav1.ListOptions{FieldSelector: "involvedObject.name=shop"})
-				for _, e := range events.Items {
-					t.Log(e.Message)
-				}
-				t.Fatalf("%s shows a certificate of %q, %v", address, issuer, err)
-			}
-			time.Sleep(lookAt)
-			var c *tls.Conn
-			c, err = tls.DialWithDialer(&net.Dialer{Timeout: time.Second}, "tcp", net.JoinHostPort(address, "443"), &tls.Config{ServerName: host, InsecureSkipVerify: true}) //nolint:gosec // it is looked at
-			if err != nil {
-				continue
-			}
-			leaf := c.ConnectionState().PeerCertificates[0]
-			if issuer = fmt.Sprint(leaf.Issuer); leaf.VerifyHostname(host) != nil {
-				issuer = ""
-			}
-			_ = c.Close()
-		}
+	await("all nodes show a certificate", allShow("shop.example"))
+
+	_, labelled := secrets.Patch(t.Context(), "shop-tls", types.MergePatchType, []byte(`{"metadata": {"labels": {"mine": "yes"}}}`), metav1.PatchOptions{})
+	_, added := ingresses.Patch(t.Context(), "shop", types.JSONPatchType, []byte(`[{"op": "add", "path": "/spec/tls/0/hosts/-", "value": "www.shop.example"}]`), metav1.PatchOptions{})
+	if err := errors.Join(labelled, added); err != nil {
+		t.Fatal(err)
+	}
+	await("all nodes show one for the new host", allShow("www.shop.example"))
+	if s, err := secrets.Get(t.Context(), "shop-tls", metav1.GetOptions{}); err != nil || s.Labels["mine"] != "yes" {
+		t.Errorf("the Secret has lost its label: %v", err)
+	}
+
+	server.renewNow.Store(true) // nodes ask about each new certificate
+	if err := secrets.Delete(t.Context(), "shop-tls", metav1.DeleteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	await("a certificate is renewed on advice", func() bool {
+		events, err := kube.CoreV1().Events("default").List(t.Context(), metav1.ListOptions{FieldSelector: "involvedObject.name=shop"})
+		return err == nil && slices.ContainsFunc(events.Items, func(e corev1.Event) bool { return strings.Contains(e.Message, "advises it") })
+	})
+	if n := server.replaced.Load(); n != 1 {
+		t.Errorf("%d orders name the certificate that they replace", n)
 	}
 }
