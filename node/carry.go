@@ -118,6 +118,9 @@ func (n *Node) carryServices(ctx context.Context) {
 			problems = []network.Problem{{Text: err.Error()}}
 		}
 		n.noteUnheard(problems)
+		if ctx.Err() == nil {
+			n.noteNetwork(err)
+		}
 		problems = append(problems, n.cfg.NetworkProblems...)
 		n.carrier.mu.Lock()
 		n.carrier.problems = problems
@@ -132,6 +135,21 @@ func (n *Node) carryServices(ctx context.Context) {
 			}
 		}
 		said = now
+	}
+}
+
+// noteNetwork has the core tell others whether the data path has taken its last update.
+func (n *Node) noteNetwork(err error) {
+	why := ""
+	if err != nil {
+		why = err.Error()
+	}
+	n.host.mu.Lock()
+	same := why == n.host.current.NetworkError
+	n.host.current.NetworkError = why
+	n.host.mu.Unlock()
+	if !same {
+		n.host.poke()
 	}
 }
 

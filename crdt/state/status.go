@@ -276,6 +276,7 @@ func (r *StatusReader) Read(data []byte) (*NodeStatus, error) {
 // pressureTaints are how a condition keeps new pods away, as in Kubernetes.
 var pressureTaints = map[string]string{
 	string(corev1.NodeMemoryPressure): corev1.TaintNodeMemoryPressure, string(corev1.NodeDiskPressure): corev1.TaintNodeDiskPressure,
+	string(corev1.NodeNetworkUnavailable): corev1.TaintNodeNetworkUnavailable,
 }
 
 // Taints are those that a node has by its own word, besides what users wrote.

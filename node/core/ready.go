@@ -95,7 +95,20 @@ type Host struct {
 	Resolver     runtime.DNS // what its resolv.conf says
 	// Network is where its data path listens for Services; zero: it has none.
 	Network network.Place
-	Unheard []string // see state.NodeStatus
+	// NetworkError is why a node that is meant to have a data path has none; empty: it has one, or does without, as without root.
+	NetworkError string
+	Unheard      []string // see state.NodeStatus
+}
+
+// networkConditions keep new pods away from a node on which they would find no Service and no name. Those that run there stay.
+func (h *Host) networkConditions() []state.Condition {
+	if h.NetworkError == "" {
+		return nil
+	}
+	return []state.Condition{{
+		Type: "NetworkUnavailable", True: true, Reason: "ServicesNotCarried",
+		Message: "it gets no new pods, because Services and their names do not work there: " + h.NetworkError,
+	}}
 }
 
 func (h *Host) dns() string {

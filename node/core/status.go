@@ -319,7 +319,7 @@ func (c *Core) describe() *state.NodeStatus {
 	case h.Runtime.Name == "":
 		ready = state.Condition{Type: "Ready", Reason: "Starting", Message: "the container runtime has not responded yet"}
 	}
-	s.Conditions = c.since(slices.Concat(c.pressure.Conditions(), c.members.clone.Conditions(), []state.Condition{ready}))
+	s.Conditions = c.since(slices.Concat(c.pressure.Conditions(), c.members.clone.Conditions(), h.networkConditions(), []state.Condition{ready}))
 	s.Runs, s.Copies, s.Lacks = c.reportRuns(), c.reportCopies(), c.reportLacks()
 	s.Scaled, s.Unheard, s.Enforcement = c.reportScaled(), h.Unheard, h.Enforcement
 	if c.cfg.ServiceRange != state.ServiceRange {

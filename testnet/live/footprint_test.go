@@ -180,6 +180,9 @@ func (d *badDays) rangeIsTaken() {
 		if !strings.Contains(status, lan+" on eth0") || !strings.Contains(status, "--service-range") {
 			return fmt.Errorf("the status does not name the LAN and the way out:\n%s", status)
 		}
+		if nodes, _ := d.host.Holon(ctx, "", "get", "nodes", "-o", "yaml"); !strings.Contains(nodes, "node.kubernetes.io/network-unavailable") {
+			return fmt.Errorf("the node would get pods:\n%s", nodes)
+		}
 		return nil
 	}))
 	_, err = d.host.Enter(ctx, "", "ip", "route", "del", lan)

@@ -30,7 +30,7 @@ type traces struct {
 // traces looks before `down` at what must be gone after it.
 func (n *network) traces() traces {
 	tr := traces{dir: n.dir, pids: map[int]string{}}
-	tables := tablesNamed("holon-services-")
+	tables := tablesNamed("holon-")
 	for _, pid := range processes() {
 		if tr.owns(pid) {
 			tr.pids[pid] = startTime(pid)
@@ -58,7 +58,7 @@ func (n *network) traces() traces {
 	return tr
 }
 
-// serviceTables picks the table of the fast path, if the process is a daemon.
+// serviceTables picks the tables of its range of Services, if the process is a daemon.
 func serviceTables(pid int, all []string) []string {
 	cmdline, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	_, rest, found := strings.Cut(string(cmdline), "--service-listen\x00")
@@ -66,7 +66,7 @@ func serviceTables(pid int, all []string) []string {
 		return nil
 	}
 	address, _, _ := strings.Cut(rest, "/")
-	return slices.DeleteFunc(slices.Clone(all), func(table string) bool { return !strings.Contains(table, "holon-services-"+address) })
+	return slices.DeleteFunc(slices.Clone(all), func(table string) bool { return !strings.Contains(table, "-"+address) })
 }
 
 // tablesNamed lists tables with their handles: the next testnet may take the same range, and so the same name.

@@ -50,11 +50,11 @@ func RunNetwork(ctx context.Context, args []string) int {
 // place is where this node listens for Services.
 func (o *options) place() (p network.Place, err error) {
 	switch o.servicePath {
-	case "", "auto":
+	case "", "auto", noServices:
 	case "proxy":
 		p.ProxyOnly = true
 	default:
-		return p, term.Usagef("--service-path %q: use auto or proxy", o.servicePath)
+		return p, term.Usagef("--service-path %q: use auto, proxy or none", o.servicePath)
 	}
 	p.Range, p.Web = state.ServiceRange, o.web
 	if o.serviceRange != "" {
@@ -78,6 +78,7 @@ func (o *options) place() (p network.Place, err error) {
 }
 
 const (
+	noServices = "none" // as --service-path
 	noPodRange = "none"
 	tunnelPort = 6473
 )
@@ -110,8 +111,8 @@ func parseRange(text string) (netip.Prefix, error) {
 	return p.Masked(), nil
 }
 
-// openNetwork finds or starts the agent that carries connections to Services. Without it the node
-// works, and its Services have addresses that nobody answers at.
+// openNetwork finds or starts the agent that carries connections to Services. Without root the node
+// works, and its Services have addresses that nobody answers at. A node that should have one and cannot gets no new pods.
 func (d *daemon) openNetwork(ctx context.Context) error {
 	place, err := d.options.place()
 	if err != nil {
@@ -122,9 +123,14 @@ func (d *daemon) openNetwork(ctx context.Context) error {
 		d.printf("Services: their addresses and names do not work on this host, because that needs root; everything else works")
 		return nil
 	}
+	if d.options.servicePath == noServices {
+		d.printf("Services: their addresses and names do not work on this host, because of --service-path none")
+		d.endNetwork() // of an earlier start
+		return nil
+	}
 	client := &agent.Client{Socket: filepath.Join(d.options.dataDir, local.NetworkSocketName), Version: d.options.version, Start: d.startNetwork}
 	_, err = client.Apply(ctx, network.Update{Place: place})
-	if refused := err; refused != nil && place.Pods.IsValid() {
+	if refused := err; agent.Refused(refused) && place.Pods.IsValid() {
 		place.Pods = netip.Prefix{}
 		if _, err = client.Apply(ctx, network.Update{Place: place}); err == nil {
 			text := fmt.Sprintf("other hosts reach its pods through Services only: %v", refused)
@@ -132,15 +138,27 @@ func (d *daemon) openNetwork(ctx context.Context) error {
 			d.networkProblems = []network.Problem{{Overlay: true, Text: text}}
 		}
 	}
-	if err != nil {
+	if agent.Refused(err) {
 		client.Close()
-		d.printf("Services: their addresses and names do not work on this host: %v", err)
-		d.networkProblems = []network.Problem{{Text: err.Error()}}
+		text := fmt.Sprintf("%v. Then restart holon, or start it with --service-path none to run pods without Services", err)
+		d.printf("Services: their addresses and names do not work on this host, so it gets no new pods: %s", text)
+		d.networkProblems = []network.Problem{{Text: text}}
 		d.endNetwork() // it would have nothing to do
 		return nil
 	}
+	if err != nil { // the node tries again
+		d.printf("Services: their addresses and names do not work on this host yet: %v", err)
+	}
 	d.network, d.place = client, place
 	return nil
+}
+
+// networkError is why the host has refused the network at the start; empty: it has not.
+func (d *daemon) networkError() string {
+	if d.network != nil || len(d.networkProblems) == 0 {
+		return ""
+	}
+	return d.networkProblems[0].Text
 }
 
 const (
