@@ -82,6 +82,9 @@ type ImageError struct {
 	Err error
 }
 
+// NoRegistryWords begin the text of a failed pull, where only text travels, if no registry said whether it has the image.
+const NoRegistryWords = "no registry responded"
+
 // Auth is a credential for a registry; none if it is zero.
 type Auth struct{ User, Password string }
 

@@ -85,6 +85,9 @@ func (s *Store) pull(ctx context.Context, ref string, auths []runtime.Auth, say 
 		}
 	}
 	if lack, ok := errors.AsType[*runtime.ImageError](err); ok {
+		if lack.NoRegistry || lack.Busy {
+			return fmt.Errorf("%s: %w", runtime.NoRegistryWords, lack.Err)
+		}
 		return lack.Err // without the advice, which is for pods
 	}
 	return err

@@ -116,9 +116,15 @@ type descriptor struct {
 // of its manifest.
 func (r *Registry) Push(t testing.TB, repo, tag, arch string, files map[string][]byte) string {
 	t.Helper()
+	return r.PushConfigured(t, repo, tag, arch, files, map[string]any{"Cmd": []string{"/bin/sh"}})
+}
+
+// PushConfigured is Push with what the instructions of a Dockerfile leave in an image, such as Volumes.
+func (r *Registry) PushConfigured(t testing.TB, repo, tag, arch string, files map[string][]byte, settings map[string]any) string {
+	t.Helper()
 	layer := layerOf(t, files)
 	config := marshal(t, map[string]any{
-		"architecture": arch, "os": "linux", "config": map[string]any{"Cmd": []string{"/bin/sh"}},
+		"architecture": arch, "os": "linux", "config": settings,
 		"rootfs": map[string]any{"type": "layers", "diff_ids": []string{digestOf(layer)}},
 	})
 	for _, blob := range [][]byte{layer, config} {
