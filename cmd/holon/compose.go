@@ -101,6 +101,7 @@ func (a *app) composeVerbs(o *applyOptions, write writer) compose.Verbs {
 			return aside().report("", item.Resource, item.Object, "deleted")
 		},
 		LoadImage: func(ctx context.Context, name string) error { return aside().loadImage(ctx, name, imageLoadOptions{}) },
+		Decode:    readText,
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/compose/internal/source"
 	"holon/cmd/holon/term"
 	"holon/runtime"
 )
@@ -35,10 +36,15 @@ func (c *commands) buildImages(ctx context.Context, p *project, built map[string
 		term.Fprintf(c.Err, "building %s\n", name)
 		image, err := c.build(ctx, p.Project, p.Services[name])
 		if err != nil {
-			return fmt.Errorf("%s: cannot build %s: %w", locate(p.files, []string{"services", name, "build"}, ""), name, err)
+			return fmt.Errorf("%s: cannot build %s: %w", source.Locate(p.files, []string{"services", name, "build"}, ""), name, err)
 		}
 		if err := c.verbs.LoadImage(ctx, image); err != nil {
 			return err
+		}
+		if public := p.Services[name].Image; public != "" { // as with Docker, other projects can run it by that name
+			if err := c.verbs.LoadImage(ctx, public); err != nil {
+				return err
+			}
 		}
 		built[name], fresh[name] = image, true
 	}
@@ -67,7 +73,7 @@ func (c *commands) build(ctx context.Context, p *types.Project, service types.Se
 	}
 	podman := func(args ...string) error {
 		cmd := exec.CommandContext(ctx, "podman", args...)
-		cmd.Env, cmd.Stdout, cmd.Stderr = env, c.Err, c.Err
+		cmd.Env, cmd.Stdout, cmd.Stderr = env, term.Exact(c.Err), term.Exact(c.Err)
 		if err := cmd.Run(); err != nil {
 			return fmt.Errorf("podman %s: %w", args[0], err)
 		}

@@ -1,21 +1,22 @@
 package compose
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"net"
+	"net/http"
 	"net/url"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/crdt/state/defaults"
 )
 
 const (
@@ -23,10 +24,12 @@ const (
 	defaultWait  = 15 * time.Minute // enough to pull large images over a slow line
 )
 
+const policyKind = "networkpolicies"
+
 // The kinds that a project consists of.
 var (
 	workloadKinds = []string{"deployments", "daemonsets", "jobs"}
-	serviceKinds  = slices.Concat(workloadKinds, []string{"services", "secrets", "configmaps"})
+	serviceKinds  = slices.Concat(workloadKinds, []string{"services", "secrets", "configmaps", policyKind})
 	claimKinds    = []string{"persistentvolumeclaims"}
 	allKinds      = slices.Concat(serviceKinds, claimKinds)
 )
@@ -57,17 +60,16 @@ func (c *commands) open(ctx context.Context) (*cluster, error) {
 
 // list returns the project's objects of some kinds.
 func (k *cluster) list(ctx context.Context, kinds []string) (convert.Live, error) {
-	return k.listWhere(ctx, kinds, "=")
+	return k.listIn(ctx, k.Namespace, kinds, k.selector("="))
 }
 
-// listOthers returns what else the namespace has.
-func (k *cluster) listOthers(ctx context.Context) (convert.Live, error) {
-	return k.listWhere(ctx, allKinds, "!=")
-}
-
-func (k *cluster) listWhere(ctx context.Context, kinds []string, operator string) (live convert.Live, err error) {
+// listIn returns objects of a namespace, or of all if that is empty.
+func (k *cluster) listIn(ctx context.Context, namespace string, kinds []string, query url.Values) (live convert.Live, err error) {
 	for _, kind := range kinds {
-		data, err := k.Do(ctx, client.Request{Path: client.MustResource(kind).Path(k.Namespace, ""), Query: k.selector(operator)})
+		data, err := k.Do(ctx, client.Request{Path: client.MustResource(kind).Path(namespace, ""), Query: query})
+		if kind == policyKind && (apierrors.IsNotFound(err) || apierrors.IsForbidden(err)) { // most projects need none
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -78,6 +80,30 @@ func (k *cluster) listWhere(ctx context.Context, kinds []string, operator string
 		live = append(live, objects...)
 	}
 	return live, nil
+}
+
+// listOfAllProjects returns the objects of some kinds that any project has.
+func (k *cluster) listOfAllProjects(ctx context.Context, kinds []string) (convert.Live, error) {
+	return k.listIn(ctx, "", kinds, url.Values{"labelSelector": {convert.ProjectLabel}})
+}
+
+// mark gives a claim an annotation that apply leaves alone.
+func (k *cluster) mark(ctx context.Context, namespace, claim, annotation string) error {
+	_, err := k.Do(ctx, client.Request{
+		Method: http.MethodPatch, Path: client.MustResource(claimKinds[0]).Path(namespace, claim), ContentType: string(types.MergePatchType),
+		Body: fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"true"}}}`, annotation),
+	})
+	return err
+}
+
+// record returns the ConfigMap that says which defaults the project has; nil if there is none.
+func (k *cluster) record(ctx context.Context) (*unstructured.Unstructured, error) {
+	path := client.MustResource("configmaps").Path(k.Namespace, defaults.ProjectRecord(convert.LabelValue(k.project)))
+	record, err := k.DoObject(ctx, client.Request{Path: path})
+	if apierrors.IsNotFound(err) {
+		return nil, nil
+	}
+	return record, err
 }
 
 func (k *cluster) selector(operator string) url.Values {
@@ -93,6 +119,25 @@ func (k *cluster) pods(ctx context.Context, services ...string) ([]corev1.Pod, e
 	}), err
 }
 
+// container is that of one service in one pod.
+type container struct {
+	pod     *corev1.Pod
+	service string
+}
+
+// containers returns those of some services, or of all.
+func (k *cluster) containers(ctx context.Context, services []string) (all []container, err error) {
+	pods, err := k.pods(ctx)
+	for i := range pods {
+		for _, service := range convert.ServicesIn(&pods[i].ObjectMeta) {
+			if len(services) == 0 || slices.ContainsFunc(services, func(s string) bool { return convert.LabelValue(s) == service }) {
+				all = append(all, container{&pods[i], service})
+			}
+		}
+	}
+	return all, err
+}
+
 func serviceOf(o interface{ GetLabels() map[string]string }) string {
 	return o.GetLabels()[convert.ServiceLabel]
 }
@@ -103,7 +148,7 @@ func (k *cluster) checkServices(ctx context.Context, services []string) error {
 	if err != nil {
 		return err
 	}
-	known := servicesOf(workloads)
+	known := workloads.Services()
 	for _, name := range services {
 		if !slices.Contains(known, convert.LabelValue(name)) {
 			return fmt.Errorf("project %s runs no service %q%s", k.project, name, term.Suggest(name, known))
@@ -118,45 +163,6 @@ func servicesOf(objects convert.Live) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// options reads what a conversion needs of the cluster. The project's node is the named one, the one it had, or the one that is asked.
-func (k *cluster) options(ctx context.Context, p *project, nodeName string) (convert.Options, error) {
-	live, err := k.list(ctx, slices.Concat(workloadKinds, claimKinds))
-	if err != nil {
-		return convert.Options{}, err
-	}
-	status := api.ClusterStatus{Node: cmp.Or(nodeName, live.Node())}
-	if status.Node == "" {
-		if err := k.Get(ctx, client.StatusPath, nil, &status); err != nil {
-			return convert.Options{}, err
-		}
-	}
-	node, err := k.node(ctx, status.Node)
-	return convert.Options{Node: node, Built: live.Built(p.Project)}, err
-}
-
-func (k *cluster) node(ctx context.Context, name string) (convert.Node, error) {
-	var object corev1.Node
-	node := convert.Node{Name: name}
-	switch err := k.Get(ctx, client.MustResource("nodes").Path("", name), nil, &object); {
-	case apierrors.IsNotFound(err):
-		return node, fmt.Errorf("the project's node %s is not in the cluster; choose one of 'holon get nodes' with --node", name)
-	case err != nil:
-		return node, err
-	}
-	for _, address := range object.Status.Addresses {
-		if address.Type == corev1.NodeInternalIP {
-			node.Address = address.Address
-		}
-	}
-	own, err := net.InterfaceAddrs()
-	ip := net.ParseIP(node.Address)
-	node.Remote = !ip.IsLoopback() && !slices.ContainsFunc(own, func(a net.Addr) bool {
-		network, ok := a.(*net.IPNet)
-		return ok && network.IP.Equal(ip)
-	})
-	return node, err
 }
 
 // poll calls look until it is done or fails, or ctx ends.

@@ -21,6 +21,8 @@ type Verbs struct {
 	Delete func(ctx context.Context, c *client.Client, item client.Item) error
 	// LoadImage sends an image of the user's Podman to the cluster.
 	LoadImage func(ctx context.Context, name string) error
+	// Decode turns the bytes of a file into UTF-8.
+	Decode func(name string, data []byte) ([]byte, error)
 }
 
 // commands holds the flags that all subcommands have.
@@ -31,13 +33,13 @@ type commands struct {
 	sources, profiles, envFiles []string
 	name, directory             string
 	files                       []File // read already, in place of sources
+	warned                      map[string]bool
 }
 
 // otherVerbs are Compose's commands that holon spells differently.
 var otherVerbs = map[string]string{
 	"build":   "holon compose up --build",
 	"exec":    "holon exec -n PROJECT -it deploy/SERVICE -- COMMAND",
-	"pull":    "pull_policy: always, then holon rollout restart -n PROJECT deploy/SERVICE",
 	"restart": "holon rollout restart -n PROJECT deploy/SERVICE",
 	"start":   "holon compose up SERVICE",
 	"stop":    "holon compose down SERVICE",
@@ -57,7 +59,7 @@ directories above.`,
   holon compose logs -f web
   holon compose -f shop.yaml config   # print the manifests
   holon compose down`,
-		c.upCommand(), c.psCommand(), c.logsCommand(), c.configCommand(), c.downCommand())
+		c.upCommand(), c.psCommand(), c.logsCommand(), c.pullCommand(), c.configCommand(), c.downCommand())
 	for verb, line := range otherVerbs {
 		group.AddCommand(&cobra.Command{Use: verb, Hidden: true, DisableFlagParsing: true, RunE: func(*cobra.Command, []string) error {
 			return term.Usagef("there is no 'compose %s'; use: %s", verb, line)
@@ -78,6 +80,17 @@ func Apply(ctx context.Context, app *client.App, verbs Verbs, files []File, dryR
 	c := &commands{App: app, verbs: verbs, files: files}
 	_, err := c.up(ctx, upOptions{dryRun: dryRun, timeout: defaultWait}, nil)
 	return err
+}
+
+// Warn says each thing once: the files are read, and converted, several times.
+func (c *commands) Warn(text string) {
+	if c.warned == nil {
+		c.warned = map[string]bool{}
+	}
+	if !c.warned[text] {
+		c.warned[text] = true
+		c.App.Warn(text)
+	}
 }
 
 func itemOf(o *unstructured.Unstructured) client.Item {

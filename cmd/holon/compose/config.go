@@ -8,6 +8,8 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/term"
+	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 )
 
 func (c *commands) configCommand() *cobra.Command {
@@ -44,16 +46,22 @@ works without a cluster, too.`,
 }
 
 func (c *commands) config(ctx context.Context, services []string, node string) (*convert.Plan, error) {
-	p, err := c.load(ctx, services)
+	p, err := c.load(ctx, services, true)
 	if err != nil {
 		return nil, err
 	}
 	if k, err := c.connect(p.Name); err == nil {
-		options, err := k.options(ctx, p, node)
+		sight, err := c.look(ctx, k, p, node)
 		if err == nil {
-			return c.plan(p, options)
+			sight.Images, err = sight.images.find(ctx, p, sight.Built, pullNothing)
+		}
+		if err == nil {
+			sight.Cluster.Nodes = nil // what would keep it from starting is for up to say
+			return c.plan(p, sight.Options, c.Warn)
 		}
 		c.Warn("converting without the cluster: " + client.ErrorText(err))
 	}
-	return c.plan(p, convert.Options{Node: convert.Node{Name: node}})
+	return c.plan(p, convert.Options{
+		Node: convert.Node{Name: node}, Defaults: defaults.New(defaults.Project), Cluster: convert.Cluster{PodRanges: []string{state.PodRange.String()}},
+	}, c.Warn)
 }

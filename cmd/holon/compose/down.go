@@ -3,73 +3,189 @@ package compose
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/term"
+	"holon/crdt/state/defaults"
 )
 
+type downOptions struct {
+	volumes, removeOrphans bool
+	services               []string
+	file                   *project // nil: the whole project is meant
+}
+
 func (c *commands) downCommand() *cobra.Command {
-	var volumes bool
+	var o downOptions
 	cmd := &cobra.Command{
 		Use:   "down [SERVICE...]",
 		Short: "Stop and delete the services; volumes stay unless -v is given",
+		Long: `Stop and delete the active services of the file. With -p and without -f, delete
+all services of the project.`,
 		Example: `  holon compose down
   holon compose -p shop down -v   # with its data; needs no file`,
-		RunE: func(cmd *cobra.Command, services []string) error {
-			if volumes && len(services) > 0 {
-				return term.Usagef("-v deletes the volumes of the whole project; to delete one, use 'holon delete pvc'")
+		RunE: func(cmd *cobra.Command, services []string) (err error) {
+			if o.services = services; o.volumes && len(services) > 0 {
+				return term.Usagef("-v deletes the volumes of all services; to delete one, use 'holon delete pvc'")
 			}
 			k, err := c.open(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return c.down(cmd.Context(), k, services, volumes)
+			if c.name == "" || len(c.sources) > 0 {
+				if o.file, err = c.skim(cmd.Context()); err != nil {
+					return err
+				}
+			}
+			return c.down(cmd.Context(), k, o)
 		},
 	}
-	cmd.Flags().BoolVarP(&volumes, "volumes", "v", false, "also delete the volumes and their data")
-	cmd.Flags().Bool("remove-orphans", false, "no effect: all services of the project are deleted")
+	cmd.Flags().BoolVarP(&o.volumes, "volumes", "v", false, "also delete their volumes, with the data")
+	cmd.Flags().BoolVar(&o.removeOrphans, "remove-orphans", false, "also delete services that the file does not have")
 	return cmd
 }
 
-func (c *commands) down(ctx context.Context, k *cluster, services []string, volumes bool) error {
-	if err := k.checkServices(ctx, services); err != nil {
+func (c *commands) down(ctx context.Context, k *cluster, o downOptions) error {
+	if err := k.checkServices(ctx, o.services); err != nil {
 		return err
 	}
 	live, err := k.list(ctx, serviceKinds)
 	if err != nil {
 		return err
 	}
-	if len(services) > 0 {
-		var chosen convert.Live
-		for _, name := range services {
-			chosen = append(chosen, live.Labelled(convert.ServiceLabel, name)...)
-		}
-		return c.remove(ctx, k, chosen)
+	record, err := k.record(ctx)
+	if err != nil {
+		return err
 	}
-	if err := c.remove(ctx, k, live); err != nil {
+	var adopted defaults.Set
+	if record != nil {
+		adopted = record.GetAnnotations()
+	}
+	chosen, err := o.choose(live)
+	if err != nil {
+		return err
+	}
+	if err := c.retire(ctx, k, chosen, adopted); err != nil || len(o.services) > 0 {
 		return err
 	}
 	claims, err := k.list(ctx, claimKinds)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case len(live)+len(claims) == 0:
-		term.Fprintf(c.Err, "Project %s has nothing in namespace %s.\n", k.project, k.Namespace)
-	case volumes:
-		if p, err := c.skim(ctx); err == nil { // with -p there may be no file
-			claims = claims.NotExternal(p.Project)
-		}
-		return c.remove(ctx, k, claims)
-	case len(claims) > 0:
-		term.Fprintf(c.Err, "Kept %s; 'holon compose down -v' deletes the data.\n", term.Plural(len(claims), "volume"))
 	}
-	return nil
+	if len(live)+len(claims) == 0 {
+		term.Fprintf(c.Err, "Project %s has nothing in namespace %s.\n", k.project, k.Namespace)
+	}
+	left := live.Without(chosen).Services()
+	if len(left) > 0 {
+		term.Fprintf(c.Err, "Kept %s, which the file does not have, or only in another profile; 'holon compose -p %s down' deletes all services.\n",
+			strings.Join(left, ", "), k.project)
+	}
+	if claims, err = c.downVolumes(ctx, k, claims, o); err != nil || len(left)+len(claims) > 0 || record == nil {
+		return err
+	}
+	if !o.volumes && !maps.Equal(adopted, defaults.New(defaults.Project)) {
+		return nil // the next up is to find what the administrator has chosen
+	}
+	return c.remove(ctx, k, convert.Live{record})
+}
+
+// choose selects the objects that down deletes.
+func (o *downOptions) choose(live convert.Live) (convert.Live, error) {
+	switch {
+	case len(o.services) > 0:
+		for _, workload := range live.Workloads() {
+			mates := convert.Live{workload}.Services()
+			named := func(mate string) bool {
+				return slices.ContainsFunc(o.services, func(name string) bool { return convert.LabelValue(name) == mate })
+			}
+			if slices.ContainsFunc(mates, named) && !named(serviceOf(workload)) {
+				return nil, fmt.Errorf("%s share a pod and stop together; run: holon compose down %s", strings.Join(mates, " and "), serviceOf(workload))
+			}
+		}
+		return live.Of(o.services...), nil
+	case o.file == nil:
+		return live, nil
+	case o.removeOrphans:
+		return append(live.Of(o.file.ServiceNames()...), live.Orphans(o.file.Project)...), nil
+	}
+	return live.Of(o.file.ServiceNames()...), nil
+}
+
+// downVolumes deletes the claims that -v means, and returns the rest.
+func (c *commands) downVolumes(ctx context.Context, k *cluster, claims convert.Live, o downOptions) (convert.Live, error) {
+	own := claims
+	if o.file != nil {
+		own = claims.VolumesOf(o.file.Project)
+	} else if p, err := c.skim(ctx); err == nil { // with -p there may be no file
+		own = claims.NotExternal(p.Project)
+	}
+	if !o.volumes {
+		if len(own) > 0 {
+			term.Fprintf(c.Err, "Kept %s; 'holon compose down -v' deletes the data.\n", term.Plural(len(own), "volume"))
+		}
+		return claims, nil
+	}
+	if others := claims.Without(own); len(others) > 0 {
+		term.Fprintf(c.Err, "Kept the volumes %s, which are external or not used by these services; 'holon delete pvc -n %s NAME' deletes one.\n",
+			strings.Join(namesOf(others), ", "), k.Namespace)
+	}
+	users, err := k.users(ctx, own)
+	if err != nil {
+		return nil, fmt.Errorf("no volume was deleted, because it is not known what uses them: %w", err)
+	}
+	own = slices.DeleteFunc(slices.Clone(own), func(claim *unstructured.Unstructured) bool {
+		user := users.UserOf(claim)
+		if user != "" {
+			c.Warn("the volume " + claim.GetName() + " is kept: " + user + " uses it")
+		}
+		return user != ""
+	})
+	return claims.Without(own), c.remove(ctx, k, own)
+}
+
+// users lists what may mount some claims. The project's own pods go with their workloads, and are left out.
+func (k *cluster) users(ctx context.Context, claims convert.Live) (convert.Live, error) {
+	workloads, err := k.listIn(ctx, k.Namespace, workloadKinds, nil)
+	if err != nil {
+		return nil, err
+	}
+	pods, err := k.listIn(ctx, k.Namespace, []string{"pods"}, k.selector("!="))
+	pods = slices.DeleteFunc(pods, func(pod *unstructured.Unstructured) bool { return pod.GetDeletionTimestamp() != nil })
+	if err != nil || !slices.ContainsFunc(claims, func(o *unstructured.Unstructured) bool { return o.GetAnnotations()[convert.LentAnnotation] != "" }) {
+		return slices.Concat(workloads, pods), err
+	}
+	borrowers, err := k.listOfAllProjects(ctx, workloadKinds)
+	return slices.Concat(workloads, pods, borrowers), err
+}
+
+func namesOf(objects convert.Live) (names []string) {
+	for _, o := range objects {
+		names = append(names, o.GetName())
+	}
+	return names
+}
+
+// retire removes services for good. As with Docker, the next container of one does not inherit its anonymous volumes.
+func (c *commands) retire(ctx context.Context, k *cluster, objects convert.Live, adopted defaults.Set) error {
+	if err := c.remove(ctx, k, objects); err != nil || !adopted.Has(defaults.RenewAnonymousVolumes) {
+		return err
+	}
+	claims, err := k.list(ctx, claimKinds)
+	for _, claim := range claims.Anonymous(k.project, objects.Services()...) {
+		if err == nil && claim.GetAnnotations()[convert.ReleasedAnnotation] == "" {
+			err = k.mark(ctx, k.Namespace, claim.GetName(), convert.ReleasedAnnotation)
+		}
+	}
+	return err
 }
 
 // remove deletes objects, and waits until the pods of those that are workloads have released their ports and files.

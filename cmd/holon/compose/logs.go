@@ -17,9 +17,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
-	corev1 "k8s.io/api/core/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/term"
 )
 
@@ -96,21 +96,24 @@ func (c *commands) logs(ctx context.Context, k *cluster, services []string, o lo
 	ctx, cancel := context.WithCancel(ctx)
 	var streams errgroup.Group
 	streams.SetLimit(logStreamsMax)
-	out, seen := &logPrinter{commands: c}, map[string]int32{} // restarts by pod
+	out, seen := &logPrinter{commands: c}, map[string]int32{} // restarts by container
 	err := poll(ctx, func() (bool, error) {
-		pods, err := k.pods(ctx, services...)
-		before, prefixes := seen, logPrefixes(pods, o.noPrefix)
+		containers, err := k.containers(ctx, services)
+		before, prefixes := seen, logPrefixes(containers, o.noPrefix)
 		seen = map[string]int32{}
-		for i, pod := range pods {
-			if pod.Status.Phase == corev1.PodPending || len(pod.Status.ContainerStatuses) == 0 {
+		for i, c := range containers {
+			status := convert.ContainerStatus(c.pod, c.service)
+			if status.Name == "" || status.State.Waiting != nil && status.LastTerminationState.Terminated == nil {
 				continue
 			}
-			seen[pod.Name] = pod.Status.ContainerStatuses[0].RestartCount
-			stream := func() error { return out.print(ctx, k, pod.Name, prefixes[i], o.query()) }
-			switch restarts, known := before[pod.Name]; {
+			key, query := c.pod.Name+"/"+status.Name, o.query()
+			seen[key] = status.RestartCount
+			query.Set("container", status.Name)
+			stream := func() error { return out.print(ctx, k, c.pod.Name, prefixes[i], query) }
+			switch restarts, known := before[key]; {
 			case !o.follow:
 				err = errors.Join(err, stream())
-			case (!known || restarts != seen[pod.Name]) && !streams.TryGo(stream):
+			case (!known || restarts != seen[key]) && !streams.TryGo(stream):
 				return false, fmt.Errorf("at most %d logs can be followed at once; name some services", logStreamsMax)
 			}
 		}
@@ -121,19 +124,22 @@ func (c *commands) logs(ctx context.Context, k *cluster, services []string, o lo
 	return err
 }
 
-// logPrefixes names each pod by its service, or by itself where a service has several.
-func logPrefixes(pods []corev1.Pod, none bool) []string {
-	prefixes, width := make([]string, len(pods)), 0
+// logPrefixes names each container by its service, or by its pod where a service has several.
+func logPrefixes(containers []container, none bool) []string {
+	prefixes, width := make([]string, len(containers)), 0
 	if none {
 		return prefixes
 	}
 	replicas := map[string]int{}
-	for i := range pods {
-		replicas[serviceOf(&pods[i])]++
+	for _, c := range containers {
+		replicas[c.service]++
 	}
-	for i := range pods {
-		if prefixes[i] = serviceOf(&pods[i]); replicas[prefixes[i]] > 1 {
-			prefixes[i] = pods[i].Name
+	for i, c := range containers {
+		if prefixes[i] = c.service; replicas[c.service] > 1 {
+			prefixes[i] = c.pod.Name
+			if c.service != serviceOf(c.pod) {
+				prefixes[i] += "/" + c.service
+			}
 		}
 		width = max(width, len(prefixes[i]))
 	}
@@ -171,7 +177,7 @@ func (p *logPrinter) copy(prefix string, log io.Reader) error {
 			return err
 		}
 		p.mu.Lock()
-		term.Fprintf(p.Out, "%s%s\n", prefix, line)
+		term.Fprintf(term.Exact(p.Out), "%s%s\n", prefix, line)
 		p.mu.Unlock()
 	}
 }

@@ -39,15 +39,20 @@ func (c *commands) psCommand() *cobra.Command {
 }
 
 func (c *commands) ps(ctx context.Context, k *cluster, services []string, output string) error {
-	pods, err := k.pods(ctx, services...)
+	containers, err := k.containers(ctx, services)
 	switch {
 	case err != nil:
 		return err
 	case output == "json" || output == "yaml":
-		list := corev1.PodList{Items: pods}
+		list := corev1.PodList{Items: []corev1.Pod{}}
+		for i, c := range containers {
+			if i == 0 || c.pod != containers[i-1].pod {
+				list.Items = append(list.Items, *c.pod)
+			}
+		}
 		list.APIVersion, list.Kind = "v1", "PodList"
 		return term.Print(c.Out, output, list)
-	case len(pods) == 0:
+	case len(containers) == 0:
 		term.Fprintf(c.Err, "Project %s has no containers; 'holon compose up' starts them.\n", k.project)
 		return nil
 	}
@@ -56,18 +61,18 @@ func (c *commands) ps(ctx context.Context, k *cluster, services []string, output
 		header = append(header, "POD", "IMAGE")
 	}
 	var rows [][]string
-	for i := range pods {
-		pod := &pods[i]
-		state, trouble := convert.PodState(pod)
+	for _, one := range containers {
+		pod, spec := one.pod, convert.ContainerOf(&one.pod.Spec, one.service)
+		state, trouble := convert.ServiceState(pod, one.service)
 		if state == "restarting (0)" {
 			trouble = `it ends and is restarted; to run it once, write restart: "no"`
 		}
 		if trouble != "" {
-			c.Warn(serviceOf(pod) + ": " + trouble)
+			c.Warn(one.service + ": " + trouble)
 		}
-		row := []string{serviceOf(pod), state, pod.Spec.NodeName, "", pod.Name, pod.Spec.Containers[0].Image}[:len(header)]
+		row := []string{one.service, state, pod.Spec.NodeName, "", pod.Name, spec.Image}[:len(header)]
 		rows = append(rows, row)
-		for n, port := range publishedPorts(pod) { // one to a line, to fit a terminal
+		for n, port := range publishedPorts(pod, spec) { // one to a line, to fit a terminal
 			if n > 0 {
 				row = make([]string, len(header))
 				rows = append(rows, row)
@@ -79,8 +84,8 @@ func (c *commands) ps(ctx context.Context, k *cluster, services []string, output
 	return nil
 }
 
-func publishedPorts(pod *corev1.Pod) (ports []string) {
-	for _, p := range pod.Spec.Containers[0].Ports {
+func publishedPorts(pod *corev1.Pod, c corev1.Container) (ports []string) {
+	for _, p := range c.Ports {
 		if p.HostPort != 0 {
 			address := net.JoinHostPort(cmp.Or(p.HostIP, pod.Status.HostIP), strconv.Itoa(int(p.HostPort)))
 			ports = append(ports, fmt.Sprintf("%s->%d/%s", address, p.ContainerPort, strings.ToLower(string(p.Protocol))))

@@ -23,6 +23,7 @@ type starter struct {
 	before  convert.Live
 	applied convert.Live
 	since   map[trouble]time.Time
+	alive   map[string]life // by service
 
 	// Of the present round:
 	workloads convert.Live
@@ -37,12 +38,32 @@ type trouble struct {
 	patience           time.Duration
 }
 
+// settleTime is how long a new container must stay up before up calls it started. Most that cannot run die sooner.
+const settleTime = 2 * time.Second
+
+// life is the containers of a service, as Progress.Lives names them, and since when they have run.
+type life struct {
+	containers string
+	since      time.Time
+}
+
+// trust spares the wait for containers that ran before this command, and have never been restarted.
+func (s *starter) trust(pods []corev1.Pod) {
+	for i := range s.plan.Services {
+		service := &s.plan.Services[i]
+		steady := slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool {
+			return convert.ContainerStatus(&pod, service.Name).RestartCount > 0
+		})
+		s.alive[service.Name] = life{containers: service.Progress(convert.Running, convert.Find(s.before, service.Workload), steady).Lives}
+	}
+}
+
 func (s *starter) run(ctx context.Context, o upOptions) error {
 	ctx, cancel := client.WithTimeout(ctx, o.timeout)
 	defer cancel()
-	goal, status := convert.Started, "the services"
+	goal, status := convert.Running, "the services"
 	if o.wait {
-		goal = convert.Healthy
+		goal = convert.Ready
 	}
 	progress := s.StartProgress("waiting for %s", status)
 	defer progress.Stop()
@@ -124,6 +145,12 @@ func (s *starter) meets(service *convert.Service, condition string) (bool, error
 		return false, nil
 	}
 	p := service.Progress(condition, convert.Find(s.workloads, service.Workload), s.pods)
+	if p.Met && p.Lives != "" {
+		if s.alive[service.Name].containers != p.Lives {
+			s.alive[service.Name] = life{p.Lives, time.Now()}
+		}
+		p.Met, p.State = time.Since(s.alive[service.Name].since) >= settleTime, "starting"
+	}
 	if p.Met {
 		return true, nil
 	}

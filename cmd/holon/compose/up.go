@@ -1,8 +1,11 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,11 +15,15 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/term"
 )
 
 type upOptions struct {
 	build, wait, removeOrphans, dryRun bool
+	recreate, renew, noDeps            bool
 	node                               string
+	pull                               string // empty: as the file says
+	scale                              []string
 	timeout                            time.Duration
 }
 
@@ -28,14 +35,19 @@ func (c *commands) upCommand() *cobra.Command {
 		Short: "Create or update the services, in the order of depends_on",
 		Long: `Build missing images, create or update the services in the order of depends_on,
 and return when all have started. Services that have not changed keep running.
+A new image under the old name is a change.
 
 Bind mounts, volumes and published ports go to the project's node: the one that
 you asked first, or the one that --node names.`,
 		Example: `  holon compose up
   holon compose up --build web
+  holon compose up --pull always --no-deps web
   holon compose --profile debug up --wait`,
 		RunE: func(cmd *cobra.Command, services []string) error {
 			o.timeout = time.Duration(seconds) * time.Second
+			if !slices.Contains([]string{"", "policy", pullAlways, pullMissing, pullNever}, o.pull) {
+				return term.Usagef("--pull %q is not always, missing or never", o.pull)
+			}
 			k, err := c.up(cmd.Context(), o, services)
 			if err != nil {
 				return err
@@ -48,6 +60,11 @@ you asked first, or the one that --node names.`,
 	f.BoolVar(&o.wait, "wait", false, "wait until the services are healthy")
 	f.Uint32Var(&seconds, "wait-timeout", uint32(defaultWait.Seconds()), "seconds to wait; 0: no limit")
 	f.BoolVar(&o.removeOrphans, "remove-orphans", false, "delete services that the file no longer has")
+	f.StringVar(&o.pull, "pull", "", "when to pull images: always, missing or never")
+	f.BoolVar(&o.recreate, "force-recreate", false, "replace the containers even if nothing has changed")
+	f.BoolVarP(&o.renew, "renew-anon-volumes", "V", false, "start on new anonymous volumes; the old ones are kept")
+	f.BoolVar(&o.noDeps, "no-deps", false, "leave the services that these depend on as they are")
+	f.StringArrayVar(&o.scale, "scale", nil, "SERVICE=N: replicas, in place of the file's")
 	f.BoolP("detach", "d", false, "no effect: services always run in the background")
 	c.addNodeFlag(cmd, &o.node)
 	return cmd
@@ -59,72 +76,145 @@ func (c *commands) addNodeFlag(cmd *cobra.Command, node *string) {
 }
 
 func (c *commands) up(ctx context.Context, o upOptions, services []string) (*cluster, error) {
-	p, err := c.load(ctx, services)
+	p, err := c.load(ctx, services, !o.noDeps)
 	if err != nil {
+		return nil, err
+	}
+	if err := p.scale(o.scale); err != nil {
 		return nil, err
 	}
 	k, err := c.connect(p.Name)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := c.prepare(ctx, k, p, o)
+	sight, err := c.look(ctx, k, p, o.node)
 	if err != nil {
 		return nil, err
 	}
-	live, err := k.list(ctx, serviceKinds)
+	plan, err := c.prepare(ctx, sight, p, o)
 	if err != nil {
 		return nil, err
 	}
-	s := &starter{commands: c, cluster: k, plan: plan, before: live, since: map[trouble]time.Time{}}
+	s := &starter{commands: c, cluster: k, plan: plan, before: sight.Cluster.Live, since: map[trouble]time.Time{}, alive: map[string]life{}}
+	s.trust(sight.Cluster.Pods)
 	if err := s.applyNamespace(ctx); err != nil {
 		return nil, err
 	}
 	if o.dryRun {
 		return k, s.apply(ctx, plan.Objects()...)
 	}
-	if orphans := live.Orphans(p.Project); o.removeOrphans {
-		if err := c.remove(ctx, k, orphans); err != nil {
-			return nil, err
-		}
-	} else if len(orphans) > 0 {
-		c.Warn("no longer in the file: " + strings.Join(servicesOf(orphans), ", ") + "; 'holon compose up --remove-orphans' deletes them")
-	}
-	if err := s.run(ctx, o); err != nil {
+	if err := s.makeRoom(ctx, p, sight, o.removeOrphans); err != nil {
 		return nil, err
 	}
-	if live, err = k.list(ctx, serviceKinds); err != nil {
+	if err := cmp.Or(s.run(ctx, o), s.isolate(ctx, p, sight)); err != nil {
+		return nil, err
+	}
+	live, err := k.list(ctx, serviceKinds)
+	if err != nil {
 		return nil, err
 	}
 	return k, c.remove(ctx, k, live.Unused(plan)) // only now: the old pods needed them
 }
 
-// prepare checks the project, and only then spends time on builds.
-func (c *commands) prepare(ctx context.Context, k *cluster, p *project, o upOptions) (*convert.Plan, error) {
-	options, err := k.options(ctx, p, o.node)
-	if err != nil {
-		return nil, err
+// scale applies --scale.
+func (p *project) scale(flags []string) error {
+	for _, flag := range flags {
+		name, text, _ := strings.Cut(flag, "=")
+		replicas, err := strconv.ParseUint(text, 10, 31)
+		service, known := p.Services[name]
+		switch {
+		case err != nil:
+			return term.Usagef("--scale %q is not SERVICE=N", flag)
+		case !known:
+			return term.Usagef("--scale: the project has no active service %q%s", name, term.Suggest(name, p.ServiceNames()))
+		case replicas > 1 && service.ContainerName != "":
+			return term.Usagef("--scale: %s has a container_name, which only one container can have", name)
+		case service.Deploy != nil && service.Deploy.Mode == "global":
+			return term.Usagef("--scale: %s is global, and runs once on each node", name)
+		}
+		service.SetScale(int(replicas))
+		p.Services[name] = service
 	}
-	plan, err := c.plan(p, options)
-	if err != nil {
-		return nil, err
+	return nil
+}
+
+// prepare makes the plan. It checks the project before it spends time on images, and again before anything is changed.
+func (c *commands) prepare(ctx context.Context, sight *sight, p *project, o upOptions) (*convert.Plan, error) {
+	if sight.Cluster.RemovesOrphans = o.removeOrphans; o.recreate {
+		sight.Recreate = p.named
 	}
-	others, err := k.listOthers(ctx)
+	if o.renew {
+		sight.Renew = p.named
+	}
+	quiet := func(string) {}
+	plan, err := c.plan(p, sight.Options, quiet)
 	if err != nil {
 		return nil, err
 	}
 	for _, object := range plan.Objects() {
-		if convert.Find(others, object) != nil {
+		if convert.Find(sight.Cluster.Others, object) != nil {
 			return nil, fmt.Errorf("%s in namespace %s does not belong to project %s; choose another name with 'holon compose -p NAME'",
-				itemOf(object).Name(object.GetName()), k.Namespace, p.Name)
+				itemOf(object).Name(object.GetName()), object.GetNamespace(), p.Name)
 		}
 	}
 	if o.dryRun {
-		return plan, nil
-	}
-	if err := c.buildImages(ctx, p, options.Built, o.build); err != nil {
+		o.pull = pullNothing
+	} else if err := c.buildImages(ctx, p, sight.Built, o.build); err != nil {
 		return nil, err
 	}
-	return c.plan(p, options)
+	ctx, cancel := client.WithTimeout(ctx, o.timeout)
+	defer cancel()
+	if sight.Images, err = sight.images.find(ctx, p, sight.Built, o.pull); err != nil {
+		return nil, err
+	}
+	if plan, err = c.plan(p, sight.Options, c.Warn); err != nil || o.dryRun {
+		return plan, err
+	}
+	if err := sight.images.spread(ctx, sight.Images); err != nil {
+		return nil, err
+	}
+	return c.plan(p, sight.Options, quiet) // it remembers the nodes that did not get an image
+}
+
+// makeRoom does what must come before the first service is applied.
+func (s *starter) makeRoom(ctx context.Context, p *project, sight *sight, removeOrphans bool) error {
+	if s.plan.Record != nil { // first: a project that has anything else and no record is an old one
+		if err := s.apply(ctx, s.plan.Record); err != nil {
+			return err
+		}
+	}
+	for _, e := range convert.Live(s.plan.Objects()).Borrowed() {
+		if err := s.cluster.mark(ctx, e.Namespace, e.Claim, convert.LentAnnotation); err != nil {
+			return fmt.Errorf("cannot share the volume %s, which is %s: %w", e.Volume, e, err)
+		}
+	}
+	var evicted convert.Live
+	for _, service := range s.plan.Services {
+		evicted = append(evicted, service.Evicts.Without(evicted)...)
+	}
+	if orphans := s.before.Orphans(p.Project); removeOrphans {
+		if err := s.retire(ctx, s.cluster, orphans, sight.Defaults); err != nil {
+			return err
+		}
+	} else if len(orphans) > 0 {
+		s.Warn("no longer in the file: " + strings.Join(servicesOf(orphans), ", ") + "; 'holon compose up --remove-orphans' deletes them")
+	}
+	s.before = s.before.Without(evicted)
+	return s.remove(ctx, s.cluster, evicted)
+}
+
+// isolate applies the NetworkPolicies again if the new pods have addresses that these take for the outside.
+func (s *starter) isolate(ctx context.Context, p *project, sight *sight) error {
+	if !hasPolicies(s.plan.Objects()) || !sight.learnRanges(s.pods) {
+		return nil
+	}
+	plan, err := s.commands.plan(p, sight.Options, func(string) {})
+	for _, o := range plan.Objects() {
+		if err == nil && hasPolicies(convert.Live{o}) {
+			err = s.verbs.Apply(ctx, s.cluster.Client, itemOf(o))
+		}
+	}
+	return err
 }
 
 // applyNamespace leaves an existing namespace alone: it may be somebody else's.

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
 )
 
@@ -42,17 +43,26 @@ func (s *service) process() {
 		s.container.Lifecycle = &corev1.Lifecycle{PostStart: s.hook("post_start", s.PostStart), PreStop: s.hook("pre_stop", s.PreStop)}
 	}
 	spec := &s.pod.Spec
-	spec.TerminationGracePeriodSeconds = new(int64(seconds(defaultGracePeriod)))
+	grace := defaultGracePeriod
 	if s.StopGracePeriod != nil {
-		spec.TerminationGracePeriodSeconds = new(int64(seconds(time.Duration(*s.StopGracePeriod))))
+		grace = time.Duration(*s.StopGracePeriod)
 	}
+	spec.TerminationGracePeriodSeconds = new(max(int64(seconds(grace)), valid.Deref(spec.TerminationGracePeriodSeconds)))
 	// Images made for Compose misread variables such as DB_PORT=tcp://..., and the token would land among their secrets.
 	spec.EnableServiceLinks, spec.AutomountServiceAccountToken = new(false), new(false)
 }
 
+// ImageOf is the name of the image that a service runs.
+func ImageOf(project *types.Project, built map[string]string, service string) string {
+	if builder := Builder(project, service); builder != "" {
+		return cmp.Or(built[builder], BuiltImage(project.Name, builder))
+	}
+	return project.Services[service].Image
+}
+
 func (s *service) image() (string, corev1.PullPolicy) {
-	if builder := Builder(s.c.project, s.Name); builder != "" {
-		return cmp.Or(s.c.Built[builder], BuiltImage(s.c.project.Name, builder)), corev1.PullNever
+	if Builder(s.c.project, s.Name) != "" {
+		return ImageOf(s.c.project, s.c.Built, s.Name), corev1.PullNever
 	}
 	switch s.PullPolicy {
 	case types.PullPolicyAlways:
@@ -68,12 +78,17 @@ func (s *service) image() (string, corev1.PullPolicy) {
 
 // Builder names the service whose build section makes the image of a service; empty if the image is pulled.
 func Builder(project *types.Project, service string) string {
-	for _, name := range append([]string{service}, project.ServiceNames()...) {
-		if other := project.Services[name]; other.Build != nil && other.Image == project.Services[service].Image {
-			return name
+	own := project.Services[service]
+	if own.Build != nil {
+		return service
+	}
+	first := ""
+	for name := range project.Services {
+		if project.Services[name].Build != nil && project.Services[name].Image == own.Image && (first == "" || name < first) {
+			first = name
 		}
 	}
-	return ""
+	return first
 }
 
 func (s *service) hook(field string, hooks []types.ServiceHook) *corev1.LifecycleHandler {
@@ -122,11 +137,11 @@ func resourceList(cpus float32, memory types.UnitBytes) corev1.ResourceList {
 
 // healthCheck adds probes that never restart the container, as with Docker. It returns how long a new container may fail them.
 func (s *service) healthCheck() time.Duration {
-	check := valid.Deref(s.HealthCheck)
+	check := s.c.healthCheckOf(s.Name)
 	command := healthCommand(check)
 	if command == nil {
 		if s.HealthCheck != nil && !check.Disable && len(check.Test) == 0 {
-			s.warn("healthcheck", "", "ignored: an image's HEALTHCHECK is not run; write its test here")
+			s.warn("healthcheck", "", "ignored: %s; write its test here", s.c.whyUnchecked(s.Name))
 		}
 		return 0
 	}
@@ -138,10 +153,47 @@ func (s *service) healthCheck() time.Duration {
 	}
 	s.container.ReadinessProbe = new(probe)
 	if early := durationOr(check.StartInterval, defaultStartInterval); early < interval {
-		probe.PeriodSeconds, probe.FailureThreshold = seconds(early), math.MaxInt32
-		s.container.StartupProbe = &probe
+		probe.PeriodSeconds = seconds(early)
+		s.container.StartupProbe = endless(probe)
 	}
 	return durationOr(check.StartPeriod, 0) + (time.Duration(retries)+1)*interval + timeout
+}
+
+// endless is a startup probe that never restarts its container.
+func endless(probe corev1.Probe) *corev1.Probe {
+	probe.FailureThreshold = math.MaxInt32
+	return &probe
+}
+
+// healthCheckOf is a service's healthcheck, with what it leaves open taken from its image.
+func (c *converter) healthCheckOf(service string) types.HealthCheckConfig {
+	check := valid.Deref(c.all[service].HealthCheck)
+	own := valid.Deref(c.imageOf(service).Config).Healthcheck
+	if own == nil || !c.Defaults.Has(defaults.ImageHealthchecks) || c.holds(service) || c.ranUnchecked(service) {
+		return check
+	}
+	if len(check.Test) == 0 {
+		check.Test = own.Test
+	}
+	or := func(written *types.Duration, d time.Duration) *types.Duration {
+		return new(types.Duration(durationOr(written, d)))
+	}
+	check.Interval, check.Timeout, check.StartPeriod = or(check.Interval, own.Interval), or(check.Timeout, own.Timeout), or(check.StartPeriod, own.StartPeriod)
+	check.Retries = new(cmp.Or(valid.Deref(check.Retries), uint64(max(0, own.Retries))))
+	return check
+}
+
+// whyUnchecked explains a service without a health check.
+func (c *converter) whyUnchecked(service string) string {
+	switch config := c.imageOf(service).Config; {
+	case config == nil:
+		return "it is not known whether the image has a HEALTHCHECK"
+	case config.Healthcheck == nil:
+		return "Podman finds no HEALTHCHECK in the image"
+	case !c.Defaults.Has(defaults.ImageHealthchecks):
+		return "the image's HEALTHCHECK is not run until " + c.adoption(defaults.ImageHealthchecks)
+	}
+	return "the image's HEALTHCHECK is not run"
 }
 
 func healthCommand(check types.HealthCheckConfig) []string {

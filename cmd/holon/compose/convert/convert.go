@@ -12,17 +12,17 @@ import (
 	"time"
 
 	"github.com/compose-spec/compose-go/v2/types"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
 )
 
 // The labels and annotations by which later commands recognize a project's objects.
 const (
-	ProjectLabel = "compose.holon.dev/project"
+	ProjectLabel = defaults.ProjectLabel
 	ServiceLabel = "compose.holon.dev/service"
 	// NodeAnnotation remembers the project's node, so that asking another node moves nothing.
 	NodeAnnotation = "compose.holon.dev/node"
@@ -36,6 +36,17 @@ type Options struct {
 	Node      Node
 	Files     fs.FS             // the root of the file system that the project was loaded from
 	Built     map[string]string // images by service, for those with a build section; BuiltImage if absent
+	// Defaults are the project's choices. New asks for their record in the plan.
+	Defaults defaults.Set
+	New      bool
+
+	// Selected are the services to convert, with those that share their pods; nil: all. Recreate get new containers even if
+	// nothing has changed, and Renew new anonymous volumes as well.
+	Selected, Recreate, Renew []string
+
+	Cluster   Cluster
+	Images    map[string]Image     // by name; of the others, the cluster remembers what it last knew
+	Elsewhere map[string]Elsewhere // by the key of the volume
 }
 
 // Node stands for the one host that a Compose file assumes.
@@ -48,18 +59,23 @@ type Node struct {
 // Plan is what a project becomes.
 type Plan struct {
 	Namespace *unstructured.Unstructured
-	Services  []Service // each after those that it depends on
+	Record    *unstructured.Unstructured // of the defaults; nil unless the project is new
+	Services  []Service                  // each after those that it depends on
 	Notes     []Note
 }
 
-// Service is what one service becomes.
+// Service is what one service becomes. Services that share a pod have the same Objects, Workload and DependsOn.
 type Service struct {
 	Name      string
 	Objects   []*unstructured.Unstructured // what the workload needs; services that share a volume each list its claim
 	Workload  *unstructured.Unstructured
 	DependsOn types.DependsOnConfig
+	// Evicts are the workloads of other services that must give up a port first.
+	Evicts Live
 
-	unhealthyAfter time.Duration
+	unhealthyAfter    time.Duration // 0 without a health check
+	podUnhealthyAfter time.Duration // with that of those before it in its pod
+	oneShot           bool          // see mayEnd
 }
 
 // Note names a part of the file that is not honoured as written.
@@ -79,76 +95,89 @@ type converter struct {
 	all     types.Services    // with those of inactive profiles, so that a profile does not change other services
 	owners  map[string]string // DNS name -> service
 	claims  map[string]string // claim -> volume
+	past    map[string]past   // by service
+	storage storage
+	begun   map[string]bool // the services whose conversion has begun
 	done    []Service
 	notes   []Note
-}
-
-// service is one service during its conversion.
-type service struct {
-	types.ServiceConfig
-	c         *converter
-	pod       corev1.PodTemplateSpec
-	container corev1.Container
-	objects   []*unstructured.Unstructured
-	follows   []string // revisions of the dependencies whose updates restart it
-	usesHost  bool     // it mounts files that differ from node to node
-	hasClaims bool
+	stored  int // bytes that were read from files
 }
 
 // Project converts the active services of a project. A plan with a fatal note must not be applied.
 func Project(project *types.Project, o Options) *Plan {
-	c := &converter{Options: o, project: project, all: project.AllServices(), owners: map[string]string{}, claims: map[string]string{}}
+	c := &converter{
+		Options: o, project: project, all: project.AllServices(), past: o.Cluster.pasts(project),
+		owners: map[string]string{}, claims: map[string]string{}, begun: map[string]bool{},
+	}
 	plan := &Plan{Namespace: &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": o.Namespace},
 	}}}
+	if o.New {
+		plan.Record = &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "ConfigMap"}}
+		plan.Record.SetName(defaults.ProjectRecord(LabelValue(project.Name)))
+		plan.Record.SetNamespace(o.Namespace)
+		plan.Record.SetAnnotations(o.Defaults)
+	}
 	c.reserveNames()
-	for _, name := range project.ServiceNames() {
-		c.convert(name)
+	if c.withinBounds() {
+		for _, name := range project.ServiceNames() {
+			c.convert(name)
+		}
 	}
 	c.reviewNetworks()
 	for _, name := range sortedKeys(project.Jobs) {
 		c.note(Note{Path: []string{"jobs", name}, Text: "ignored: write a Job or a CronJob"})
 	}
-	plan.Services, plan.Notes = c.done, c.notes
+	plan.Services = slices.DeleteFunc(c.done, func(s Service) bool { return !c.selects(s.Name) })
+	c.check(plan)
+	said := map[string]bool{}
+	for _, note := range c.notes {
+		if !said[note.String()] && (len(note.Path) < 2 || note.Path[0] != "services" || c.selects(note.Path[1])) {
+			plan.Notes, said[note.String()] = append(plan.Notes, note), true
+		}
+	}
 	return plan
 }
 
-// convert converts a service once, after those that it depends on. The loader allows no cycles.
-func (c *converter) convert(name string) Service {
-	if i := slices.IndexFunc(c.done, func(s Service) bool { return s.Name == name }); i >= 0 {
-		return c.done[i]
-	}
-	converted := (&service{ServiceConfig: c.project.Services[name], c: c}).convert()
-	c.done = append(c.done, converted)
-	return converted
+func (c *converter) selects(service string) bool {
+	return c.Selected == nil || overlap(c.Selected, Podmates(c.project, service))
 }
 
-func (s *service) convert() Service {
-	dependsOn := s.dependencies()
-	s.review()
-	s.process()
-	s.environment()
-	s.security()
-	s.resources()
-	s.network()
-	s.mounts()
-	s.secretsAndConfigs()
-	s.placement()
-	unhealthyAfter := s.healthCheck()
-	workload := s.workload()
-	return Service{Name: s.Name, Objects: s.objects, Workload: workload, DependsOn: dependsOn, unhealthyAfter: unhealthyAfter}
+// entriesMax bounds the mounts, secrets, configs and further names of all services together.
+const entriesMax = 2048
+
+func (c *converter) withinBounds() bool {
+	entries := 0
+	for _, s := range c.all {
+		entries += len(s.Volumes) + len(s.Tmpfs) + len(s.Secrets) + len(s.Configs) + len(s.Links)
+		for _, network := range s.Networks {
+			entries += len(valid.Deref(network).Aliases)
+		}
+	}
+	for _, name := range c.project.ServiceNames() {
+		if entries <= entriesMax && len(c.all[name].VolumesFrom) > 0 {
+			entries += len(c.mountsOf(name))
+		}
+	}
+	if entries > entriesMax {
+		text := fmt.Sprintf("together they have more than %d mounts, secrets, configs and aliases; split the project", entriesMax)
+		c.note(Note{Path: []string{"services"}, Text: text, Fatal: true})
+	}
+	return entries <= entriesMax
 }
 
 // Objects lists each object of the plan once, before those that need it.
 func (p *Plan) Objects() []*unstructured.Unstructured {
-	all := []*unstructured.Unstructured{p.Namespace}
+	all, listed := []*unstructured.Unstructured{p.Namespace}, map[[2]string]bool{}
+	if p.Record != nil {
+		all = append(all, p.Record)
+	}
 	for _, s := range p.Services {
-		for _, o := range s.Objects {
-			if Find(all, o) == nil {
-				all = append(all, o)
+		for _, o := range append(slices.Clone(s.Objects), s.Workload) {
+			if key := [2]string{o.GetKind(), o.GetName()}; !listed[key] {
+				all, listed[key] = append(all, o), true
 			}
 		}
-		all = append(all, s.Workload)
 	}
 	return all
 }
@@ -163,11 +192,7 @@ func Find(list []*unstructured.Unstructured, like *unstructured.Unstructured) *u
 	return nil
 }
 
-func (c *converter) note(n Note) {
-	if !slices.ContainsFunc(c.notes, func(other Note) bool { return other.String() == n.String() }) {
-		c.notes = append(c.notes, n)
-	}
-}
+func (c *converter) note(n Note) { c.notes = append(c.notes, n) }
 
 // warn notes a field of the service, such as "deploy.mode", or the item of a list there.
 func (s *service) warn(field, item, format string, args ...any) {
@@ -184,7 +209,7 @@ func (s *service) path(field string) []string {
 }
 
 func (s *service) labels() map[string]string {
-	return map[string]string{ProjectLabel: LabelValue(s.c.project.Name), ServiceLabel: LabelValue(s.Name)}
+	return map[string]string{ProjectLabel: LabelValue(s.c.project.Name), ServiceLabel: LabelValue(s.pod.host)}
 }
 
 func (s *service) meta(name string) metav1.ObjectMeta {
@@ -202,7 +227,7 @@ func (s *service) placedMeta(name string) metav1.ObjectMeta {
 
 // add adds an object of the core group that the workload needs.
 func (s *service) add(kind string, typed runtime.Object) {
-	s.objects = append(s.objects, s.manifest("v1", kind, typed))
+	s.pod.objects = append(s.pod.objects, s.manifest("v1", kind, typed))
 }
 
 // manifest checks an object as a node would, so that a project fails before half of it is applied.
@@ -212,7 +237,8 @@ func (s *service) manifest(apiVersion, kind string, typed runtime.Object) *unstr
 	o := &unstructured.Unstructured{Object: fields}
 	o.SetAPIVersion(apiVersion)
 	o.SetKind(kind)
-	resource := strings.TrimSuffix(strings.ToLower(kind)+"s."+o.GroupVersionKind().Group, ".")
+	plural := strings.Replace(strings.ToLower(kind)+"s", "ys", "ies", 1)
+	resource := strings.TrimSuffix(plural+"."+o.GroupVersionKind().Group, ".")
 	rules, _ := valid.Of(resource)
 	defaulted := typed.DeepCopyObject()
 	if rules.Default != nil {

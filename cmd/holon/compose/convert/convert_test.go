@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/compose-spec/compose-go/v2/loader"
@@ -13,7 +14,9 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
+	"holon/crdt/state/defaults"
 	"holon/node/api/fields"
+	"holon/runtime"
 )
 
 func options() Options {
@@ -39,12 +42,22 @@ func load(t *testing.T, text string) *types.Project {
 }
 
 // TestGolden converts the files in testdata; -rewrite refreshes what they expect. "convert" prints notes and objects, of which
-// show=(PATH,...) selects fields; "notes" prints only those. The argument "remote" puts the node on another machine.
+// show=(PATH,...) selects fields; "notes" prints only those. The argument "remote" puts the node on another machine,
+// "new" gives the project all defaults, and the image db has a VOLUME and a HEALTHCHECK.
 func TestGolden(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			o := options()
-			o.Node.Remote = d.HasArg("remote")
+			o.Node.Remote, o.Cluster.PodRanges = d.HasArg("remote"), []string{"10.244.0.0/14"}
+			o.Images = map[string]Image{"db": {Name: "db", Config: &runtime.ImageConfig{
+				Volumes: []string{"/db"}, Healthcheck: &runtime.Healthcheck{Test: []string{"CMD-SHELL", "ping"}, Interval: 4 * time.Second, Retries: 7},
+			}}}
+			if d.HasArg("new") {
+				o.Defaults = defaults.New(defaults.Project)
+			}
+			if d.HasArg("no-policies") {
+				o.Cluster.NoPolicies = "n2 cannot enforce NetworkPolicies"
+			}
 			plan := Project(load(t, d.Input), o)
 			if !reflect.DeepEqual(plan, Project(load(t, d.Input), o)) {
 				t.Error("a second conversion differs from the first")
@@ -68,7 +81,7 @@ func TestGolden(t *testing.T) {
 func checkHonoured(t *testing.T, o *unstructured.Unstructured) {
 	table := map[string]fields.Table{
 		"Deployment": fields.Deployment, "DaemonSet": fields.DaemonSet, "Job": fields.Job, "Service": fields.Service,
-		"Secret": fields.Secret, "ConfigMap": fields.ConfigMap, "PersistentVolumeClaim": fields.Claim,
+		"Secret": fields.Secret, "ConfigMap": fields.ConfigMap, "PersistentVolumeClaim": fields.Claim, "NetworkPolicy": fields.NetworkPolicy,
 	}[o.GetKind()]
 	for _, err := range table.Review(o.DeepCopy().Object, t.Errorf) {
 		t.Error(err)

@@ -19,6 +19,7 @@ import (
 const (
 	dataBytesMax   = 512 << 10 // of one Secret or ConfigMap
 	copyEntriesMax = 256       // files and directories of one copied bind mount
+	storedBytesMax = 64 << 20  // of all files that a project reads
 	secretsDir     = "/run/secrets"
 	contentKey     = "content"
 	defaultMode    = 0o444
@@ -161,12 +162,15 @@ func (s *service) copyOf(source string, at corev1.VolumeMount) bool {
 }
 
 func (c *converter) read(name string, limit int) ([]byte, error) {
+	if c.stored > storedBytesMax {
+		return nil, fmt.Errorf("the project's secrets, configs and copied files are larger than %d MiB together", storedBytesMax>>20)
+	}
 	f, err := c.Files.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	data, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
-	if len(data) > limit {
+	if c.stored += len(data); len(data) > limit {
 		err = errTooLarge
 	}
 	return data, cmp.Or(err, f.Close())

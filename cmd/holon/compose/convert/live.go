@@ -6,6 +6,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 )
 
 // Live are objects that the cluster has, workloads first.
@@ -13,6 +14,31 @@ type Live []*unstructured.Unstructured
 
 func (l Live) where(keep func(*unstructured.Unstructured) bool) Live {
 	return slices.DeleteFunc(slices.Clone(l), func(o *unstructured.Unstructured) bool { return !keep(o) })
+}
+
+func (l Live) ofKind(kinds ...string) Live {
+	return l.where(func(o *unstructured.Unstructured) bool { return slices.Contains(kinds, o.GetKind()) })
+}
+
+// Workloads selects what makes pods.
+func (l Live) Workloads() Live { return l.ofKind("Deployment", "DaemonSet", "Job") }
+
+// Claims selects the volumes.
+func (l Live) Claims() Live { return l.ofKind("PersistentVolumeClaim") }
+
+// Without drops some objects.
+func (l Live) Without(others Live) Live {
+	return l.where(func(o *unstructured.Unstructured) bool { return Find(others, o) == nil })
+}
+
+// Services lists the services of some workloads, as LabelValue spells them.
+func (l Live) Services() (names []string) {
+	for _, o := range l.Workloads() {
+		template := templateOf(o)
+		names = append(names, ServicesIn(&template.ObjectMeta)...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Labelled selects the objects of a project or of a service.
@@ -34,13 +60,11 @@ func (l Live) Node() string {
 func (l Live) Built(project *types.Project) map[string]string {
 	built := map[string]string{}
 	for _, o := range l {
-		containers, _, _ := unstructured.NestedSlice(o.Object, "spec", "template", "spec", "containers")
-		for _, c := range containers {
-			fields, _ := c.(map[string]any)
-			image, _ := fields["image"].(string)
+		spec := templateOf(o).Spec
+		for _, c := range slices.Concat(spec.Containers, spec.InitContainers) {
 			for name := range project.Services {
-				if strings.HasPrefix(image, BuiltImage(project.Name, name)+":") && (built[name] == "" || o.GetName() == Name(name)) {
-					built[name] = image
+				if strings.HasPrefix(c.Image, BuiltImage(project.Name, name)+":") && (built[name] == "" || c.Name == Name(name)) {
+					built[name] = c.Image
 				}
 			}
 		}
@@ -49,12 +73,71 @@ func (l Live) Built(project *types.Project) map[string]string {
 }
 
 // Orphans selects the objects of services that the file no longer has, in any profile. Claims belong to no service.
+// A service whose new name is the same in the cluster, as with my_db and my-db, is no orphan: see Replaced.
 func (l Live) Orphans(project *types.Project) Live {
-	known := []string{""}
+	known := map[string]bool{}
 	for name := range project.AllServices() {
-		known = append(known, LabelValue(name))
+		known[Name(name)] = true
 	}
-	return l.where(func(o *unstructured.Unstructured) bool { return !slices.Contains(known, o.GetLabels()[ServiceLabel]) })
+	return l.where(func(o *unstructured.Unstructured) bool {
+		service := o.GetLabels()[ServiceLabel]
+		return service != "" && !known[Name(service)]
+	})
+}
+
+// Of selects the objects of some services.
+func (l Live) Of(services ...string) Live {
+	return l.where(func(o *unstructured.Unstructured) bool {
+		label := o.GetLabels()[ServiceLabel]
+		return label != "" && slices.ContainsFunc(services, func(name string) bool { return Name(name) == Name(label) })
+	})
+}
+
+// Anonymous selects the claims that are anonymous volumes of some services, of any generation.
+func (l Live) Anonymous(project string, services ...string) Live {
+	return l.Claims().where(func(o *unstructured.Unstructured) bool {
+		a, ok := anonymityOf(o)
+		return slices.ContainsFunc(services, func(name string) bool {
+			if ok || o.GetAnnotations()[volumeAnnotation] != "" {
+				return ok && Name(a.service) == Name(name)
+			}
+			rest, prefixed := strings.CutPrefix(o.GetName(), Name(strings.TrimPrefix(name, project+"_"))+"-") // of the first versions
+			return prefixed && len(rest) == digestLength && strings.Trim(rest, "0123456789abcdef") == ""
+		})
+	})
+}
+
+// VolumesOf selects the claims that the active services of a file use, as far as they are the project's to delete.
+func (l Live) VolumesOf(project *types.Project) Live {
+	var names []string
+	for _, service := range project.Services {
+		for _, v := range service.Volumes {
+			if declared, ok := project.Volumes[v.Source]; ok && v.Type == types.VolumeTypeVolume {
+				names = append(names, claimName(project, declared.Name))
+			}
+		}
+	}
+	anonymous := l.Anonymous(project.Name, project.ServiceNames()...)
+	return l.Claims().NotExternal(project).where(func(o *unstructured.Unstructured) bool {
+		return slices.Contains(names, o.GetName()) || slices.Contains(anonymous, o)
+	})
+}
+
+// UserOf names a workload or a pod of the list that mounts a claim; empty if none does.
+func (l Live) UserOf(claim *unstructured.Unstructured) string {
+	for _, o := range l {
+		template := templateOf(o)
+		if fields, ok := o.Object["spec"].(map[string]any); ok && o.GetKind() == "Pod" {
+			_ = runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &template.Spec) // it has passed validation
+		}
+		borrows := slices.ContainsFunc(Live{o}.Borrowed(), func(e Elsewhere) bool {
+			return e.Namespace == claim.GetNamespace() && e.Claim == claim.GetName()
+		})
+		if borrows || o.GetNamespace() == claim.GetNamespace() && mountsClaim(template, claim.GetName()) {
+			return strings.ToLower(o.GetKind()) + " " + o.GetNamespace() + "/" + o.GetName()
+		}
+	}
+	return ""
 }
 
 // NotExternal drops the claims that the project once made, and that its file now calls external.
@@ -68,22 +151,25 @@ func (l Live) NotExternal(project *types.Project) Live {
 	return l.where(func(o *unstructured.Unstructured) bool { return !slices.Contains(external, o.GetName()) })
 }
 
-// Replaced selects the workloads that must go before a service is applied: one of another kind, or a Job that is to run again.
+// Replaced selects the workloads that must go before a service's is applied: one that cannot be changed into it, a Job that is to
+// run again, and those of services that now join its pod.
 func (l Live) Replaced(s *Service) Live {
-	return l.Labelled(ServiceLabel, s.Name).where(func(o *unstructured.Unstructured) bool {
-		if o.GetKind() != s.Workload.GetKind() {
-			return revision(o) != ""
+	return l.Workloads().Of(Live{s.Workload}.Services()...).where(func(o *unstructured.Unstructured) bool {
+		if o.GetKind() != s.Workload.GetKind() || o.GetLabels()[ServiceLabel] != s.Workload.GetLabels()[ServiceLabel] {
+			return true
 		}
 		_, failed := conditionOf(o, "Failed")
-		return o.GetKind() == "Job" && (failed || revision(o) != revision(s.Workload))
+		_, complete := conditionOf(o, "Complete")
+		server := s.unhealthyAfter > 0 && !s.oneShot // it is meant to be healthy, which it cannot be once it has ended
+		return o.GetKind() == "Job" && (failed || complete && server || revision(o) != revision(s.Workload))
 	})
 }
 
 // Unused selects what earlier versions of the plan's services needed, and this one does not.
-func (l Live) Unused(plan *Plan) (unused Live) {
-	wanted := plan.Objects()
+func (l Live) Unused(plan *Plan) Live {
+	var services []string
 	for _, s := range plan.Services {
-		unused = append(unused, l.Labelled(ServiceLabel, s.Name)...)
+		services = append(services, s.Name)
 	}
-	return unused.where(func(o *unstructured.Unstructured) bool { return Find(wanted, o) == nil })
+	return l.Of(services...).Without(plan.Objects())
 }

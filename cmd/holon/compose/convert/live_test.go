@@ -13,16 +13,22 @@ services:
   changed: {image: old, restart: "no"}
   debug: {image: debug}
   failed: {image: job, restart: "no"}
+  my_db: {image: db}
+  server: {image: db, restart: on-failure, healthcheck: {test: ping}}
   gone: {image: db, volumes: [/data]}
   once: {image: job}
   same: {image: job, restart: "no"}
   web: {build: ., container_name: front, volumes: [/cache]}`), o).Objects())
 	setCondition(live.Labelled(ServiceLabel, "failed")[1], "Failed")
+	setCondition(live.Labelled(ServiceLabel, "same")[1], "Complete")
+	setCondition(live.Labelled(ServiceLabel, "server")[1], "Complete")
 	project := load(t, `
 services:
   changed: {image: new, restart: "no"}
   debug: {image: debug, profiles: [debug]}
   failed: {image: job, restart: "no"}
+  my-db: {image: db}
+  server: {image: db, restart: on-failure, healthcheck: {test: ping}}
   once: {image: job, restart: "no"}
   same: {image: job, restart: "no"}
   web: {build: .}`)
@@ -32,9 +38,9 @@ services:
 		replaced = append(replaced, live.Replaced(&plan.Services[i])...)
 	}
 	for want, objects := range map[string]Live{
-		"Service/gone Deployment/gone":           live.Orphans(project),
-		"Job/changed Job/failed Deployment/once": replaced,
-		"Deployment/once Service/front":          live.Unused(plan),
+		"Service/gone Deployment/gone":                                       live.Orphans(project),
+		"Job/changed Job/failed Deployment/my-db Deployment/once Job/server": replaced,
+		"Deployment/once Service/front":                                      live.Unused(plan),
 	} {
 		var names []string
 		for _, o := range objects {

@@ -61,10 +61,14 @@ func collision(section, name, other string) Note {
 }
 
 func digest(values ...any) string {
-	text, err := json.Marshal(values)
+	sum := sha256.Sum256([]byte(encode(values)))
+	return hex.EncodeToString(sum[:])[:digestLength]
+}
+
+func encode(value any) string {
+	text, err := json.Marshal(value)
 	if err != nil {
 		panic(err) // only strings, bytes and API types are passed
 	}
-	sum := sha256.Sum256(text)
-	return hex.EncodeToString(sum[:])[:digestLength]
+	return string(text)
 }

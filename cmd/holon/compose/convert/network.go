@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +21,7 @@ func (s *service) network() {
 	case "none":
 		s.refuse("network_mode", "", "every pod has a network; remove this line, and isolate the pod with a NetworkPolicy")
 	default: // often the way into a VPN, which traffic must not bypass
-		s.refuse("network_mode", "", "services cannot share a network namespace; write a Deployment with both containers")
+		s.refuse("network_mode", "", "%s is not supported; to join a service of this file, write service:NAME", s.NetworkMode)
 	}
 	s.names()
 	s.resolver()
@@ -37,7 +38,7 @@ func (s *service) ports() {
 			s.refuse("ports", p.Published, "%q is not a port", p.Published)
 		}
 		port := corev1.ContainerPort{
-			ContainerPort: clamp(p.Target), HostPort: int32(published), Protocol: corev1.Protocol(strings.ToUpper(p.Protocol)),
+			ContainerPort: clamp(p.Target), HostPort: int32(published), Protocol: protocolOf(p.Protocol),
 		}
 		if p.HostIP != "0.0.0.0" {
 			port.HostIP = p.HostIP
@@ -55,12 +56,22 @@ func (s *service) publishes() bool {
 	return s.pod.Spec.HostNetwork || slices.ContainsFunc(s.container.Ports, func(p corev1.ContainerPort) bool { return p.HostPort != 0 })
 }
 
+// published lists the ports that a pod takes from its node.
+func published(spec *corev1.PodSpec) (ports []corev1.ContainerPort) {
+	for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {
+		ports = append(ports, c.Ports...)
+	}
+	return slices.DeleteFunc(ports, func(p corev1.ContainerPort) bool { return p.HostPort == 0 })
+}
+
+// aliasesAnnotation lists, on a service's own Service, the names that cannot be Services. The name server answers them for the project.
+const aliasesAnnotation = "compose.holon.dev/aliases"
+
 // names makes the service known by all the names that Docker's DNS would answer.
 func (s *service) names() {
+	own := len(s.pod.objects)
 	s.addName(s.Name)
-	if !resolves(s.Name) {
-		s.warn("", "", "other services reach it as %s", Name(s.Name))
-	}
+	s.alias("", s.Name)
 	s.alias("container_name", s.ContainerName)
 	if s.Hostname != "" {
 		short, _, _ := strings.Cut(s.Hostname, ".")
@@ -68,6 +79,7 @@ func (s *service) names() {
 			s.warn("hostname", "", "the host name is %s", s.pod.Spec.Hostname)
 		}
 		s.alias("hostname", s.pod.Spec.Hostname)
+		s.alias("hostname", s.Hostname)
 	}
 	for _, name := range sortedKeys(s.Networks) {
 		if network := s.Networks[name]; network != nil {
@@ -83,23 +95,32 @@ func (s *service) names() {
 			}
 		}
 	}
+	if len(s.pod.aliases) > 0 {
+		s.pod.objects[own].SetAnnotations(map[string]string{aliasesAnnotation: strings.Join(s.pod.aliases, ",")})
+	}
 }
 
 func (s *service) alias(field, alias string) {
-	switch owner := s.c.owners[Name(alias)]; {
-	case alias == "":
-	case !resolves(alias):
-		s.warn(field, alias, "the name %s does not resolve: names begin with a letter and have no dots", alias)
-	case owner == "":
+	switch owner, lower := s.c.owners[Name(alias)], strings.ToLower(alias); {
+	case alias == "" || slices.Contains(s.pod.aliases, lower):
+	case resolves(alias) && (owner == "" || owner == s.Name):
 		s.c.owners[Name(alias)] = s.Name
 		s.addName(alias)
-	case owner != s.Name:
-		s.warn(field, alias, "the name %s leads to the service %s only", alias, owner)
+	case strings.ContainsAny(alias, ", "):
+		s.warn(field, alias, "%q is not a host name", alias)
+	default:
+		if s.pod.aliases = append(s.pod.aliases, lower); len(s.c.Cluster.Outdated) > 0 {
+			s.warn(field, alias, "the name %s does not lead to it from %s until holon is updated there", alias, strings.Join(s.c.Cluster.Outdated, ", "))
+		}
 	}
 }
 
 // addName adds a headless Service. It stands for the pods' own addresses, so every port works without being declared.
 func (s *service) addName(name string) {
+	if slices.Contains(s.pod.names, Name(name)) {
+		return
+	}
+	s.pod.names = append(s.pod.names, Name(name))
 	s.add("Service", &corev1.Service{
 		ObjectMeta: s.meta(Name(name)),
 		Spec:       corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone, Selector: s.labels(), PublishNotReadyAddresses: true},
@@ -146,25 +167,24 @@ func (c *converter) reviewNetworks() {
 		}
 		network := c.project.Networks[name]
 		warn(bool(network.External), "external", "a service of another project is SERVICE.PROJECT")
-		warn(network.Internal, "internal", "pods can reach the outside; a NetworkPolicy can forbid that")
+		if !network.External && network.Name != "" && network.Name != c.project.Name+"_"+name {
+			warn(true, "name", "a service of another project is SERVICE.PROJECT")
+		}
 		warn(!slices.Contains([]string{"", "bridge", "overlay"}, network.Driver), "driver", "all pods are in the pod network")
 		warn(len(network.DriverOpts) > 0, "driver_opts", "all pods are in the pod network")
 		warn(len(network.Ipam.Config) > 0, "ipam", "a pod gets its address from its node")
 		warn(network.EnableIPv6 != nil && *network.EnableIPv6, "enable_ipv6", "pods have IPv4 addresses only")
 	}
-	names := c.project.ServiceNames()
-	for i, a := range names {
-		for _, b := range names[i+1:] {
-			ofA, ofB := sortedKeys(c.all[a].Networks), sortedKeys(c.all[b].Networks)
-			if len(ofA) > 0 && len(ofB) > 0 && !overlap(ofA, ofB) {
-				text := "networks do not isolate: " + a + " can reach " + b + "; a NetworkPolicy can forbid that"
-				c.note(Note{Path: []string{"networks"}, Text: text})
-				return
-			}
-		}
-	}
+	c.reviewIsolation()
 }
 
 func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
+}
+
+func protocolOf(written string) corev1.Protocol { return corev1.Protocol(strings.ToUpper(written)) }
+
+func isLoopback(address string) bool {
+	parsed, err := netip.ParseAddr(address)
+	return err == nil && parsed.IsLoopback()
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/types"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -25,7 +24,10 @@ var (
 func (s *service) placement() {
 	var nodes corev1.NodeAffinity
 	required, home := s.constraints(), labelIs(corev1.LabelHostname, s.c.Node.Name)
-	tied := s.usesHost || len(s.c.sharers(s.Name)) > 1
+	tied := s.pod.usesHost || len(s.c.sharers(s.Name)) > len(s.pod.services)
+	for _, node := range s.pod.lenders {
+		required = append(required, labelIs(corev1.LabelHostname, node))
+	}
 	switch {
 	case s.placesItself():
 	case s.c.Node.Name == "":
@@ -34,7 +36,7 @@ func (s *service) placement() {
 		}
 	case tied:
 		required = append(required, home)
-	case s.publishes() || s.hasClaims:
+	case s.publishes() || s.pod.hasClaims:
 		term := corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{home}}
 		nodes.PreferredDuringSchedulingIgnoredDuringExecution = []corev1.PreferredSchedulingTerm{{Weight: 100, Preference: term}}
 		s.pod.Spec.Affinity = &corev1.Affinity{NodeAffinity: &nodes}
@@ -50,7 +52,17 @@ func (s *service) placement() {
 	s.spread()
 }
 
-func (s *service) global() bool { return valid.Deref(s.Deploy).Mode == "global" }
+func (s *service) global() bool { return s.c.global(s.Name) }
+
+func (c *converter) global(service string) bool {
+	return valid.Deref(c.all[hostOf(c.project, service)].Deploy).Mode == "global"
+}
+
+// replicated reports whether a service may have several containers.
+func (c *converter) replicated(service string) bool {
+	host := c.all[hostOf(c.project, service)]
+	return host.GetScale() > 1 || c.global(service)
+}
 
 func (s *service) placesItself() bool { return s.global() || len(s.constraints()) > 0 }
 
@@ -65,7 +77,7 @@ func (s *service) constraints() (required []corev1.NodeSelectorRequirement) {
 					requirement.Operator = corev1.NodeSelectorOpNotIn
 				}
 				required = append(required, requirement)
-			case name != s.Name:
+			case !slices.Contains(s.pod.services, name):
 			case parts != nil && parts[1] == "node.role":
 				s.warn("deploy.placement.constraints", text, "%q is ignored: all nodes have the same role", text)
 			default:
@@ -75,29 +87,6 @@ func (s *service) constraints() (required []corev1.NodeSelectorRequirement) {
 		}
 	}
 	return required
-}
-
-// sharers lists a service and all that volumes tie to it, directly or through others.
-func (c *converter) sharers(service string) []string {
-	volumesOf := func(service string) (names []string) {
-		for _, m := range c.mountsOf(service) {
-			if m.Type == types.VolumeTypeVolume {
-				names = append(names, m.Source)
-			}
-		}
-		return names
-	}
-	group := []string{service}
-	for i := 0; i < len(group); i++ {
-		volumes := volumesOf(group[i])
-		for other := range c.all {
-			if !slices.Contains(group, other) && overlap(volumes, volumesOf(other)) {
-				group = append(group, other)
-			}
-		}
-	}
-	slices.Sort(group)
-	return group
 }
 
 func (s *service) spread() {

@@ -18,21 +18,35 @@ func TestProgress(t *testing.T) {
 		running = "status: {containerStatuses: [{state: {running: {}}}]}"
 		ready   = "status: {containerStatuses: [{ready: true, state: {running: {}}}]}"
 		crashed = "status: {containerStatuses: [{state: {terminated: {exitCode: 3}}}]}"
+		looping = "status: {containerStatuses: [{lastState: {terminated: {exitCode: 3}}}]}"
+		ended   = "status: {phase: Succeeded, containerStatuses: [{state: {terminated: {}}}]}"
 	)
 	s := Project(load(t, "services: {db: {image: db, healthcheck: {test: ping, interval: 10s, timeout: 1s}}}"), options()).Services[0]
 	for name, tc := range map[string]struct {
 		condition, pod, workload string
 		want                     Progress
 	}{
-		"started":         {Started, running, "", Progress{Met: true}},
-		"not yet healthy": {Healthy, running, "", Progress{State: "not healthy", Patience: 41 * time.Second}},
-		"healthy":         {Healthy, ready, "", Progress{Met: true}},
-		"an older pod":    {Healthy, ready + "\nmetadata: {annotations: {" + RevisionAnnotation + ": x}}", "", Progress{State: "starting"}},
-		"a deleted pod":   {Healthy, ready + "\nmetadata: {deletionTimestamp: 2026-01-01T00:00:00Z}", "", Progress{State: "starting"}},
-		"still working":   {Completed, ready, "", Progress{State: "healthy"}},
-		"will be retried": {Completed, crashed, "", Progress{State: "exited (3)"}},
-		"failed":          {Completed, crashed, "Failed", Progress{State: "exited (3)", Failed: true}},
-		"completed":       {Completed, "", "Complete", Progress{Met: true}},
+		"started":                 {Started, running, "", Progress{Met: true}},
+		"not yet healthy":         {Healthy, running, "", Progress{State: "not healthy", Patience: 41 * time.Second}},
+		"healthy":                 {Healthy, ready, "", Progress{Met: true}},
+		"an older pod":            {Healthy, ready + "\nmetadata: {annotations: {" + RevisionAnnotation + ": x}}", "", Progress{State: "starting"}},
+		"a deleted pod":           {Healthy, ready + "\nmetadata: {deletionTimestamp: 2026-01-01T00:00:00Z}", "", Progress{State: "starting"}},
+		"still working":           {Completed, ready, "", Progress{State: "healthy"}},
+		"will be retried":         {Completed, crashed, "", Progress{State: "exited (3)"}},
+		"failed":                  {Completed, crashed, "Failed", Progress{State: "exited (3)", Failed: true}},
+		"completed":               {Completed, "", "Complete", Progress{Met: true}},
+		"ended, never healthy":    {Healthy, ended, "", endedEarly},
+		"and its Job is complete": {Healthy, "", "Complete", endedEarly},
+		"nor ready":               {Ready, ended, "Complete", endedEarly},
+		"but it has run":          {Running, ended, "Complete", Progress{Met: true}},
+		"it may yet die":          {Running, running, "", Progress{Met: true, Lives: "/0 "}},
+		"it has died":             {Running, crashed, "", Progress{State: "exited (3)", Patience: stuckAfter}},
+		"it keeps dying":          {Running, looping, "", Progress{State: "restarting (3)", Patience: stuckAfter}},
+		"but it has started":      {Started, looping, "", Progress{Met: true}},
+		"its node is away": {
+			Healthy, "status: {reason: NodeUnreachable, message: n2, containerStatuses: [{ready: true, state: {running: {}}}]}", "",
+			Progress{State: "NodeUnreachable: n2", Patience: stuckAfter},
+		},
 		"a long pull": {
 			Started, "status: {containerStatuses: [{state: {waiting: {reason: Pulling, message: 3 MB}}}]}", "", Progress{State: "pulling"},
 		},

@@ -13,7 +13,8 @@ var handled = strings.Fields(`
 	annotations attach cap_add cap_drop command container_name cpu_count cpus depends_on devices dns_opt dns_search entrypoint
 	env_file environment expose extends extra_hosts group_add healthcheck hostname image init ipc label_file labels links mem_limit
 	mem_reservation network_mode networks.*.aliases pid ports post_start.command pre_stop.command privileged profiles pull_policy
-	read_only restart scale security_opt shm_size stdin_open stop_grace_period tmpfs tty user volumes_from working_dir platform
+	read_only restart scale security_opt shm_size stdin_open stop_grace_period sysctls tmpfs tty ulimits user volumes_from working_dir
+	platform
 
 	build.additional_contexts build.args build.context build.dockerfile build.dockerfile_inline build.extra_hosts build.labels
 	build.network build.no_cache build.pull build.secrets build.tags build.target
@@ -25,7 +26,7 @@ var handled = strings.Fields(`
 	deploy.restart_policy.max_attempts deploy.update_config.delay deploy.update_config.order deploy.update_config.parallelism
 
 	volumes.bind.create_host_path volumes.consistency volumes.read_only volumes.source volumes.target volumes.tmpfs.size
-	volumes.type volumes.volume.nocopy volumes.volume.subpath
+	volumes.tmpfs.mode volumes.type volumes.volume.nocopy volumes.volume.subpath
 `)
 
 // instead says what happens in place of the ignored fields that are common.
@@ -43,8 +44,6 @@ var instead = map[string]string{
 	"secrets.gid":                  "the file belongs to root",
 	"secrets.uid":                  "the file belongs to root",
 	"stop_signal":                  "the container gets its image's stop signal",
-	"sysctls":                      "pods cannot set kernel parameters",
-	"ulimits":                      "Podman's defaults apply",
 	"volumes.bind.selinux":         "host files are not relabelled; with SELinux, run 'chcon -Rt container_file_t' on them",
 }
 

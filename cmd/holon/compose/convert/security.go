@@ -10,7 +10,7 @@ import (
 	"holon/crdt/state/valid"
 )
 
-// security says who the container is, what it may do, and what it shares with its host.
+// security says who the container is and what it may do.
 func (s *service) security() {
 	var context corev1.SecurityContext
 	s.user(&context)
@@ -41,6 +41,10 @@ func (s *service) security() {
 	if context != (corev1.SecurityContext{}) {
 		s.container.SecurityContext = &context
 	}
+}
+
+// namespaces says what the pod shares with its node, and its containers with each other.
+func (s *service) namespaces() {
 	spec := &s.pod.Spec
 	spec.HostPID, spec.HostIPC = s.sharesHost("pid", s.Pid), s.sharesHost("ipc", s.Ipc)
 	if valid.Deref(s.Init) && !spec.HostPID {
@@ -53,7 +57,10 @@ func (s *service) user(context *corev1.SecurityContext) {
 	if uid, gid := id(user), id(group); (uid != nil || user == "") && (gid != nil || group == "") {
 		context.RunAsUser, context.RunAsGroup = uid, gid
 	} else {
-		metav1.SetMetaDataAnnotation(&s.pod.ObjectMeta, valid.UserAnnotation, s.User)
+		metav1.SetMetaDataAnnotation(&s.pod.ObjectMeta, s.ownAnnotation(valid.UserAnnotation), s.User)
+		if old := s.c.Cluster.Outdated; len(s.pod.services) > 1 && len(old) > 0 {
+			s.refuse("user", "", "in a shared pod, a user's name needs a newer holon on %s; update it, or write the number", strings.Join(old, ", "))
+		}
 	}
 	var groups []int64
 	for _, group := range s.GroupAdd {
@@ -64,7 +71,11 @@ func (s *service) user(context *corev1.SecurityContext) {
 		}
 	}
 	if groups != nil {
+		groups = append(valid.Deref(s.pod.Spec.SecurityContext).SupplementalGroups, groups...)
 		s.pod.Spec.SecurityContext = &corev1.PodSecurityContext{SupplementalGroups: groups}
+		if len(s.pod.services) > 1 {
+			s.warn("group_add", "", "applies to all of %s, which share a pod", strings.Join(s.pod.services, ", "))
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"path"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
@@ -23,37 +24,6 @@ const claimSize = "1Gi"
 // onEveryNode are host paths that do not tie a service to a node.
 var onEveryNode = []string{"/etc/localtime", "/etc/timezone"}
 
-// mount is an entry of a service's volumes.
-type mount struct {
-	types.ServiceVolumeConfig
-	anonymous bool // Source is made up
-}
-
-// mountsOf lists a service's mounts with those of volumes_from, in which the loader allows no cycles.
-func (c *converter) mountsOf(service string) (mounts []mount) {
-	add := func(m mount) {
-		mounts = append(slices.DeleteFunc(mounts, func(earlier mount) bool { return earlier.Target == m.Target }), m)
-	}
-	for _, from := range c.project.Services[service].VolumesFrom {
-		other, mode, _ := strings.Cut(from, ":")
-		if strings.HasPrefix(from, types.ContainerPrefix) {
-			continue
-		}
-		for _, m := range c.mountsOf(other) {
-			m.ReadOnly = m.ReadOnly || mode == "ro"
-			add(m)
-		}
-	}
-	for _, v := range c.all[service].Volumes {
-		m := mount{v, v.Type == types.VolumeTypeVolume && v.Source == ""}
-		if m.anonymous {
-			m.Source = service + "-" + digest(v.Target)
-		}
-		add(m)
-	}
-	return mounts
-}
-
 func (s *service) mounts() {
 	for _, from := range s.VolumesFrom {
 		if strings.HasPrefix(from, types.ContainerPrefix) {
@@ -68,7 +38,10 @@ func (s *service) mounts() {
 		case types.VolumeTypeBind:
 			s.bind(m, at)
 		case types.VolumeTypeTmpfs:
-			s.memory(at, valid.Deref(m.Tmpfs).Size)
+			options := valid.Deref(m.Tmpfs)
+			if name := s.memory(at, options.Size); options.Mode != 0 {
+				s.tune(valid.TmpfsAnnotation, name, strconv.FormatUint(uint64(options.Mode), 8))
+			}
 		default:
 			s.refuse("volumes", m.Target, "mounts of type %s are not supported; use volume, bind or tmpfs", m.Type)
 		}
@@ -81,7 +54,7 @@ func (s *service) mounts() {
 	}
 	for _, device := range s.Devices {
 		if s.Privileged && device.Source == cmp.Or(device.Target, device.Source) && path.IsAbs(device.Source) {
-			s.usesHost = true
+			s.pod.usesHost = true
 		} else {
 			s.warn("devices", device.Source, "%s is ignored: only a privileged container sees devices, at the host's paths", device.Source)
 		}
@@ -98,6 +71,9 @@ func (s *service) attach(at corev1.VolumeMount, source corev1.VolumeSource) stri
 		at.Name = Name(strings.Trim(at.MountPath, "/"))
 		if slices.ContainsFunc(*volumes, func(v corev1.Volume) bool { return v.Name == at.Name }) {
 			at.Name = Name(at.Name + "-" + digest(at.MountPath))
+		}
+		if slices.ContainsFunc(*volumes, func(v corev1.Volume) bool { return v.Name == at.Name }) { // by another container
+			at.Name = Name(at.Name + "-" + s.Name)
 		}
 		*volumes = append(*volumes, corev1.Volume{Name: at.Name, VolumeSource: source})
 	}
@@ -116,10 +92,14 @@ func (s *service) volume(m mount, at corev1.VolumeMount) {
 		text := "a volume is a directory of a node; mount this storage on the node, and use a bind mount"
 		s.c.note(Note{Path: []string{"volumes", m.Source}, Text: text, Fatal: true})
 		return
-	case m.anonymous && (s.GetScale() > 1 || s.global()): // each replica has its own
+	case m.anonymous && s.c.replicated(s.Name): // each replica has its own
 		source.EmptyDir = &corev1.EmptyDirVolumeSource{}
-	case s.global():
+	case s.c.global(s.Name):
 		s.refuse("volumes", m.Target, "the volume %s is on one node, and a global service on all; use a bind mount", m.Source)
+		return
+	case m.anonymous:
+		source.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: s.anonymousClaim(m)}
+	case s.borrow(m.Source, at):
 		return
 	default:
 		source.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: s.claim(m.Source, declared)}
@@ -132,17 +112,24 @@ func (s *service) volume(m mount, at corev1.VolumeMount) {
 
 // claim adds the claim of a volume, unless that is external, and returns its name.
 func (s *service) claim(key string, declared types.VolumeConfig) string {
-	s.hasClaims = true
+	s.pod.hasClaims = true
 	written := cmp.Or(declared.Name, key)
 	name := claimName(s.c.project, written)
 	if other, taken := s.c.claims[name]; taken && other != key && s.c.project.Volumes[other].Name != written {
 		s.c.note(collision("volumes", key, other))
 	}
 	s.c.claims[name] = key
-	if declared.External {
-		return name
+	if !declared.External {
+		s.addClaim(name, map[string]string{volumeAnnotation: written})
 	}
+	return name
+}
+
+func (s *service) addClaim(name string, annotations map[string]string) {
 	meta := s.placedMeta(name)
+	for key, value := range annotations {
+		metav1.SetMetaDataAnnotation(&meta, key, value)
+	}
 	delete(meta.Labels, ServiceLabel) // data outlives the services that use it
 	s.add("PersistentVolumeClaim", &corev1.PersistentVolumeClaim{ObjectMeta: meta, Spec: corev1.PersistentVolumeClaimSpec{
 		AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
@@ -150,7 +137,6 @@ func (s *service) claim(key string, declared types.VolumeConfig) string {
 			Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse(claimSize)},
 		},
 	}})
-	return name
 }
 
 // claimName drops the prefix that Compose gives a volume: the namespace does its job.
@@ -167,7 +153,7 @@ func (s *service) bind(m mount, at corev1.VolumeMount) {
 		s.warn("volumes", m.Target, "%s must exist on the node, and Docker does not see holon's containers", source)
 	}
 	relative, inProject := strings.CutPrefix(source+"/", s.c.project.WorkingDir+"/")
-	elsewhere := s.c.Node.Remote || s.placesItself()
+	elsewhere := s.c.Node.Remote || s.pod.owner.placesItself()
 	info, err := fs.Stat(s.c.Files, inFS(source))
 	switch {
 	case elsewhere && inProject:
@@ -182,7 +168,7 @@ func (s *service) bind(m mount, at corev1.VolumeMount) {
 }
 
 func (s *service) hostPath(source string, kind corev1.HostPathType, at corev1.VolumeMount) {
-	s.usesHost = s.usesHost || !slices.Contains(onEveryNode, source)
+	s.pod.usesHost = s.pod.usesHost || !slices.Contains(onEveryNode, source)
 	volume := &corev1.HostPathVolumeSource{Path: source}
 	if kind != corev1.HostPathUnset {
 		volume.Type = &kind
@@ -190,27 +176,34 @@ func (s *service) hostPath(source string, kind corev1.HostPathType, at corev1.Vo
 	s.attach(at, corev1.VolumeSource{HostPath: volume})
 }
 
-// tmpfs mounts an entry such as /run:size=64m.
+// tmpfs mounts an entry such as /run:size=64m,mode=750.
 func (s *service) tmpfs(entry string) {
 	target, options, _ := strings.Cut(entry, ":")
 	var size types.UnitBytes
 	var ignored []string
+	owned := map[string]string{}
 	for option := range strings.SplitSeq(options, ",") {
-		text, isSize := strings.CutPrefix(option, "size=")
-		if option != "" && option != "rw" && (!isSize || size.DecodeMapstructure(text) != nil) {
+		switch key, value, _ := strings.Cut(option, "="); {
+		case key == "mode" || key == "uid" || key == "gid":
+			owned[key] = value
+		case option == "" || option == "rw" || option == "exec" || key == "size" && size.DecodeMapstructure(value) == nil:
+		default:
 			ignored = append(ignored, option)
 		}
 	}
 	if ignored != nil {
-		s.warn("tmpfs", entry, "%s of %s is ignored: every user may write there", strings.Join(ignored, ","), target)
+		s.warn("tmpfs", entry, "%s of %s is ignored: only size, mode, uid and gid can be set", strings.Join(ignored, ","), target)
 	}
-	s.memory(corev1.VolumeMount{MountPath: target}, size)
+	if name := s.memory(corev1.VolumeMount{MountPath: target}, size); len(owned) > 0 {
+		mode := strings.Join([]string{cmp.Or(owned["mode"], "1777"), cmp.Or(owned["uid"], "0"), cmp.Or(owned["gid"], "0")}, ":")
+		s.tune(valid.TmpfsAnnotation, name, mode)
+	}
 }
 
-func (s *service) memory(at corev1.VolumeMount, size types.UnitBytes) {
+func (s *service) memory(at corev1.VolumeMount, size types.UnitBytes) (name string) {
 	dir := &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMediumMemory}
 	if size > 0 {
 		dir.SizeLimit = resource.NewQuantity(int64(size), resource.BinarySI)
 	}
-	s.attach(at, corev1.VolumeSource{EmptyDir: dir})
+	return s.attach(at, corev1.VolumeSource{EmptyDir: dir})
 }

@@ -2,11 +2,11 @@ package convert
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/compose-spec/compose-go/v2/types"
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -21,34 +21,35 @@ import (
 // retriesMax is the greatest backoffLimit that a Job may have.
 const retriesMax = 1000
 
+// workload wraps the pod of which this service is the host.
 func (s *service) workload() *unstructured.Unstructured {
 	deploy, meta := valid.Deref(s.Deploy), s.placedMeta(Name(s.Name))
 	s.annotate(&meta, "deploy.labels", deploy.Labels)
-	s.annotate(&s.pod.ObjectMeta, "labels", s.Labels)
-	s.annotate(&s.pod.ObjectMeta, "annotations", s.Annotations)
+	metav1.SetMetaDataAnnotation(&meta, memoryAnnotation, encode(s.pod.memory))
 	policy, retries := s.restartPolicy()
-	s.pod.Labels, s.pod.Spec.Containers, s.pod.Spec.RestartPolicy = s.labels(), []corev1.Container{s.container}, policy
+	template := &s.pod.PodTemplateSpec
+	template.Labels, template.Spec.RestartPolicy = s.labels(), policy
 
 	replicas, selector := clamp(s.GetScale()), &metav1.LabelSelector{MatchLabels: s.labels()}
 	stamp := func(more ...any) {
-		metav1.SetMetaDataAnnotation(&s.pod.ObjectMeta, RevisionAnnotation, digest(s.pod, s.follows, more))
+		metav1.SetMetaDataAnnotation(&template.ObjectMeta, RevisionAnnotation, digest(template, s.pod.follows, more))
 	}
 	delay := seconds(time.Duration(valid.Deref(deploy.UpdateConfig).Delay))
 	switch {
 	case s.global():
 		stamp("global")
 		return s.manifest("apps/v1", "DaemonSet", &appsv1.DaemonSet{ObjectMeta: meta, Spec: appsv1.DaemonSetSpec{
-			Selector: selector, Template: s.pod, MinReadySeconds: delay, UpdateStrategy: s.daemonStrategy(),
+			Selector: selector, Template: *template, MinReadySeconds: delay, UpdateStrategy: s.daemonStrategy(),
 		}})
 	case policy != corev1.RestartPolicyAlways:
 		stamp(replicas, retries)
 		return s.manifest("batch/v1", "Job", &batchv1.Job{ObjectMeta: meta, Spec: batchv1.JobSpec{
-			Completions: &replicas, Parallelism: &replicas, BackoffLimit: &retries, Template: s.pod,
+			Completions: &replicas, Parallelism: &replicas, BackoffLimit: &retries, Template: *template,
 		}})
 	}
 	stamp()
 	return s.manifest("apps/v1", "Deployment", &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{
-		Replicas: &replicas, Selector: selector, Template: s.pod, MinReadySeconds: delay, Strategy: s.strategy(),
+		Replicas: &replicas, Selector: selector, Template: *template, MinReadySeconds: delay, Strategy: s.strategy(),
 	}})
 }
 
@@ -104,12 +105,12 @@ func (s *service) restartPolicy() (policy corev1.RestartPolicy, retries int32) {
 }
 
 func (s *service) awaitedToComplete() bool {
-	for _, other := range s.c.all {
-		if other.DependsOn[s.Name].Condition == Completed {
-			return true
-		}
-	}
-	return false
+	return s.c.awaited(s.Name, Completed, sortedKeys(s.c.all))
+}
+
+// awaited reports whether one of some services waits for another to meet a condition.
+func (c *converter) awaited(service, condition string, by []string) bool {
+	return slices.ContainsFunc(by, func(other string) bool { return c.all[other].DependsOn[service].Condition == condition })
 }
 
 // strategy stops a container before its successor starts, as Compose does: two databases must not share one directory.
@@ -141,24 +142,4 @@ func (s *service) pace() (surge, unavailable *intstr.IntOrString) {
 		s.warn("deploy.update_config.order", "", "ignored: the old container must release its ports first")
 	}
 	return &none, &some
-}
-
-// dependencies converts the active services that this one depends on, and returns them.
-func (s *service) dependencies() types.DependsOnConfig {
-	active := types.DependsOnConfig{}
-	for _, name := range sortedKeys(s.DependsOn) {
-		other, ok := s.c.project.Services[name]
-		if !ok {
-			continue
-		}
-		dependency := s.DependsOn[name]
-		if dependency.Condition == Healthy && healthCommand(valid.Deref(other.HealthCheck)) == nil {
-			s.warn("depends_on."+name, "", "only its start is awaited: an image's HEALTHCHECK is not run; give %s a healthcheck", name)
-		}
-		if converted := s.c.convert(name); dependency.Restart {
-			s.follows = append(s.follows, revision(converted.Workload))
-		}
-		active[name] = dependency
-	}
-	return active
 }

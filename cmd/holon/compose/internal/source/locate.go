@@ -1,13 +1,11 @@
-package compose
+package source
 
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -20,16 +18,31 @@ const hopsMax = 256
 
 // search looks for the place that has most of a path.
 type search struct {
+	*Locator
 	item  string // text in the wanted item of a list
 	place string // the best so far
 	score int
 	hops  int
 }
 
-// locate returns FILE:LINE of a field, or of the nearest one above it.
-func locate(files []File, path []string, item string) string {
-	s := search{item: item, place: files[0].Name}
-	for _, f := range slices.Backward(files) { // the last one wins
+// Locator finds fields in some files, each of which it parses once.
+type Locator struct {
+	files  []File
+	parsed map[string]*yaml.Node
+}
+
+// NewLocator takes the files that the user named.
+func NewLocator(files []File) *Locator { return &Locator{files, map[string]*yaml.Node{}} }
+
+// Locate finds one field.
+func Locate(files []File, path []string, item string) string {
+	return NewLocator(files).Locate(path, item)
+}
+
+// Locate returns FILE:LINE of a field, or of the nearest one above it.
+func (l *Locator) Locate(path []string, item string) string {
+	s := search{Locator: l, item: item, place: l.files[0].Name}
+	for _, f := range slices.Backward(l.files) { // the last one wins
 		s.in(f, path)
 	}
 	return s.place
@@ -39,7 +52,10 @@ func (s *search) in(f File, path []string) {
 	if s.hops++; s.hops > hopsMax {
 		return
 	}
-	top := parse(f.Text)
+	if s.parsed[f.Name] == nil {
+		s.parsed[f.Name] = parse(f.Text)
+	}
+	top := s.parsed[f.Name]
 	s.descend(f.Name, top, path)
 	if len(path) > 2 && path[0] == "services" {
 		if extends := field(field(field(top, "services"), path[1]), "extends"); extends != nil {
@@ -102,60 +118,8 @@ func beside(f File, name *yaml.Node) File {
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(filepath.Dir(f.Name), path)
 	}
-	text, _ := os.ReadFile(path) // without it, the line of the service has to do
+	text, _ := readFile(path) // without it, the line of the service has to do
 	return File{path, text}
-}
-
-// parse returns the top of a file; nil if that is not YAML.
-func parse(text []byte) *yaml.Node {
-	var document yaml.Node
-	if yaml.Unmarshal(text, &document) != nil || len(document.Content) == 0 {
-		return nil
-	}
-	return document.Content[0]
-}
-
-func field(node *yaml.Node, name string) *yaml.Node {
-	_, value := entry(node, name)
-	return value
-}
-
-// entry finds an index in a list, or a key in a mapping or in those that it merges with <<.
-func entry(node *yaml.Node, name string) (key, value *yaml.Node) {
-	if node == nil {
-		return nil, nil
-	}
-	if i, err := strconv.Atoi(name); err == nil && node.Kind == yaml.SequenceNode && i >= 0 && i < len(node.Content) {
-		return node.Content[i], node.Content[i]
-	}
-	queue := []*yaml.Node{node}
-	for i := 0; i < min(len(queue), hopsMax); i++ {
-		mapping := cmp.Or(queue[i].Alias, queue[i])
-		if mapping.Kind != yaml.MappingNode {
-			continue
-		}
-		for pair := range slices.Chunk(mapping.Content, 2) {
-			switch key, value := pair[0], pair[1]; {
-			case key.Value == name:
-				return key, cmp.Or(value.Alias, value)
-			case key.Value == "<<" && value.Kind == yaml.SequenceNode:
-				queue = append(queue, value.Content...)
-			case key.Value == "<<":
-				queue = append(queue, value)
-			}
-		}
-	}
-	return nil, nil
-}
-
-func scalars(node *yaml.Node) (all []*yaml.Node) {
-	if node.Kind == yaml.ScalarNode {
-		return []*yaml.Node{node}
-	}
-	for _, child := range node.Content {
-		all = append(all, scalars(child)...)
-	}
-	return all
 }
 
 // How the loader's errors name a place.
@@ -181,5 +145,5 @@ func locateError(files []File, err error) error {
 	if path == nil {
 		return err
 	}
-	return fmt.Errorf("%s: %s", locate(files, path, ""), text)
+	return fmt.Errorf("%s: %s", Locate(files, path, ""), text)
 }

@@ -1,0 +1,119 @@
+package convert
+
+import (
+	"fmt"
+
+	"github.com/compose-spec/compose-go/v2/types"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"holon/crdt/state/defaults"
+)
+
+// Docker's volumes belong to the host, and claims to a namespace. A project that names the volume of another therefore
+// borrows it: it mounts that claim's directory on its node.
+const (
+	volumeAnnotation = "compose.holon.dev/volume" // Docker's name for the volume of a claim
+	// LentAnnotation marks a claim that another project has borrowed at some time.
+	LentAnnotation = "compose.holon.dev/lent"
+)
+
+// Elsewhere is a claim of another project that has the name of one of this project's volumes.
+type Elsewhere struct {
+	Volume    string `json:"volume"` // as Docker calls it
+	Namespace string `json:"namespace"`
+	Claim     string `json:"claim"`
+	Node      string `json:"node,omitempty"` // empty: it has no data yet
+	Path      string `json:"path,omitempty"` // empty: the node has not said
+	// Unsure is set for a claim of the first versions, which does not say what its volume is called.
+	Unsure bool `json:"-"`
+	// Away says that the node cannot be asked.
+	Away bool `json:"-"`
+}
+
+func (e Elsewhere) String() string { return "pvc/" + e.Claim + " in namespace " + e.Namespace }
+
+// HostWide lists the volumes whose names are not the project's own.
+func HostWide(project *types.Project) (keys []string) {
+	for _, key := range sortedKeys(project.Volumes) {
+		if v := project.Volumes[key]; bool(v.External) || v.Name != project.Name+"_"+key {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// Namesakes finds, among the claims of all projects, those that Docker would take for this project's volumes.
+func Namesakes(project *types.Project, namespace string, claims Live) map[string]Elsewhere {
+	found := map[string]Elsewhere{}
+	for _, key := range HostWide(project) {
+		name := project.Volumes[key].Name
+		for _, claim := range claims {
+			other, called := claim.GetLabels()[ProjectLabel], claim.GetAnnotations()[volumeAnnotation]
+			if claim.GetNamespace() == namespace || other == LabelValue(project.Name) { // a second instance, made with -n
+				continue
+			}
+			e := Elsewhere{Namespace: claim.GetNamespace(), Claim: claim.GetName(), Node: nodeOfClaim(claim)}
+			sure := called == name || called == "" && Name(other+"_"+claim.GetName()) == Name(name)
+			e.Unsure = !sure
+			if earlier, ok := found[key]; (sure || called == "" && claim.GetName() == Name(name)) && (!ok || earlier.Unsure && sure) {
+				found[key] = e
+			}
+		}
+	}
+	return found
+}
+
+func nodeOfClaim(claim *unstructured.Unstructured) string {
+	return claim.GetAnnotations()["volume.kubernetes.io/selected-node"]
+}
+
+// borrow mounts the volume of another project in place of one of this project, and reports whether it has.
+func (s *service) borrow(key string, at corev1.VolumeMount) bool {
+	c := s.c
+	name := c.project.Volumes[key].Name
+	e, found := c.Elsewhere[key]
+	last, borrowed := c.past[s.Name].memory.Borrowed[key]
+	note := func(fatal bool, format string, args ...any) {
+		c.note(Note{Path: []string{"volumes", key}, Text: fmt.Sprintf(format, args...), Fatal: fatal})
+	}
+	switch {
+	case borrowed && last.Volume == name && e.Path == "": // nothing starts empty because a node is away
+		e = last
+	case !found:
+		return false
+	case c.Cluster.has("PersistentVolumeClaim", claimName(c.project, name)) && !(borrowed && last.Volume == name):
+		note(false, "%s has its own data here, which is not shared with %s", name, e)
+		return false
+	case e.Unsure:
+		note(false, "%s is not shared with %s; if that is the same volume, run 'holon compose up' for its project first", name, e)
+		return false
+	case !c.Defaults.Has(defaults.ShareNamedVolumes):
+		note(false, "%s is not shared with %s; for that, first run %s", name, e, c.adoption(defaults.ShareNamedVolumes))
+		return false
+	case e.Away:
+		note(true, "%s is %s, whose node %s does not answer; try again when it does", name, e, e.Node)
+		return false
+	case e.Path == "":
+		note(false, "%s is not shared with %s, which has no data yet or is on a node with an older holon or without Podman", name, e)
+		return false
+	}
+	if s.pod.memory.Borrowed == nil {
+		s.pod.memory.Borrowed = map[string]Elsewhere{}
+	}
+	e.Volume = name
+	s.pod.memory.Borrowed[key], s.pod.lenders = e, append(s.pod.lenders, e.Node)
+	s.attach(at, corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: e.Path, Type: new(corev1.HostPathDirectory)}})
+	return true
+}
+
+// Borrowed lists the claims of other projects that some workloads mount.
+func (l Live) Borrowed() (all []Elsewhere) {
+	for _, o := range l {
+		m, _ := memoryOf(o)
+		for _, key := range sortedKeys(m.Borrowed) {
+			all = append(all, m.Borrowed[key])
+		}
+	}
+	return all
+}

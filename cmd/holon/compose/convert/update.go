@@ -1,0 +1,169 @@
+package convert
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"holon/crdt/state/defaults"
+)
+
+// This file decides whether a service gets a new container. An unchanged file must restart nothing, even though
+// this version honours more of it than the one that started the service.
+
+const (
+	// memoryAnnotation is on a workload, not on its pods, so that writing it restarts nothing.
+	memoryAnnotation = "compose.holon.dev/memory"
+	// generationAnnotation counts the replacements for which the pod's template gives no other reason.
+	generationAnnotation = "compose.holon.dev/generation"
+)
+
+// memory is what one up leaves for the next. The first versions left none.
+type memory struct {
+	Images   map[string]Image     `json:"images,omitempty"`   // by service
+	Stale    bool                 `json:"stale,omitempty"`    // the containers run older images than these
+	Untuned  string               `json:"untuned,omitempty"`  // the digest of the tuning that has been put off
+	Borrowed map[string]Elsewhere `json:"borrowed,omitempty"` // by the key of the volume
+}
+
+func memoryOf(workload *unstructured.Unstructured) (m memory, ok bool) {
+	err := json.Unmarshal([]byte(workload.GetAnnotations()[memoryAnnotation]), &m)
+	return m, err == nil
+}
+
+// Cluster is what a conversion knows of the cluster. The zero value is an empty one that can do everything.
+type Cluster struct {
+	Live   Live          // the project's objects
+	Others Live          // what else its namespace has
+	Pods   []corev1.Pod  // of the namespace, and those of others that publish ports
+	Nodes  []corev1.Node // nil: nothing is known, and nothing is checked
+
+	Outdated   []string // the nodes that do not know tuning
+	NoPopulate []string // the nodes that cannot fill a volume from an image
+	PodRanges  []string // where pods have their addresses
+	// NoPolicies says why NetworkPolicies cannot be used, if that is so.
+	NoPolicies string
+	// RemovesOrphans says that services which the file no longer has will be gone before any other starts.
+	RemovesOrphans bool
+}
+
+// past is what the cluster has of a service.
+type past struct {
+	workload   *unstructured.Unstructured // nil: nothing
+	template   corev1.PodTemplateSpec
+	memory     memory
+	remembered bool
+	nodes      []string // where it runs now
+}
+
+func templateOf(workload *unstructured.Unstructured) (template corev1.PodTemplateSpec) {
+	fields, _, _ := unstructured.NestedFieldNoCopy(workload.Object, "spec", "template")
+	if fields, ok := fields.(map[string]any); ok {
+		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &template) // it has passed validation
+	}
+	return template
+}
+
+func (k *Cluster) pasts(project *types.Project) map[string]past {
+	byContainer := map[string]past{} // so that my_db may become my-db
+	for _, o := range k.Live.Workloads() {
+		p := past{workload: o, template: templateOf(o)}
+		p.memory, p.remembered = memoryOf(o)
+		for i := range k.Pods {
+			if pod := &k.Pods[i]; belongsTo(pod, o) && pod.Status.Phase != corev1.PodPending && !hasEnded(pod) {
+				p.nodes = append(p.nodes, pod.Spec.NodeName)
+			}
+		}
+		for _, service := range ServicesIn(&p.template.ObjectMeta) {
+			byContainer[Name(service)] = p
+		}
+	}
+	all := map[string]past{}
+	for name := range project.Services {
+		all[name] = byContainer[Name(LabelValue(name))]
+	}
+	return all
+}
+
+func hasEnded(pod *corev1.Pod) bool {
+	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+}
+
+func belongsTo(pod *corev1.Pod, workload *unstructured.Unstructured) bool {
+	labels := workload.GetLabels()
+	return pod.Namespace == workload.GetNamespace() && pod.Labels[ProjectLabel] == labels[ProjectLabel] && pod.Labels[ServiceLabel] == labels[ServiceLabel]
+}
+
+// form is the part of a pod that depends on its past.
+type form struct {
+	generation int
+	tuned      bool
+	stale      bool // see memory
+}
+
+// update converts the services of a pod. If the cluster runs them in an older form, that stays until something else changes.
+func (c *converter) update(services, follows []string) []Service {
+	host := services[0]
+	before, stale := c.past[host], slices.ContainsFunc(services, c.stale)
+	next := form{tuned: len(c.Cluster.Outdated) == 0}
+	next.generation, _ = strconv.Atoi(before.template.Annotations[generationAnnotation])
+	forced, held := overlap(services, slices.Concat(c.Recreate, c.Renew)), slices.ContainsFunc(services, c.holds)
+	untuned := !before.remembered || before.memory.Untuned != ""
+	if before.workload != nil && !forced && (held || !stale) {
+		notes := len(c.notes)
+		p, same := c.draft(services, follows, form{generation: next.generation, tuned: !untuned, stale: stale})
+		if revision(same[0].Workload) == revision(before.workload) && (!before.remembered || p.memory.Untuned == before.memory.Untuned) {
+			c.warnHeld(services, stale)
+			return same
+		}
+		c.notes = c.notes[:notes]
+	}
+	for _, name := range services {
+		if paths := c.loose(name); len(paths) > 0 && !slices.Contains(c.Renew, name) {
+			c.note(Note{Path: []string{"services", name}, Fatal: true, Text: "a new container would lose what this one has in " +
+				strings.Join(paths, ", ") + "; " + c.rescue(name)})
+		}
+		c.release(name)
+	}
+	if before.workload != nil && (forced || stale) {
+		next.generation++
+	}
+	_, converted := c.draft(services, follows, next)
+	return converted
+}
+
+// ranUnchecked reports whether a service has run to its end without a health check that anybody needs. Adding one would run it again.
+func (c *converter) ranUnchecked(service string) bool {
+	before := c.past[service]
+	if before.workload == nil || before.workload.GetKind() != "Job" || len(before.nodes) > 0 {
+		return false
+	}
+	return ContainerOf(&before.template.Spec, service).ReadinessProbe == nil && !c.awaited(service, Healthy, sortedKeys(c.all))
+}
+
+func (c *converter) warnHeld(services []string, stale bool) {
+	for _, name := range services {
+		if paths := c.loose(name); len(paths) > 0 {
+			text := "what it has in " + strings.Join(paths, ", ") + " lasts only as long as its container, so that is left as it is"
+			if stale {
+				text += ", with its old image"
+			}
+			c.note(Note{Path: []string{"services", name}, Text: text + "; " + c.rescue(name)})
+		}
+	}
+}
+
+func (c *converter) rescue(service string) string {
+	return "save what you need with 'holon cp', then start it on a new, lasting volume: holon compose up --renew-anon-volumes " + service
+}
+
+// adoption is the command that makes the project adopt a default.
+func (c *converter) adoption(name defaults.Name) string {
+	return "'holon defaults adopt " + string(name) + " --project " + c.project.Name + "'"
+}

@@ -1,0 +1,275 @@
+package compose
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/compose/internal/source"
+	"holon/cmd/holon/term"
+	"holon/node/api"
+	"holon/runtime"
+)
+
+// When images are pulled.
+const (
+	pullAlways  = types.PullPolicyAlways
+	pullMissing = types.PullPolicyMissing
+	pullNever   = types.PullPolicyNever
+	pullNothing = "nothing" // never, and a missing image is no error: the command changes nothing
+)
+
+const (
+	imagesPath = client.GroupPath + "/images"
+	// pullersMax is how many nodes try to pull an image: another may have the credentials, or the right architecture.
+	pullersMax = 3
+)
+
+// errNoImages says that the node which is asked cannot tell about images.
+var errNoImages = errors.New("cannot look at images")
+
+// images finds and pulls those of a project, so that their IDs, VOLUMEs and HEALTHCHECKs are known before a workload is written.
+type images struct {
+	*commands
+	cluster *cluster
+	known   *convert.Cluster
+	status  api.ClusterStatus
+	home    string // the project's node
+
+	held map[string][]convert.Holding // by name
+	uses map[string]convert.ImageUse
+}
+
+// usersOfImages lists the selected services by the names of their images.
+func usersOfImages(p *project, built map[string]string) map[string][]string {
+	users := map[string][]string{}
+	for _, service := range p.selected {
+		name := convert.ImageOf(p.Project, built, service)
+		users[name] = append(users[name], service)
+	}
+	return users
+}
+
+// find returns the images of the selected services, by name. flag is that of --pull.
+func (m *images) find(ctx context.Context, p *project, built map[string]string, flag string) (map[string]convert.Image, error) {
+	found, users := map[string]convert.Image{}, usersOfImages(p, built)
+	if !slices.ContainsFunc(m.status.Members, hasImages) && len(m.status.Members) > 0 {
+		return found, nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(users)) {
+		image, err := m.findOne(ctx, p, name, users[name], flag)
+		if errors.Is(err, errNoImages) {
+			m.Warn(err.Error() + ". Nothing is pulled beforehand, a new image under an old name goes unnoticed, " +
+				"and an image's VOLUME lasts only as long as its container")
+			return found, nil
+		}
+		if err != nil {
+			service := users[name][0]
+			return nil, fmt.Errorf("%s: services.%s.image: %w", source.Locate(p.files, []string{"services", service, "image"}, ""), service, err)
+		}
+		found[name] = image
+	}
+	return found, nil
+}
+
+func hasImages(m api.MemberInfo) bool { return m.State != "left" && m.Runtime != "process" }
+
+// policyOf says when the image of some services is pulled.
+func policyOf(p *project, name string, services []string, flag string) string {
+	written := func(policy string) bool {
+		return slices.ContainsFunc(services, func(s string) bool { return p.Services[s].PullPolicy == policy })
+	}
+	switch {
+	case flag == pullNothing:
+		return flag
+	case convert.Builder(p.Project, services[0]) != "", strings.HasPrefix(name, "localhost/"): // no registry has these
+		return pullNever
+	case flag != "" && flag != "policy":
+		return flag
+	case written(pullAlways):
+		return pullAlways
+	case written(pullNever):
+		return pullNever
+	}
+	return pullMissing
+}
+
+func (m *images) findOne(ctx context.Context, p *project, name string, services []string, flag string) (convert.Image, error) {
+	use, policy := m.known.ImageUse(p.Project, name, services), policyOf(p, name, services, flag)
+	all, silent, err := m.holdings(ctx, name)
+	if err != nil {
+		return convert.Image{}, err
+	}
+	var pulled []string
+	if policy == pullAlways || policy == pullMissing && len(all) == 0 && len(use.Nodes) == 0 {
+		pulled, err = m.pull(ctx, use)
+		// As for a pod, pull_policy: always makes do with what is here while no registry responds.
+		if err != nil && (len(all) == 0 || flag == pullAlways || !noRegistry(err)) {
+			return convert.Image{}, err
+		} else if err != nil {
+			m.Warn(err.Error() + "; the nodes' copy is used")
+		}
+	}
+	undescribed := len(all) > 0 && !slices.ContainsFunc(all, func(h convert.Holding) bool { return h.Config != nil })
+	if undescribed && policy != pullNothing { // only older nodes have it
+		if err := m.post(ctx, "copy", api.ImageCopy{Name: name, Nodes: []string{m.status.Node}}); err != nil {
+			m.Warn(fmt.Sprintf("a VOLUME of %s would last only as long as its container: %v", name, err))
+		}
+	}
+	if len(pulled) > 0 || undescribed {
+		if all, silent, err = m.holdings(ctx, name); err != nil {
+			return convert.Image{}, err
+		}
+	}
+	if len(all) == 0 && len(use.Nodes) == 0 && policy != pullNothing && (!use.Known || len(silent) == 0) {
+		return convert.Image{}, fmt.Errorf("no node that answered has %s, and it is not pulled; run: holon image load %[1]s", name)
+	}
+	if m.held == nil {
+		m.held, m.uses = map[string][]convert.Holding{}, map[string]convert.ImageUse{}
+	}
+	m.held[name], m.uses[name] = all, use
+	return use.Choose(all, silent, m.status.Node, pulled), nil
+}
+
+func (m *images) holdings(ctx context.Context, name string) (all []convert.Holding, silent []string, err error) {
+	var found api.ImageHoldings
+	switch err := m.cluster.Get(ctx, imagesPath+"/find", url.Values{"name": {name}}, &found); {
+	case apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err):
+		return nil, nil, fmt.Errorf("%w: the holon on %s is too old", errNoImages, m.status.Node)
+	case apierrors.IsForbidden(err), apierrors.IsBadRequest(err) && strings.HasPrefix(m.status.Runtime, "process"):
+		return nil, nil, fmt.Errorf("%w: %s", errNoImages, client.ErrorText(err))
+	case err != nil:
+		return nil, nil, err
+	}
+	for _, h := range found.Items {
+		all = append(all, convert.Holding(h))
+	}
+	return all, found.Silent, nil
+}
+
+// pull gets an image from its registry, once for each architecture that runs it, and returns the nodes that did so.
+func (m *images) pull(ctx context.Context, use convert.ImageUse) (pulled []string, err error) {
+	request := api.ImagePull{Name: use.Name, DockerConfigs: m.pullSecrets(ctx)}
+	term.Fprintf(m.Err, "pulling %s\n", use.Name)
+	var able []string
+	for _, member := range m.status.Members {
+		if hasImages(member) && member.State == "alive" && member.Level >= tuningLevel {
+			able = append(able, member.Name)
+		}
+	}
+	wanted := slices.DeleteFunc(slices.Concat(use.Nodes, []string{m.home}, able), func(node string) bool { return !slices.Contains(able, node) })
+	var tried []string
+	for _, node := range wanted {
+		sameArch := slices.ContainsFunc(pulled, func(other string) bool { return m.archOf(other) == m.archOf(node) })
+		hopeless := len(tried)-len(pulled) >= pullersMax || noRegistry(err) || ctx.Err() != nil
+		if slices.Contains(tried, node) || sameArch || hopeless || len(pulled) > 0 && !slices.Contains(use.Nodes, node) {
+			continue
+		}
+		tried, request.Node = append(tried, node), node
+		switch failure := m.post(ctx, "pull", request); {
+		case failure == nil:
+			pulled = append(pulled, node)
+		case apierrors.IsForbidden(failure):
+			return nil, fmt.Errorf("%w: %s", errNoImages, client.ErrorText(failure))
+		default:
+			err = cmp.Or(err, fmt.Errorf("%s cannot pull %s: %w; check the name and the credentials, or use 'holon image load'", node, use.Name, failure))
+		}
+	}
+	if len(pulled) > 0 {
+		return pulled, nil
+	}
+	return nil, cmp.Or(err, fmt.Errorf("%w: no node can be told to pull one", errNoImages))
+}
+
+func noRegistry(err error) bool {
+	return err != nil && strings.Contains(err.Error(), runtime.NoRegistryWords)
+}
+
+func (m *images) archOf(node string) string {
+	for i := range m.known.Nodes {
+		if m.known.Nodes[i].Name == node {
+			return m.known.Nodes[i].Status.NodeInfo.Architecture
+		}
+	}
+	return ""
+}
+
+// pullSecrets are the credentials that the project's pods would pull with. As for them, a pull goes on without one that is missing.
+func (m *images) pullSecrets(ctx context.Context) (configs [][]byte) {
+	k := m.cluster
+	var account corev1.ServiceAccount
+	_ = k.Get(ctx, client.MustResource("serviceaccounts").Path(k.Namespace, "default"), nil, &account) // the namespace may be new
+	for _, use := range account.ImagePullSecrets {
+		var secret corev1.Secret
+		if err := k.Get(ctx, client.MustResource("secrets").Path(k.Namespace, use.Name), nil, &secret); err != nil {
+			m.Warn("images are pulled without the Secret " + use.Name + ": " + client.ErrorText(err))
+		}
+		for _, key := range []string{corev1.DockerConfigJsonKey, corev1.DockerConfigKey} {
+			if text := secret.Data[key]; text != nil {
+				configs = append(configs, text)
+			}
+		}
+	}
+	return configs
+}
+
+// spread gives the chosen images to the nodes that have others under their names, so that no container starts from an old one.
+// A node that cannot get one is added to the image's Others.
+func (m *images) spread(ctx context.Context, chosen map[string]convert.Image) error {
+	for _, name := range slices.Sorted(maps.Keys(chosen)) {
+		for _, h := range m.held[name] {
+			id := chosen[name].Spread[h.Node]
+			if id == "" {
+				continue
+			}
+			err := m.post(ctx, "copy", api.ImageCopy{Name: name, ID: id, Nodes: []string{h.Node}})
+			if err != nil && slices.Contains(m.uses[name].Nodes, h.Node) {
+				return fmt.Errorf("%s runs an old %s, and cannot get the new one: %w", h.Node, name, err)
+			} else if err != nil {
+				chosen[name].Others[h.Node] = h.ID
+				m.Warn(fmt.Sprintf("%s keeps another image named %s: %v", h.Node, name, err))
+			}
+		}
+	}
+	return nil
+}
+
+// post makes a node pull or copy an image, and waits for the outcome.
+func (m *images) post(ctx context.Context, verb string, request any) error {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	answer, err := m.cluster.Open(ctx, client.Request{Method: http.MethodPost, Path: imagesPath + "/" + verb, Body: body})
+	if err != nil {
+		return err
+	}
+	defer answer.Close()
+	progress := m.StartProgress("waiting for an image")
+	defer progress.Stop()
+	for lines := json.NewDecoder(answer); ; {
+		var line api.Progress
+		switch err := lines.Decode(&line); {
+		case err != nil:
+			return cmp.Or(context.Cause(ctx), fmt.Errorf("%s broke off its answer: %w", m.status.Node, err))
+		case line.Error != "":
+			return errors.New(line.Error)
+		case line.Done:
+			return nil
+		}
+		progress.Update("%s", line.Progress)
+	}
+}

@@ -1,0 +1,141 @@
+// Package source reads a Compose project from its files. compose-go does the work. This package adds what that library lacks:
+// bounds on what a small file can grow into, env files as Windows saves them, and the lines of mistakes.
+package source
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/cli"
+	"github.com/compose-spec/compose-go/v2/consts"
+	"github.com/compose-spec/compose-go/v2/loader"
+	"github.com/compose-spec/compose-go/v2/types"
+	"github.com/sirupsen/logrus"
+)
+
+// File is a Compose file.
+type File struct {
+	Name string // a path, a URL or "stdin"
+	Text []byte
+}
+
+var composeKey = regexp.MustCompile(`\b(services|include)["']?\s*:`)
+
+// IsFile tells a Compose file from a manifest.
+func IsFile(text []byte) bool {
+	if !composeKey.Match(text) { // spares large manifests a second parse
+		return false
+	}
+	top := parse(text)
+	return field(top, "kind") == nil && field(top, "apiVersion") == nil && cmp.Or(field(top, "services"), field(top, "include")) != nil
+}
+
+// Options are Compose's global flags, and what reading needs of its caller.
+type Options struct {
+	Name, Directory    string
+	Profiles, EnvFiles []string
+	// Skim leaves out the env_file and label_file of services, which need not exist for a project to be taken down.
+	Skim bool
+	// Decode turns a file into UTF-8.
+	Decode func(name string, data []byte) ([]byte, error)
+	Warn   func(string)
+}
+
+// reader is one reading of a project.
+type reader struct {
+	Options
+	files    []File
+	expanded int // bytes that variables have stood for
+	values   int // see survey
+}
+
+// Discover returns the files that Compose reads when none is named.
+func Discover(o Options) ([]string, error) {
+	defer logrus.SetFormatter(logrus.StandardLogger().Formatter)
+	logrus.SetFormatter(warnings(o.Warn))
+	found, err := (&reader{Options: o}).environment(o.Directory, cli.WithConfigFileEnv, cli.WithDefaultConfigPath)
+	if err != nil {
+		return nil, err
+	}
+	return found.ConfigPaths, nil
+}
+
+// Load reads a project as Docker Compose would. Later files override earlier ones.
+func Load(ctx context.Context, files []File, o Options) (*types.Project, error) {
+	defer logrus.SetFormatter(logrus.StandardLogger().Formatter)
+	logrus.SetFormatter(warnings(o.Warn))
+	r := &reader{Options: o, files: files}
+	directory := "."
+	if info, err := os.Stat(files[0].Name); err == nil && info.Mode().IsRegular() {
+		directory = filepath.Dir(files[0].Name)
+	}
+	found, err := r.environment(cmp.Or(o.Directory, directory))
+	if err != nil {
+		return nil, err
+	}
+	details := types.ConfigDetails{WorkingDir: found.WorkingDir, Environment: found.Environment}
+	for _, f := range files {
+		if err := r.survey(f, found.WorkingDir, found.Environment, nil); err != nil {
+			return nil, err
+		}
+		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: f.Name, Content: f.Text})
+	}
+	project, err := r.load(ctx, details)
+	if err != nil {
+		return nil, locateError(files, err)
+	}
+	if o.Skim {
+		return project, nil
+	}
+	return project, r.resolveFiles(project)
+}
+
+func (r *reader) load(ctx context.Context, details types.ConfigDetails) (*types.Project, error) {
+	var options *loader.Options
+	model, err := loader.LoadModelWithContext(ctx, details, func(l *loader.Options) {
+		options = l
+		name := cmp.Or(r.Name, details.Environment[consts.ComposeProjectName])
+		l.SetProjectName(cmp.Or(name, loader.NormalizeProjectName(filepath.Base(details.WorkingDir))), name != "")
+		if l.Profiles = r.Profiles; len(l.Profiles) == 0 {
+			l.Profiles = strings.Fields(strings.ReplaceAll(details.Environment[consts.ComposeProfiles], ",", " "))
+		}
+		l.SkipResolveEnvironment, l.SkipResolveLabels, l.Interpolate.Substitute = true, true, r.substitute
+	})
+	if err != nil {
+		return nil, err
+	}
+	dependencies, err := takeDependencies(model)
+	if err != nil {
+		return nil, err
+	}
+	project, err := loader.ModelToProject(model, options, details)
+	if err != nil {
+		return nil, err
+	}
+	return project, putDependencies(project, dependencies)
+}
+
+// environment returns the project's directory and variables.
+func (r *reader) environment(directory string, more ...cli.ProjectOptionsFn) (*cli.ProjectOptions, error) {
+	dotEnv := func(o *cli.ProjectOptions) error {
+		variables, err := r.readDotEnv(o.EnvFiles, o.Environment)
+		o.Environment.Merge(variables)
+		return err
+	}
+	base := []cli.ProjectOptionsFn{cli.WithWorkingDirectory(directory), cli.WithOsEnv, cli.WithEnvFiles(r.EnvFiles...), dotEnv}
+	return cli.NewProjectOptions(nil, append(base, more...)...)
+}
+
+// warnings turns what the loader logs into holon's warnings.
+type warnings func(string)
+
+func (warn warnings) Format(entry *logrus.Entry) ([]byte, error) {
+	if !strings.Contains(entry.Message, "`version` is obsolete") { // true, and harmless
+		warn(entry.Message)
+	}
+	return nil, nil
+}

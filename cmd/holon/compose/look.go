@@ -1,0 +1,204 @@
+package compose
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/compose/convert"
+	"holon/crdt/state/defaults"
+	"holon/node/api"
+)
+
+// The levels of nodes that matter here; see state.Level.
+const (
+	populateLevel = 5
+	tuningLevel   = 6 // also tells images' configurations, and who can enforce NetworkPolicies
+)
+
+// podmanRange is Podman's default network, which the pods of a node without a pod network are in.
+const podmanRange = "10.88.0.0/16"
+
+// sight is what a conversion needs of the cluster, read once.
+type sight struct {
+	convert.Options
+	images *images
+}
+
+// look reads the cluster. The project's node is the named one, the one it had, or the one that is asked.
+// A user who has rights in one namespace only gets fewer checks.
+func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName string) (*sight, error) {
+	s := &sight{}
+	var err error
+	if s.Cluster.Live, err = k.list(ctx, allKinds); err != nil {
+		return nil, err
+	}
+	if s.Cluster.Others, err = k.listIn(ctx, k.Namespace, allKinds, k.selector("!=")); err != nil {
+		return nil, err
+	}
+	live := slices.Concat(s.Cluster.Live.Workloads(), s.Cluster.Live.Claims())
+	switch record, err := k.record(ctx); {
+	case err != nil:
+		return nil, err
+	case record != nil:
+		s.Defaults = record.GetAnnotations()
+	case len(live) == 0:
+		s.Defaults, s.New = defaults.New(defaults.Project), true
+	}
+	var status api.ClusterStatus
+	nodeName = cmp.Or(nodeName, live.Node())
+	if err := k.Get(ctx, client.StatusPath, nil, &status); err != nil && (nodeName == "" || !apierrors.IsForbidden(err)) {
+		return nil, err
+	}
+	if s.Node, err = k.node(ctx, cmp.Or(nodeName, status.Node)); err != nil {
+		return nil, err
+	}
+	var nodes corev1.NodeList
+	if err := k.Get(ctx, client.MustResource("nodes").Path("", ""), nil, &nodes); err != nil && !apierrors.IsForbidden(err) {
+		return nil, err
+	}
+	if s.Cluster.Pods, err = k.podsThatMatter(ctx, p); err != nil {
+		return nil, err
+	}
+	if s.Elsewhere, err = c.elsewhere(ctx, k, p); err != nil {
+		return nil, err
+	}
+	s.Built, s.Cluster.Nodes = live.Built(p.Project), nodes.Items
+	s.readAbilities(&status)
+	s.images = &images{commands: c, cluster: k, known: &s.Cluster, status: status, home: s.Node.Name}
+	return s, nil
+}
+
+// readAbilities notes what the members cannot do.
+func (s *sight) readAbilities(status *api.ClusterStatus) {
+	k := &s.Cluster
+	isolated := hasPolicies(k.Live) // then a node that joins later, and cannot enforce them, only goes without these pods
+	if len(status.Members) == 0 && !isolated {
+		k.NoPolicies = "you may not read which nodes can enforce NetworkPolicies"
+	}
+	for _, m := range status.Members {
+		if m.State == "left" || m.Level == 0 {
+			continue
+		}
+		if m.Level < tuningLevel {
+			k.Outdated = append(k.Outdated, m.Name)
+		}
+		if m.Level < populateLevel {
+			k.NoPopulate = append(k.NoPopulate, m.Name)
+		}
+		switch {
+		case m.NoPolicies != "" && (!isolated || m.Name == s.Node.Name):
+			k.NoPolicies = cmp.Or(k.NoPolicies, m.Name+" cannot enforce NetworkPolicies: "+m.NoPolicies)
+		case m.Name == status.Node && m.Level < tuningLevel && !isolated:
+			k.NoPolicies = "update holon on " + m.Name + ", which cannot tell whether all nodes enforce NetworkPolicies"
+		}
+	}
+	for i := range k.Nodes {
+		if subnet := k.Nodes[i].Spec.PodCIDR; subnet == "" {
+			k.PodRanges = append(k.PodRanges, podmanRange)
+		} else {
+			k.PodRanges = append(k.PodRanges, cmp.Or(status.PodRange, subnet))
+		}
+	}
+	if len(k.Nodes) == 0 {
+		k.PodRanges = []string{cmp.Or(status.PodRange, podmanRange)}
+	}
+	s.learnRanges(k.Pods)
+}
+
+// learnRanges adds the networks of pods whose Podman has an unusual one, which no node tells. It reports whether there are any.
+func (s *sight) learnRanges(pods []corev1.Pod) (learned bool) {
+	ranges := s.Cluster.PodRanges
+	for i := range pods {
+		address, err := netip.ParseAddr(pods[i].Status.PodIP)
+		known := slices.ContainsFunc(ranges, func(text string) bool {
+			prefix, _ := netip.ParsePrefix(text)
+			return prefix.Contains(address)
+		})
+		if err == nil && !known && address.Is4() && !address.IsLoopback() && pods[i].Status.PodIP != pods[i].Status.HostIP {
+			ranges, learned = append(ranges, netip.PrefixFrom(address, 24).Masked().String()), true
+		}
+	}
+	slices.Sort(ranges)
+	s.Cluster.PodRanges = slices.Compact(ranges)
+	return learned
+}
+
+func hasPolicies(live convert.Live) bool {
+	return slices.ContainsFunc(live, func(o *unstructured.Unstructured) bool { return o.GetKind() == "NetworkPolicy" })
+}
+
+// podsThatMatter are the project's own and, if it publishes ports, all that may have these. With networks, all show where pods are.
+func (k *cluster) podsThatMatter(ctx context.Context, p *project) ([]corev1.Pod, error) {
+	publishes := slices.ContainsFunc(p.selected, func(name string) bool { return len(p.Services[name].Ports) > 0 })
+	if publishes || len(p.Networks) > 1 {
+		var all corev1.PodList
+		if err := k.Get(ctx, client.MustResource("pods").Path("", ""), nil, &all); !apierrors.IsForbidden(err) {
+			return all.Items, err
+		}
+	}
+	return k.pods(ctx)
+}
+
+// elsewhere finds the volumes that the project has in common with others, and their directories.
+func (c *commands) elsewhere(ctx context.Context, k *cluster, p *project) (map[string]convert.Elsewhere, error) {
+	keys := convert.HostWide(p.Project)
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	claims, err := k.listOfAllProjects(ctx, claimKinds)
+	if apierrors.IsForbidden(err) {
+		c.Warn("the volumes " + strings.Join(keys, ", ") + " are not shared with other projects: you may not list their claims")
+		return nil, nil
+	}
+	found := convert.Namesakes(p.Project, k.Namespace, claims)
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+	var volumes api.VolumeList
+	if err := k.Get(ctx, client.GroupPath+"/volumes", nil, &volumes); err != nil && !apierrors.IsForbidden(err) {
+		return nil, err
+	}
+	for key, e := range found {
+		for _, v := range volumes.Items {
+			if v.Namespace == e.Namespace && v.Claim == e.Claim && v.Node == e.Node && v.State == "bound" {
+				e.Path = v.Path
+			}
+		}
+		e.Away = slices.Contains(volumes.Missing, e.Node)
+		found[key] = e
+	}
+	return found, nil
+}
+
+func (k *cluster) node(ctx context.Context, name string) (convert.Node, error) {
+	var object corev1.Node
+	node := convert.Node{Name: name}
+	switch err := k.Get(ctx, client.MustResource("nodes").Path("", name), nil, &object); {
+	case apierrors.IsNotFound(err):
+		return node, fmt.Errorf("the project's node %s is not in the cluster; choose one of 'holon get nodes' with --node", name)
+	case err != nil:
+		return node, err
+	}
+	for _, address := range object.Status.Addresses {
+		if address.Type == corev1.NodeInternalIP {
+			node.Address = address.Address
+		}
+	}
+	own, err := net.InterfaceAddrs()
+	ip := net.ParseIP(node.Address)
+	node.Remote = !ip.IsLoopback() && !slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && network.IP.Equal(ip)
+	})
+	return node, err
+}
