@@ -46,7 +46,7 @@ func TestEvictedMeansEvicted(t *testing.T) {
 	}
 	eventually(t, "the claim has its data there", func() error { return says(first.ask("volume", "ls"), "default/data", "second", "bound") })
 
-	second.must("kubeconfig", "--user", "eve")
+	evesSerial := regexp.MustCompile(`[0-9a-f]{32}`).FindString(second.ask("kubeconfig", "--user", "eve").err)
 	eventually(t, "the first hears of eve", func() error { return says(first.ask("get", "issuedcredentials"), "eve") })
 	ownersAccess := func() result { // with the second's kubeconfig, at the first
 		config, server := []byte(first.must("kubeconfig", "--data-dir", dir)), regexp.MustCompile(`server: \S+`)
@@ -62,7 +62,8 @@ func TestEvictedMeansEvicted(t *testing.T) {
 
 	r := first.ask("node", "evict", "second")
 	for _, want := range []string{
-		"second has the only data of default/data", "anyone with one of these tokens can still join", "the kubeconfig of second is revoked", " eve ",
+		"second has the only data of default/data", "anyone with one of these tokens can still join", "the kubeconfig of second is revoked",
+		evesSerial + "   eve ",
 	} {
 		if r.code != 0 || !strings.Contains(r.err, want) {
 			t.Errorf("the eviction does not say %q: %v", want, r)

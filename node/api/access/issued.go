@@ -43,8 +43,9 @@ type Ledger []IssuedCredential
 // Ledger lists what the members have issued, as far as this node has heard.
 func (a *Access) Ledger() (all Ledger) {
 	for _, o := range a.cache.Now().List(state.IssuedCredentials, "") {
-		if versions := readVersions(&o, func(c *IssuedCredential) IssuedCredential { return *c }); len(versions) > 0 {
-			all = append(all, versions[0])
+		var c IssuedCredential
+		if runtime.DefaultUnstructuredConverter.FromUnstructured(o.Value(), &c) == nil {
+			all = append(all, c)
 		}
 	}
 	return all
