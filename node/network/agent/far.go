@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"holon/internal/join"
 	"holon/node/network"
 	"holon/node/network/datagram"
 	"holon/node/network/direct"
@@ -64,7 +65,7 @@ func (p *path) serveDirect(own string) func(context.Context, net.Conn) {
 	handle := Relay(OwnPods(func(ask trunk.Ask) (network.Target, error) { return p.proxy.Admit(ask, own) }))
 	handle = trunk.Share(directMax, directMax, handle)
 	return func(ctx context.Context, c net.Conn) {
-		proxy.Watch(c)
+		join.Watch(c, func() time.Duration { return join.DeadAfter })
 		trunk.Receive(ctx, c, handle)
 	}
 }

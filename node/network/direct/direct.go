@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holon/internal/share"
 	"holon/node/network"
-	"holon/node/network/internal/share"
 	"holon/node/network/listen"
 )
 

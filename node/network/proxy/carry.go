@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"holon/internal/join"
 	"holon/node/network"
 	"holon/node/network/trunk"
 )
@@ -23,6 +24,13 @@ func (p *Proxy) carry(ctx context.Context, client *net.TCPConn, l *listener) {
 	defer context.AfterFunc(ctx, func() { Abort(client); Abort(pod) })()
 	Join(client, pod)
 }
+
+// Join carries what a client and a pod say to each other until both have said all, and closes both.
+// Half closes and resets arrive as they were sent.
+func Join(client, pod net.Conn) { join.Both(client, pod) }
+
+// Abort resets a connection, so that the other side does not take what it has for all.
+func Abort(c net.Conn) { join.Abort(c) }
 
 // reach connects a client to a pod behind the Service; nil: none answers.
 func (p *Proxy) reach(ctx context.Context, client net.Addr, l *listener) net.Conn {
@@ -95,7 +103,7 @@ func (p *Proxy) first(ctx context.Context, s *network.Service, port int, by netw
 		return nil, at, err
 	}
 	if at.Far != "" || at.Pod == "" { // it is on another machine
-		watch(pod, func() time.Duration { return p.patienceWith(s, at) })
+		join.Watch(pod, func() time.Duration { return p.patienceWith(s, at) })
 	}
 	p.sessions.Went(s, by.Client, at, time.Now())
 	return pod, at, nil
@@ -107,7 +115,7 @@ func (p *Proxy) patienceWith(s *network.Service, pod network.Target) time.Durati
 	now := p.services[[2]string{s.Namespace, s.Name}]
 	p.mu.Unlock()
 	if now != nil && serves(now, &pod) {
-		return deadAfter
+		return join.DeadAfter
 	}
 	return givenUpAfter
 }

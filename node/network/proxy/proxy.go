@@ -16,8 +16,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holon/internal/join"
+	"holon/internal/share"
 	"holon/node/network"
-	"holon/node/network/internal/share"
 	"holon/node/network/listen"
 )
 
@@ -29,6 +30,7 @@ const (
 	triesMax        = 8                      // pods that are asked for one connection
 	tryTimeout      = 700 * time.Millisecond // for a pod to answer before the next one is asked, too
 	answerTimeout   = 3 * time.Second        // for a pod to answer at all
+	givenUpAfter    = 10 * time.Second       // of silence from the machine of a pod that serves no more, as when its node is lost
 	warnEvery       = time.Minute            // of refused connections, for each port
 )
 
@@ -295,7 +297,7 @@ func (p *Proxy) accept(l *listener) {
 		}
 		client, to := c.(*net.TCPConn), l.target.Load()
 		ctx, evict := context.WithCancel(p.ctx)
-		guest := share.Guest{Idle: func() time.Duration { return idleFor(client) }, Patience: patience, Evict: evict}
+		guest := share.Guest{Idle: func() time.Duration { return join.Idle(client) }, Patience: patience, Evict: evict}
 		leave, crowded := p.conns.Take(to.servicePort(), client.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap(), guest)
 		if crowded && time.Since(warned) > warnEvery {
 			warned = time.Now()

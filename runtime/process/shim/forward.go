@@ -1,10 +1,14 @@
 package shim
 
 import (
-	"io"
+	"context"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
+
+	"holon/internal/join"
+	"holon/internal/share"
 )
 
 // Forward is a host port that the shim carries to the pod's address for
@@ -20,7 +24,7 @@ func (f Forward) Start() error {
 		if err != nil {
 			return err
 		}
-		go f.carryUDP(conn)
+		go f.carryUDP(conn.(*net.UDPConn))
 		return nil
 	}
 	l, err := net.Listen("tcp", f.Listen.Address())
@@ -31,90 +35,95 @@ func (f Forward) Start() error {
 	return nil
 }
 
-// carryTCP takes connections, at most forwardConnsMax at once: further ones
-// wait in the kernel's queue.
+// carryTCP takes connections. Their clients share forwardConnsMax.
 func (f Forward) carryTCP(l net.Listener) {
-	slots := make(chan struct{}, forwardConnsMax)
+	seats := share.Table[struct{}, netip.Addr]{Max: forwardConnsMax, PerService: forwardConnsMax}
 	for {
-		slots <- struct{}{}
-		conn, err := l.Accept()
+		client, err := l.Accept()
 		if err != nil {
-			<-slots
 			// Out of file descriptors, for one; the next connection may do.
 			time.Sleep(10 * time.Millisecond)
 			continue
 		}
+		ctx, evict := context.WithCancel(context.Background())
+		leave, _ := seats.Take(struct{}{}, client.RemoteAddr().(*net.TCPAddr).AddrPort().Addr(), share.Guest{
+			Idle: func() time.Duration { return join.Idle(client) }, Patience: forwardPatience, Evict: evict,
+		})
+		if leave == nil {
+			evict()
+			join.Abort(client)
+			continue
+		}
 		go func() {
-			defer func() { <-slots }()
-			f.carryConn(conn.(*net.TCPConn))
+			defer evict()
+			defer leave()
+			f.carryConn(ctx, client)
 		}()
 	}
 }
 
-func (f Forward) carryConn(client *net.TCPConn) {
-	defer client.Close()
-	c, err := net.DialTimeout("tcp", f.Target.Address(), 5*time.Second)
+func (f Forward) carryConn(ctx context.Context, client net.Conn) {
+	server, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, "tcp", f.Target.Address())
 	if err != nil {
-		_ = client.SetLinger(0) // the client sees a reset, as from a closed port
+		join.Abort(client) // as from a closed port
 		return
 	}
-	server := c.(*net.TCPConn)
-	defer server.Close()
-	var wg sync.WaitGroup
-	half := func(to, from *net.TCPConn) {
-		_, _ = io.Copy(to, from)
-		_ = to.CloseWrite()
-	}
-	wg.Go(func() { half(server, client) })
-	wg.Go(func() { half(client, server) })
-	wg.Wait()
+	defer context.AfterFunc(ctx, func() { join.Abort(client); join.Abort(server) })()
+	join.Both(client, server)
 }
 
-// carryUDP keeps one socket per client, so that answers find their way back.
-func (f Forward) carryUDP(conn net.PacketConn) {
-	var mu sync.Mutex
-	sessions := map[string]net.Conn{}
+// A session is the socket that one client has towards the pod, so that answers find their way back.
+type session struct {
+	net.Conn
+	share.Clock
+}
+
+// carryUDP gives a new client the place of an idle one if there are too many.
+func (f Forward) carryUDP(conn *net.UDPConn) {
+	var sessions sync.Map // by netip.AddrPort
+	seats := share.Table[struct{}, netip.Addr]{Max: forwardSessionsMax, PerService: forwardSessionsMax}
 	buf := make([]byte, 64<<10)
 	for {
-		n, client, err := conn.ReadFrom(buf)
+		n, client, err := conn.ReadFromUDPAddrPort(buf)
 		if err != nil {
 			time.Sleep(10 * time.Millisecond) // an ICMP error of a former answer, for one
 			continue
 		}
-		key := client.String()
-		mu.Lock()
-		server := sessions[key]
-		if server == nil && len(sessions) < forwardSessionsMax {
-			if server, err = net.Dial("udp", f.Target.Address()); err == nil {
-				sessions[key] = server
-				go func() {
-					answerUDP(conn, client, server)
-					mu.Lock()
-					delete(sessions, key)
-					mu.Unlock()
-				}()
-			} else {
-				server = nil
+		known, _ := sessions.Load(client)
+		s, _ := known.(*session)
+		if s == nil {
+			s = new(session)
+			if s.Conn, err = net.Dial("udp", f.Target.Address()); err != nil {
+				continue
 			}
+			sessions.Store(client, s)
+			end := func() { sessions.CompareAndDelete(client, s); _ = s.Close() }
+			leave, _ := seats.Take(struct{}{}, client.Addr(), share.Guest{Idle: s.Idle, Evict: end})
+			go func() {
+				defer leave()
+				defer end()
+				s.answer(conn, client)
+			}()
 		}
-		mu.Unlock()
-		if server != nil {
-			_ = server.SetReadDeadline(time.Now().Add(forwardSessionIdle))
-			_, _ = server.Write(buf[:n])
-		}
+		s.touch()
+		_, _ = s.Write(buf[:n])
 	}
 }
 
-// answerUDP carries answers to one client until none has come for a while.
-func answerUDP(conn net.PacketConn, client net.Addr, server net.Conn) {
-	defer server.Close()
+func (s *session) touch() {
+	s.Touch()
+	_ = s.SetReadDeadline(time.Now().Add(forwardSessionIdle))
+}
+
+// answer carries answers to the client until nothing has moved for a while.
+func (s *session) answer(conn *net.UDPConn, client netip.AddrPort) {
 	buf := make([]byte, 64<<10)
 	for {
-		n, err := server.Read(buf)
+		n, err := s.Read(buf)
 		if err != nil {
 			return
 		}
-		_, _ = conn.WriteTo(buf[:n], client)
-		_ = server.SetReadDeadline(time.Now().Add(forwardSessionIdle))
+		_, _ = conn.WriteToUDPAddrPort(buf[:n], client)
+		s.touch()
 	}
 }

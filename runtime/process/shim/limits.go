@@ -8,6 +8,7 @@ const (
 	quickExit          = 10 * time.Second // an exit this soon may be a taken port
 	forwardConnsMax    = 1024             // per forwarded TCP port
 	forwardSessionsMax = 256              // per forwarded UDP port
+	forwardPatience    = time.Second      // of idleness, after which a connection makes room for one of its own client
 	forwardSessionIdle = time.Minute
 	gcPercent          = 25
 	garbageBytesMax    = 1 << 20 // left uncollected after the start

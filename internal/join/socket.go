@@ -1,4 +1,4 @@
-package proxy
+package join
 
 import (
 	"net"
@@ -9,13 +9,10 @@ import (
 
 // What the kernel knows of a TCP connection.
 
-const (
-	// deadAfter is how long a machine may leave a connection without an answer.
-	deadAfter = 30 * time.Second
-	// givenUpAfter is the same once its pod serves no more, as when the cluster has lost its node.
-	givenUpAfter = 10 * time.Second
-	watchEvery   = 2 * time.Second
-)
+// DeadAfter is how long a machine may leave a connection without an answer.
+const DeadAfter = 30 * time.Second
+
+const watchEvery = 2 * time.Second
 
 // aliveWithin finds a dead machine out for a connection on which nothing is on its way.
 func aliveWithin(patience time.Duration) net.KeepAliveConfig {
@@ -46,7 +43,7 @@ func infoOf(c net.Conn) (info *unix.TCPInfo) {
 
 func keepAlive(c net.Conn) {
 	if socket := socketOf(c); socket != nil {
-		_ = socket.SetKeepAliveConfig(aliveWithin(deadAfter))
+		_ = socket.SetKeepAliveConfig(aliveWithin(DeadAfter))
 	}
 }
 
@@ -62,8 +59,8 @@ func unsent(c net.Conn) bool {
 	return info != nil && info.State != unix.BPF_TCP_CLOSE && (info.Unacked > 0 || info.Notsent_bytes > 0)
 }
 
-// idleFor is how long no data has moved either way. Splicing leaves this process without a count of its own.
-func idleFor(c net.Conn) time.Duration {
+// Idle is how long no data has moved either way. Splicing leaves this process without a count of its own.
+func Idle(c net.Conn) time.Duration {
 	info := infoOf(c)
 	if info == nil {
 		return halfOpenMax
@@ -71,13 +68,12 @@ func idleFor(c net.Conn) time.Duration {
 	return time.Duration(min(info.Last_data_recv, info.Last_data_sent)) * time.Millisecond
 }
 
-// Watch breaks a connection off once the machine at its other end has been dead for half a minute. Keepalive does nothing while
+// Watch breaks a connection off once the machine at its other end has been silent for too long. Keepalive does nothing while
 // a request is on its way, and the kernel would repeat that for a quarter of an hour. TCP_USER_TIMEOUT would also end
 // connections whose reader only takes its time.
-func Watch(c net.Conn) { watch(c, func() time.Duration { return deadAfter }) }
-
-// watch asks for its patience again at each look.
-func watch(c net.Conn, patience func() time.Duration) {
+//
+// patience is asked again at each look.
+func Watch(c net.Conn, patience func() time.Duration) {
 	socket := socketOf(c)
 	if socket == nil {
 		return // the mesh knows when a peer is gone

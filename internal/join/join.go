@@ -1,4 +1,5 @@
-package proxy
+// Package join carries a TCP connection through a process so that it ends as it would without one.
+package join
 
 import (
 	"errors"
@@ -18,9 +19,9 @@ const (
 	lastWordsMax = 5 * time.Second
 )
 
-// Join carries what a client and a pod say to each other until both have said all, and closes both.
+// Both carries what a client and a pod say to each other until both have said all, and closes both.
 // A half close arrives as a half close and a reset as a reset, each after the data that came before it.
-func Join(client, pod net.Conn) {
+func Both(client, pod net.Conn) {
 	keepAlive(client)
 	keepAlive(pod)
 	var ended atomic.Bool
