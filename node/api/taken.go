@@ -16,6 +16,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/api/rbac"
+	"holon/node/network"
 )
 
 // reserve refuses a Service that asks for an address or a node port which it cannot get, in Kubernetes' words.
@@ -35,13 +36,12 @@ func (s *Server) reserve(ctx context.Context, t *target, obj, old runtime.Object
 	holders := holdersOf(s.config.Cache.Now(), cache.Key{Resource: state.Services, Namespace: t.namespace, Name: service.Name})
 	var errs field.ErrorList
 	for _, w := range asked {
-		address, isAddress := w.value.(string)
-		ip, _ := netip.ParseAddr(address)
-		switch holder, taken := holders[w.value]; {
-		case taken:
-			errs = append(errs, field.Invalid(w.at, w.value, w.taken+s.holderWords(ctx, holder)+"; choose another, or leave it out"))
-		case isAddress && s.config.ServiceRange.IsValid() && !s.config.ServiceRange.Contains(ip):
-			errs = append(errs, field.Invalid(w.at, w.value, fmt.Sprintf("provided IP is not in the valid range %s; choose another, or leave it out", s.config.ServiceRange)))
+		why := offLimits(s.config.ServiceRange, w)
+		if holder, taken := holders[w.value]; taken {
+			why = w.taken + s.holderWords(ctx, holder)
+		}
+		if why != "" {
+			errs = append(errs, field.Invalid(w.at, w.value, why+"; choose another, or leave it out"))
 		}
 	}
 	if len(errs) > 0 {
@@ -75,6 +75,19 @@ func requestedBy(service, was *corev1.Service) (asked []requested) {
 		}
 	}
 	return asked
+}
+
+// offLimits says why no Service can have an address; empty if one can, or if it is a port that is requested.
+func offLimits(within netip.Prefix, w requested) string {
+	text, _ := w.value.(string)
+	switch ip, err := netip.ParseAddr(text); {
+	case err != nil || !within.IsValid():
+	case !within.Contains(ip):
+		return "provided IP is not in the valid range " + within.String()
+	case network.Taken(within, ip):
+		return w.taken + " to the cluster's API or DNS"
+	}
+	return ""
 }
 
 // holdersOf says which Service, other than one, shows each address and node port.

@@ -29,7 +29,9 @@ func TestWhatIsTakenIsRefused(t *testing.T) {
 	f.do("POST", defaultServices, askingFor("a", "", 30080)).want(t, 422, portTaken+" to the Service kube-system/a")
 	f.do("POST", defaultServices+"?dryRun=All", askingFor("b", "", 30080)).want(t, 422, portTaken)
 	f.do("PATCH", defaultServices+"/b?fieldManager=m", askingFor("b", "", 30080), applyType).want(t, 422, portTaken)
-	for ip, why := range map[string]string{"10.96.5.5": "IP is already allocated", "10.96.0.1": "default/kubernetes", "10.0.0.1": "not in the valid range"} {
+	for ip, why := range map[string]string{
+		"10.96.5.5": "IP is already allocated", "10.96.0.1": "default/kubernetes", "10.96.0.10": "API or DNS", "10.0.0.1": "not in the valid range",
+	} {
 		f.do("POST", defaultServices, askingFor("b", ip, 0)).want(t, 422, why)
 	}
 	f.bind("default", "eve", "edit", "eve")
