@@ -6,12 +6,12 @@ import (
 	"path/filepath"
 	"time"
 
-	"holon/internal/join"
 	"holon/node/network"
 	"holon/node/network/datagram"
 	"holon/node/network/direct"
 	"holon/node/network/proxy"
 	"holon/node/network/trunk"
+	"holon/runtime/join"
 )
 
 // FarSocketName is that of the socket beside an agent's at which its daemon connects it with pods of other

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"holon/internal/share"
 	"holon/node/network"
 	"holon/node/network/listen"
+	"holon/runtime/share"
 )
 
 // Bounds.

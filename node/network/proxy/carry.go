@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"holon/internal/join"
 	"holon/node/network"
 	"holon/node/network/trunk"
+	"holon/runtime/join"
 )
 
 // carry connects a client with the first pod that answers, and carries bytes until both have said all, or ctx ends.

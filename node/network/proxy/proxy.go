@@ -16,10 +16,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"holon/internal/join"
-	"holon/internal/share"
 	"holon/node/network"
 	"holon/node/network/listen"
+	"holon/runtime/join"
+	"holon/runtime/share"
 )
 
 // Bounds.

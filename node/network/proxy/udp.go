@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holon/internal/share"
 	"holon/node/network"
 	"holon/node/network/datagram"
+	"holon/runtime/share"
 )
 
 const (

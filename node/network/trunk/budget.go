@@ -9,8 +9,8 @@ import (
 
 	"github.com/libp2p/go-yamux/v5"
 
-	"holon/internal/share"
 	"holon/node/network"
+	"holon/runtime/share"
 )
 
 // patience is how long a TCP connection may be idle before it makes room for another one of its own client.

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"holon/internal/join"
-	"holon/internal/share"
+	"holon/runtime/join"
+	"holon/runtime/share"
 )
 
 // Forward is a host port that the shim carries to the pod's address for
