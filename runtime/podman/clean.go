@@ -90,9 +90,6 @@ func (s *Service) removeAll(ctx context.Context) error {
 			break
 		}
 	}
-	if err == nil && os.Geteuid() != 0 { // images have files of subordinate users, which only Podman may remove
-		err = s.run(ctx, "rmi", "--all", "--force")
-	}
 	return err
 }
 
