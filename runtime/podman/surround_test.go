@@ -4,6 +4,7 @@ package podman
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -84,7 +85,11 @@ func TestLabelsAreForHolonsOwn(t *testing.T) {
 // TestDialWhereverItListens: on the address of the pod, or of its host if it has the host's network, or on localhost alone.
 func TestDialWhereverItListens(t *testing.T) {
 	r := newRuntime(t, "dialhost", "n1")
-	for i, address := range []string{"127.0.0.9", "127.0.0.1", "$POD_IP", "127.0.0.1"} {
+	own := "$POD_IP"
+	if os.Geteuid() != 0 {
+		own = "10.0.2.100" // what slirp4netns gives every pod, and Podman does not tell
+	}
+	for i, address := range []string{"127.0.0.9", "127.0.0.1", own, "127.0.0.1"} {
 		const port = 47803
 		spec := pod(t, r, fmt.Sprint("dialhost", i), fmt.Sprintf("exec httpd -f -p %s:%d", address, port))
 		spec.HostNetwork, spec.HostIP = i < 2, "127.0.0.9"

@@ -71,7 +71,7 @@ func testPodsListsAll(h *harness) {
 	if s.Namespace != run.Namespace || s.Name != run.Name || s.UID != run.UID || s.Slot != run.Slot || s.CreatedAt != run.CreatedAt || s.Requests != run.Requests {
 		h.t.Errorf("identity is %+v, want that of %+v", s, run)
 	}
-	if s.IP == "" {
+	if !h.addressed(s) {
 		h.t.Error("the status has no IP")
 	}
 	names := []string{}
@@ -104,7 +104,7 @@ func testEnv(h *harness) {
 	}
 	spec := h.pod(c)
 	h.ensure(spec)
-	s := h.await(spec.ID, "the pod has an address", func(s runtime.Status) bool { return s.IP != "" })
+	s := h.await(spec.ID, "the pod has an address", h.addressed)
 	log := h.awaitLog(spec.ID, "main", "ip=")
 	want := "A=2 B=1-$(C) C=1-$(C)+$(A) D=$(NOT_THERE) E=2\n" + fmt.Sprintf("ip=%s url=http://%s:80\n", s.IP, s.IP)
 	if log != want {
@@ -268,7 +268,7 @@ func testManyAtOnce(h *harness) {
 	for _, spec := range specs {
 		h.awaitState(spec.ID, "main", 0, runtime.Running)
 		s, _ := h.status(spec.ID)
-		if info, _ := h.rt.Info(h.ctx); !info.HostPortsOnly {
+		if info, _ := h.rt.Info(h.ctx); !info.HostPortsOnly && !info.Secluded {
 			if other, taken := ips[s.IP]; taken {
 				h.t.Fatalf("pods %s and %s both have address %s", other, spec.ID, s.IP)
 			}

@@ -37,6 +37,12 @@ func testPortTaken(h *harness) {
 	h.awaitState(rival.ID, "main", 0, runtime.Running)
 }
 
+// addressed reports whether a pod has an address, or needs none because nobody could reach it there.
+func (h *harness) addressed(s runtime.Status) bool {
+	info, _ := h.rt.Info(h.ctx)
+	return s.IP != "" || info.Secluded
+}
+
 func testSharedNetwork(h *harness) {
 	const script = `echo "$POD_IP $(readlink /proc/self/ns/net)"; exec sleep 1000`
 	one, two := h.container("one", script), h.container("two", script)
@@ -68,7 +74,7 @@ func testPodAnswers(h *harness) {
 		Ports: []runtime.Port{{Name: "web", ContainerPort: inside, HostPort: port, Protocol: "TCP"}},
 	})
 	h.ensure(spec)
-	s := h.await(spec.ID, "the pod has an address", func(s runtime.Status) bool { return s.IP != "" })
+	s := h.await(spec.ID, "the pod has an address", h.addressed)
 	if !slices.Equal(s.HostIPs, []string{h.HostIP}) {
 		h.t.Errorf("its port is published on %s, and the status says that it was made for %q", h.HostIP, s.HostIPs)
 	}
