@@ -68,7 +68,7 @@ func (c cluster) everyWay() []target {
 	all := c.outside(30080, 80)
 	url := "http://" + c[0].run("sudo holon get service web -o jsonpath={.spec.clusterIP}") + "/"
 	for _, m := range c {
-		pod := m.expect(`^\d+$`, "sudo podman ps --format '{{.Pid}} {{.Command}}' | awk '/sh -c/ { print $1 }'")
+		pod := m.expect(`^\d+$`, "sudo podman ps --format {{.Pid}} | tail -n 1")
 		all = append(all,
 			target{url, m.name, "/proc/" + m.pid + "/ns/net"},
 			target{url, "the pod on " + m.name, "/proc/" + m.pid + "/root/proc/" + pod + "/ns/net"})
