@@ -23,7 +23,8 @@ const maxPods = 110
 func (d *daemon) hostFacts() core.Host {
 	h := core.Host{
 		HostIP: d.hostIP(), OS: goruntime.GOOS, Arch: goruntime.GOARCH, Kernel: kernelVersion(), HolonVersion: "holon-" + d.options.version, Network: d.place,
-		Allocatable: state.Resources{CPU: int64(goruntime.NumCPU()) * 1000, Memory: allocatableMemory(), Pods: maxPods},
+		Allocatable:  state.Resources{CPU: int64(goruntime.NumCPU()) * 1000, Memory: allocatableMemory(), Pods: maxPods},
+		NetworkError: d.networkError(),
 	}
 	return h
 }
