@@ -198,7 +198,7 @@ test-long: needs deps build web ## the same with far more seeds, histories and c
 	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
 	go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
-	@$(MAKE) --no-print-directory test-soak test-install test-arm
+	@$(MAKE) --no-print-directory test-soak test-podman5 test-install test-arm
 
 NODES := 100
 SOAK  := 60m
@@ -210,6 +210,7 @@ test-soak: needs deps build web ## SOAK=60m of faults, rollouts and clients on f
 	HOLON_TEST_SOAK=$(SOAK) go test $(GOTAGS) $(LIVE_FLAGS) -timeout 0 -v -run TestSoak ./testnet/live
 
 include packaging/packaging.mk
+include testnet/podman5.mk
 
 .PHONY: lint
 lint: lint-console ## golangci-lint on every module, tests included; types and eslint of the console
