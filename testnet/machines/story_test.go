@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -65,13 +66,20 @@ func install(t *testing.T, m *machine) {
 }
 
 func (s *story) deploy(t *testing.T, kubeconfig string) {
-	// An emulated machine is too slow for the defaults: for the trial container, and for the pings of a LAN.
-	const up = "holon up --install --runtime podman --profile edge"
-	token := regexp.MustCompile(`holon1\.[\w-]+`).FindString(s.m1.run(t, up))
-	s.m2.run(t, up+" --join "+token)
+	// An emulated machine is too slow for the trial container and for the pings of a LAN, and may be for the command's patience.
+	up := func(m *machine, flags string) {
+		out, err := m.try("holon up --install --runtime podman --profile edge " + flags)
+		if err != nil && !strings.Contains(out, "is not Ready yet") {
+			t.Fatalf("%s: %v\n%s", m.name, err, out)
+		}
+	}
+	up(s.m1, "")
+	s.m1.await(t, "", "test -s /var/lib/holon/kubeconfig")
 	if err := os.WriteFile(kubeconfig, []byte(s.m1.run(t, "cat /var/lib/holon/kubeconfig")), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	s.laptop.await(t, "m1 +Ready", "holon get nodes")
+	up(s.m2, "--join "+regexp.MustCompile(`holon1\.[\w-]+`).FindString(s.m1.run(t, "holon token create")))
 	s.laptop.await(t, `(?s)m1 +Ready.*m2 +Ready`, "holon get nodes")
 	s.m1.run(t, "holon apply -f /usr/share/holon/examples/hello.yaml")
 	s.laptop.run(t, "holon apply -f testnet/machines/testdata/story.yaml")
