@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -81,8 +80,6 @@ func (v *podView) complete(spec runtime.Spec) bool {
 	})
 }
 
-var noCPUController = regexp.MustCompile(`cpu\.(weight|shares)`)
-
 // createPod makes the Podman pod with its infra container. It is called when
 // there is no container of the run, so a pod of that name is either the half
 // of ours that a crash left, or somebody else's.
@@ -111,16 +108,14 @@ func (r *Runtime) createPod(ctx context.Context, spec runtime.Spec) (*podView, e
 	}
 	pod := r.cfg.podSpec(spec)
 	pod.Sysctl = sysctls(&spec, rootful)
-	// Each pod has a cgroup, so the weights of containers only count within it.
-	pod.ResourceLimits = &specs.LinuxResources{CPU: cpuWeight(spec.Requests.CPU)}
-	create := func(ctx context.Context) error {
+	if !rootful || hasController(cgroupRoot, "cpu") { // a rootless Podman drops what it cannot set for a pod
+		// Each pod has a cgroup, so the weights of containers only count within it.
+		pod.ResourceLimits = &specs.LinuxResources{CPU: cpuWeight(spec.Requests.CPU)}
+	}
+	err = r.change(ctx, op, func(ctx context.Context) error {
 		_, err := pods.CreatePodFromSpec(ctx, &types.PodSpec{PodSpecGen: pod})
 		return err
-	}
-	if err = r.change(ctx, op, create); err != nil && noCPUController.MatchString(err.Error()) {
-		pod.ResourceLimits = nil
-		err = r.change(ctx, op, create)
-	}
+	})
 	if runtime.KindOf(err) == runtime.NameTaken {
 		return nil, nameTaken(op, "pod", podName(spec.ID))
 	}

@@ -29,8 +29,12 @@ var meanings = []struct {
 		runtime.NoAddress, "set hostIP to an address of this host, or leave it out",
 	},
 	{
-		regexp.MustCompile(`/proc/sys/(net|kernel|fs)/`),
+		regexp.MustCompile(`/proc/sys/(net|kernel|fs)/|failed to write sysctl `),
 		runtime.BadConfig, "fix the pod's sysctls: this kernel lacks one of them for pods, or refuses its value",
+	},
+	{
+		regexp.MustCompile(`setting cgroup config.*no such file|cgroup controller .* is not available`),
+		runtime.Failed, "give Podman that cgroup controller, or remove the pod's resources",
 	},
 	{
 		regexp.MustCompile(`executable file .*not found|command that was not found|exec: ".*": |exec .*: (no such file|permission denied|exec format error)|stat .*: no such file or directory: OCI|OCI runtime attempted to invoke a command|exec format error`),

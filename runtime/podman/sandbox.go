@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,7 +59,7 @@ func lastGroup(gidMap string) int64 {
 // limit gives a container its resource limits and its rank for the OOM killer.
 func (b *sandbox) limit(s *specgen.SpecGenerator, spec *runtime.Spec, c *runtime.Container) {
 	s.ResourceLimits = resources(spec, c)
-	if spec.DockerDefaults && b.rootful { // a rootless Podman may lack the controller
+	if spec.DockerDefaults && b.rootful && hasController(cgroupRoot, "pids") { // a rootless Podman may not have been given it
 		if s.ResourceLimits == nil {
 			s.ResourceLimits = &specs.LinuxResources{}
 		}
@@ -76,6 +77,15 @@ func (b *sandbox) limit(s *specgen.SpecGenerator, spec *runtime.Spec, c *runtime
 	if lowest, known := oomScoreOf(b.infra.conmon); known && c.OOMScoreAdj != 0 {
 		s.OOMScoreAdj = ptr(max(c.OOMScoreAdj, lowest))
 	}
+}
+
+// hasController reports whether the cgroups mounted at root have one. A host that is a container itself may have none.
+func hasController(root, name string) bool {
+	if list, err := os.ReadFile(filepath.Join(root, "cgroup.controllers")); err == nil {
+		return slices.Contains(strings.Fields(string(list)), name)
+	}
+	_, err := os.Stat(filepath.Join(root, name)) // of v1
+	return err == nil
 }
 
 func oomScoreOf(pid int) (score int, known bool) {

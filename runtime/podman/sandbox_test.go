@@ -59,6 +59,18 @@ func TestLastGroup(t *testing.T) {
 	}
 }
 
+func TestHasController(t *testing.T) {
+	root := t.TempDir()
+	if err := os.Mkdir(filepath.Join(root, "pids"), 0o700); err != nil || !hasController(root, "pids") || hasController(root, "cpu") {
+		t.Errorf("cgroups v1 with pids only are misread (%v)", err)
+	}
+	for list, want := range map[string]bool{"": false, "cpuset memory\n": false, "cpuset cpu\n": true} {
+		if err := os.WriteFile(filepath.Join(root, "cgroup.controllers"), []byte(list), 0o600); err != nil || hasController(root, "cpu") != want {
+			t.Errorf("%q has cpu: %t (%v)", list, !want, err)
+		}
+	}
+}
+
 func TestCapabilitiesAsDockers(t *testing.T) {
 	for _, c := range []struct {
 		add, drop string
