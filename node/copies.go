@@ -181,7 +181,7 @@ func (n *Node) writeCopy(ctx context.Context, path string, o core.CopyOrder) err
 
 // usersObject is 1 for a record with an object that users have made.
 func usersObject(r crdt.KV) int64 {
-	if key := state.Key(r.Key); key.Internal() || key.Resource() == state.Nodes {
+	if key := state.Key(r.Key); key.Internal() || state.OfMachines(key.Resource()) {
 		return 0
 	}
 	if rec, err := crdt.View(r.Value); err != nil || rec.Live() == nil {

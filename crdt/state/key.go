@@ -65,3 +65,7 @@ func (k Key) Validate() error {
 // KeyBytesMax bounds a key: three names of at most 253 bytes (RFC 1123) and room
 // for the group.
 const KeyBytesMax = 1024
+
+// OfMachines reports whether the objects of a resource describe this cluster's members, so that a
+// snapshot does not count them as the users' and a new cluster does not get them.
+func OfMachines(resource string) bool { return resource == Nodes || resource == IssuedCredentials }

@@ -63,7 +63,7 @@ func TestWhatIsServedIsWhatWasAuthorized(t *testing.T) {
 				continue
 			}
 			if r.Group != to.kind.Group || r.Resource != to.kind.Plural || r.Name != to.name || r.Subresource != to.sub ||
-				to.kind.Namespaced && r.Namespace != to.namespace || to.sub == "" && i.verb != "" && i.verb != r.Verb {
+				to.kind.Namespaced && r.Namespace != to.namespace || to.sub != "" && to.name == "" || to.sub == "" && i.verb != "" && i.verb != r.Verb {
 				t.Fatalf("%s is a %s of %s %+v, but needs %+v", path, i.verb, to.kind.Plural, to.key(), r)
 			}
 		}

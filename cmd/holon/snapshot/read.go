@@ -146,7 +146,7 @@ func (k *kindSummary) add(rec *crdt.Record, size int) int {
 		return 0
 	}
 	k.Objects++
-	if k.Internal || k.Resource == state.Nodes {
+	if k.Internal || state.OfMachines(k.Resource) {
 		return 0
 	}
 	return 1
@@ -169,7 +169,7 @@ func printSummary(w io.Writer, i summary) {
 		switch {
 		case k.Internal:
 			what = "holon's own"
-		case k.Resource == state.Nodes:
+		case state.OfMachines(k.Resource):
 			what = "the nodes'"
 		}
 		rows = append(rows, []string{k.Resource, fmt.Sprint(k.Objects), fmt.Sprint(k.Deleted), term.FormatBytes(int64(k.Bytes)), what})
