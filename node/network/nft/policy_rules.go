@@ -72,7 +72,7 @@ func (f *filter) write(stamp string) error {
 	addRule(conn, forward, jump(egress))
 	addRule(conn, forward, jump(ingress))
 
-	// The range of Services is local, so a program of the host that listens on all addresses answers there, too.
+	// On a kernel that cannot redirect, the range of Services is local, and a program of the host on all addresses answers there.
 	input := w.hook("input", nftables.ChainHookInput, bridges)
 	wildcard := clause{&expr.Socket{Key: expr.SocketKeyWildcard, Register: 1}, &expr.Cmp{Register: 1, Data: []byte{1}}}
 	addRule(conn, input, isIPv4, daddr.in(f.services), wildcard, jump(egress))
