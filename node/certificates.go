@@ -48,7 +48,7 @@ func (n *Node) orderCertificates(ctx context.Context) {
 				sleep(ctx, carryEvery)
 				continue
 			}
-			seen, wishes = marks, certificateWishes(now, all)
+			seen, wishes = marks, certificateWishes(now, all, n.Open)
 		}
 		switch task, ok := planner.Next(n.certifyMoment(), wishes); {
 		case ok && task.Order != "":
@@ -84,19 +84,25 @@ func (n *Node) certifyMoment() acme.Moment {
 }
 
 // certificateWishes has one wish for each Secret, with the hosts of all who name it. What a user has put into a Secret stays.
-func certificateWishes(now *cache.State, all []network.Ingress) (list []acme.Wish) {
+func certificateWishes(now *cache.State, all []network.Ingress, open func(cache.Object) (cache.Object, error)) (list []acme.Wish) {
 	for i := range all {
 		for _, c := range all[i].Certificates {
 			hosts := slices.DeleteFunc(slices.Clone(c.Hosts), func(host string) bool { return !acme.Provable(host) })
-			secret := now.Find(cache.Key{Resource: state.Secrets, Namespace: all[i].Namespace, Name: c.Secret})
-			if all[i].Issuer == "" || c.Secret == "" || len(hosts) == 0 || secret != nil && issuerOf(secret) == "" {
+			if all[i].Issuer == "" || c.Secret == "" || len(hosts) == 0 {
 				continue
+			}
+			issuer := ""
+			if sealed := now.Find(cache.Key{Resource: state.Secrets, Namespace: all[i].Namespace, Name: c.Secret}); sealed != nil {
+				opened, err := open(*sealed)
+				if issuer = issuerOf(opened); err != nil || issuer == "" {
+					continue
+				}
 			}
 			at := slices.IndexFunc(list, func(w acme.Wish) bool { return w.Namespace == all[i].Namespace && w.Secret == c.Secret })
 			if at < 0 {
 				at, list = len(list), append(list, acme.Wish{
 					Namespace: all[i].Namespace, Secret: c.Secret, Ingress: all[i].Name, Server: all[i].Issuer,
-					Issuer: issuerOf(secret), Leaf: acme.Leaf(c.Chain, c.Key),
+					Issuer: issuer, Leaf: acme.Leaf(c.Chain, c.Key),
 				})
 			}
 			list[at].Hosts = slices.Compact(slices.Sorted(slices.Values(append(list[at].Hosts, hosts...))))
@@ -105,11 +111,9 @@ func certificateWishes(now *cache.State, all []network.Ingress) (list []acme.Wis
 	return list
 }
 
-// issuerOf is the ACME server that a Secret is from; empty: it is a user's, or nil.
-func issuerOf(secret *cache.Object) (server string) {
-	if secret != nil {
-		server, _ = cache.MetaMap(secret.Value(), "annotations")[acme.ServerAnnotation].(string)
-	}
+// issuerOf is the ACME server that a Secret is from; empty: it is a user's. Annotations are sealed along with the data.
+func issuerOf(opened cache.Object) string {
+	server, _ := cache.MetaMap(opened.Value(), "annotations")[acme.ServerAnnotation].(string)
 	return server
 }
 
@@ -155,12 +159,12 @@ func (n *Node) obtain(ctx context.Context, task *acme.Task) error {
 		if err != nil {
 			return err
 		}
-		if issuerOf(old) == "" || !acme.Leaf(held[corev1.TLSCertKey], held[corev1.TLSPrivateKeyKey]).Equal(task.Leaf) {
-			return errOvertaken
-		}
 		opened, err := n.Open(*old)
 		if err != nil {
 			return err
+		}
+		if issuerOf(opened) == "" || !acme.Leaf(held[corev1.TLSCertKey], held[corev1.TLSPrivateKeyKey]).Equal(task.Leaf) {
+			return errOvertaken
 		}
 		m.UID, m.Old, m.New = cache.UIDOf(old.Value()), opened.Value(), apiruntime.DeepCopyJSON(opened.Value()) // with what users have added
 	}

@@ -20,7 +20,7 @@ func TestWhichCertificatesAreWished(t *testing.T) {
 		})}}, nil)
 		_ = err // without a reserve on disk nothing fails
 	}
-	store("ordered", map[string]any{acme.ServerAnnotation: "former"})
+	store("ordered", map[string]any{acme.ServerAnnotation: "sealed"})
 	store("own", nil)
 	of := func(secret string, hosts ...string) network.Certificate {
 		return network.Certificate{Secret: secret, Hosts: hosts}
@@ -32,8 +32,14 @@ func TestWhichCertificatesAreWished(t *testing.T) {
 		{Namespace: "shop", Name: "younger", Issuer: "two", Certificates: []network.Certificate{of("shared", "a.example", "b.example")}},
 		{Namespace: "shop", Name: "other", Certificates: []network.Certificate{of("unasked", "f.example")}},
 	}
+	open := func(o cache.Object) (cache.Object, error) {
+		if issuerOf(o) == "sealed" {
+			o.Source = cache.Decoded(map[string]any{"metadata": map[string]any{"annotations": map[string]any{acme.ServerAnnotation: "former"}}})
+		}
+		return o, nil
+	}
 	var got []string
-	for _, w := range certificateWishes(c.Now(), all) {
+	for _, w := range certificateWishes(c.Now(), all, open) {
 		got = append(got, fmt.Sprintf("%s %s %v %q", w.Secret, w.Server, w.Hosts, w.Issuer))
 	}
 	if strings.Join(got, "; ") != `shared one [a.example b.example] ""; ordered one [c.example] "former"` {
