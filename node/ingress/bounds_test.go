@@ -75,7 +75,12 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 	w := newWorld(t, object("x", 0, nil, "shop.example Prefix /slow web:80"))
 	w.limit(capacity{waiting: 6, waitingEach: 4, requests: 10})
 	further := make(chan struct{})
-	w.pod("web:80", func(http.ResponseWriter, *http.Request) { <-further })
+	w.pod("web:80", func(_ http.ResponseWriter, r *http.Request) {
+		select {
+		case <-further:
+		case <-r.Context().Done():
+		}
+	})
 	busy, modest := w.from(2, w.plain), w.from(3, w.plain)
 	say(busy, get("/slow"))
 	w.awaitHeld(1, 1)
