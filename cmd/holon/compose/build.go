@@ -41,8 +41,9 @@ func (c *commands) buildImages(ctx context.Context, p *project, built map[string
 		if err := c.verbs.LoadImage(ctx, image); err != nil {
 			return err
 		}
-		if public := p.Services[name].Image; public != "" { // as with Docker, other projects can run it by that name
-			if err := c.verbs.LoadImage(ctx, public); err != nil {
+		// As with Docker, other projects can run it by the name in the file. Written in full, that is not taken for ./web.
+		if public, err := runtime.ParseImageName(p.Services[name].Image); err == nil {
+			if err := c.verbs.LoadImage(ctx, cmp.Or(public.Local, public.Full)); err != nil {
 				return err
 			}
 		}

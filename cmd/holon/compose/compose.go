@@ -42,7 +42,7 @@ var otherVerbs = map[string]string{
 	"exec":    "holon exec -n PROJECT -it deploy/SERVICE -- COMMAND",
 	"restart": "holon rollout restart -n PROJECT deploy/SERVICE",
 	"start":   "holon compose up SERVICE",
-	"stop":    "holon compose down SERVICE",
+	"stop":    "holon compose up --scale SERVICE=0 SERVICE",
 }
 
 // NewCommand returns `holon compose`.

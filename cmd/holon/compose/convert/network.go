@@ -21,7 +21,7 @@ func (s *service) network() {
 	case "none":
 		s.refuse("network_mode", "", "every pod has a network; remove this line, and isolate the pod with a NetworkPolicy")
 	default: // often the way into a VPN, which traffic must not bypass
-		s.refuse("network_mode", "", "%s is not supported; to join a service of this file, write service:NAME", s.NetworkMode)
+		s.refuse("network_mode", "", "%s is not supported; write service:NAME for a service that has a network of its own", s.NetworkMode)
 	}
 	s.names()
 	s.resolver()

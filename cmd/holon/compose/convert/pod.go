@@ -45,15 +45,20 @@ type service struct {
 	unhealthyAfter time.Duration
 }
 
-// hostOf follows network_mode: service:NAME to its end. That implies depends_on, so there are no cycles.
+// joinsMax bounds a chain of services each of which joins the next.
+const joinsMax = 4
+
+// hostOf follows network_mode: service:NAME to its end. A service that is too far from that is its own host, and is refused.
 func hostOf(project *types.Project, service string) string {
-	for {
-		other, joins := strings.CutPrefix(project.Services[service].NetworkMode, types.ServicePrefix)
+	host := service
+	for range joinsMax + 1 {
+		other, joins := strings.CutPrefix(project.Services[host].NetworkMode, types.ServicePrefix)
 		if _, active := project.Services[other]; !joins || !active {
-			return service
+			return host
 		}
-		service = other
+		host = other
 	}
+	return service
 }
 
 // Podmates lists a service and those that are in one pod with it: the host first, and each after those that it depends on.

@@ -117,6 +117,9 @@ func (c *converter) unclaimed(service string) []string {
 	if before.workload == nil || wantedPods(before.workload) != 1 || slices.Contains(c.storage.released, service) {
 		return nil
 	}
+	if before.workload.GetKind() == "DaemonSet" || before.remembered && c.replicated(service) { // these never get claims
+		return nil
+	}
 	if _, complete := conditionOf(before.workload, "Complete"); len(before.nodes) == 0 && !complete { // a claim would run a Job again
 		return nil
 	}

@@ -118,7 +118,8 @@ func (c *converter) update(services, follows []string) []Service {
 	if before.workload != nil && !forced && (held || !stale) {
 		notes := len(c.notes)
 		p, same := c.draft(services, follows, form{generation: next.generation, tuned: !untuned, stale: stale})
-		if revision(same[0].Workload) == revision(before.workload) && (!before.remembered || p.memory.Untuned == before.memory.Untuned) {
+		unchanged := revision(same[0].Workload) == revision(before.workload) && (!before.remembered || p.memory.Untuned == before.memory.Untuned)
+		if stops := held && wantedPods(same[0].Workload) == 0; unchanged && !stops {
 			c.warnHeld(services, stale)
 			return same
 		}

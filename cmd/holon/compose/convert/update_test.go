@@ -197,12 +197,24 @@ networks: {back: {internal: true}}`
 	s.expect("a new image", unchanged, "once", "with its old image")
 	s.expect("still a new image", unchanged, "", "with its old image")
 	s.expect("a change of the database", fmt.Sprintf(file, "b", 1), "refused", "would lose what this one has in /data")
+	s.expect("no replica", strings.Replace(unchanged, "command:", "scale: 0, command:", 1), "refused")
 	s.expect("a volume over its data", strings.Replace(unchanged, "command:", "volumes: ['/srv/db:/data'], command:", 1), "refused")
 	s.Recreate = []string{"db"}
 	s.expect("--force-recreate", unchanged, "refused")
 	s.Renew = []string{"db"}
 	s.expect("--renew-anon-volumes", unchanged, "db")
 	s.expectClaims("in the end", "db", dataClaim)
+}
+
+func TestReplicasHaveNoClaims(t *testing.T) {
+	const file = "services: {db: {image: db, command: [%s], deploy: {%s}}}"
+	for _, deploy := range []string{"mode: global", "replicas: 2"} {
+		s := newSite(t)
+		s.database("one")
+		s.expect(deploy, fmt.Sprintf(file, "a", deploy), "db")
+		s.expect(deploy, fmt.Sprintf(file, "b", deploy), "db")
+		s.expectClaims(deploy, "db")
+	}
 }
 
 func TestNoDepsLeavesADependencyAndItsFollowers(t *testing.T) {

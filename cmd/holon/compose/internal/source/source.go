@@ -5,6 +5,7 @@ package source
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -107,6 +108,9 @@ func (r *reader) load(ctx context.Context, details types.ConfigDetails) (*types.
 	})
 	if err != nil {
 		return nil, err
+	}
+	if services, _ := model["services"].(map[string]any); len(services) > servicesMax {
+		return nil, fmt.Errorf("the project has more than %d services; split it", servicesMax)
 	}
 	dependencies, err := takeDependencies(model)
 	if err != nil {

@@ -64,6 +64,8 @@ func TestWhatGrowsIsRefused(t *testing.T) {
 		}, "MiB"},
 		"nested defaults": {files{"compose.yaml": plain + "x-a: " + strings.Repeat("${A:-", 9999) + strings.Repeat("}", 9999)}, "variables"},
 		"anchors":         {files{"compose.yaml": plain + "x-0: &a0 [x]\n" + lines(40, "x-%[1]d: &a%[1]d [*a%[2]d, *a%[2]d]\n")}, "values"},
+		"documents":       {files{"compose.yaml": strings.Repeat(plain+"---\n", documentsMax) + plain}, "documents"},
+		"services":        {files{"compose.yaml": "services:\n" + lines(servicesMax+1, "  s%[1]d: {image: a%[2]d}\n")}, "services; split"},
 		"includes":        {includes, "values"},
 		"port ranges":     {files{"compose.yaml": "services: {a: {image: a, ports: ['$R:$R']}}", ".env": "R=1-65535"}, "values"},
 		"extends":         {files{"compose.yaml": "services:\n  s0: {image: a}\n" + lines(500, "  s%[1]d: {extends: s%[2]d, dns: [a]}\n")}, "values"},

@@ -18,6 +18,8 @@ import (
 // A survey counts them first. It passes over what it cannot read: the loader explains that better.
 
 const (
+	servicesMax   = 256
+	documentsMax  = 16 // of one file: the loader validates the whole project after each
 	valuesMax     = 50_000
 	valueBytes    = 512 // of text count as one more value
 	serviceValues = 50  // what a service or an included file costs, however short it is
@@ -34,7 +36,11 @@ type place struct {
 
 // survey counts the values of a file and of those that it includes. above are the files that include it.
 func (r *reader) survey(f File, directory string, variables types.Mapping, above []string) error {
-	for _, top := range documents(f.Text) {
+	tops := documents(f.Text)
+	if len(tops) > documentsMax {
+		return fmt.Errorf("%s has more than %d YAML documents; merge them", f.Name, documentsMax)
+	}
+	for _, top := range tops {
 		at := place{f.Name, top, directory, variables, map[string]*yaml.Node{}}
 		for key, value := range pairs(top) {
 			if key.Value != "services" {
