@@ -166,7 +166,7 @@ needs:
 .PHONY: test
 test: DEBIAN += python3-kubernetes $(if $(shell command -v npm),,npm)
 test: COMMANDS += npm
-test: needs deps build web clients ## everything: vet, unit, properties, simulation, scripts, live testnet
+test: needs deps build web clients bin/_real ## everything: vet, unit, properties, simulation, scripts, live testnet
 	go vet $(GOTAGS) ./...
 	go test $(GOTAGS) $(PURE)
 	$(RACE) go test $(GOTAGS) $(TEST_FLAGS) $(CONCURRENT)
@@ -194,7 +194,7 @@ quick: ## a minute's check while you work: format, vet, the pure packages, a few
 	go test ./testnet -run '^TestHistories$$' -histories=20
 
 .PHONY: test-long
-test-long: needs deps build web ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
+test-long: needs deps build web bin/_real ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
 	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
 	go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
@@ -211,6 +211,7 @@ test-soak: needs deps build web ## SOAK=60m of faults, rollouts and clients on f
 
 include packaging/packaging.mk
 include testnet/podman5.mk
+include testnet/live/real/real.mk
 
 .PHONY: lint
 lint: lint-console ## golangci-lint on every module, tests included; types and eslint of the console
@@ -229,6 +230,6 @@ bench: deps build web bin/nginx $(CONSOLE_TESTS)/dist ## benchmarks of the parts
 
 .PHONY: clean
 clean: ## remove what the other targets made
-	$(if $(wildcard $(ROOTS)* $(MACHINE)*),$(SUDO) rm -rf --one-file-system $(ROOTS) $(ROOTS).new $(MACHINE) $(MACHINE).new)
+	$(if $(wildcard bin/_*),$(SUDO) rm -rf --one-file-system bin/_*)
 	rm -rf bin dist $(NODE_CLIENTS)/dist $(NODE_CLIENTS)/node_modules
 	rm -rf $(CONSOLE)/node_modules $(CONSOLE_TESTS)/dist $(CONSOLE_TESTS)/node_modules

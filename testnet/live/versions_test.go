@@ -109,3 +109,24 @@ func TestALargeClusterIsUpdated(t *testing.T) {
 	update(f.nodes[size/2:])
 	stillReleased(0)
 }
+
+// An update changes no default: a cluster that the released version founded is told once what there is to adopt.
+func TestAnUpdatedClusterKeepsItsDefaults(t *testing.T) {
+	const advice = "There are new defaults for this cluster"
+	f := upFleet(t, releasedProgram(t), 1)
+	f.do("kill", "n1", "--daemon-only")
+	f.do("start", "n1")
+	if said := f.on("n1", "status"); strings.Count(said, advice) != 1 {
+		t.Errorf("status should mention the new defaults once:\n%s", said)
+	}
+	if said := f.on("n1", "defaults"); strings.Contains(said, " adopted ") {
+		t.Errorf("the update has adopted a default:\n%s", said)
+	}
+	f.on("n1", "defaults", "adopt")
+	if said := f.on("n1", "status"); strings.Contains(said, advice) {
+		t.Errorf("status goes on after all is adopted:\n%s", said)
+	}
+	if said := up(t, 1, "process").on("n1", "defaults"); strings.Contains(said, "undecided") {
+		t.Errorf("a new cluster lacks a default:\n%s", said)
+	}
+}

@@ -153,10 +153,13 @@ func (p *process) gone(ctx context.Context) error {
 	}
 }
 
-// output runs a command to its end and returns what it printed.
+// output runs a command to its end and returns what it printed. It has stepLimit, unless the caller sets a deadline.
 func output(ctx context.Context, stdin string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, stepLimit)
-	defer cancel()
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, stepLimit)
+		defer cancel()
+	}
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	var out, problem bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = strings.NewReader(stdin), &out, &problem, pipeWait

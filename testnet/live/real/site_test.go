@@ -1,0 +1,188 @@
+package real
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"holon/testnet/live/hosts"
+)
+
+const (
+	patience  = 5 * time.Minute // for one step
+	lookEvery = 500 * time.Millisecond
+)
+
+// site is three hosts for a cluster, and a fourth machine on their LAN.
+type site struct {
+	t       *testing.T
+	nodes   []*hosts.Host
+	visitor *hosts.Host
+	made    string // by images.sh
+	dir     string
+}
+
+func newSite(t *testing.T) *site {
+	bin, err := filepath.Abs(cmp.Or(os.Getenv("HOLON_BIN"), "../../../bin"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &site{t: t, made: filepath.Join(bin, "_real"), dir: t.TempDir()}
+	if _, err := os.Stat(s.made); err != nil {
+		t.Fatalf("%v; make it with 'make bin/_real'", err)
+	}
+	dir, err := os.MkdirTemp("", "hosts")
+	if err != nil {
+		t.Fatal(err)
+	}
+	fabric, err := hosts.New(t.Context(), hosts.Config{Dir: dir, Holon: filepath.Join(bin, "holon"), Hosts: 4})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.nodes, s.visitor = fabric.Hosts[:3], fabric.Hosts[3]
+	t.Cleanup(func() {
+		if t.Failed() {
+			s.showState()
+		}
+		if err := fabric.Close(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	s.must("load the images", func(ctx context.Context) error {
+		return hosts.Each(s.nodes, func(h *hosts.Host) error {
+			_, err := h.Podman(ctx, "", "load", "--input", filepath.Join(s.made, "images.tar"))
+			return err
+		})
+	})
+	for _, h := range s.nodes {
+		if err := os.CopyFS(filepath.Join(s.dir, h.Name), os.DirFS(filepath.Join(s.made, "ufw"))); err != nil {
+			t.Fatal(err)
+		}
+		s.root(h, "ufw allow 22/tcp; ufw --force enable")
+		s.startSSH(h)
+	}
+	return s
+}
+
+func (s *site) showState() {
+	for _, h := range s.nodes {
+		s.t.Logf("%s:\n%s", h.Name, h.Log())
+	}
+	for _, line := range []string{"status", "get pods -A -o wide", "events -A --types Warning"} {
+		out, err := s.nodes[0].Holon(context.Background(), "", strings.Fields(line)...)
+		s.t.Logf("holon %s: %v\n%s", line, err, out)
+	}
+}
+
+func (s *site) must(what string, do func(context.Context) error) {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	defer cancel()
+	began := time.Now()
+	if err := do(ctx); err != nil {
+		s.t.Fatalf("%s: %v", what, err)
+	}
+	s.t.Logf("%s: %.1f s", what, time.Since(began).Seconds())
+}
+
+// until tries until the output has some words.
+func (s *site) until(what, words string, try func(context.Context) (string, error)) {
+	s.t.Helper()
+	s.must(what, func(ctx context.Context) error {
+		for deadline, _ := ctx.Deadline(); ; time.Sleep(lookEvery) {
+			out, err := try(s.t.Context())
+			if strings.Contains(out, words) {
+				return nil
+			}
+			if time.Now().After(deadline) {
+				return fmt.Errorf("no %q in %.2000q: %v", words, out, err)
+			}
+		}
+	})
+}
+
+// root types a line as root on a host.
+func (s *site) root(h *hosts.Host, line string) {
+	s.t.Helper()
+	s.script(h, line, line)
+}
+
+// script runs shell commands on a host, where ufw has settings of its own.
+func (s *site) script(h *hosts.Host, what, script string) {
+	s.t.Helper()
+	const ufw = `ufw() { PYTHONPATH=$0/usr/lib/python3/dist-packages /usr/bin/python3 "$0/usr/sbin/ufw" --rootdir="$0" --datadir="$0" "$@"; }; `
+	s.must(h.Name+": "+what, func(ctx context.Context) error {
+		_, err := h.Enter(ctx, "", "sh", "-ec", ufw+script, filepath.Join(s.dir, h.Name))
+		return err
+	})
+}
+
+// startSSH fails if port 22 is taken on any address.
+func (s *site) startSSH(h *hosts.Host) {
+	s.t.Helper()
+	s.script(h, "start sshd", `[ ! -e /run/sshd.pid ] || { kill "$(cat /run/sshd.pid)"; while ss -Hltn src 0.0.0.0:22 | grep -q .; do sleep 0.1; done; }
+		chroot `+filepath.Join(s.made, "root")+` /usr/sbin/sshd -4 -D -o PidFile=none -o 'VersionAddendum host' </dev/null >/dev/null 2>&1 &
+		echo $! >/run/sshd.pid; until ss -Hltn src 0.0.0.0:22 | grep -q .; do kill -0 $!; sleep 0.1; done`)
+}
+
+// holon types a command on a host.
+func holon(h *hosts.Host, args ...string) func(context.Context) (string, error) {
+	return func(ctx context.Context) (string, error) { return h.Holon(ctx, "", args...) }
+}
+
+// shell types a line on a host.
+func shell(h *hosts.Host, format string, args ...any) func(context.Context) (string, error) {
+	return func(ctx context.Context) (string, error) { return h.Enter(ctx, "", "sh", "-c", fmt.Sprintf(format, args...)) }
+}
+
+func (s *site) run(h *hosts.Host, args ...string) (out string) {
+	s.t.Helper()
+	s.must(h.Name+": holon "+strings.Join(args, " "), func(ctx context.Context) (err error) {
+		out, err = h.Holon(ctx, "", args...)
+		return err
+	})
+	return strings.TrimSpace(out)
+}
+
+// obey waits until a host's status names all of some things as blocked, and runs the commands that it prints.
+func (s *site) obey(h *hosts.Host, blocked ...string) {
+	s.t.Helper()
+	for _, words := range blocked {
+		s.until(h.Name+" says what its firewall blocks", words, holon(h, "status"))
+	}
+	var status struct{ Sentences []string }
+	if err := json.Unmarshal([]byte(s.run(h, "status", "-o", "json")), &status); err != nil {
+		s.t.Fatal(err)
+	}
+	for _, sentence := range status.Sentences {
+		if _, commands, found := strings.Cut(sentence, "run as root: "); found {
+			s.t.Log(sentence)
+			s.root(h, commands)
+		}
+	}
+}
+
+// clean waits until a host's status has no complaint about the network, and nothing to adopt.
+func (s *site) clean(h *hosts.Host) {
+	s.t.Helper()
+	s.until(h.Name+" has nothing to report", "[Every member is reachable.]", func(ctx context.Context) (string, error) {
+		var status struct{ Sentences []string }
+		out, err := h.Holon(ctx, "", "status", "-o", "json")
+		if err == nil {
+			err = json.Unmarshal([]byte(out), &status)
+		}
+		var about []string
+		for _, sentence := range status.Sentences {
+			if strings.Contains(sentence, "reachable") || strings.Contains(sentence, "on this node: ") || strings.Contains(sentence, "new defaults") {
+				about = append(about, sentence)
+			}
+		}
+		return fmt.Sprint(about), err
+	})
+}
