@@ -59,7 +59,7 @@ var imports = map[string][]string{
 	"node/core/rollout":     {"crdt/state"},
 	"node/core/allot":       {"crdt", "crdt/state", "node/network"}, // of the last which addresses are taken
 	"node/core/edits":       {"crdt", "crdt/state"},
-	"node/core/carried":     {"crdt/state", "node/network"},
+	"node/core/carried":     {"crdt/state", "node/network", "crdt/state/defaults"},
 	"node/core/subnets":     {"crdt", "crdt/state", "node/network"},
 	"node/core/steady":      {"p2p"},                                                                                                    // of it the ID of a peer
 	"node/core/pressure":    {"crdt/state", "runtime"},                                                                                  // of runtime a data type
@@ -74,6 +74,8 @@ var imports = map[string][]string{
 	"runtime/process": {"runtime", "runtime/process/crilog", "runtime/process/proc", "runtime/process/shim", "runtime/process/statefile"},
 	"runtime/process/shim": { // not runtime, which would make every shim larger
 		"runtime/process/crilog", "runtime/process/proc", "runtime/process/statefile", "runtime/termlog", "runtime/unmount",
+		"runtime/join",
+		"runtime/share",
 	},
 	"runtime/process/shim/cmd":  {"runtime/process/shim"},
 	"runtime/process/crilog":    {},
@@ -82,21 +84,22 @@ var imports = map[string][]string{
 
 	"node/network":             {},
 	"node/network/networktest": {"node/network"},
-	"node/network/proxy":       {"node/network", "node/network/datagram", "node/network/listen", "node/network/networktest", "node/network/trunk"},
+	"node/network/proxy":       {"node/network", "node/network/datagram", "node/network/listen", "node/network/networktest", "node/network/trunk", "runtime/join", "runtime/share"},
 	"node/network/policy":      {"node/network"},
 	"node/network/route":       {},
 	"node/network/nft":         {"node/network", "node/network/networktest", "node/network/proxy"}, // in its tests: what is behind it
 	"node/network/listen":      {},
 	"node/acme":                {},
 	"node/network/datagram":    {},
-	"node/network/trunk":       {"node/network"},
-	"node/network/direct":      {"node/network", "node/network/listen"},
+	"node/network/trunk":       {"node/network", "runtime/share"},
+	"node/network/direct":      {"node/network", "node/network/listen", "runtime/share"},
 	"node/network/wireguard":   {"node/network", "node/network/route"},
 	"node/network/agent": {
 		"node/ingress", "node/network/datagram", "node/network/listen",
 		"node/network/direct", "node/network/nft", "node/network/trunk", "node/network/wireguard",
 		"node/names", "node/names/dns", "node/network", "node/network/networktest", "node/network/proxy", "node/network/route",
 		"node/network/internal/firewall",
+		"runtime/join",
 	},
 	"node/ingress":   {"node/acme", "node/network", "node/network/proxy", "node/names"},
 	"node/names":     {"node/network"},
@@ -118,13 +121,17 @@ var imports = map[string][]string{
 		"crdt", "crdt/seal", // for a Backend of its tests
 		"crdt/state", "crdt/state/valid", "crdt/state/schema", "node/api/cache", "node/api/fields", "node/api/openapi", "node/api/rbac", "node/api/access", "node/api/kinds", "node/api/owners", "node/api/encoding",
 		"runtime",
+		"node/network",
 	},
-	"node/network/internal/firewall": {"node/network", "node/network/nft", "node/network/route"},
-	"testnet/live/real":              {"testnet/live/hosts"},
-	"testnet/machines":               {},
-	"testnet/upstream":               {"node/api/rbac"},
-	"node/internal/adoption":         {"crdt/state", "crdt/state/defaults", "node/api/cache"},
-	"cmd/holon/internal/adopt":       {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
+	"node/network/internal/firewall":    {"node/network", "node/network/nft", "node/network/route"},
+	"testnet/live/real":                 {"testnet/live/hosts"},
+	"testnet/machines":                  {},
+	"testnet/upstream":                  {"node/api/rbac"},
+	"runtime/share":                     {},
+	"runtime/join":                      {},
+	"cmd/holon/compose/internal/source": {},
+	"node/internal/adoption":            {"crdt/state", "crdt/state/defaults", "node/api/cache"},
+	"cmd/holon/internal/adopt":          {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
 
 	"node/image":      {"p2p", "runtime"},
 	"node/image/auth": {"runtime"}, // of it a data type
@@ -132,6 +139,7 @@ var imports = map[string][]string{
 		"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "scheduler", "node/core", "node/api", "node/api/cache", "node/api/access", "node/api/kinds",
 		"node/network/policy", "node/api/view", "crdt/state/defaults", "node/internal/adoption",
 		"node/acme", "node/image", "node/image/auth", "node/ingress", "node/network", "node/network/agent", "node/network/datagram", "node/network/proxy", "node/network/trunk", "p2p", "p2p/cert", "runtime",
+		"node/names",
 	},
 	"cmd/holon/term":   {},                                                                                // streams and flags
 	"cmd/holon/local":  {},                                                                                // files and processes
@@ -163,7 +171,7 @@ var imports = map[string][]string{
 		"cmd/holon/ui", "node/api/view",
 	},
 
-	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/term", "crdt/state/defaults", "node/api", "runtime", "crdt/state", "crdt/state/valid"},
+	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/term", "crdt/state/defaults", "node/api", "runtime", "crdt/state", "crdt/state/valid", "cmd/holon/compose/internal/source"},
 	"cmd/holon/compose/convert": {"crdt/state/defaults", "crdt/state/valid", "node/api/fields", "runtime"}, // in its test: what a node would warn of
 
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
@@ -176,7 +184,7 @@ var imports = map[string][]string{
 	"testnet/golden":       {},
 	"testnet/manual":       {},
 	"testnet/registry":     {},
-	"testnet/live":         {"testnet/live/hosts", "testnet/story"},
+	"testnet/live":         {"testnet/live/hosts", "testnet/story", "runtime"},
 	"testnet/live/hosts":   {},
 	"testnet/install":      {},
 	"testnet/story":        {},
@@ -278,10 +286,10 @@ var owners = []struct {
 		[]string{"runtime/podman"}, "everybody else speaks runtime.Runtime",
 	},
 	{[]string{"github.com/miekg/dns"}, []string{"node/names/dns", "testnet/clients"}, "everybody else asks node/names, but for a name server of tests"},
-	{[]string{"golang.org/x/crypto/acme"}, []string{"node/acme"}, "everybody else asks node/acme"},
-	{[]string{"github.com/google/nftables"}, []string{"node/network/nft"}, "one package programs the packet filter"},
+	{[]string{"golang.org/x/crypto/acme", "github.com/mholt/acmez"}, []string{"node/acme"}, "everybody else asks node/acme"},
+	{[]string{"github.com/google/nftables"}, []string{"node/network/nft", "runtime/podman"}, "one package programs the host's packet filter, the other one rule inside a pod"},
 	{[]string{"golang.zx2c4.com"}, []string{"node/network/wireguard", "testnet/bench"}, "one package has the tunnel, but for its yardstick"},
-	{[]string{"github.com/vishvananda"}, []string{"node/network/route"}, "one package changes this host's routes"},
+	{[]string{"github.com/vishvananda"}, []string{"node/network/route", "runtime/podman"}, "one package changes this host's routes, the other its own bridge and pods"},
 	{
 		[]string{"k8s.io/client-go", "k8s.io/apimachinery/pkg/util/httpstream"},
 		// crdt/state/schema: its test compares with the schemas in there; testnet/kube and clients are clients like any other.
