@@ -21,7 +21,7 @@ type walled struct {
 
 func newWalled(t *testing.T, firewall string) walled {
 	h, lan := pair(t)
-	h.sh("iptables -F; iptables -t nat -F\n%s", firewall)
+	h.sh("bridge link set dev pod hairpin on; iptables -F; iptables -t nat -F\n%s", firewall)
 	lan.sh("ip route add 10.244.1.0/24 via 192.0.2.1")
 	lan.serve(":81", func(c net.Conn) { io.WriteString(c, c.RemoteAddr().(*net.TCPAddr).IP.String()) })
 	h.tell(network.Update{
@@ -79,6 +79,8 @@ func TestPodsPassDockersForwardPolicyAndAFlush(t *testing.T) {
 	for _, when := range []string{"at first", "after a flush"} {
 		w.podsWork(when)
 		soon(t, "the host port answers "+when, w.published)
+		soon(t, "the host reaches it "+when, func() error { return sees(w.netns, "192.0.2.1:8080", "192.0.2.1") })
+		soon(t, "so does the pod itself "+when, func() error { return sees(w.pod, "192.0.2.1:8080", "10.244.1.1") })
 		if seen, err := w.lan.ask("10.244.1.2:80"); err == nil {
 			t.Errorf("%s the LAN gets past FORWARD to a port that is not published, as %s", when, seen)
 		}

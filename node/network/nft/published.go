@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
@@ -28,14 +29,18 @@ func Publish(place network.Place, subnet netip.Prefix, ports []network.OpenPort)
 			Table: publishedTable, Name: name, Type: nftables.ChainTypeNAT, Hooknum: at, Priority: nftables.ChainPriorityRef(*standard + afterPodman),
 		})
 	}
+	loopback := netip.MustParsePrefix("127.0.0.0/8")
 	toPods := c.AddChain(&nftables.Chain{Table: publishedTable, Name: "to-pods"})
+	// Clients on this host get their replies only if those pass through conntrack: the host by loopback, and pods.
+	near := []clause{saddr.in(loopback), device(expr.MetaKeyIIFNAME, expr.CmpOpEq, network.Bridge)}
 	for _, p := range ports {
 		if p.Use != network.Published || !subnet.Contains(p.Pod.Addr()) || p.HostIP.Is6() {
 			continue
 		}
+		near = append(near, slices.Concat(saddr.in(only(p.Pod.Addr())), daddr.in(only(p.Pod.Addr())))) // bridged, so by no device
 		var address clause
 		if p.HostIP.IsValid() {
-			address = daddr.in(netip.PrefixFrom(p.HostIP, p.HostIP.BitLen()))
+			address = daddr.in(only(p.HostIP))
 		}
 		addRule(&c, toPods, address, l4proto(protocolNumbers[p.Protocol]), clause{
 			dport.load(1), &expr.Cmp{Register: 1, Data: binary.BigEndian.AppendUint16(nil, p.Port)},
@@ -48,7 +53,7 @@ func Publish(place network.Place, subnet netip.Prefix, ports []network.OpenPort)
 		&expr.Fib{Register: 1, FlagDADDR: true, ResultADDRTYPE: true},
 		&expr.Cmp{Register: 1, Data: binary.NativeEndian.AppendUint32(nil, unix.RTN_LOCAL)},
 	}
-	loopback, notService := netip.MustParsePrefix("127.0.0.0/8"), daddr.compare(expr.CmpOpNeq, place.Local)
+	notService := daddr.compare(expr.CmpOpNeq, place.Local)
 	// A neighbour on the LAN can address a packet to 127.0.0.1, where a port was published to keep it out.
 	addRule(&c, hook("prerouting", nftables.ChainHookPrerouting, nftables.ChainPriorityNATDest),
 		isLocal, notService, daddr.compare(expr.CmpOpNeq, loopback), jump(toPods))
@@ -57,11 +62,8 @@ func Publish(place network.Place, subnet netip.Prefix, ports []network.OpenPort)
 	out, masquerade := hook("postrouting", nftables.ChainHookPostrouting, nftables.ChainPriorityNATSource), clause{&expr.Masq{}}
 	addRule(&c, out, saddr.in(subnet), daddr.compare(expr.CmpOpNeq, place.Pods),
 		daddr.compare(expr.CmpOpNeq, netip.MustParsePrefix("224.0.0.0/4")), masquerade)
-	// The host and the other pods of the bridge get their replies only if those pass through conntrack.
-	notForService := daddr.compare(expr.CmpOpNeq, place.Local)
-	notForService[0] = &expr.Ct{Key: expr.CtKeyDST, Register: 1}
-	for _, from := range []netip.Prefix{loopback, subnet} {
-		addRule(&c, out, saddr.in(from), daddr.in(subnet), ctStatus(statusDNAT, statusDNAT), notForService, masquerade)
+	for _, from := range near {
+		addRule(&c, out, from, daddr.in(subnet), translated, masquerade)
 	}
 	if err := c.Flush(); err != nil {
 		return fmt.Errorf("write the nftables table %s: %w", publishedTable.Name, err)

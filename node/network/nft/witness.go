@@ -77,7 +77,7 @@ func NewWitness(id uint16, sources []netip.Addr) (*Witness, error) {
 		// An ICMP error quotes the packet that it is about after its own eight bytes.
 		quoted := clause{field{expr.PayloadBaseTransportHeader, 8 + 4, 2}.load(1), &expr.Cmp{Register: 1, Data: binary.BigEndian.AppendUint16(nil, id)}}
 		for _, source := range sources {
-			to := daddr.in(netip.PrefixFrom(source, source.BitLen()))
+			to := daddr.in(only(source))
 			addRule(&c, first, to, isICMP, quoted, drop)
 			addRule(&c, first, to, tcpFlags(flagRST, flagRST), probePort(dport), drop)
 		}
