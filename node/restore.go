@@ -77,7 +77,7 @@ func (r *Restorer) Add(key state.Key, rec *crdt.Record) (bool, error) {
 // recreate is the write that makes a stored object again; nil if there is none.
 func (r *Restorer) recreate(key state.Key, rec *crdt.Record) (*core.Mutate, error) {
 	live := rec.Live()
-	if live == nil || key.Internal() || key.Resource() == state.Nodes || key.Resource() == state.IssuedCredentials {
+	if live == nil || key.Internal() || state.OfMachines(key.Resource()) {
 		return nil, nil
 	}
 	uid, err := newUID()
