@@ -4,6 +4,7 @@ package install
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -32,24 +33,28 @@ type target struct {
 	netns string // the file of the client's network namespace; empty: that of the test
 }
 
+// dial brings its thread back instead of letting it end: the machines that a thread has started shut down with it.
 func (t target) dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
-	var dialing sync.WaitGroup
-	dialing.Go(func() {
-		if t.netns != "" {
-			runtime.LockOSThread() // and never unlocked, so the thread ends with this goroutine
-			var ns *os.File
-			if ns, err = os.Open(t.netns); err != nil {
-				return
-			}
-			defer ns.Close()
-			if err = unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
-				return
-			}
-		}
-		conn, err = new(net.Dialer).DialContext(ctx, network, address)
-	})
-	dialing.Wait()
-	return conn, err
+	if t.netns == "" {
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	home, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		return nil, err
+	}
+	defer home.Close()
+	away, err := os.Open(t.netns)
+	if err != nil {
+		return nil, err
+	}
+	defer away.Close()
+	if err := unix.Setns(int(away.Fd()), unix.CLONE_NEWNET); err != nil {
+		return nil, err
+	}
+	conn, err = new(net.Dialer).DialContext(ctx, network, address)
+	return conn, errors.Join(err, unix.Setns(int(home.Fd()), unix.CLONE_NEWNET))
 }
 
 // fetch uses a connection of its own, so no request is ever retried.
