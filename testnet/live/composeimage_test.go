@@ -40,7 +40,8 @@ func TestComposeFollowsAnImage(t *testing.T) {
 	push := func(version string) {
 		hub.PushConfigured(t, "library/db", "1", goruntime.GOARCH, map[string][]byte{"/bin/busybox": program, "/version": []byte(version + "\n")},
 			map[string]any{
-				"Cmd": []string{"/bin/busybox", "sh", "-c", "/bin/busybox cat /version >> /data/starts; exec /bin/busybox sleep 1000"}, "Volumes": map[string]any{"/data": struct{}{}},
+				"Cmd":         []string{"/bin/busybox", "sh", "-c", "/bin/busybox cat /version >> /data/starts; exec /bin/busybox sleep 1000"},
+				"Volumes":     map[string]any{"/data": struct{}{}},
 				"Healthcheck": map[string]any{"Test": []string{"CMD", "/bin/busybox", "test", "-s", "/data/starts"}, "Interval": time.Second, "Retries": 60},
 			})
 	}
@@ -51,7 +52,8 @@ func TestComposeFollowsAnImage(t *testing.T) {
 	_, urlA := podmanURL(t)
 	_, urlB := podmanURL(t)
 	a := startDaemon(t, filepath.Join(base, "a"), loneAddress(), nil, "--runtime", "podman", "--podman-url", urlA).awaitUp()
-	b := startDaemon(t, filepath.Join(base, "b"), loneAddress(), nil, "--runtime", "podman", "--podman-url", urlB, "--join", a.must("token", "create")).awaitUp()
+	b := startDaemon(t, filepath.Join(base, "b"), loneAddress(), nil, "--runtime", "podman", "--podman-url", urlB,
+		"--join", a.must("token", "create")).awaitUp()
 	eventually(t, "b is ready", func() error { return says(a.ask("get", "node", "b"), " Ready ") })
 	file := filepath.Join(base, "compose.yaml")
 	write := func(image string) {

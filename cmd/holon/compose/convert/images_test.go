@@ -58,7 +58,8 @@ func TestWhichImageANameStandsFor(t *testing.T) {
 func TestEachArchitectureHasItsOwnImage(t *testing.T) {
 	all := holdings("n1=a n2=b")
 	all[1].Arch = "arm64"
-	if image := (ImageUse{}).Choose(all, []string{"n3"}, "n1", nil); fmt.Sprint(image.IDs, image.Spread, image.Others) != "map[amd64:a arm64:b] map[] map[n3:]" {
+	image := ImageUse{}.Choose(all, []string{"n3"}, "n1", nil)
+	if fmt.Sprint(image.IDs, image.Spread, image.Others) != "map[amd64:a arm64:b] map[] map[n3:]" {
 		t.Errorf("got %+v", image)
 	}
 }
