@@ -140,8 +140,15 @@ func (d *daemon) openNetwork(ctx context.Context) error {
 	}
 	if agent.Refused(err) {
 		client.Close()
-		text := fmt.Sprintf("%v. Then restart holon, or start it with --service-path none to run pods without Services", err)
-		d.printf("Services: their addresses and names do not work on this host, so it gets no new pods: %s", text)
+		text, effect := err.Error(), ""
+		if agent.SharesHost(err) {
+			// Several nodes that were started by hand on one machine have always run pods, and only the first had Services.
+			d.options.servicePath = noServices
+		} else {
+			text += ". Then restart holon, or start it with --service-path none to run pods without Services"
+			effect = ", so it gets no new pods"
+		}
+		d.printf("Services: their addresses and names do not work on this host%s: %s", effect, text)
 		d.networkProblems = []network.Problem{{Text: text}}
 		d.endNetwork() // it would have nothing to do
 		return nil
@@ -153,9 +160,9 @@ func (d *daemon) openNetwork(ctx context.Context) error {
 	return nil
 }
 
-// networkError is why the host has refused the network at the start; empty: it has not.
+// networkError is why the host has refused the network at the start; empty: it has not, or the node does without.
 func (d *daemon) networkError() string {
-	if d.network != nil || len(d.networkProblems) == 0 {
+	if d.network != nil || len(d.networkProblems) == 0 || d.options.servicePath == noServices {
 		return ""
 	}
 	return d.networkProblems[0].Text

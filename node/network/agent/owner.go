@@ -5,11 +5,18 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"syscall"
 	"time"
 )
 
 const askOwner = time.Second
+
+// otherNode begins the refusals of own. They reach the daemon as text.
+const otherNode = "another node of this host"
+
+// SharesHost reports whether Apply was refused because another node of this host has the range.
+func SharesHost(err error) bool { return Refused(err) && strings.HasPrefix(err.Error(), otherNode) }
 
 // own makes sure that no other node of this host has a range, or the pod network: agents may listen beside each other,
 // so that one can take over from another, and the kernel would share connections out. Its
@@ -37,7 +44,7 @@ func own(what string, socket string) (net.Listener, error) {
 	}
 	c, err := net.DialTimeout("unix", address.Name, askOwner)
 	if err != nil {
-		return nil, fmt.Errorf("another node of this host has %s: %w", what, err)
+		return nil, fmt.Errorf("%s has %s: %w", otherNode, what, err)
 	}
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(askOwner))
@@ -45,7 +52,7 @@ func own(what string, socket string) (net.Listener, error) {
 	if string(other) == socket {
 		return nil, nil
 	}
-	return nil, errors.Join(fmt.Errorf("another node of this host, with its socket at %s, has %s", other, what), err)
+	return nil, errors.Join(fmt.Errorf("%s, with its socket at %s, has %s", otherNode, other, what), err)
 }
 
 func disown(mark *net.Listener) {
