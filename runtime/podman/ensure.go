@@ -136,7 +136,7 @@ func (r *Runtime) startSandbox(ctx context.Context, spec runtime.Spec, v *podVie
 	}
 	if !v.alive() {
 		op := "start the network of pod " + podName(v.run)
-		err := r.startInfra(ctx, op, v.infra)
+		err := r.startPublishing(ctx, op, spec, v)
 		if runtime.KindOf(err) == runtime.PortTaken {
 			err = namePorts(err, r.cfg, spec)
 		}
