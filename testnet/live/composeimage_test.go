@@ -51,9 +51,8 @@ func TestComposeFollowsAnImage(t *testing.T) {
 	t.Setenv("HOME", base)
 	_, urlA := podmanURL(t)
 	_, urlB := podmanURL(t)
-	a := startDaemon(t, filepath.Join(base, "a"), loneAddress(), nil, "--runtime", "podman", "--podman-url", urlA).awaitUp()
-	b := startDaemon(t, filepath.Join(base, "b"), loneAddress(), nil, "--runtime", "podman", "--podman-url", urlB,
-		"--join", a.must("token", "create")).awaitUp()
+	a := startOnPodman(t, filepath.Join(base, "a"), urlA)
+	b := startOnPodman(t, filepath.Join(base, "b"), urlB, "--join", a.must("token", "create"))
 	eventually(t, "b is ready", func() error { return says(a.ask("get", "node", "b"), " Ready ") })
 	file := filepath.Join(base, "compose.yaml")
 	write := func(image string) {

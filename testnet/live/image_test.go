@@ -2,6 +2,7 @@ package live
 
 import (
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,6 +37,17 @@ func podmanURL(t *testing.T) (*network, string) {
 	return n, "unix://" + n.at("net", "podman", "podman.sock")
 }
 
+// startOnPodman starts a node with a Podman of its own. Such nodes share this machine's network, so each needs its own addresses
+// for Services, as in a testnet: a node that cannot carry them gets no pods.
+func startOnPodman(t *testing.T, dir, url string, flags ...string) *daemon {
+	t.Helper()
+	ip := loneAddress()
+	own := netip.MustParseAddr(ip).As4()
+	listen := fmt.Sprintf("%d.%d.%d.0/22", 250+own[2]/64, own[1], own[2]%64*4) // above those of testnets
+	flags = append(flags, "--runtime", "podman", "--podman-url", url, "--service-range", "10.96.0.0/22", "--service-listen", listen)
+	return startDaemon(t, dir, ip, nil, flags...).awaitUp()
+}
+
 // TestImageOutlivesItsNode: an image is loaded on one node only and no registry has
 // it. The node is lost, and the stand-in runs from the copy that the other node
 // had fetched meanwhile.
@@ -56,8 +68,8 @@ func TestImageOutlivesItsNode(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	a := startDaemon(t, filepath.Join(base, "a"), loneAddress(), nil, "--runtime", "podman", "--podman-url", urlA).awaitUp()
-	b := startDaemon(t, filepath.Join(base, "b"), loneAddress(), nil, "--runtime", "podman", "--podman-url", urlB, "--join", a.must("token", "create")).awaitUp()
+	a := startOnPodman(t, filepath.Join(base, "a"), urlA)
+	b := startOnPodman(t, filepath.Join(base, "b"), urlB, "--join", a.must("token", "create"))
 	eventually(t, "b is a member", func() error { return sees(a, "b") })
 	b.must("cordon", "b") // so that the pod begins on a
 	eventually(t, "a sees that", func() error { return says(a.ask("get", "node", "b"), "SchedulingDisabled") })
