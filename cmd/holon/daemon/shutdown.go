@@ -40,8 +40,9 @@ const (
 	// A daemon that is ending pods asks for more time again and again, so one that hangs is still killed.
 	extendEvery = 10 * time.Second
 	extendBy    = 90 * time.Second
-	// scopeStopTime bounds how long a network process can hold up a shutdown. One that was replaced waits for its connections.
-	scopeStopTime = 10 * time.Second
+	// scopeStopTime bounds how long a network process can hold up a shutdown. It runs iptables several times as it
+	// ends, which takes seconds each on a slow machine.
+	scopeStopTime = time.Minute
 )
 
 // joinSystemd gets the daemon of holon.service ready for a shutdown. Other daemons, such as a testnet's, leave systemd alone.
