@@ -160,11 +160,11 @@ func (s *story) reboot(t *testing.T) {
 	s.laptop.await(t, "Hello from m2", page+s.m1.address+":30080")
 }
 
-// traces prints what is left of holon on a machine.
+// traces prints what is left of holon on a machine. The kernel's threads do not count: they keep the name of their last work.
 const traces = `podman ps -aq; podman pod ps -q; podman volume ls -q
 	find /etc /run /tmp /usr /var /dev/shm /sys/fs/cgroup -xdev -iname '*holon*'
 	{
-		ps -eo comm; ip address; ip route show table all; ip rule; nft list ruleset; iptables-save; cat /proc/mounts
+		ps -N --ppid 2 -o comm; ip address; ip route show table all; ip rule; nft list ruleset; iptables-save; cat /proc/mounts
 		podman network ls; systemctl list-units --all --plain
 	} 2>&1 | grep -iE 'holon|httpd|conmon|libpod_pod|10\.96\.|10\.244\.' || true`
 
