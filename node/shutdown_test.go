@@ -36,6 +36,15 @@ func (m *member) shutDown() time.Duration {
 	return time.Since(began)
 }
 
+// shutDownAndLook also calls look, once that much of the shutdown has passed.
+func (m *member) shutDownAndLook(after time.Duration, look func()) time.Duration {
+	took := make(chan time.Duration, 1)
+	go func() { took <- m.shutDown() }()
+	time.Sleep(after)
+	look()
+	return <-took
+}
+
 func (m *member) reboot() {
 	m.down()
 	m.host.Do(func(h *runtimetest.Host, now time.Duration) { h.Crash(now) })
@@ -73,12 +82,12 @@ func TestAShutdownHonoursHooksAndGracePeriods(t *testing.T) {
 			firstContainerOf(app)["lifecycle"] = map[string]any{"preStop": map[string]any{"sleep": map[string]any{"seconds": int64(hook.Seconds())}}}
 			c.runAll(state.Deployments, app, 2)
 			before := n.readyPods()
-			time.AfterFunc(hook/2, func() {
+			took := n.shutDownAndLook(hook/2, func() {
 				if ready := n.readyPods(); len(ready) > 0 {
 					t.Errorf("%s: ready during their hooks: %v", image, ready)
 				}
 			})
-			if took := n.shutDown().Truncate(time.Second); took != want.takes {
+			if took.Truncate(time.Second) != want.takes {
 				t.Errorf("%s took %v of virtual time, want %v", image, took, want.takes)
 			}
 			time.Sleep(time.Minute)
@@ -102,12 +111,12 @@ func TestAShutdownHandsOverAndTakesBack(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		n, other := c.nodes[2], c.nodes[0]
 		before := other.readyPods()
-		time.AfterFunc(8*time.Second, func() {
+		took := n.shutDownAndLook(8*time.Second, func() {
 			if n.running() != 1 || len(other.readyPods()) != 4 {
 				t.Errorf("the pod does not serve until its stand-in is available: %v", other.readyPods())
 			}
 		})
-		if took := n.shutDown(); took < 10*time.Second || took >= drainPatience {
+		if took < 10*time.Second || took >= drainPatience {
 			t.Errorf("it waited %v of virtual time for a stand-in that needs 10 s", took)
 		}
 		ready := other.readyPods()
