@@ -50,7 +50,7 @@ func (c *Core) watchContainers(r *run) {
 		delete(c.resumed.ready, r.about())
 		p.Resume(c.now)
 	}
-	begun, watches := p.Watch(c.now, r.wanted, r.ensured == 0)
+	begun, watches := p.Watch(c.now, r.wanted && n.shutdown != halting, r.ensured == 0)
 	for _, spec := range begun {
 		c.out.Hook = append(c.out.Hook, Hook{c.target(r, spec, p.Sees(spec.Name).Attempt), r.about(), spec.Lifecycle.PostStart})
 	}
