@@ -71,7 +71,7 @@ type noting struct {
 
 func (r *noting) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
-	if err != io.EOF { //nolint:errorlint // as io.Copy compares it
+	if err != io.EOF {
 		r.err = err
 	}
 	return n, err

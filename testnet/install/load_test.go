@@ -10,7 +10,7 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"runtime"
+	goruntime "runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -38,8 +38,8 @@ func (t target) dial(ctx context.Context, network, address string) (conn net.Con
 	if t.netns == "" {
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
+	goruntime.LockOSThread()
+	defer goruntime.UnlockOSThread()
 	home, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return nil, err

@@ -96,7 +96,7 @@ func (f *framed) ReadFrom(r io.Reader) (n int64, err error) {
 			}
 			n += int64(size)
 		}
-		if err == io.EOF { //nolint:errorlint // as io.Copy compares it
+		if err == io.EOF {
 			return n, nil
 		} else if err != nil {
 			return n, err

@@ -138,7 +138,9 @@ func holon(h *hosts.Host, args ...string) func(context.Context) (string, error) 
 
 // shell types a line on a host.
 func shell(h *hosts.Host, format string, args ...any) func(context.Context) (string, error) {
-	return func(ctx context.Context) (string, error) { return h.Enter(ctx, "", "sh", "-c", fmt.Sprintf(format, args...)) }
+	return func(ctx context.Context) (string, error) {
+		return h.Enter(ctx, "", "sh", "-c", fmt.Sprintf(format, args...))
+	}
 }
 
 func (s *site) run(h *hosts.Host, args ...string) (out string) {
