@@ -67,9 +67,14 @@ func TestUnderUFW(t *testing.T) {
 	for _, port := range []uint16{80, 443, 5432} {
 		ports = append(ports, network.OpenPort{Use: network.Published, Protocol: "TCP", Port: port})
 	}
-	got := parseRuleset(string(listing)).passesFor(netip.MustParsePrefix("10.96.0.0/12"), ports)
+	rules := parseRuleset(string(listing))
+	got := rules.passesFor(netip.MustParsePrefix("10.96.0.0/12"), ports)
 	want := []string{"-p tcp -m conntrack --ctorigdstport 80 -j ACCEPT", "-p tcp -m conntrack --ctorigdstport 5432 -s 192.0.2.0/24 -j ACCEPT"}
 	if !slices.Equal(got[ownPorts], want) || got["HOLON-OUTPUT"] != nil {
 		t.Errorf("got %q, want %q for the ports and nothing for OUTPUT", got, want)
+	}
+	// ufw's own rules are behind the second jump of FORWARD, and it logs a packet as blocked behind the fourth.
+	if script := rules.script(got); !strings.Contains(script, "-I FORWARD 3 -j HOLON-FORWARD") {
+		t.Errorf("the jump should come between ufw's rules and its logging:\n%s", script)
 	}
 }

@@ -59,6 +59,13 @@ func (s ruleset) passesFor(services netip.Prefix, ports []network.OpenPort) pass
 
 var ownChains = []string{ownPrefix + "INPUT", ownPrefix + "FORWARD", ownPrefix + "OUTPUT", ownPorts}
 
+// onlyLogs reports whether a rule, or the chain that it jumps to, does nothing but log. holon's own jump is passed over, too.
+func (s ruleset) onlyLogs(r rule) bool {
+	logs := func(r rule) bool { return r.target == "LOG" || r.target == "NFLOG" }
+	inner, jumps := s.chains[r.target]
+	return logs(r) || isOwn(r.target) || jumps && !slices.ContainsFunc(inner, func(r rule) bool { return !logs(r) })
+}
+
 // script is the input for 'iptables-restore --noflush' that leaves exactly these passes, in one transaction.
 // It is empty if there are none and none are wanted.
 func (s ruleset) script(want passes) string {
@@ -77,6 +84,9 @@ func (s ruleset) script(want passes) string {
 	}
 	for _, chain := range builtins {
 		at, _ := s.ending(chain)
+		for at > 0 && s.onlyLogs(s.chains[chain][at-1]) { // or what holon accepts would be logged as blocked
+			at--
+		}
 		for i, r := range slices.Backward(s.chains[chain]) {
 			if isOwn(r.target) || strings.HasSuffix(r.text, formerSuffix) {
 				edit = append(edit, "-D "+chain+" "+r.text)
