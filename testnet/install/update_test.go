@@ -162,6 +162,7 @@ func TestUpdateFromTheFirstServices(t *testing.T) {
 
 func TestUpdateFromTheLastRelease(t *testing.T) {
 	c := found(t, released(lastRelease))
+	c.slowProbes()
 	c[0].run("sudo holon apply -f service.yaml")
 	c.undisturbed(t, c.everyWay(), func() { c.install("new.deb") })
 }
@@ -173,6 +174,7 @@ func TestUpdateToTheNextVersion(t *testing.T) {
 		m.give(nextPackage, "new.deb")
 		m.run("sudo dpkg -i old.deb")
 	})
+	c.slowProbes()
 	c[0].run("sudo holon apply -f service.yaml")
 	c.undisturbed(t, c.everyWay(), func() {
 		for _, file := range []string{"new.deb", "old.deb", "new.deb"} {
@@ -189,6 +191,13 @@ func TestUpdateToTheNextVersion(t *testing.T) {
 	c[1].expect("m1 has not finished", "! sudo holon update --timeout 3s")
 	c[0].expect("m1 runs", "sudo truncate -s 0 /etc/holon/config.yaml; sudo dpkg -i old.deb")
 	c[1].expect("m2 runs", "sudo holon update")
+}
+
+// slowProbes has each readiness probe take two seconds, as a database's may. A new daemon must not wait for its answer.
+func (c cluster) slowProbes() {
+	c[0].run(`sudo holon patch deploy/web -p '{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null},"template":{"spec":{"containers":[{"name":"web",` +
+		`"readinessProbe":{"httpGet":null,"exec":{"command":["sh","-c","sleep 2; wget -qO- 127.0.0.1:8080"]}}}]}}}}'`)
+	c[0].run("sudo holon rollout status deploy/web --timeout 5m")
 }
 
 // checkTurns reads in the journals that no daemon was stopped before the previous one was up again.
