@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -46,13 +47,28 @@ func CleanService(ctx context.Context, dir string) error {
 	}
 	clean := func() { problems = append(problems, s.clean(ctx)) }
 	// Bridge and rules are in the network that the service was started from.
-	if !isProcess(s.settings.PID, s.settings.Started) || within(s.settings.PID, clean) != nil {
+	if !isProcess(s.settings.PID, s.settings.Started) || within(usualThread(s.settings.PID), clean) != nil {
 		clean()
 	}
 	if err := errors.Join(problems...); err != nil {
 		return &runtime.Error{Kind: runtime.Failed, Op: op, Err: err, Next: "remove these by hand, then try again"}
 	}
 	return nil
+}
+
+// usualThread returns a thread of a process that is in the same network as most of the others. Podman makes a pod's network
+// by moving a thread there for good, and if that was the first one, /proc/PID shows the pod's network as the process's.
+func usualThread(pid int) int {
+	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid)) // if the process has just ended, the caller finds out
+	usual, most, counts := pid, 0, map[string]int{}
+	for _, t := range threads {
+		network, err := os.Readlink(fmt.Sprintf("/proc/%d/task/%s/ns/net", pid, t.Name()))
+		if counts[network]++; err == nil && counts[network] > most {
+			most = counts[network]
+			usual, _ = strconv.Atoi(t.Name())
+		}
+	}
+	return usual
 }
 
 func (s *Service) clean(ctx context.Context) error {
