@@ -1,7 +1,8 @@
 // Package runtime says what a node asks of whatever runs its containers: a
 // small contract in pods, with typed errors. It has two implementations,
 // runtime/podman and runtime/process, and one conformance suite,
-// runtime/runtimetest, that both must pass.
+// runtime/runtimetest, that both must pass. Volumes that outlive their pods are
+// in a VolumeStore beside it.
 //
 // A pod here is one run of one slot, named by its RunID. Everything is
 // idempotent: the same order twice starts one container. Whatever a runtime
@@ -71,14 +72,11 @@ type Runtime interface {
 	// into one of its empty directories. NotFound if the pod or the volume is not there.
 	DirSize(ctx context.Context, id RunID, volume string) (int64, error)
 
-	// Volumes names the volumes that this node keeps beyond pods; see Volume.Claim.
+	// Volumes, VolumeSize and RemoveVolume are List, Size and Remove of a VolumeStore. A node
+	// calls them only if it is given no store; see VolumesOf. New operations on volumes
+	// belong in the store.
 	Volumes(ctx context.Context) ([]string, error)
-
-	// VolumeSize tells how many bytes the files of a kept volume have.
 	VolumeSize(ctx context.Context, name string) (int64, error)
-
-	// RemoveVolume removes a kept volume with all that is in it. One that is not there is
-	// not an error; one that a pod of this node has is left alone: Failed.
 	RemoveVolume(ctx context.Context, name string) error
 
 	// Changes receives a value soon (<= 200 ms) after something in Pods may

@@ -52,5 +52,8 @@ func LoadImage(context.Context, string, string, map[string]string, []string) err
 	return absent("load an image")
 }
 
+// VolumeStore is never called, since New returns no Runtime.
+func (*Runtime) VolumeStore() runtime.VolumeStore { return nil }
+
 // RemoveNetwork fails: this binary was built without Podman support.
 func (*Runtime) RemoveNetwork(context.Context) error { return absent("remove a network") }

@@ -2,7 +2,6 @@ package process
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -26,21 +25,13 @@ func PodsIn(dir string) (n int, err error) {
 	return n, ignoreMissing(err)
 }
 
-// Volumes implements runtime.Runtime.
-func (r *Runtime) Volumes(context.Context) ([]string, error) {
-	names, err := r.kept().List()
-	return names, diskError("list volumes", r.cfg.Dir, err)
-}
-
-// MakeVolume implements runtime.VolumeMaker.
-func (r *Runtime) MakeVolume(_ context.Context, name string) error {
-	return diskError("create volume "+name, r.cfg.Dir, r.kept().Make(name))
-}
-
-// VolumeSize implements runtime.Runtime.
-func (r *Runtime) VolumeSize(_ context.Context, name string) (int64, error) {
-	bytes, err := r.kept().Size(name)
-	return bytes, diskError("measure volume "+name, r.cfg.Dir, err)
+// VolumeStore returns the store of the volumes that this runtime's pods mount.
+func (r *Runtime) VolumeStore() runtime.VolumeStore {
+	return runtime.DirStore{
+		Dir:     r.kept(),
+		InUse:   func(_ context.Context, name string) (bool, error) { return r.mounted(name), nil },
+		Explain: func(op string, err error) error { return diskError(op, r.cfg.Dir, err) },
+	}
 }
 
 // DirSize implements runtime.Runtime.
@@ -50,15 +41,6 @@ func (r *Runtime) DirSize(ctx context.Context, id runtime.RunID, volume string) 
 		return 0, &runtime.Error{Kind: runtime.NotFound, Op: "measure volume " + volume, Err: fmt.Errorf("no pod %q on this node", id)}
 	}
 	return runtime.DirSize(ctx, id, volumeDir(p.dir(r), volume))
-}
-
-// RemoveVolume implements runtime.Runtime.
-func (r *Runtime) RemoveVolume(_ context.Context, name string) error {
-	op := "remove volume " + name
-	if r.mounted(name) {
-		return &runtime.Error{Kind: runtime.Failed, Op: op, Err: errors.New("a pod on this node uses it"), Next: "stop the pod first"}
-	}
-	return diskError(op, r.cfg.Dir, r.kept().Remove(name))
 }
 
 // mounted reports whether a pod has a volume, one that is being made included.

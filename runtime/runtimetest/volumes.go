@@ -156,7 +156,7 @@ func testVolumeHostPath(h *harness) {
 	if pod, _ := h.status(spec.ID); !maps.Equal(pod.Claims, map[string]string{"host": "by-hand"}) {
 		h.t.Errorf("the pod has the volumes %v", pod.Claims)
 	}
-	if kept, err := h.rt.Volumes(h.ctx); err != nil || slices.Contains(kept, "by-hand") {
+	if kept, err := h.volumes().List(h.ctx); err != nil || slices.Contains(kept, "by-hand") {
 		h.t.Errorf("the node keeps %v, %v", kept, err)
 	}
 	if got := h.logs(spec.ID, "main", all); got != "host's\n" {
@@ -229,7 +229,7 @@ func testVolumeKept(h *harness) {
 	if _, lines := run(other); lines != 1 {
 		h.t.Fatalf("another volume holds %d lines", lines)
 	}
-	if size, err := h.rt.VolumeSize(h.ctx, one); err != nil || size != 4 {
+	if size, err := h.volumes().Size(h.ctx, one); err != nil || size != 4 {
 		h.t.Fatalf("the volume has %d bytes, %v; want 4", size, err)
 	}
 	h.stop(id, 0)
@@ -247,18 +247,18 @@ func testVolumeListAndRemove(h *harness) {
 	if pods, err := h.rt.Pods(h.ctx); err != nil || !runtime.InUse(name, pods) {
 		h.t.Fatalf("no pod says that it has the volume: %v, %v", pods, err)
 	}
-	h.wantKind("a volume that a pod has", h.rt.RemoveVolume(h.ctx, name), runtime.Failed)
+	h.wantKind("a volume that a pod has", h.volumes().Remove(h.ctx, name), runtime.Failed)
 	h.rt.Close()
 	h.rt = h.New() // the next daemon knows of both
 	if pods, err := h.rt.Pods(h.ctx); err != nil || !runtime.InUse(name, pods) {
 		h.t.Fatalf("after a restart no pod says that it has the volume: %v, %v", pods, err)
 	}
 	h.stop(spec.ID, 0)
-	if names, err := h.rt.Volumes(h.ctx); err != nil || !slices.Contains(names, name) {
+	if names, err := h.volumes().List(h.ctx); err != nil || !slices.Contains(names, name) {
 		h.t.Fatalf("the volume went with its pod: %v, %v", names, err)
 	}
 	h.forget(name)
-	if names, err := h.rt.Volumes(h.ctx); err != nil || slices.Contains(names, name) {
+	if names, err := h.volumes().List(h.ctx); err != nil || slices.Contains(names, name) {
 		h.t.Fatalf("the volume is still there: %v, %v", names, err)
 	}
 	h.forget(name) // again
@@ -266,8 +266,8 @@ func testVolumeListAndRemove(h *harness) {
 	gone.Volumes = []runtime.Volume{{Name: "data", Claim: name, Made: true}}
 	h.wantKind("a volume that was made, and is not there any more", h.rt.EnsurePod(h.ctx, gone), runtime.Failed)
 	h.stop(gone.ID, 0) // what there is of it
-	if maker, ok := h.rt.(runtime.VolumeMaker); ok {
-		if err := maker.MakeVolume(h.ctx, name); err != nil {
+	if _, ok := h.rt.(runtime.VolumeMaker); ok {
+		if err := h.volumes().Create(h.ctx, name); err != nil {
 			h.t.Fatal(err)
 		}
 		gone.ID += "again"
@@ -280,9 +280,12 @@ func testVolumeListAndRemove(h *harness) {
 	h.wantKind("a volume outside its place", h.rt.EnsurePod(h.ctx, bad), runtime.BadSpec)
 }
 
+// volumes goes through the Runtime's methods, which every implementation has. Ours forward them to their store.
+func (h *harness) volumes() runtime.VolumeStore { return runtime.VolumesOf(h.rt) }
+
 func (h *harness) forget(name string) {
 	h.t.Helper()
-	if err := h.rt.RemoveVolume(h.ctx, name); err != nil {
+	if err := h.volumes().Remove(h.ctx, name); err != nil {
 		h.t.Fatalf("RemoveVolume(%s): %v", name, err)
 	}
 }
