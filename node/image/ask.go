@@ -1,7 +1,6 @@
 package image
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -13,52 +12,44 @@ import (
 	"sync"
 	"time"
 
+	"holon/node/internal/transfer"
 	"holon/p2p"
 	"holon/runtime"
 )
 
-// dial opens a stream and sends a request. The stream is reset when ctx ends; the
-// caller calls end.
-func (s *Store) dial(ctx context.Context, peer p2p.PeerID, req request) (st p2p.Stream, end func(), err error) {
+// dial sends a request and returns the answer. The stream is reset when ctx ends.
+func (s *Store) dial(ctx context.Context, peer p2p.PeerID, req request) (io.ReadCloser, error) {
 	line, err := json.Marshal(req)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	opening, opened := context.WithTimeout(ctx, askTimeout)
-	st, err = s.cfg.Open(opening, peer, Protocol)
+	st, err := s.cfg.Open(opening, peer, Protocol)
 	opened()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	stop := context.AfterFunc(ctx, st.Reset)
-	end = func() {
-		stop()
-		st.Close()
-	}
+	answer := answerStream{st, context.AfterFunc(ctx, st.Reset)}
 	if _, err = st.Write(append(line, '\n')); err == nil {
 		err = st.CloseWrite()
 	}
 	if err != nil {
-		end()
-		return nil, nil, err
+		_ = answer.Close()
+		return nil, err
 	}
-	return st, end, nil
+	return answer, nil
 }
 
-// watched is ctx until nothing has come for stallTimeout; heard is called for all that
-// comes, and done in the end.
-func watched(ctx context.Context) (_ context.Context, heard, done func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	stalled := time.AfterFunc(stallTimeout, func() { cancel(errStalled) })
-	heard = func() { stalled.Reset(stallTimeout) }
-	done = func() {
-		stalled.Stop()
-		cancel(nil)
-	}
-	return ctx, heard, done
+// answerStream is a stream that is reset when a context ends, until it is closed.
+type answerStream struct {
+	p2p.Stream
+	stopReset func() bool
 }
 
-var errStalled = fmt.Errorf("no data received for %v", stallTimeout)
+func (a answerStream) Close() error {
+	a.stopReset()
+	return a.Stream.Close()
+}
 
 // each asks every peer a question, at most asksMax at once, and returns the names of
 // those that did not answer.
@@ -72,10 +63,10 @@ func (s *Store) each(ctx context.Context, peers []Peer, req request, take func(P
 			defer func() { <-turns }()
 			ctx, cancel := context.WithTimeout(ctx, askTimeout)
 			defer cancel()
-			st, end, err := s.dial(ctx, p.ID, req)
+			st, err := s.dial(ctx, p.ID, req)
 			if err == nil {
 				err = take(p, st)
-				end()
+				st.Close()
 			}
 			if err != nil {
 				mu.Lock()
@@ -206,31 +197,5 @@ func (s *Store) List(ctx context.Context, want func(node string) bool) (Listing,
 
 // order tells a peer to get an image, and waits for the outcome.
 func (s *Store) order(ctx context.Context, to Peer, req request, say func(string)) error {
-	ctx, heard, done := watched(ctx)
-	defer done()
-	st, hangUp, err := s.dial(ctx, to.ID, req)
-	if err != nil {
-		return fmt.Errorf("%s cannot be reached: %w", to.Name, err)
-	}
-	defer hangUp()
-	in, buf := bufio.NewReaderSize(st, frameMax), make([]byte, frameMax)
-	for ; ; heard() {
-		kind, payload, err := readFrame(in, buf)
-		if err != nil {
-			return fmt.Errorf("lost the connection to %s: %w", to.Name, errors.Join(err, context.Cause(ctx)))
-		}
-		switch kind {
-		case frameWait:
-			say(string(payload))
-		case frameEnd:
-			var e end
-			if err := json.Unmarshal(payload, &e); err != nil {
-				return err
-			}
-			if e.Error != "" {
-				return errors.New(e.Error)
-			}
-			return nil
-		}
-	}
+	return transfer.Await(ctx, to.Name, func(ctx context.Context) (io.ReadCloser, error) { return s.dial(ctx, to.ID, req) }, say)
 }

@@ -19,32 +19,31 @@ import (
 	"testing/iotest"
 	"time"
 
+	"holon/node/internal/transfer"
 	"holon/p2p"
 	"holon/runtime/runtimetest"
 )
 
 // forged is what one node sends for a read, whatever it was asked.
-func forged(archive []byte, e end, h head) []byte {
+func forged(archive []byte, e transfer.End, h transfer.Head) []byte {
 	var b bytes.Buffer
-	f := &frames{w: &b}
-	_ = f.putJSON(frameHead, h)
-	for p := archive; len(p) > 0; p = p[min(len(p), frameMax):] {
-		_ = f.put(frameData, p[:min(len(p), frameMax)])
-	}
-	_ = f.putJSON(frameEnd, e)
+	f := transfer.NewWriter(&b)
+	_ = f.Head(h)
+	_ = f.Data(archive)
+	_ = f.End(e)
 	return b.Bytes()
 }
 
 // endless is forged without the last frame.
 func endless(archive []byte) []byte {
 	const last = 5 + len("{}")
-	b := forged(archive, end{}, head{})
+	b := forged(archive, transfer.End{}, transfer.Head{})
 	return b[:len(b)-last]
 }
 
-func endOf(archive []byte) end {
+func endOf(archive []byte) transfer.End {
 	sum := sha256.Sum256(archive)
-	return end{Size: int64(len(archive)), SHA256: hex.EncodeToString(sum[:])}
+	return transfer.End{Size: int64(len(archive)), SHA256: hex.EncodeToString(sum[:])}
 }
 
 // playback is a stream that says something else than its peer.
@@ -66,20 +65,20 @@ func TestLiars(t *testing.T) {
 	wrongEnd := endOf(good)
 	wrongEnd.SHA256 = strings.Repeat("0", 64)
 	for what, says := range map[string][]byte{
-		"flipped bytes, the digest of the right ones": forged(flipped, endOf(good), head{}),
-		"flipped bytes with their digest":             forged(flipped, endOf(flipped), head{}),
-		"another image":                               forged(bad, endOf(bad), head{}),
-		"the right bytes, another digest":             forged(good, wrongEnd, head{}),
-		"no archive":                                  forged([]byte("hello"), endOf([]byte("hello")), head{}),
-		"nothing":                                     forged(nil, endOf(nil), head{}),
-		"only half, with its digest":                  forged(good[:100_000], endOf(good[:100_000]), head{}),
-		"it goes on beyond what was asked":            forged(good, endOf(good), head{Offset: 5}),
-		"far more than it spoke of":                   forged(make([]byte, 80<<20), end{}, head{}),
-		"one more head after data":                    append(endless(flipped), forged(good, endOf(good), head{})...),
-		"its names":                                   forged(runtimetest.ImageArchive("", content, "other:1"), endOf(runtimetest.ImageArchive("", content, "other:1")), head{}),
-		"an error":                                    forged(nil, end{Error: "no"}, head{}),
-		"a frame without end":                         binary.BigEndian.AppendUint32([]byte{frameData}, 1<<31),
-		"no head":                                     append(binary.BigEndian.AppendUint32([]byte{frameData}, 2), "hi"...),
+		"flipped bytes, the digest of the right ones": forged(flipped, endOf(good), transfer.Head{}),
+		"flipped bytes with their digest":             forged(flipped, endOf(flipped), transfer.Head{}),
+		"another image":                               forged(bad, endOf(bad), transfer.Head{}),
+		"the right bytes, another digest":             forged(good, wrongEnd, transfer.Head{}),
+		"no archive":                                  forged([]byte("hello"), endOf([]byte("hello")), transfer.Head{}),
+		"nothing":                                     forged(nil, endOf(nil), transfer.Head{}),
+		"only half, with its digest":                  forged(good[:100_000], endOf(good[:100_000]), transfer.Head{}),
+		"it goes on beyond what was asked":            forged(good, endOf(good), transfer.Head{Offset: 5}),
+		"far more than it spoke of":                   forged(make([]byte, 80<<20), transfer.End{}, transfer.Head{}),
+		"one more head after data":                    append(endless(flipped), forged(good, endOf(good), transfer.Head{})...),
+		"its names":                                   forged(runtimetest.ImageArchive("", content, "other:1"), endOf(runtimetest.ImageArchive("", content, "other:1")), transfer.Head{}),
+		"an error":                                    forged(nil, transfer.End{Error: "no"}, transfer.Head{}),
+		"a frame without end":                         binary.BigEndian.AppendUint32([]byte{transfer.FrameData}, 1<<31),
+		"no head":                                     append(binary.BigEndian.AppendUint32([]byte{transfer.FrameData}, 2), "hi"...),
 		"garbage":                                     noise(3, 1000),
 	} {
 		for _, holders := range []int{1, 2} {
@@ -126,7 +125,7 @@ func TestPeerDies(t *testing.T) {
 				id = o.images.Add("app:1", noise(seed, 2_000_000))
 			}
 			b := w.nodes[2]
-			transfer := b.Bring("app:1", Wanted{})
+			tr := b.Bring("app:1", Wanted{})
 			time.Sleep(time.Duration(rand.New(rand.NewPCG(seed, 0)).IntN(600)) * time.Millisecond)
 			reads := b.reads()
 			if len(reads) == 0 {
@@ -139,8 +138,8 @@ func TestPeerDies(t *testing.T) {
 				}
 			}
 			w.net.Partition([]p2p.PeerID{b.lastReadFrom()}, rest)
-			<-transfer.Done()
-			if r := transfer.Result(); r.Err != nil || r.Bytes != int64(len(archiveOf(t, w.nodes[0], id))) {
+			<-tr.Done()
+			if r := tr.Result(); r.Err != nil || r.Bytes != int64(len(archiveOf(t, w.nodes[0], id))) {
 				t.Fatalf("seed %d: %+v", seed, r)
 			}
 			w.has(b, "app:1", id)
@@ -164,7 +163,7 @@ func TestSilence(t *testing.T) {
 			first = false
 			return &mute{s, 70_000}
 		}
-		if r := b.get("app:1"); r.Err != nil || r.Took < stallTimeout || r.Took > 2*stallTimeout {
+		if r := b.get("app:1"); r.Err != nil || r.Took < transfer.StallTimeout || r.Took > 2*transfer.StallTimeout {
 			t.Fatalf("%+v", r)
 		}
 		w.has(b, "app:1", id)
@@ -179,15 +178,15 @@ func TestSilentCopy(t *testing.T) {
 		b.mesh.Handle(Protocol, func(ctx context.Context, _ p2p.PeerID, s p2p.Stream) {
 			defer s.Close()
 			for range 3 {
-				time.Sleep(stallTimeout - time.Second)
-				_ = (&frames{w: s}).put(frameWait, []byte("getting it"))
+				time.Sleep(transfer.StallTimeout - time.Second)
+				transfer.NewWriter(s).Wait("getting it")
 			}
-			time.Sleep(2 * stallTimeout)
-			_ = (&frames{w: s}).putJSON(frameEnd, end{})
+			time.Sleep(2 * transfer.StallTimeout)
+			_ = transfer.NewWriter(s).End(transfer.End{})
 		})
 		said := 0
 		err := a.Copy(t.Context(), "n2", "app:1", strings.Repeat("ab", 32), func(string) { said++ })
-		if !errors.Is(err, errStalled) || said != 3 {
+		if !errors.Is(err, transfer.ErrStalled) || said != 3 {
 			t.Errorf("%v after %d words", err, said)
 		}
 	})
@@ -541,16 +540,16 @@ func TestStrangeRequests(t *testing.T) {
 				t.Errorf("%.50q is answered with %q", line, answer)
 			}
 		}
-		var e end
-		s, _, err := b.dial(t.Context(), a.mesh.Self(), request{Op: opRead, ID: strings.Repeat("a", 64)})
+		var e transfer.End
+		s, err := b.dial(t.Context(), a.mesh.Self(), request{Op: opRead, ID: strings.Repeat("a", 64)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		kind, payload, err := readFrame(s, make([]byte, frameMax))
+		kind, payload, err := p2p.ReadPart(s, transfer.FrameMax, make([]byte, transfer.FrameMax))
 		if err == nil {
 			err = json.Unmarshal(payload, &e)
 		}
-		if err != nil || kind != frameEnd || !strings.Contains(e.Error, "not on this node") {
+		if err != nil || kind != transfer.FrameEnd || !strings.Contains(e.Error, "not on this node") {
 			t.Errorf("%d %+v %v", kind, e, err)
 		}
 	})

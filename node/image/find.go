@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"holon/node/internal/transfer"
 	"holon/runtime"
 )
 
@@ -77,7 +78,7 @@ func (s *Store) pull(ctx context.Context, ref string, auths []runtime.Auth, say 
 	defer release()
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
-	defer every(ctx, waitEvery, func() { say("pulling " + ref) })()
+	defer every(ctx, transfer.WaitEvery, func() { say("pulling " + ref) })()
 	for _, auth := range append(slices.Clone(auths), runtime.Auth{}) {
 		_, err = s.cfg.Images.PullImage(ctx, ref, auth)
 		if lack, ok := errors.AsType[*runtime.ImageError](err); !ok || lack.NoRegistry || lack.Busy {
@@ -94,10 +95,10 @@ func (s *Store) pull(ctx context.Context, ref string, auths []runtime.Auth, say 
 }
 
 // pullFor pulls an image because another node's user wants that.
-func (s *Store) pullFor(ctx context.Context, out *frames, req request) error {
-	var outcome end
-	if err := s.pull(ctx, req.Ref, req.Auths, func(text string) { _ = out.put(frameWait, []byte(text)) }); err != nil {
+func (s *Store) pullFor(ctx context.Context, out *transfer.Writer, req request) error {
+	var outcome transfer.End
+	if err := s.pull(ctx, req.Ref, req.Auths, out.Wait); err != nil {
 		outcome.Error = err.Error()
 	}
-	return out.putJSON(frameEnd, outcome)
+	return out.End(outcome)
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"holon/node/internal/transfer"
 	"holon/runtime"
 )
 
@@ -30,7 +31,7 @@ func TestPullOnAnotherNode(t *testing.T) {
 		far := w.nodes[1].images
 		old := far.Add("app:1", noise(1, 9))
 		far.SetRegistry(map[string][]byte{"app:1": noise(2, 9)})
-		far.Password, far.Pull = "right", 2*stallTimeout
+		far.Password, far.Pull = "right", 2*transfer.StallTimeout
 		pull := func(auths ...runtime.Auth) error {
 			return w.nodes[0].Pull(t.Context(), "n2", "app:1", auths, func(string) {})
 		}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"holon/node/internal/transfer"
+	"holon/p2p"
 	"holon/testnet/golden"
 )
 
@@ -17,7 +19,7 @@ func TestGoldenFormats(t *testing.T) {
 		Make: func(t *testing.T) []byte {
 			id := strings.Repeat("ab", 32)
 			var b bytes.Buffer
-			f := &frames{w: &b}
+			f := transfer.NewWriter(&b)
 			for _, v := range []any{request{Op: opRead, Ref: "app:1", ID: id, Offset: 5, Prefix: "cd"}, offer{ID: id, Size: 7, Used: 2}} {
 				line, err := json.Marshal(v)
 				if err != nil {
@@ -25,8 +27,9 @@ func TestGoldenFormats(t *testing.T) {
 				}
 				b.Write(append(line, '\n'))
 			}
-			if err := errors.Join(f.putJSON(frameHead, head{Offset: 5}), f.put(frameData, []byte("hi")), f.put(frameWait, []byte("wait")),
-				f.putJSON(frameEnd, end{Size: 7, SHA256: "ef"}), f.putJSON(frameEnd, end{Error: "no", Busy: true})); err != nil {
+			err := errors.Join(f.Head(transfer.Head{Offset: 5}), f.Data([]byte("hi")))
+			f.Wait("wait")
+			if err := errors.Join(err, f.End(transfer.End{Size: 7, SHA256: "ef"}), f.End(transfer.End{Error: "no", Busy: true})); err != nil {
 				t.Fatal(err)
 			}
 			return b.Bytes()
@@ -39,19 +42,19 @@ func TestGoldenFormats(t *testing.T) {
 			words := fmt.Sprintf("%s %s %s from %d, prefix %s\n", req.Op, req.Ref, Short(req.ID), req.Offset, req.Prefix)
 			err = errors.Join(err, json.Unmarshal(line, &o))
 			words += fmt.Sprintf("offer %s, %d bytes, %d containers\n", Short(o.ID), o.Size, o.Used)
-			r, buf := bytes.NewReader(rest), make([]byte, frameMax)
+			r, buf := bytes.NewReader(rest), make([]byte, transfer.FrameMax)
 			for r.Len() > 0 {
-				kind, payload, err := readFrame(r, buf)
+				kind, payload, err := p2p.ReadPart(r, transfer.FrameMax, buf)
 				if err != nil {
 					return words, err
 				}
-				var h head
-				var e end
+				var h transfer.Head
+				var e transfer.End
 				switch kind {
-				case frameHead:
+				case transfer.FrameHead:
 					err = json.Unmarshal(payload, &h)
 					words += fmt.Sprintf("goes on at %d\n", h.Offset)
-				case frameEnd:
+				case transfer.FrameEnd:
 					err = json.Unmarshal(payload, &e)
 					words += fmt.Sprintf("end of %d bytes, digest %s, error %q, busy %t\n", e.Size, e.SHA256, e.Error, e.Busy)
 				default:
@@ -78,15 +81,15 @@ func FuzzRequest(f *testing.F) {
 }
 
 func FuzzFrame(f *testing.F) {
-	f.Add(forged([]byte("hello"), endOf([]byte("hello")), head{}))
+	f.Add(forged([]byte("hello"), endOf([]byte("hello")), transfer.Head{}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		r, buf := bytes.NewReader(b), make([]byte, frameMax)
+		r, buf := bytes.NewReader(b), make([]byte, transfer.FrameMax)
 		for left := r.Len(); ; left = r.Len() {
-			_, payload, err := readFrame(r, buf)
+			_, payload, err := p2p.ReadPart(r, transfer.FrameMax, buf)
 			if err != nil {
 				return
 			}
-			if len(payload) > frameMax || r.Len() != left-5-len(payload) {
+			if len(payload) > transfer.FrameMax || r.Len() != left-5-len(payload) {
 				t.Fatalf("%d bytes, %d of %d left", len(payload), r.Len(), left)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"holon/node/internal/transfer"
 	"holon/runtime"
 )
 
@@ -172,10 +173,10 @@ func (s *Store) spool(f *os.File, r io.Reader) (n int64, digest string, err erro
 
 func (s *Store) write(f *os.File, in io.Reader) error {
 	for n := int64(0); ; {
-		if err := s.room("the archive", uint64(n)+2*spaceEvery, Reserve); err != nil {
+		if err := s.room("the archive", uint64(n)+2*transfer.SpaceEvery, Reserve); err != nil {
 			return err
 		}
-		part, err := io.CopyN(f, in, spaceEvery)
+		part, err := io.CopyN(f, in, transfer.SpaceEvery)
 		n += part
 		switch {
 		case errors.Is(err, io.EOF):

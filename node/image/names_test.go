@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"holon/node/internal/transfer"
 	"holon/p2p"
 	"holon/runtime/runtimetest"
 )
@@ -22,7 +23,7 @@ func TestNamesAreNotStolen(t *testing.T) {
 		named := runtimetest.ImageArchive("", content, "victim:1")
 		b.wrap = func(_ p2p.PeerID, req request, s p2p.Stream) p2p.Stream {
 			if req.Op == opRead {
-				return &playback{s, bytes.NewReader(forged(named, endOf(named), head{}))}
+				return &playback{s, bytes.NewReader(forged(named, endOf(named), transfer.Head{}))}
 			}
 			return s
 		}

@@ -1,13 +1,9 @@
 // Package image brings images from node to node, so that a pod whose image is
 // missing here needs no registry if a live node has it.
 //
-// An image is one archive, saved by the runtime of the node that has it and
-// written to a file here until it is whole. Whoever goes on after a broken stream
-// says how much it has and the hash of that; the sender makes its archive again,
-// compares, and goes on behind it, or begins anew if its bytes are others. So a
-// transfer may change its source halfway, and nothing rests on the promise that
-// two nodes make equal archives. In the end the hash of the whole and the ID of
-// what was loaded are compared, too.
+// An image is one archive, saved by the runtime of the node that has it and received
+// into a file here by node/internal/transfer, which resumes after a broken stream. In
+// the end the ID of what was loaded is compared with the one that was wanted.
 package image
 
 import (
@@ -40,11 +36,8 @@ const (
 	loadsMax   = 2   // archives of users at once
 	knownMax   = 256 // transfers that are remembered
 
-	askTimeout   = 3 * time.Second
-	stallTimeout = 30 * time.Second // a source that sends nothing for so long is left
-	waitEvery    = 5 * time.Second  // a sender with nothing to send yet says so
-	failedFor    = 5 * time.Second  // how long a failure answers those who ask again
-	triesMax     = 6                // streams in a row that bring nothing
+	askTimeout = 3 * time.Second
+	failedFor  = 5 * time.Second // how long a failure answers those who ask again
 
 	// archiveBytesMax bounds an archive, whatever its sender says.
 	archiveBytesMax = 64 << 30
@@ -52,8 +45,6 @@ const (
 	// because a pod needs it; KeepReserve when it is only kept for others.
 	Reserve     = 1 << 30
 	KeepReserve = 4 << 30
-	// spaceEvery is how many bytes are written between two looks at the free space.
-	spaceEvery = 16 << 20
 
 	// partialKeep is how long a part of an archive lies here before it is taken for
 	// forgotten.

@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"holon/node/internal/transfer"
 	"holon/p2p"
 	"holon/p2p/p2ptest"
 	"holon/runtime/runtimetest"
@@ -287,7 +288,7 @@ func TestWordsComeInSteps(t *testing.T) {
 		for tr := b.Bring("app:1", Wanted{}); !tr.ending(); time.Sleep(5 * time.Millisecond) {
 			said[tr.Words()] = true
 		}
-		if len(said) < sayParts || len(said) > sayParts+4 { // it asks, begins and unpacks, too
+		if len(said) < progressSteps || len(said) > progressSteps+4 { // it asks, begins and unpacks, too
 			t.Errorf("%d words: %v", len(said), said)
 		}
 	})
@@ -371,7 +372,7 @@ func TestManyBreaks(t *testing.T) {
 			var mu sync.Mutex
 			breaks := 40
 			if seed%2 == 1 {
-				breaks = triesMax - 1 // each may cost all that came
+				breaks = transfer.TriesMax - 1 // each may cost all that came
 			}
 			b.wrap = func(_ p2p.PeerID, req request, s p2p.Stream) p2p.Stream {
 				mu.Lock()

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -230,64 +228,4 @@ func (s *Store) unlockFile(id string) {
 	defer s.mu.Unlock()
 	delete(s.files, id)
 	s.touched[id] = time.Now()
-}
-
-// fetchAny gets the archive from one holder after the other until one is whole and
-// holds the image. A holder whose archive is not what was asked for is left out.
-func (s *Store) fetchAny(ctx context.Context, t *Transfer, holders []holder, r *Result) error {
-	id := holders[0].ID
-	a, err := s.openArchive(t, holders[0].Size)
-	if err != nil {
-		return err
-	}
-	defer a.close()
-	for {
-		from, err := a.fetch(ctx, holders, r)
-		if err != nil {
-			return a.giveUp(err)
-		}
-		t.say("unpacking %s, %s", t.ref, Bytes(a.pos))
-		if err = s.unpack(ctx, a, id); err == nil {
-			return os.Remove(a.path)
-		}
-		if kind := runtime.KindOf(err); ctx.Err() != nil || kind == runtime.Unavailable || kind == runtime.OutOfMemory {
-			return err
-		}
-		s.cfg.Log.Warn("a node sent an invalid image", "image", t.ref, "id", id, "from", from.peer.Name, "error", err)
-		holders = without(holders, from)
-		if err2 := a.restart(); err2 != nil || len(holders) == 0 {
-			return errors.Join(fmt.Errorf("%s did not send image %s: %w", from.peer.Name, Short(id), err), err2)
-		}
-	}
-}
-
-// unpack loads an archive and makes sure that it held what was wanted. What else it
-// held, and was not here before, goes again.
-func (s *Store) unpack(ctx context.Context, a *archive, id string) error {
-	before, err := s.cfg.Images.Images(ctx)
-	if err != nil {
-		return err
-	}
-	if err := checkNames(a.file); err != nil {
-		return err
-	}
-	if _, err := a.file.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-	loaded, err := s.cfg.Images.LoadImages(ctx, a.file)
-	if err != nil {
-		return err
-	}
-	has := func(list []runtime.Image, id string) bool {
-		return slices.ContainsFunc(list, func(i runtime.Image) bool { return i.ID == id })
-	}
-	for _, i := range loaded {
-		if i.ID != id && !has(before, i.ID) {
-			err = errors.Join(err, s.cfg.Images.RemoveImage(ctx, i.ID))
-		}
-	}
-	if !has(loaded, id) {
-		return errors.Join(fmt.Errorf("the archive contains %d images, but not this one", len(loaded)), err)
-	}
-	return err
 }

@@ -6,30 +6,17 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 
-	"holon/p2p"
 	"holon/runtime"
 )
 
 // Protocol of the streams between nodes:
 //
 //	client -> server   request, one JSON line
-//	server -> client   ask, list: JSON. read, get, pull: frames, of which the last is the end
-//
-// A frame is a part, see p2p.WritePart. A reader passes over frames of a type that it
-// does not know.
+//	server -> client   ask, list: JSON. read, get, pull: the frames of node/internal/transfer
 const Protocol = "/holon/image/1"
 
 const (
-	frameHead byte = iota + 1 // JSON head: what the data begins with
-	frameData                 // a part of the archive
-	frameWait                 // nothing yet, and in words why
-	frameEnd                  // JSON end
-)
-
-const (
-	frameMax   = 64 << 10
 	requestMax = 4 << 10
 	refMax     = 1 << 10
 	listMax    = 8 << 20
@@ -69,45 +56,6 @@ type offer struct {
 	Digests []string `json:"digests,omitempty"`
 	// Config is sent on request, from level 6 on.
 	Config *runtime.ImageConfig `json:"config,omitempty"`
-}
-
-// head begins the data: at Offset, or at 0 if the client's part is of other bytes.
-type head struct {
-	Offset int64 `json:"offset"`
-}
-
-// end is the last frame: the whole archive's size and SHA-256, or why there is none.
-type end struct {
-	Size   int64  `json:"size,omitempty"`
-	SHA256 string `json:"sha256,omitempty"`
-	Error  string `json:"error,omitempty"`
-	// Busy: ask again in a moment, or somebody else.
-	Busy bool `json:"busy,omitempty"`
-}
-
-// frames writes frames; it may be shared.
-type frames struct {
-	mu sync.Mutex
-	w  io.Writer
-}
-
-func (f *frames) put(kind byte, payload []byte) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return p2p.WritePart(f.w, kind, payload)
-}
-
-func (f *frames) putJSON(kind byte, v any) error {
-	text, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	return f.put(kind, text)
-}
-
-// readFrame reads a frame into buf, which must hold frameMax.
-func readFrame(r io.Reader, buf []byte) (kind byte, payload []byte, err error) {
-	return p2p.ReadPart(r, frameMax, buf)
 }
 
 func decodeRequest(line []byte) (request, error) {
