@@ -122,14 +122,28 @@ func kindOf(a smd.Atom) (Kind, []string) {
 func TestGroupsAreUsed(t *testing.T) {
 	text := []string{}
 	whole, choices := 0, 0
-	for i := range types {
-		if types[i].Choice {
+	types := map[*Type]bool{}
+	var reach func(*Type)
+	reach = func(t *Type) {
+		if t != nil && !types[t] {
+			types[t] = true
+			reach(t.elem)
+			for _, f := range t.named {
+				reach(f.typ)
+			}
+		}
+	}
+	for _, r := range roots {
+		reach(r.typ)
+	}
+	for typ := range types {
+		if typ.Choice {
 			choices++
 		}
-		if types[i].Whole {
+		if typ.Whole {
 			whole++
 		}
-		text = append(text, types[i].keys)
+		text = append(text, strings.Join(typ.keys, ","))
 	}
 	if whole != len(Groups) {
 		t.Errorf("%d types are kept together, %d are named", whole, len(Groups))

@@ -1,13 +1,18 @@
 // Package schema says how the fields of Kubernetes' types merge: the markers of
 // k8s.io/api (+listType, +listMapKey, +mapType, +structType) as one table that
-// needs no work at start, and the groups of fields that holon keeps together.
+// needs no work at start, and the groups of fields that holon keeps together. Types
+// that the table lacks can be built at run time.
 //
 // The vocabulary is that of structured-merge-diff (KEP-555, KEP-2155).
 package schema
 
 //go:generate go run ./gen
 
-import "sort"
+import (
+	"maps"
+	"slices"
+	"sort"
+)
 
 // Kind is how a value merges.
 type Kind uint8
@@ -26,25 +31,25 @@ func (k Kind) String() string {
 	return [...]string{"scalar", "atomic", "struct", "map", "list by keys", "set"}[k]
 }
 
-// Type is one node of a schema. All of them are static data.
+// Type is one node of a schema. It never changes once it is built.
 type Type struct {
-	Kind   Kind    // as Kubernetes has it
-	Whole  bool    // holon keeps it together, see Groups
-	Choice bool    // one field excludes another, see Choices
-	elem   uint16  // of Map, ListMap, Set
-	keys   string  // of ListMap, separated by commas
-	named  []field // of Struct, sorted by name
+	Kind   Kind     // as Kubernetes has it
+	Whole  bool     // holon keeps it together, see Groups
+	Choice bool     // one field excludes another, see Choices
+	elem   *Type    // of Map, ListMap, Set
+	keys   []string // of ListMap
+	named  []field  // of Struct, sorted by name
 }
 
 type field struct {
 	name string
-	typ  uint16
+	typ  *Type
 }
 
 // root is the type of a stored resource.
 type root struct {
 	resource string
-	typ      uint16
+	typ      *Type
 }
 
 // Of is the type of a resource, "<plural>.<group>"; nil for one that Kubernetes'
@@ -52,10 +57,34 @@ type root struct {
 func Of(resource string) *Type {
 	for i := range roots {
 		if roots[i].resource == resource {
-			return &types[roots[i].typ]
+			return roots[i].typ
 		}
 	}
 	return nil
+}
+
+// NewStruct builds a Struct of the given fields.
+func NewStruct(fields map[string]*Type) *Type {
+	t := &Type{Kind: Struct}
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		t.named = append(t.named, field{name, fields[name]})
+	}
+	return t
+}
+
+// NewResource builds the type of a resource: the given fields, and apiVersion, kind and metadata.
+func NewResource(fields map[string]*Type) *Type {
+	all := map[string]*Type{}
+	maps.Copy(all, fields)
+	for _, name := range []string{"apiVersion", "kind", "metadata"} {
+		all[name] = roots[0].typ.Field(name) // the same in every resource
+	}
+	return NewStruct(all)
+}
+
+// NewCollection builds a Map, a Set, or a ListMap with its key fields.
+func NewCollection(kind Kind, elem *Type, keys ...string) *Type {
+	return &Type{Kind: kind, elem: elem, keys: slices.Clone(keys)}
 }
 
 // Field is the type of what is called name in a Struct or Map; nil if t knows
@@ -66,11 +95,11 @@ func (t *Type) Field(name string) *Type {
 	}
 	switch t.Kind {
 	case Map:
-		return &types[t.elem]
+		return t.elem
 	case Struct:
 		i := sort.Search(len(t.named), func(i int) bool { return t.named[i].name >= name })
 		if i < len(t.named) && t.named[i].name == name {
-			return &types[t.named[i].typ]
+			return t.named[i].typ
 		}
 	}
 	return nil
@@ -81,7 +110,7 @@ func (t *Type) Elem() *Type {
 	if t == nil || t.Kind != ListMap && t.Kind != Set {
 		return nil
 	}
-	return &types[t.elem]
+	return t.elem
 }
 
 // Keys lists the key fields of a ListMap; nil for every other kind.
@@ -89,7 +118,7 @@ func (t *Type) Keys() []string {
 	if t == nil || t.Kind != ListMap {
 		return nil
 	}
-	return splitKeys(t.keys)
+	return t.keys
 }
 
 // Names lists the fields of a Struct, sorted.

@@ -2,373 +2,373 @@
 
 package schema
 
-var types = [...]Type{
-	0: {Kind: Scalar},
-	1: {Kind: Atomic},
+var (
+	t0 = &Type{Kind: Scalar}
+	t1 = &Type{Kind: Atomic}
 	// v1.ClusterRoleBinding
-	2: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"roleRef", 1}, {"subjects", 1}}},
+	t2 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"roleRef", t1}, {"subjects", t1}}}
 	// v1.ObjectMeta
-	3: {Kind: Struct, named: []field{{"annotations", 4}, {"creationTimestamp", 0}, {"deletionGracePeriodSeconds", 0}, {"deletionTimestamp", 0}, {"finalizers", 6}, {"generateName", 0}, {"generation", 0}, {"labels", 4}, {"managedFields", 7}, {"name", 0}, {"namespace", 0}, {"ownerReferences", 5}, {"resourceVersion", 0}, {"selfLink", 0}, {"uid", 0}}},
-	4: {Kind: Map, elem: 0},
-	5: {Kind: ListMap, elem: 1, keys: "uid"},
-	6: {Kind: Set, elem: 0},
-	7: {Kind: ListMap, elem: 1, keys: "manager,operation,apiVersion,subresource"},
+	t3 = &Type{Kind: Struct, named: []field{{"annotations", t4}, {"creationTimestamp", t0}, {"deletionGracePeriodSeconds", t0}, {"deletionTimestamp", t0}, {"finalizers", t6}, {"generateName", t0}, {"generation", t0}, {"labels", t4}, {"managedFields", t7}, {"name", t0}, {"namespace", t0}, {"ownerReferences", t5}, {"resourceVersion", t0}, {"selfLink", t0}, {"uid", t0}}}
+	t4 = &Type{Kind: Map, elem: t0}
+	t5 = &Type{Kind: ListMap, elem: t1, keys: []string{"uid"}}
+	t6 = &Type{Kind: Set, elem: t0}
+	t7 = &Type{Kind: ListMap, elem: t1, keys: []string{"manager", "operation", "apiVersion", "subresource"}}
 	// v1.ClusterRole
-	8: {Kind: Struct, named: []field{{"aggregationRule", 9}, {"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"rules", 1}}},
+	t8 = &Type{Kind: Struct, named: []field{{"aggregationRule", t9}, {"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"rules", t1}}}
 	// v1.AggregationRule
-	9: {Kind: Struct, named: []field{{"clusterRoleSelectors", 1}}},
+	t9 = &Type{Kind: Struct, named: []field{{"clusterRoleSelectors", t1}}}
 	// v1.ConfigMap
-	10: {Kind: Struct, named: []field{{"apiVersion", 0}, {"binaryData", 4}, {"data", 4}, {"immutable", 0}, {"kind", 0}, {"metadata", 3}}},
+	t10 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"binaryData", t4}, {"data", t4}, {"immutable", t0}, {"kind", t0}, {"metadata", t3}}}
 	// v1.CronJob
-	11: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 12}}},
+	t11 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t12}}}
 	// v1.CronJobSpec
-	12: {Kind: Struct, named: []field{{"concurrencyPolicy", 0}, {"failedJobsHistoryLimit", 0}, {"jobTemplate", 13}, {"schedule", 0}, {"startingDeadlineSeconds", 0}, {"successfulJobsHistoryLimit", 0}, {"suspend", 0}, {"timeZone", 0}}},
+	t12 = &Type{Kind: Struct, named: []field{{"concurrencyPolicy", t0}, {"failedJobsHistoryLimit", t0}, {"jobTemplate", t13}, {"schedule", t0}, {"startingDeadlineSeconds", t0}, {"successfulJobsHistoryLimit", t0}, {"suspend", t0}, {"timeZone", t0}}}
 	// v1.JobTemplateSpec
-	13: {Kind: Struct, named: []field{{"metadata", 3}, {"spec", 14}}},
+	t13 = &Type{Kind: Struct, named: []field{{"metadata", t3}, {"spec", t14}}}
 	// v1.JobSpec
-	14: {Kind: Struct, named: []field{{"activeDeadlineSeconds", 0}, {"backoffLimit", 0}, {"backoffLimitPerIndex", 0}, {"completionMode", 0}, {"completions", 0}, {"managedBy", 0}, {"manualSelector", 0}, {"maxFailedIndexes", 0}, {"parallelism", 0}, {"podFailurePolicy", 15}, {"podReplacementPolicy", 0}, {"selector", 1}, {"successPolicy", 16}, {"suspend", 0}, {"template", 17}, {"ttlSecondsAfterFinished", 0}}},
+	t14 = &Type{Kind: Struct, named: []field{{"activeDeadlineSeconds", t0}, {"backoffLimit", t0}, {"backoffLimitPerIndex", t0}, {"completionMode", t0}, {"completions", t0}, {"managedBy", t0}, {"manualSelector", t0}, {"maxFailedIndexes", t0}, {"parallelism", t0}, {"podFailurePolicy", t15}, {"podReplacementPolicy", t0}, {"selector", t1}, {"successPolicy", t16}, {"suspend", t0}, {"template", t17}, {"ttlSecondsAfterFinished", t0}}}
 	// v1.PodFailurePolicy
-	15: {Kind: Struct, Whole: true, named: []field{{"rules", 1}}},
+	t15 = &Type{Kind: Struct, Whole: true, named: []field{{"rules", t1}}}
 	// v1.SuccessPolicy
-	16: {Kind: Struct, Whole: true, named: []field{{"rules", 1}}},
+	t16 = &Type{Kind: Struct, Whole: true, named: []field{{"rules", t1}}}
 	// v1.PodTemplateSpec
-	17: {Kind: Struct, named: []field{{"metadata", 3}, {"spec", 18}}},
+	t17 = &Type{Kind: Struct, named: []field{{"metadata", t3}, {"spec", t18}}}
 	// v1.PodSpec
-	18: {Kind: Struct, named: []field{{"activeDeadlineSeconds", 0}, {"affinity", 87}, {"automountServiceAccountToken", 0}, {"containers", 82}, {"dnsConfig", 93}, {"dnsPolicy", 0}, {"enableServiceLinks", 0}, {"ephemeralContainers", 84}, {"hostAliases", 92}, {"hostIPC", 0}, {"hostNetwork", 0}, {"hostPID", 0}, {"hostUsers", 0}, {"hostname", 0}, {"hostnameOverride", 0}, {"imagePullSecrets", 86}, {"initContainers", 82}, {"nodeName", 0}, {"nodeSelector", 1}, {"os", 96}, {"overhead", 4}, {"preemptionPolicy", 0}, {"priority", 0}, {"priorityClassName", 0}, {"readinessGates", 1}, {"resourceClaims", 100}, {"resources", 61}, {"restartPolicy", 0}, {"runtimeClassName", 0}, {"schedulerName", 0}, {"schedulingGates", 98}, {"securityContext", 85}, {"serviceAccount", 0}, {"serviceAccountName", 0}, {"setHostnameAsFQDN", 0}, {"shareProcessNamespace", 0}, {"subdomain", 0}, {"terminationGracePeriodSeconds", 0}, {"tolerations", 1}, {"topologySpreadConstraints", 95}, {"volumes", 54}, {"workloadRef", 101}}},
+	t18 = &Type{Kind: Struct, named: []field{{"activeDeadlineSeconds", t0}, {"affinity", t87}, {"automountServiceAccountToken", t0}, {"containers", t82}, {"dnsConfig", t93}, {"dnsPolicy", t0}, {"enableServiceLinks", t0}, {"ephemeralContainers", t84}, {"hostAliases", t92}, {"hostIPC", t0}, {"hostNetwork", t0}, {"hostPID", t0}, {"hostUsers", t0}, {"hostname", t0}, {"hostnameOverride", t0}, {"imagePullSecrets", t86}, {"initContainers", t82}, {"nodeName", t0}, {"nodeSelector", t1}, {"os", t96}, {"overhead", t4}, {"preemptionPolicy", t0}, {"priority", t0}, {"priorityClassName", t0}, {"readinessGates", t1}, {"resourceClaims", t100}, {"resources", t61}, {"restartPolicy", t0}, {"runtimeClassName", t0}, {"schedulerName", t0}, {"schedulingGates", t98}, {"securityContext", t85}, {"serviceAccount", t0}, {"serviceAccountName", t0}, {"setHostnameAsFQDN", t0}, {"shareProcessNamespace", t0}, {"subdomain", t0}, {"terminationGracePeriodSeconds", t0}, {"tolerations", t1}, {"topologySpreadConstraints", t95}, {"volumes", t54}, {"workloadRef", t101}}}
 	// v1.Volume
-	19: {Kind: Struct, Whole: true, Choice: true, named: []field{{"awsElasticBlockStore", 23}, {"azureDisk", 41}, {"azureFile", 37}, {"cephfs", 33}, {"cinder", 32}, {"configMap", 38}, {"csi", 47}, {"downwardAPI", 35}, {"emptyDir", 21}, {"ephemeral", 48}, {"fc", 36}, {"flexVolume", 31}, {"flocker", 34}, {"gcePersistentDisk", 22}, {"gitRepo", 24}, {"glusterfs", 28}, {"hostPath", 20}, {"image", 53}, {"iscsi", 27}, {"name", 0}, {"nfs", 26}, {"persistentVolumeClaim", 29}, {"photonPersistentDisk", 42}, {"portworxVolume", 44}, {"projected", 43}, {"quobyte", 40}, {"rbd", 30}, {"scaleIO", 45}, {"secret", 25}, {"storageos", 46}, {"vsphereVolume", 39}}},
+	t19 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"awsElasticBlockStore", t23}, {"azureDisk", t41}, {"azureFile", t37}, {"cephfs", t33}, {"cinder", t32}, {"configMap", t38}, {"csi", t47}, {"downwardAPI", t35}, {"emptyDir", t21}, {"ephemeral", t48}, {"fc", t36}, {"flexVolume", t31}, {"flocker", t34}, {"gcePersistentDisk", t22}, {"gitRepo", t24}, {"glusterfs", t28}, {"hostPath", t20}, {"image", t53}, {"iscsi", t27}, {"name", t0}, {"nfs", t26}, {"persistentVolumeClaim", t29}, {"photonPersistentDisk", t42}, {"portworxVolume", t44}, {"projected", t43}, {"quobyte", t40}, {"rbd", t30}, {"scaleIO", t45}, {"secret", t25}, {"storageos", t46}, {"vsphereVolume", t39}}}
 	// v1.HostPathVolumeSource
-	20: {Kind: Struct, named: []field{{"path", 0}, {"type", 0}}},
+	t20 = &Type{Kind: Struct, named: []field{{"path", t0}, {"type", t0}}}
 	// v1.EmptyDirVolumeSource
-	21: {Kind: Struct, named: []field{{"medium", 0}, {"sizeLimit", 0}}},
+	t21 = &Type{Kind: Struct, named: []field{{"medium", t0}, {"sizeLimit", t0}}}
 	// v1.GCEPersistentDiskVolumeSource
-	22: {Kind: Struct, named: []field{{"fsType", 0}, {"partition", 0}, {"pdName", 0}, {"readOnly", 0}}},
+	t22 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"partition", t0}, {"pdName", t0}, {"readOnly", t0}}}
 	// v1.AWSElasticBlockStoreVolumeSource
-	23: {Kind: Struct, named: []field{{"fsType", 0}, {"partition", 0}, {"readOnly", 0}, {"volumeID", 0}}},
+	t23 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"partition", t0}, {"readOnly", t0}, {"volumeID", t0}}}
 	// v1.GitRepoVolumeSource
-	24: {Kind: Struct, named: []field{{"directory", 0}, {"repository", 0}, {"revision", 0}}},
+	t24 = &Type{Kind: Struct, named: []field{{"directory", t0}, {"repository", t0}, {"revision", t0}}}
 	// v1.SecretVolumeSource
-	25: {Kind: Struct, named: []field{{"defaultMode", 0}, {"items", 1}, {"optional", 0}, {"secretName", 0}}},
+	t25 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"items", t1}, {"optional", t0}, {"secretName", t0}}}
 	// v1.NFSVolumeSource
-	26: {Kind: Struct, named: []field{{"path", 0}, {"readOnly", 0}, {"server", 0}}},
+	t26 = &Type{Kind: Struct, named: []field{{"path", t0}, {"readOnly", t0}, {"server", t0}}}
 	// v1.ISCSIVolumeSource
-	27: {Kind: Struct, named: []field{{"chapAuthDiscovery", 0}, {"chapAuthSession", 0}, {"fsType", 0}, {"initiatorName", 0}, {"iqn", 0}, {"iscsiInterface", 0}, {"lun", 0}, {"portals", 1}, {"readOnly", 0}, {"secretRef", 1}, {"targetPortal", 0}}},
+	t27 = &Type{Kind: Struct, named: []field{{"chapAuthDiscovery", t0}, {"chapAuthSession", t0}, {"fsType", t0}, {"initiatorName", t0}, {"iqn", t0}, {"iscsiInterface", t0}, {"lun", t0}, {"portals", t1}, {"readOnly", t0}, {"secretRef", t1}, {"targetPortal", t0}}}
 	// v1.GlusterfsVolumeSource
-	28: {Kind: Struct, named: []field{{"endpoints", 0}, {"path", 0}, {"readOnly", 0}}},
+	t28 = &Type{Kind: Struct, named: []field{{"endpoints", t0}, {"path", t0}, {"readOnly", t0}}}
 	// v1.PersistentVolumeClaimVolumeSource
-	29: {Kind: Struct, named: []field{{"claimName", 0}, {"readOnly", 0}}},
+	t29 = &Type{Kind: Struct, named: []field{{"claimName", t0}, {"readOnly", t0}}}
 	// v1.RBDVolumeSource
-	30: {Kind: Struct, named: []field{{"fsType", 0}, {"image", 0}, {"keyring", 0}, {"monitors", 1}, {"pool", 0}, {"readOnly", 0}, {"secretRef", 1}, {"user", 0}}},
+	t30 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"image", t0}, {"keyring", t0}, {"monitors", t1}, {"pool", t0}, {"readOnly", t0}, {"secretRef", t1}, {"user", t0}}}
 	// v1.FlexVolumeSource
-	31: {Kind: Struct, named: []field{{"driver", 0}, {"fsType", 0}, {"options", 4}, {"readOnly", 0}, {"secretRef", 1}}},
+	t31 = &Type{Kind: Struct, named: []field{{"driver", t0}, {"fsType", t0}, {"options", t4}, {"readOnly", t0}, {"secretRef", t1}}}
 	// v1.CinderVolumeSource
-	32: {Kind: Struct, named: []field{{"fsType", 0}, {"readOnly", 0}, {"secretRef", 1}, {"volumeID", 0}}},
+	t32 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeID", t0}}}
 	// v1.CephFSVolumeSource
-	33: {Kind: Struct, named: []field{{"monitors", 1}, {"path", 0}, {"readOnly", 0}, {"secretFile", 0}, {"secretRef", 1}, {"user", 0}}},
+	t33 = &Type{Kind: Struct, named: []field{{"monitors", t1}, {"path", t0}, {"readOnly", t0}, {"secretFile", t0}, {"secretRef", t1}, {"user", t0}}}
 	// v1.FlockerVolumeSource
-	34: {Kind: Struct, named: []field{{"datasetName", 0}, {"datasetUUID", 0}}},
+	t34 = &Type{Kind: Struct, named: []field{{"datasetName", t0}, {"datasetUUID", t0}}}
 	// v1.DownwardAPIVolumeSource
-	35: {Kind: Struct, named: []field{{"defaultMode", 0}, {"items", 1}}},
+	t35 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"items", t1}}}
 	// v1.FCVolumeSource
-	36: {Kind: Struct, named: []field{{"fsType", 0}, {"lun", 0}, {"readOnly", 0}, {"targetWWNs", 1}, {"wwids", 1}}},
+	t36 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"lun", t0}, {"readOnly", t0}, {"targetWWNs", t1}, {"wwids", t1}}}
 	// v1.AzureFileVolumeSource
-	37: {Kind: Struct, named: []field{{"readOnly", 0}, {"secretName", 0}, {"shareName", 0}}},
+	t37 = &Type{Kind: Struct, named: []field{{"readOnly", t0}, {"secretName", t0}, {"shareName", t0}}}
 	// v1.ConfigMapVolumeSource
-	38: {Kind: Struct, named: []field{{"defaultMode", 0}, {"items", 1}, {"name", 0}, {"optional", 0}}},
+	t38 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"items", t1}, {"name", t0}, {"optional", t0}}}
 	// v1.VsphereVirtualDiskVolumeSource
-	39: {Kind: Struct, named: []field{{"fsType", 0}, {"storagePolicyID", 0}, {"storagePolicyName", 0}, {"volumePath", 0}}},
+	t39 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"storagePolicyID", t0}, {"storagePolicyName", t0}, {"volumePath", t0}}}
 	// v1.QuobyteVolumeSource
-	40: {Kind: Struct, named: []field{{"group", 0}, {"readOnly", 0}, {"registry", 0}, {"tenant", 0}, {"user", 0}, {"volume", 0}}},
+	t40 = &Type{Kind: Struct, named: []field{{"group", t0}, {"readOnly", t0}, {"registry", t0}, {"tenant", t0}, {"user", t0}, {"volume", t0}}}
 	// v1.AzureDiskVolumeSource
-	41: {Kind: Struct, named: []field{{"cachingMode", 0}, {"diskName", 0}, {"diskURI", 0}, {"fsType", 0}, {"kind", 0}, {"readOnly", 0}}},
+	t41 = &Type{Kind: Struct, named: []field{{"cachingMode", t0}, {"diskName", t0}, {"diskURI", t0}, {"fsType", t0}, {"kind", t0}, {"readOnly", t0}}}
 	// v1.PhotonPersistentDiskVolumeSource
-	42: {Kind: Struct, named: []field{{"fsType", 0}, {"pdID", 0}}},
+	t42 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"pdID", t0}}}
 	// v1.ProjectedVolumeSource
-	43: {Kind: Struct, named: []field{{"defaultMode", 0}, {"sources", 1}}},
+	t43 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"sources", t1}}}
 	// v1.PortworxVolumeSource
-	44: {Kind: Struct, named: []field{{"fsType", 0}, {"readOnly", 0}, {"volumeID", 0}}},
+	t44 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"volumeID", t0}}}
 	// v1.ScaleIOVolumeSource
-	45: {Kind: Struct, named: []field{{"fsType", 0}, {"gateway", 0}, {"protectionDomain", 0}, {"readOnly", 0}, {"secretRef", 1}, {"sslEnabled", 0}, {"storageMode", 0}, {"storagePool", 0}, {"system", 0}, {"volumeName", 0}}},
+	t45 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"gateway", t0}, {"protectionDomain", t0}, {"readOnly", t0}, {"secretRef", t1}, {"sslEnabled", t0}, {"storageMode", t0}, {"storagePool", t0}, {"system", t0}, {"volumeName", t0}}}
 	// v1.StorageOSVolumeSource
-	46: {Kind: Struct, named: []field{{"fsType", 0}, {"readOnly", 0}, {"secretRef", 1}, {"volumeName", 0}, {"volumeNamespace", 0}}},
+	t46 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeName", t0}, {"volumeNamespace", t0}}}
 	// v1.CSIVolumeSource
-	47: {Kind: Struct, named: []field{{"driver", 0}, {"fsType", 0}, {"nodePublishSecretRef", 1}, {"readOnly", 0}, {"volumeAttributes", 4}}},
+	t47 = &Type{Kind: Struct, named: []field{{"driver", t0}, {"fsType", t0}, {"nodePublishSecretRef", t1}, {"readOnly", t0}, {"volumeAttributes", t4}}}
 	// v1.EphemeralVolumeSource
-	48: {Kind: Struct, named: []field{{"volumeClaimTemplate", 49}}},
+	t48 = &Type{Kind: Struct, named: []field{{"volumeClaimTemplate", t49}}}
 	// v1.PersistentVolumeClaimTemplate
-	49: {Kind: Struct, named: []field{{"metadata", 3}, {"spec", 50}}},
+	t49 = &Type{Kind: Struct, named: []field{{"metadata", t3}, {"spec", t50}}}
 	// v1.PersistentVolumeClaimSpec
-	50: {Kind: Struct, named: []field{{"accessModes", 1}, {"dataSource", 1}, {"dataSourceRef", 52}, {"resources", 51}, {"selector", 1}, {"storageClassName", 0}, {"volumeAttributesClassName", 0}, {"volumeMode", 0}, {"volumeName", 0}}},
+	t50 = &Type{Kind: Struct, named: []field{{"accessModes", t1}, {"dataSource", t1}, {"dataSourceRef", t52}, {"resources", t51}, {"selector", t1}, {"storageClassName", t0}, {"volumeAttributesClassName", t0}, {"volumeMode", t0}, {"volumeName", t0}}}
 	// v1.VolumeResourceRequirements
-	51: {Kind: Struct, Whole: true, named: []field{{"limits", 4}, {"requests", 4}}},
+	t51 = &Type{Kind: Struct, Whole: true, named: []field{{"limits", t4}, {"requests", t4}}}
 	// v1.TypedObjectReference
-	52: {Kind: Struct, named: []field{{"apiGroup", 0}, {"kind", 0}, {"name", 0}, {"namespace", 0}}},
+	t52 = &Type{Kind: Struct, named: []field{{"apiGroup", t0}, {"kind", t0}, {"name", t0}, {"namespace", t0}}}
 	// v1.ImageVolumeSource
-	53: {Kind: Struct, named: []field{{"pullPolicy", 0}, {"reference", 0}}},
-	54: {Kind: ListMap, elem: 19, keys: "name"},
+	t53 = &Type{Kind: Struct, named: []field{{"pullPolicy", t0}, {"reference", t0}}}
+	t54 = &Type{Kind: ListMap, elem: t19, keys: []string{"name"}}
 	// v1.Container
-	55: {Kind: Struct, named: []field{{"args", 1}, {"command", 1}, {"env", 60}, {"envFrom", 1}, {"image", 0}, {"imagePullPolicy", 0}, {"lifecycle", 73}, {"livenessProbe", 68}, {"name", 0}, {"ports", 57}, {"readinessProbe", 68}, {"resizePolicy", 1}, {"resources", 61}, {"restartPolicy", 0}, {"restartPolicyRules", 1}, {"securityContext", 76}, {"startupProbe", 68}, {"stdin", 0}, {"stdinOnce", 0}, {"terminationMessagePath", 0}, {"terminationMessagePolicy", 0}, {"tty", 0}, {"volumeDevices", 67}, {"volumeMounts", 65}, {"workingDir", 0}}},
+	t55 = &Type{Kind: Struct, named: []field{{"args", t1}, {"command", t1}, {"env", t60}, {"envFrom", t1}, {"image", t0}, {"imagePullPolicy", t0}, {"lifecycle", t73}, {"livenessProbe", t68}, {"name", t0}, {"ports", t57}, {"readinessProbe", t68}, {"resizePolicy", t1}, {"resources", t61}, {"restartPolicy", t0}, {"restartPolicyRules", t1}, {"securityContext", t76}, {"startupProbe", t68}, {"stdin", t0}, {"stdinOnce", t0}, {"terminationMessagePath", t0}, {"terminationMessagePolicy", t0}, {"tty", t0}, {"volumeDevices", t67}, {"volumeMounts", t65}, {"workingDir", t0}}}
 	// v1.ContainerPort
-	56: {Kind: Struct, Whole: true, named: []field{{"containerPort", 0}, {"hostIP", 0}, {"hostPort", 0}, {"name", 0}, {"protocol", 0}}},
-	57: {Kind: ListMap, elem: 56, keys: "containerPort,protocol"},
+	t56 = &Type{Kind: Struct, Whole: true, named: []field{{"containerPort", t0}, {"hostIP", t0}, {"hostPort", t0}, {"name", t0}, {"protocol", t0}}}
+	t57 = &Type{Kind: ListMap, elem: t56, keys: []string{"containerPort", "protocol"}}
 	// v1.EnvVar
-	58: {Kind: Struct, Whole: true, Choice: true, named: []field{{"name", 0}, {"value", 0}, {"valueFrom", 59}}},
+	t58 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"name", t0}, {"value", t0}, {"valueFrom", t59}}}
 	// v1.EnvVarSource
-	59: {Kind: Struct, Choice: true, named: []field{{"configMapKeyRef", 1}, {"fieldRef", 1}, {"fileKeyRef", 1}, {"resourceFieldRef", 1}, {"secretKeyRef", 1}}},
-	60: {Kind: ListMap, elem: 58, keys: "name"},
+	t59 = &Type{Kind: Struct, Choice: true, named: []field{{"configMapKeyRef", t1}, {"fieldRef", t1}, {"fileKeyRef", t1}, {"resourceFieldRef", t1}, {"secretKeyRef", t1}}}
+	t60 = &Type{Kind: ListMap, elem: t58, keys: []string{"name"}}
 	// v1.ResourceRequirements
-	61: {Kind: Struct, Whole: true, named: []field{{"claims", 63}, {"limits", 4}, {"requests", 4}}},
+	t61 = &Type{Kind: Struct, Whole: true, named: []field{{"claims", t63}, {"limits", t4}, {"requests", t4}}}
 	// v1.ResourceClaim
-	62: {Kind: Struct, named: []field{{"name", 0}, {"request", 0}}},
-	63: {Kind: ListMap, elem: 62, keys: "name"},
+	t62 = &Type{Kind: Struct, named: []field{{"name", t0}, {"request", t0}}}
+	t63 = &Type{Kind: ListMap, elem: t62, keys: []string{"name"}}
 	// v1.VolumeMount
-	64: {Kind: Struct, named: []field{{"mountPath", 0}, {"mountPropagation", 0}, {"name", 0}, {"readOnly", 0}, {"recursiveReadOnly", 0}, {"subPath", 0}, {"subPathExpr", 0}}},
-	65: {Kind: ListMap, elem: 64, keys: "mountPath"},
+	t64 = &Type{Kind: Struct, named: []field{{"mountPath", t0}, {"mountPropagation", t0}, {"name", t0}, {"readOnly", t0}, {"recursiveReadOnly", t0}, {"subPath", t0}, {"subPathExpr", t0}}}
+	t65 = &Type{Kind: ListMap, elem: t64, keys: []string{"mountPath"}}
 	// v1.VolumeDevice
-	66: {Kind: Struct, named: []field{{"devicePath", 0}, {"name", 0}}},
-	67: {Kind: ListMap, elem: 66, keys: "devicePath"},
+	t66 = &Type{Kind: Struct, named: []field{{"devicePath", t0}, {"name", t0}}}
+	t67 = &Type{Kind: ListMap, elem: t66, keys: []string{"devicePath"}}
 	// v1.Probe
-	68: {Kind: Struct, Whole: true, Choice: true, named: []field{{"exec", 69}, {"failureThreshold", 0}, {"grpc", 72}, {"httpGet", 70}, {"initialDelaySeconds", 0}, {"periodSeconds", 0}, {"successThreshold", 0}, {"tcpSocket", 71}, {"terminationGracePeriodSeconds", 0}, {"timeoutSeconds", 0}}},
+	t68 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"exec", t69}, {"failureThreshold", t0}, {"grpc", t72}, {"httpGet", t70}, {"initialDelaySeconds", t0}, {"periodSeconds", t0}, {"successThreshold", t0}, {"tcpSocket", t71}, {"terminationGracePeriodSeconds", t0}, {"timeoutSeconds", t0}}}
 	// v1.ExecAction
-	69: {Kind: Struct, named: []field{{"command", 1}}},
+	t69 = &Type{Kind: Struct, named: []field{{"command", t1}}}
 	// v1.HTTPGetAction
-	70: {Kind: Struct, named: []field{{"host", 0}, {"httpHeaders", 1}, {"path", 0}, {"port", 0}, {"scheme", 0}}},
+	t70 = &Type{Kind: Struct, named: []field{{"host", t0}, {"httpHeaders", t1}, {"path", t0}, {"port", t0}, {"scheme", t0}}}
 	// v1.TCPSocketAction
-	71: {Kind: Struct, named: []field{{"host", 0}, {"port", 0}}},
+	t71 = &Type{Kind: Struct, named: []field{{"host", t0}, {"port", t0}}}
 	// v1.GRPCAction
-	72: {Kind: Struct, named: []field{{"port", 0}, {"service", 0}}},
+	t72 = &Type{Kind: Struct, named: []field{{"port", t0}, {"service", t0}}}
 	// v1.Lifecycle
-	73: {Kind: Struct, Whole: true, named: []field{{"postStart", 74}, {"preStop", 74}, {"stopSignal", 0}}},
+	t73 = &Type{Kind: Struct, Whole: true, named: []field{{"postStart", t74}, {"preStop", t74}, {"stopSignal", t0}}}
 	// v1.LifecycleHandler
-	74: {Kind: Struct, Choice: true, named: []field{{"exec", 69}, {"httpGet", 70}, {"sleep", 75}, {"tcpSocket", 71}}},
+	t74 = &Type{Kind: Struct, Choice: true, named: []field{{"exec", t69}, {"httpGet", t70}, {"sleep", t75}, {"tcpSocket", t71}}}
 	// v1.SleepAction
-	75: {Kind: Struct, named: []field{{"seconds", 0}}},
+	t75 = &Type{Kind: Struct, named: []field{{"seconds", t0}}}
 	// v1.SecurityContext
-	76: {Kind: Struct, named: []field{{"allowPrivilegeEscalation", 0}, {"appArmorProfile", 81}, {"capabilities", 77}, {"privileged", 0}, {"procMount", 0}, {"readOnlyRootFilesystem", 0}, {"runAsGroup", 0}, {"runAsNonRoot", 0}, {"runAsUser", 0}, {"seLinuxOptions", 78}, {"seccompProfile", 80}, {"windowsOptions", 79}}},
+	t76 = &Type{Kind: Struct, named: []field{{"allowPrivilegeEscalation", t0}, {"appArmorProfile", t81}, {"capabilities", t77}, {"privileged", t0}, {"procMount", t0}, {"readOnlyRootFilesystem", t0}, {"runAsGroup", t0}, {"runAsNonRoot", t0}, {"runAsUser", t0}, {"seLinuxOptions", t78}, {"seccompProfile", t80}, {"windowsOptions", t79}}}
 	// v1.Capabilities
-	77: {Kind: Struct, named: []field{{"add", 1}, {"drop", 1}}},
+	t77 = &Type{Kind: Struct, named: []field{{"add", t1}, {"drop", t1}}}
 	// v1.SELinuxOptions
-	78: {Kind: Struct, named: []field{{"level", 0}, {"role", 0}, {"type", 0}, {"user", 0}}},
+	t78 = &Type{Kind: Struct, named: []field{{"level", t0}, {"role", t0}, {"type", t0}, {"user", t0}}}
 	// v1.WindowsSecurityContextOptions
-	79: {Kind: Struct, named: []field{{"gmsaCredentialSpec", 0}, {"gmsaCredentialSpecName", 0}, {"hostProcess", 0}, {"runAsUserName", 0}}},
+	t79 = &Type{Kind: Struct, named: []field{{"gmsaCredentialSpec", t0}, {"gmsaCredentialSpecName", t0}, {"hostProcess", t0}, {"runAsUserName", t0}}}
 	// v1.SeccompProfile
-	80: {Kind: Struct, Whole: true, Choice: true, named: []field{{"localhostProfile", 0}, {"type", 0}}},
+	t80 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"localhostProfile", t0}, {"type", t0}}}
 	// v1.AppArmorProfile
-	81: {Kind: Struct, Whole: true, Choice: true, named: []field{{"localhostProfile", 0}, {"type", 0}}},
-	82: {Kind: ListMap, elem: 55, keys: "name"},
+	t81 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"localhostProfile", t0}, {"type", t0}}}
+	t82 = &Type{Kind: ListMap, elem: t55, keys: []string{"name"}}
 	// v1.EphemeralContainer
-	83: {Kind: Struct, named: []field{{"args", 1}, {"command", 1}, {"env", 60}, {"envFrom", 1}, {"image", 0}, {"imagePullPolicy", 0}, {"lifecycle", 73}, {"livenessProbe", 68}, {"name", 0}, {"ports", 57}, {"readinessProbe", 68}, {"resizePolicy", 1}, {"resources", 61}, {"restartPolicy", 0}, {"restartPolicyRules", 1}, {"securityContext", 76}, {"startupProbe", 68}, {"stdin", 0}, {"stdinOnce", 0}, {"targetContainerName", 0}, {"terminationMessagePath", 0}, {"terminationMessagePolicy", 0}, {"tty", 0}, {"volumeDevices", 67}, {"volumeMounts", 65}, {"workingDir", 0}}},
-	84: {Kind: ListMap, elem: 83, keys: "name"},
+	t83 = &Type{Kind: Struct, named: []field{{"args", t1}, {"command", t1}, {"env", t60}, {"envFrom", t1}, {"image", t0}, {"imagePullPolicy", t0}, {"lifecycle", t73}, {"livenessProbe", t68}, {"name", t0}, {"ports", t57}, {"readinessProbe", t68}, {"resizePolicy", t1}, {"resources", t61}, {"restartPolicy", t0}, {"restartPolicyRules", t1}, {"securityContext", t76}, {"startupProbe", t68}, {"stdin", t0}, {"stdinOnce", t0}, {"targetContainerName", t0}, {"terminationMessagePath", t0}, {"terminationMessagePolicy", t0}, {"tty", t0}, {"volumeDevices", t67}, {"volumeMounts", t65}, {"workingDir", t0}}}
+	t84 = &Type{Kind: ListMap, elem: t83, keys: []string{"name"}}
 	// v1.PodSecurityContext
-	85: {Kind: Struct, named: []field{{"appArmorProfile", 81}, {"fsGroup", 0}, {"fsGroupChangePolicy", 0}, {"runAsGroup", 0}, {"runAsNonRoot", 0}, {"runAsUser", 0}, {"seLinuxChangePolicy", 0}, {"seLinuxOptions", 78}, {"seccompProfile", 80}, {"supplementalGroups", 1}, {"supplementalGroupsPolicy", 0}, {"sysctls", 1}, {"windowsOptions", 79}}},
-	86: {Kind: ListMap, elem: 1, keys: "name"},
+	t85 = &Type{Kind: Struct, named: []field{{"appArmorProfile", t81}, {"fsGroup", t0}, {"fsGroupChangePolicy", t0}, {"runAsGroup", t0}, {"runAsNonRoot", t0}, {"runAsUser", t0}, {"seLinuxChangePolicy", t0}, {"seLinuxOptions", t78}, {"seccompProfile", t80}, {"supplementalGroups", t1}, {"supplementalGroupsPolicy", t0}, {"sysctls", t1}, {"windowsOptions", t79}}}
+	t86 = &Type{Kind: ListMap, elem: t1, keys: []string{"name"}}
 	// v1.Affinity
-	87: {Kind: Struct, Whole: true, named: []field{{"nodeAffinity", 88}, {"podAffinity", 89}, {"podAntiAffinity", 90}}},
+	t87 = &Type{Kind: Struct, Whole: true, named: []field{{"nodeAffinity", t88}, {"podAffinity", t89}, {"podAntiAffinity", t90}}}
 	// v1.NodeAffinity
-	88: {Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", 1}, {"requiredDuringSchedulingIgnoredDuringExecution", 1}}},
+	t88 = &Type{Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", t1}, {"requiredDuringSchedulingIgnoredDuringExecution", t1}}}
 	// v1.PodAffinity
-	89: {Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", 1}, {"requiredDuringSchedulingIgnoredDuringExecution", 1}}},
+	t89 = &Type{Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", t1}, {"requiredDuringSchedulingIgnoredDuringExecution", t1}}}
 	// v1.PodAntiAffinity
-	90: {Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", 1}, {"requiredDuringSchedulingIgnoredDuringExecution", 1}}},
+	t90 = &Type{Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", t1}, {"requiredDuringSchedulingIgnoredDuringExecution", t1}}}
 	// v1.HostAlias
-	91: {Kind: Struct, named: []field{{"hostnames", 1}, {"ip", 0}}},
-	92: {Kind: ListMap, elem: 91, keys: "ip"},
+	t91 = &Type{Kind: Struct, named: []field{{"hostnames", t1}, {"ip", t0}}}
+	t92 = &Type{Kind: ListMap, elem: t91, keys: []string{"ip"}}
 	// v1.PodDNSConfig
-	93: {Kind: Struct, named: []field{{"nameservers", 1}, {"options", 1}, {"searches", 1}}},
+	t93 = &Type{Kind: Struct, named: []field{{"nameservers", t1}, {"options", t1}, {"searches", t1}}}
 	// v1.TopologySpreadConstraint
-	94: {Kind: Struct, Whole: true, named: []field{{"labelSelector", 1}, {"matchLabelKeys", 1}, {"maxSkew", 0}, {"minDomains", 0}, {"nodeAffinityPolicy", 0}, {"nodeTaintsPolicy", 0}, {"topologyKey", 0}, {"whenUnsatisfiable", 0}}},
-	95: {Kind: ListMap, elem: 94, keys: "topologyKey,whenUnsatisfiable"},
+	t94 = &Type{Kind: Struct, Whole: true, named: []field{{"labelSelector", t1}, {"matchLabelKeys", t1}, {"maxSkew", t0}, {"minDomains", t0}, {"nodeAffinityPolicy", t0}, {"nodeTaintsPolicy", t0}, {"topologyKey", t0}, {"whenUnsatisfiable", t0}}}
+	t95 = &Type{Kind: ListMap, elem: t94, keys: []string{"topologyKey", "whenUnsatisfiable"}}
 	// v1.PodOS
-	96: {Kind: Struct, named: []field{{"name", 0}}},
+	t96 = &Type{Kind: Struct, named: []field{{"name", t0}}}
 	// v1.PodSchedulingGate
-	97: {Kind: Struct, named: []field{{"name", 0}}},
-	98: {Kind: ListMap, elem: 97, keys: "name"},
+	t97 = &Type{Kind: Struct, named: []field{{"name", t0}}}
+	t98 = &Type{Kind: ListMap, elem: t97, keys: []string{"name"}}
 	// v1.PodResourceClaim
-	99:  {Kind: Struct, named: []field{{"name", 0}, {"resourceClaimName", 0}, {"resourceClaimTemplateName", 0}}},
-	100: {Kind: ListMap, elem: 99, keys: "name"},
+	t99  = &Type{Kind: Struct, named: []field{{"name", t0}, {"resourceClaimName", t0}, {"resourceClaimTemplateName", t0}}}
+	t100 = &Type{Kind: ListMap, elem: t99, keys: []string{"name"}}
 	// v1.WorkloadReference
-	101: {Kind: Struct, named: []field{{"name", 0}, {"podGroup", 0}, {"podGroupReplicaKey", 0}}},
+	t101 = &Type{Kind: Struct, named: []field{{"name", t0}, {"podGroup", t0}, {"podGroupReplicaKey", t0}}}
 	// v1.DaemonSet
-	102: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 103}}},
+	t102 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t103}}}
 	// v1.DaemonSetSpec
-	103: {Kind: Struct, named: []field{{"minReadySeconds", 0}, {"revisionHistoryLimit", 0}, {"selector", 1}, {"template", 17}, {"updateStrategy", 104}}},
+	t103 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"revisionHistoryLimit", t0}, {"selector", t1}, {"template", t17}, {"updateStrategy", t104}}}
 	// v1.DaemonSetUpdateStrategy
-	104: {Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", 105}, {"type", 0}}},
+	t104 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", t105}, {"type", t0}}}
 	// v1.RollingUpdateDaemonSet
-	105: {Kind: Struct, named: []field{{"maxSurge", 0}, {"maxUnavailable", 0}}},
+	t105 = &Type{Kind: Struct, named: []field{{"maxSurge", t0}, {"maxUnavailable", t0}}}
 	// v1.Deployment
-	106: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 107}}},
+	t106 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t107}}}
 	// v1.DeploymentSpec
-	107: {Kind: Struct, named: []field{{"minReadySeconds", 0}, {"paused", 0}, {"progressDeadlineSeconds", 0}, {"replicas", 0}, {"revisionHistoryLimit", 0}, {"selector", 1}, {"strategy", 108}, {"template", 17}}},
+	t107 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"paused", t0}, {"progressDeadlineSeconds", t0}, {"replicas", t0}, {"revisionHistoryLimit", t0}, {"selector", t1}, {"strategy", t108}, {"template", t17}}}
 	// v1.DeploymentStrategy
-	108: {Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", 109}, {"type", 0}}},
+	t108 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", t109}, {"type", t0}}}
 	// v1.RollingUpdateDeployment
-	109: {Kind: Struct, named: []field{{"maxSurge", 0}, {"maxUnavailable", 0}}},
+	t109 = &Type{Kind: Struct, named: []field{{"maxSurge", t0}, {"maxUnavailable", t0}}}
 	// v1.Endpoints
-	110: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"subsets", 1}}},
+	t110 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"subsets", t1}}}
 	// v1.EndpointSlice
-	111: {Kind: Struct, named: []field{{"addressType", 0}, {"apiVersion", 0}, {"endpoints", 1}, {"kind", 0}, {"metadata", 3}, {"ports", 1}}},
+	t111 = &Type{Kind: Struct, named: []field{{"addressType", t0}, {"apiVersion", t0}, {"endpoints", t1}, {"kind", t0}, {"metadata", t3}, {"ports", t1}}}
 	// v2.HorizontalPodAutoscaler
-	112: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 113}}},
+	t112 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t113}}}
 	// v2.HorizontalPodAutoscalerSpec
-	113: {Kind: Struct, named: []field{{"behavior", 115}, {"maxReplicas", 0}, {"metrics", 1}, {"minReplicas", 0}, {"scaleTargetRef", 114}}},
+	t113 = &Type{Kind: Struct, named: []field{{"behavior", t115}, {"maxReplicas", t0}, {"metrics", t1}, {"minReplicas", t0}, {"scaleTargetRef", t114}}}
 	// v2.CrossVersionObjectReference
-	114: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"name", 0}}},
+	t114 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"name", t0}}}
 	// v2.HorizontalPodAutoscalerBehavior
-	115: {Kind: Struct, named: []field{{"scaleDown", 116}, {"scaleUp", 116}}},
+	t115 = &Type{Kind: Struct, named: []field{{"scaleDown", t116}, {"scaleUp", t116}}}
 	// v2.HPAScalingRules
-	116: {Kind: Struct, named: []field{{"policies", 1}, {"selectPolicy", 0}, {"stabilizationWindowSeconds", 0}, {"tolerance", 0}}},
+	t116 = &Type{Kind: Struct, named: []field{{"policies", t1}, {"selectPolicy", t0}, {"stabilizationWindowSeconds", t0}, {"tolerance", t0}}}
 	// v1.IngressClass
-	117: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 118}}},
+	t117 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t118}}}
 	// v1.IngressClassSpec
-	118: {Kind: Struct, named: []field{{"controller", 0}, {"parameters", 119}}},
+	t118 = &Type{Kind: Struct, named: []field{{"controller", t0}, {"parameters", t119}}}
 	// v1.IngressClassParametersReference
-	119: {Kind: Struct, named: []field{{"apiGroup", 0}, {"kind", 0}, {"name", 0}, {"namespace", 0}, {"scope", 0}}},
+	t119 = &Type{Kind: Struct, named: []field{{"apiGroup", t0}, {"kind", t0}, {"name", t0}, {"namespace", t0}, {"scope", t0}}}
 	// v1.Ingress
-	120: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 121}}},
+	t120 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t121}}}
 	// v1.IngressSpec
-	121: {Kind: Struct, named: []field{{"defaultBackend", 122}, {"ingressClassName", 0}, {"rules", 1}, {"tls", 1}}},
+	t121 = &Type{Kind: Struct, named: []field{{"defaultBackend", t122}, {"ingressClassName", t0}, {"rules", t1}, {"tls", t1}}}
 	// v1.IngressBackend
-	122: {Kind: Struct, named: []field{{"resource", 1}, {"service", 123}}},
+	t122 = &Type{Kind: Struct, named: []field{{"resource", t1}, {"service", t123}}}
 	// v1.IngressServiceBackend
-	123: {Kind: Struct, named: []field{{"name", 0}, {"port", 1}}},
+	t123 = &Type{Kind: Struct, named: []field{{"name", t0}, {"port", t1}}}
 	// v1.Job
-	124: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 14}}},
+	t124 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t14}}}
 	// v1.Lease
-	125: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 126}}},
+	t125 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t126}}}
 	// v1.LeaseSpec
-	126: {Kind: Struct, Whole: true, named: []field{{"acquireTime", 0}, {"holderIdentity", 0}, {"leaseDurationSeconds", 0}, {"leaseTransitions", 0}, {"preferredHolder", 0}, {"renewTime", 0}, {"strategy", 0}}},
+	t126 = &Type{Kind: Struct, Whole: true, named: []field{{"acquireTime", t0}, {"holderIdentity", t0}, {"leaseDurationSeconds", t0}, {"leaseTransitions", t0}, {"preferredHolder", t0}, {"renewTime", t0}, {"strategy", t0}}}
 	// v1.Namespace
-	127: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 128}}},
+	t127 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t128}}}
 	// v1.NamespaceSpec
-	128: {Kind: Struct, named: []field{{"finalizers", 1}}},
+	t128 = &Type{Kind: Struct, named: []field{{"finalizers", t1}}}
 	// v1.NetworkPolicy
-	129: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 130}}},
+	t129 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t130}}}
 	// v1.NetworkPolicySpec
-	130: {Kind: Struct, Whole: true, named: []field{{"egress", 1}, {"ingress", 1}, {"podSelector", 1}, {"policyTypes", 1}}},
+	t130 = &Type{Kind: Struct, Whole: true, named: []field{{"egress", t1}, {"ingress", t1}, {"podSelector", t1}, {"policyTypes", t1}}}
 	// v1.Node
-	131: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 132}}},
+	t131 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t132}}}
 	// v1.NodeSpec
-	132: {Kind: Struct, named: []field{{"configSource", 133}, {"externalID", 0}, {"podCIDR", 0}, {"podCIDRs", 6}, {"providerID", 0}, {"taints", 1}, {"unschedulable", 0}}},
+	t132 = &Type{Kind: Struct, named: []field{{"configSource", t133}, {"externalID", t0}, {"podCIDR", t0}, {"podCIDRs", t6}, {"providerID", t0}, {"taints", t1}, {"unschedulable", t0}}}
 	// v1.NodeConfigSource
-	133: {Kind: Struct, named: []field{{"configMap", 134}}},
+	t133 = &Type{Kind: Struct, named: []field{{"configMap", t134}}}
 	// v1.ConfigMapNodeConfigSource
-	134: {Kind: Struct, named: []field{{"kubeletConfigKey", 0}, {"name", 0}, {"namespace", 0}, {"resourceVersion", 0}, {"uid", 0}}},
+	t134 = &Type{Kind: Struct, named: []field{{"kubeletConfigKey", t0}, {"name", t0}, {"namespace", t0}, {"resourceVersion", t0}, {"uid", t0}}}
 	// v1.PersistentVolumeClaim
-	135: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 50}}},
+	t135 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t50}}}
 	// v1.PersistentVolume
-	136: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 137}}},
+	t136 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t137}}}
 	// v1.PersistentVolumeSpec
-	137: {Kind: Struct, named: []field{{"accessModes", 1}, {"awsElasticBlockStore", 23}, {"azureDisk", 41}, {"azureFile", 144}, {"capacity", 4}, {"cephfs", 142}, {"cinder", 141}, {"claimRef", 149}, {"csi", 148}, {"fc", 36}, {"flexVolume", 143}, {"flocker", 34}, {"gcePersistentDisk", 22}, {"glusterfs", 138}, {"hostPath", 20}, {"iscsi", 140}, {"local", 146}, {"mountOptions", 1}, {"nfs", 26}, {"nodeAffinity", 150}, {"persistentVolumeReclaimPolicy", 0}, {"photonPersistentDisk", 42}, {"portworxVolume", 44}, {"quobyte", 40}, {"rbd", 139}, {"scaleIO", 145}, {"storageClassName", 0}, {"storageos", 147}, {"volumeAttributesClassName", 0}, {"volumeMode", 0}, {"vsphereVolume", 39}}},
+	t137 = &Type{Kind: Struct, named: []field{{"accessModes", t1}, {"awsElasticBlockStore", t23}, {"azureDisk", t41}, {"azureFile", t144}, {"capacity", t4}, {"cephfs", t142}, {"cinder", t141}, {"claimRef", t149}, {"csi", t148}, {"fc", t36}, {"flexVolume", t143}, {"flocker", t34}, {"gcePersistentDisk", t22}, {"glusterfs", t138}, {"hostPath", t20}, {"iscsi", t140}, {"local", t146}, {"mountOptions", t1}, {"nfs", t26}, {"nodeAffinity", t150}, {"persistentVolumeReclaimPolicy", t0}, {"photonPersistentDisk", t42}, {"portworxVolume", t44}, {"quobyte", t40}, {"rbd", t139}, {"scaleIO", t145}, {"storageClassName", t0}, {"storageos", t147}, {"volumeAttributesClassName", t0}, {"volumeMode", t0}, {"vsphereVolume", t39}}}
 	// v1.GlusterfsPersistentVolumeSource
-	138: {Kind: Struct, named: []field{{"endpoints", 0}, {"endpointsNamespace", 0}, {"path", 0}, {"readOnly", 0}}},
+	t138 = &Type{Kind: Struct, named: []field{{"endpoints", t0}, {"endpointsNamespace", t0}, {"path", t0}, {"readOnly", t0}}}
 	// v1.RBDPersistentVolumeSource
-	139: {Kind: Struct, named: []field{{"fsType", 0}, {"image", 0}, {"keyring", 0}, {"monitors", 1}, {"pool", 0}, {"readOnly", 0}, {"secretRef", 1}, {"user", 0}}},
+	t139 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"image", t0}, {"keyring", t0}, {"monitors", t1}, {"pool", t0}, {"readOnly", t0}, {"secretRef", t1}, {"user", t0}}}
 	// v1.ISCSIPersistentVolumeSource
-	140: {Kind: Struct, named: []field{{"chapAuthDiscovery", 0}, {"chapAuthSession", 0}, {"fsType", 0}, {"initiatorName", 0}, {"iqn", 0}, {"iscsiInterface", 0}, {"lun", 0}, {"portals", 1}, {"readOnly", 0}, {"secretRef", 1}, {"targetPortal", 0}}},
+	t140 = &Type{Kind: Struct, named: []field{{"chapAuthDiscovery", t0}, {"chapAuthSession", t0}, {"fsType", t0}, {"initiatorName", t0}, {"iqn", t0}, {"iscsiInterface", t0}, {"lun", t0}, {"portals", t1}, {"readOnly", t0}, {"secretRef", t1}, {"targetPortal", t0}}}
 	// v1.CinderPersistentVolumeSource
-	141: {Kind: Struct, named: []field{{"fsType", 0}, {"readOnly", 0}, {"secretRef", 1}, {"volumeID", 0}}},
+	t141 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeID", t0}}}
 	// v1.CephFSPersistentVolumeSource
-	142: {Kind: Struct, named: []field{{"monitors", 1}, {"path", 0}, {"readOnly", 0}, {"secretFile", 0}, {"secretRef", 1}, {"user", 0}}},
+	t142 = &Type{Kind: Struct, named: []field{{"monitors", t1}, {"path", t0}, {"readOnly", t0}, {"secretFile", t0}, {"secretRef", t1}, {"user", t0}}}
 	// v1.FlexPersistentVolumeSource
-	143: {Kind: Struct, named: []field{{"driver", 0}, {"fsType", 0}, {"options", 4}, {"readOnly", 0}, {"secretRef", 1}}},
+	t143 = &Type{Kind: Struct, named: []field{{"driver", t0}, {"fsType", t0}, {"options", t4}, {"readOnly", t0}, {"secretRef", t1}}}
 	// v1.AzureFilePersistentVolumeSource
-	144: {Kind: Struct, named: []field{{"readOnly", 0}, {"secretName", 0}, {"secretNamespace", 0}, {"shareName", 0}}},
+	t144 = &Type{Kind: Struct, named: []field{{"readOnly", t0}, {"secretName", t0}, {"secretNamespace", t0}, {"shareName", t0}}}
 	// v1.ScaleIOPersistentVolumeSource
-	145: {Kind: Struct, named: []field{{"fsType", 0}, {"gateway", 0}, {"protectionDomain", 0}, {"readOnly", 0}, {"secretRef", 1}, {"sslEnabled", 0}, {"storageMode", 0}, {"storagePool", 0}, {"system", 0}, {"volumeName", 0}}},
+	t145 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"gateway", t0}, {"protectionDomain", t0}, {"readOnly", t0}, {"secretRef", t1}, {"sslEnabled", t0}, {"storageMode", t0}, {"storagePool", t0}, {"system", t0}, {"volumeName", t0}}}
 	// v1.LocalVolumeSource
-	146: {Kind: Struct, named: []field{{"fsType", 0}, {"path", 0}}},
+	t146 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"path", t0}}}
 	// v1.StorageOSPersistentVolumeSource
-	147: {Kind: Struct, named: []field{{"fsType", 0}, {"readOnly", 0}, {"secretRef", 1}, {"volumeName", 0}, {"volumeNamespace", 0}}},
+	t147 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeName", t0}, {"volumeNamespace", t0}}}
 	// v1.CSIPersistentVolumeSource
-	148: {Kind: Struct, named: []field{{"controllerExpandSecretRef", 1}, {"controllerPublishSecretRef", 1}, {"driver", 0}, {"fsType", 0}, {"nodeExpandSecretRef", 1}, {"nodePublishSecretRef", 1}, {"nodeStageSecretRef", 1}, {"readOnly", 0}, {"volumeAttributes", 4}, {"volumeHandle", 0}}},
+	t148 = &Type{Kind: Struct, named: []field{{"controllerExpandSecretRef", t1}, {"controllerPublishSecretRef", t1}, {"driver", t0}, {"fsType", t0}, {"nodeExpandSecretRef", t1}, {"nodePublishSecretRef", t1}, {"nodeStageSecretRef", t1}, {"readOnly", t0}, {"volumeAttributes", t4}, {"volumeHandle", t0}}}
 	// v1.ObjectReference
-	149: {Kind: Struct, Whole: true, named: []field{{"apiVersion", 0}, {"fieldPath", 0}, {"kind", 0}, {"name", 0}, {"namespace", 0}, {"resourceVersion", 0}, {"uid", 0}}},
+	t149 = &Type{Kind: Struct, Whole: true, named: []field{{"apiVersion", t0}, {"fieldPath", t0}, {"kind", t0}, {"name", t0}, {"namespace", t0}, {"resourceVersion", t0}, {"uid", t0}}}
 	// v1.VolumeNodeAffinity
-	150: {Kind: Struct, Whole: true, named: []field{{"required", 1}}},
+	t150 = &Type{Kind: Struct, Whole: true, named: []field{{"required", t1}}}
 	// v1.PodDisruptionBudget
-	151: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 152}}},
+	t151 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t152}}}
 	// v1.PodDisruptionBudgetSpec
-	152: {Kind: Struct, named: []field{{"maxUnavailable", 0}, {"minAvailable", 0}, {"selector", 1}, {"unhealthyPodEvictionPolicy", 0}}},
+	t152 = &Type{Kind: Struct, named: []field{{"maxUnavailable", t0}, {"minAvailable", t0}, {"selector", t1}, {"unhealthyPodEvictionPolicy", t0}}}
 	// v1.Pod
-	153: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 18}}},
+	t153 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t18}}}
 	// v1.PriorityClass
-	154: {Kind: Struct, named: []field{{"apiVersion", 0}, {"description", 0}, {"globalDefault", 0}, {"kind", 0}, {"metadata", 3}, {"preemptionPolicy", 0}, {"value", 0}}},
+	t154 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"description", t0}, {"globalDefault", t0}, {"kind", t0}, {"metadata", t3}, {"preemptionPolicy", t0}, {"value", t0}}}
 	// v1.ReplicaSet
-	155: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 156}}},
+	t155 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t156}}}
 	// v1.ReplicaSetSpec
-	156: {Kind: Struct, named: []field{{"minReadySeconds", 0}, {"replicas", 0}, {"selector", 1}, {"template", 17}}},
+	t156 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"replicas", t0}, {"selector", t1}, {"template", t17}}}
 	// v1.ReplicationController
-	157: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 158}}},
+	t157 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t158}}}
 	// v1.ReplicationControllerSpec
-	158: {Kind: Struct, named: []field{{"minReadySeconds", 0}, {"replicas", 0}, {"selector", 1}, {"template", 17}}},
+	t158 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"replicas", t0}, {"selector", t1}, {"template", t17}}}
 	// v1.RoleBinding
-	159: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"roleRef", 1}, {"subjects", 1}}},
+	t159 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"roleRef", t1}, {"subjects", t1}}}
 	// v1.Role
-	160: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"rules", 1}}},
+	t160 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"rules", t1}}}
 	// v1.Secret
-	161: {Kind: Struct, named: []field{{"apiVersion", 0}, {"data", 4}, {"immutable", 0}, {"kind", 0}, {"metadata", 3}, {"stringData", 4}, {"type", 0}}},
+	t161 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"data", t4}, {"immutable", t0}, {"kind", t0}, {"metadata", t3}, {"stringData", t4}, {"type", t0}}}
 	// v1.ServiceAccount
-	162: {Kind: Struct, named: []field{{"apiVersion", 0}, {"automountServiceAccountToken", 0}, {"imagePullSecrets", 1}, {"kind", 0}, {"metadata", 3}, {"secrets", 86}}},
+	t162 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"automountServiceAccountToken", t0}, {"imagePullSecrets", t1}, {"kind", t0}, {"metadata", t3}, {"secrets", t86}}}
 	// v1.Service
-	163: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 164}}},
+	t163 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t164}}}
 	// v1.ServiceSpec
-	164: {Kind: Struct, named: []field{{"allocateLoadBalancerNodePorts", 0}, {"clusterIP", 0}, {"clusterIPs", 1}, {"externalIPs", 1}, {"externalName", 0}, {"externalTrafficPolicy", 0}, {"healthCheckNodePort", 0}, {"internalTrafficPolicy", 0}, {"ipFamilies", 1}, {"ipFamilyPolicy", 0}, {"loadBalancerClass", 0}, {"loadBalancerIP", 0}, {"loadBalancerSourceRanges", 1}, {"ports", 166}, {"publishNotReadyAddresses", 0}, {"selector", 1}, {"sessionAffinity", 0}, {"sessionAffinityConfig", 167}, {"trafficDistribution", 0}, {"type", 0}}},
+	t164 = &Type{Kind: Struct, named: []field{{"allocateLoadBalancerNodePorts", t0}, {"clusterIP", t0}, {"clusterIPs", t1}, {"externalIPs", t1}, {"externalName", t0}, {"externalTrafficPolicy", t0}, {"healthCheckNodePort", t0}, {"internalTrafficPolicy", t0}, {"ipFamilies", t1}, {"ipFamilyPolicy", t0}, {"loadBalancerClass", t0}, {"loadBalancerIP", t0}, {"loadBalancerSourceRanges", t1}, {"ports", t166}, {"publishNotReadyAddresses", t0}, {"selector", t1}, {"sessionAffinity", t0}, {"sessionAffinityConfig", t167}, {"trafficDistribution", t0}, {"type", t0}}}
 	// v1.ServicePort
-	165: {Kind: Struct, Whole: true, named: []field{{"appProtocol", 0}, {"name", 0}, {"nodePort", 0}, {"port", 0}, {"protocol", 0}, {"targetPort", 0}}},
-	166: {Kind: ListMap, elem: 165, keys: "port,protocol"},
+	t165 = &Type{Kind: Struct, Whole: true, named: []field{{"appProtocol", t0}, {"name", t0}, {"nodePort", t0}, {"port", t0}, {"protocol", t0}, {"targetPort", t0}}}
+	t166 = &Type{Kind: ListMap, elem: t165, keys: []string{"port", "protocol"}}
 	// v1.SessionAffinityConfig
-	167: {Kind: Struct, Whole: true, named: []field{{"clientIP", 168}}},
+	t167 = &Type{Kind: Struct, Whole: true, named: []field{{"clientIP", t168}}}
 	// v1.ClientIPConfig
-	168: {Kind: Struct, named: []field{{"timeoutSeconds", 0}}},
+	t168 = &Type{Kind: Struct, named: []field{{"timeoutSeconds", t0}}}
 	// v1.StatefulSet
-	169: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 170}}},
+	t169 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t170}}}
 	// v1.StatefulSetSpec
-	170: {Kind: Struct, named: []field{{"minReadySeconds", 0}, {"ordinals", 174}, {"persistentVolumeClaimRetentionPolicy", 173}, {"podManagementPolicy", 0}, {"replicas", 0}, {"revisionHistoryLimit", 0}, {"selector", 1}, {"serviceName", 0}, {"template", 17}, {"updateStrategy", 171}, {"volumeClaimTemplates", 1}}},
+	t170 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"ordinals", t174}, {"persistentVolumeClaimRetentionPolicy", t173}, {"podManagementPolicy", t0}, {"replicas", t0}, {"revisionHistoryLimit", t0}, {"selector", t1}, {"serviceName", t0}, {"template", t17}, {"updateStrategy", t171}, {"volumeClaimTemplates", t1}}}
 	// v1.StatefulSetUpdateStrategy
-	171: {Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", 172}, {"type", 0}}},
+	t171 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", t172}, {"type", t0}}}
 	// v1.RollingUpdateStatefulSetStrategy
-	172: {Kind: Struct, named: []field{{"maxUnavailable", 0}, {"partition", 0}}},
+	t172 = &Type{Kind: Struct, named: []field{{"maxUnavailable", t0}, {"partition", t0}}}
 	// v1.StatefulSetPersistentVolumeClaimRetentionPolicy
-	173: {Kind: Struct, named: []field{{"whenDeleted", 0}, {"whenScaled", 0}}},
+	t173 = &Type{Kind: Struct, named: []field{{"whenDeleted", t0}, {"whenScaled", t0}}}
 	// v1.StatefulSetOrdinals
-	174: {Kind: Struct, named: []field{{"start", 0}}},
+	t174 = &Type{Kind: Struct, named: []field{{"start", t0}}}
 	// v1.StorageClass
-	175: {Kind: Struct, named: []field{{"allowVolumeExpansion", 0}, {"allowedTopologies", 1}, {"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"mountOptions", 1}, {"parameters", 4}, {"provisioner", 0}, {"reclaimPolicy", 0}, {"volumeBindingMode", 0}}},
+	t175 = &Type{Kind: Struct, named: []field{{"allowVolumeExpansion", t0}, {"allowedTopologies", t1}, {"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"mountOptions", t1}, {"parameters", t4}, {"provisioner", t0}, {"reclaimPolicy", t0}, {"volumeBindingMode", t0}}}
 	// snapshots.holon.dev
-	176: {Kind: Struct, named: []field{{"apiVersion", 0}, {"kind", 0}, {"metadata", 3}, {"spec", 1}}},
-}
+	t176 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+)
 
 var roots = [...]root{
-	{"clusterrolebindings.rbac.authorization.k8s.io", 2},
-	{"clusterroles.rbac.authorization.k8s.io", 8},
-	{"configmaps", 10},
-	{"cronjobs.batch", 11},
-	{"daemonsets.apps", 102},
-	{"deployments.apps", 106},
-	{"endpoints", 110},
-	{"endpointslices.discovery.k8s.io", 111},
-	{"horizontalpodautoscalers.autoscaling", 112},
-	{"ingressclasses.networking.k8s.io", 117},
-	{"ingresses.networking.k8s.io", 120},
-	{"jobs.batch", 124},
-	{"leases.coordination.k8s.io", 125},
-	{"namespaces", 127},
-	{"networkpolicies.networking.k8s.io", 129},
-	{"nodes", 131},
-	{"persistentvolumeclaims", 135},
-	{"persistentvolumes", 136},
-	{"poddisruptionbudgets.policy", 151},
-	{"pods", 153},
-	{"priorityclasses.scheduling.k8s.io", 154},
-	{"replicasets.apps", 155},
-	{"replicationcontrollers", 157},
-	{"rolebindings.rbac.authorization.k8s.io", 159},
-	{"roles.rbac.authorization.k8s.io", 160},
-	{"secrets", 161},
-	{"serviceaccounts", 162},
-	{"services", 163},
-	{"snapshots.holon.dev", 176},
-	{"statefulsets.apps", 169},
-	{"storageclasses.storage.k8s.io", 175},
+	{"clusterrolebindings.rbac.authorization.k8s.io", t2},
+	{"clusterroles.rbac.authorization.k8s.io", t8},
+	{"configmaps", t10},
+	{"cronjobs.batch", t11},
+	{"daemonsets.apps", t102},
+	{"deployments.apps", t106},
+	{"endpoints", t110},
+	{"endpointslices.discovery.k8s.io", t111},
+	{"horizontalpodautoscalers.autoscaling", t112},
+	{"ingressclasses.networking.k8s.io", t117},
+	{"ingresses.networking.k8s.io", t120},
+	{"jobs.batch", t124},
+	{"leases.coordination.k8s.io", t125},
+	{"namespaces", t127},
+	{"networkpolicies.networking.k8s.io", t129},
+	{"nodes", t131},
+	{"persistentvolumeclaims", t135},
+	{"persistentvolumes", t136},
+	{"poddisruptionbudgets.policy", t151},
+	{"pods", t153},
+	{"priorityclasses.scheduling.k8s.io", t154},
+	{"replicasets.apps", t155},
+	{"replicationcontrollers", t157},
+	{"rolebindings.rbac.authorization.k8s.io", t159},
+	{"roles.rbac.authorization.k8s.io", t160},
+	{"secrets", t161},
+	{"serviceaccounts", t162},
+	{"services", t163},
+	{"snapshots.holon.dev", t176},
+	{"statefulsets.apps", t169},
+	{"storageclasses.storage.k8s.io", t175},
 }
