@@ -70,14 +70,14 @@ func DecodeAutoscaler(key Key, rec *crdt.Record) (*Autoscaler, error) {
 	ref := typed.Spec.ScaleTargetRef
 	return &Autoscaler{
 		Key: key, UID: obj.UID, Target: MakeKey(scaledKinds[ref.Kind], namespace, ref.Name), Spec: &typed.Spec, Object: obj.Value,
-		Conflicts: Conflicts(key, rec), Deleting: LifeOf(rec.Live()).Deleting,
+		Conflicts: builtin.Of(key).Conflicts(rec), Deleting: LifeOf(rec.Live()).Deleting,
 	}, nil
 }
 
 // AutoscalerFace adds the derived status to a stored HorizontalPodAutoscaler; s is what the node
 // that acts for it says, nil if nobody does.
 func AutoscalerFace(a *Autoscaler, s *Scaled) map[string]any {
-	v := WithMeta(a.Key, a.UID.String(), copyObject(a.Object))
+	v := withMeta(a.Key, a.UID.String(), copyObject(a.Object))
 	if s == nil {
 		s = &Scaled{}
 	}

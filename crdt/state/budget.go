@@ -54,7 +54,7 @@ func DecodeBudget(key Key, rec *crdt.Record) (*Budget, error) {
 	}
 	_, namespace, _ := key.Split()
 	b := &Budget{
-		Key: key, UID: obj.UID, Namespace: namespace, Generation: typed.Generation, Object: obj.Value, Conflicts: Conflicts(key, rec),
+		Key: key, UID: obj.UID, Namespace: namespace, Generation: typed.Generation, Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec),
 		least: typed.Spec.MinAvailable, most: typed.Spec.MaxUnavailable,
 	}
 	if p := typed.Spec.UnhealthyPodEvictionPolicy; p != nil {
@@ -99,7 +99,7 @@ func (b *Budget) Allowed(n BudgetCounts) int {
 
 // BudgetFace adds the derived status to a stored PodDisruptionBudget.
 func BudgetFace(b *Budget, n BudgetCounts) map[string]any {
-	v := WithMeta(b.Key, b.UID.String(), copyObject(b.Object))
+	v := withMeta(b.Key, b.UID.String(), copyObject(b.Object))
 	reason, allowed := "SufficientPods", b.Allowed(n)
 	if allowed == 0 {
 		reason = "InsufficientPods"

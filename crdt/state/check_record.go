@@ -12,7 +12,7 @@ func (c *checker) checkKeys() {
 		if err := key.Validate(); err != nil {
 			c.find(Broken, key, "%v", err)
 		}
-		if kind := Look(key.Resource()); kind.Source == Derived {
+		if kind := builtin.Of(key); kind.Source == Derived {
 			c.find(Broken, key, "%s are derived and never stored", kind.Resource)
 		}
 	}

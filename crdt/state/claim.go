@@ -115,7 +115,7 @@ func DecodeClaim(key Key, rec *crdt.Record) (*Claim, error) {
 	_, namespace, name := key.Split()
 	live := rec.Live()
 	c := &Claim{
-		Key: key, UID: obj.UID, Name: name, Namespace: namespace, Object: obj.Value, Conflicts: Conflicts(key, rec), Losers: losersIn(rec),
+		Key: key, UID: obj.UID, Name: name, Namespace: namespace, Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec), Losers: losersIn(rec),
 		Born: live.Birth.Stamp, spec: typed.Spec,
 	}
 	request := typed.Spec.Resources.Requests[corev1.ResourceStorage]
@@ -263,7 +263,7 @@ func (w *Workload) ClaimKey(t *ClaimTemplate, ordinal SlotIndex) Key {
 func (t *ClaimTemplate) ClaimAt(created string) (map[string][]byte, error) {
 	value := copyObject(t.value)
 	timestamp(object(value, "metadata"), "creationTimestamp", created)
-	return FlattenAs(Claims, value)
+	return builtin.Look(Claims).Flatten(value)
 }
 
 // ClaimFace is a stored claim with what is derived of it. lost: the node that has its
@@ -273,7 +273,7 @@ func ClaimFace(c *Claim, lost bool) map[string]any { return c.Face(lost, nil, ""
 // Face is ClaimFace where users have written volumes: v is the one that the claim has, if any,
 // and why says what it waits for.
 func (c *Claim) Face(lost bool, v *Volume, why string) map[string]any {
-	face := WithMeta(c.Key, c.UID.String(), copyObject(c.Object))
+	face := withMeta(c.Key, c.UID.String(), copyObject(c.Object))
 	status := map[string]any{"phase": "Pending"}
 	notes := map[string]string{}
 	if c.Node != "" || v != nil {

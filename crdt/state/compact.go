@@ -35,7 +35,7 @@ func identity(o *crdt.Object) crdt.UID {
 // of it. A new UID cannot be confused with what is written to the old one. What
 // it costs: writes to the old UID that are under way on the other side of a
 // partition are lost (and said to be, see LostEdits).
-func Compacted(key Key, o *crdt.Object, replica crdt.ReplicaID) (map[string][]byte, error) {
+func (k *Kind) Compacted(o *crdt.Object, replica crdt.ReplicaID) (map[string][]byte, error) {
 	value, err := BuildObject(o)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func Compacted(key Key, o *crdt.Object, replica crdt.ReplicaID) (map[string][]by
 	if meta, ok := value["metadata"].(map[string]any); ok {
 		delete(meta, "generation")
 	}
-	values, err := FlattenAs(key.Resource(), value)
+	values, err := k.Flatten(value)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func Compacted(key Key, o *crdt.Object, replica crdt.ReplicaID) (map[string][]by
 		}
 	}
 	values[formerPrefix+o.UID.String()] = present
-	if Plans(key.Resource()) {
+	if Plans(k.Resource) {
 		values[IdentityPath] = EncodeRegister(identity(o).String())
 	}
 	return values, nil

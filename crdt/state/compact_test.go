@@ -31,7 +31,7 @@ func TestCompactedReadsTheSame(t *testing.T) {
 		}
 		next := &crdt.Object{UID: crdt.UID{42}, Registers: map[string]crdt.Register{}}
 		for range 2 {
-			values, err := Compacted(key, live, b.id)
+			values, err := builtin.Of(key).Compacted(live, b.id)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -50,9 +50,9 @@ func (c *Conflict) LoserOf() (uid crdt.UID, ok bool) {
 // created under the same name and lost it. What holon or its clients keep for
 // themselves is never in conflict: orders of lists, managedFields, generations,
 // resourceVersions, status, claims to a Lease, kubectl's last-applied annotation.
-func Conflicts(key Key, rec *crdt.Record) []Conflict {
+func (k *Kind) Conflicts(rec *crdt.Record) []Conflict {
 	live := rec.Live()
-	if _, kind := KindOf(key.Resource()); kind == "" || live == nil || !Decided(key) {
+	if !k.Shown() || k.LastWins || live == nil {
 		return nil
 	}
 	var found []Conflict
@@ -75,9 +75,6 @@ func Conflicts(key Key, rec *crdt.Record) []Conflict {
 	slices.SortFunc(found, func(a, b Conflict) int { return strings.Compare(a.Path, b.Path) })
 	return slices.CompactFunc(found, func(a, b Conflict) bool { return a.Path == b.Path })
 }
-
-// Decided reports whether somebody has to decide what two sides wrote under a key.
-func Decided(key Key) bool { return !Look(key.Resource()).LastWins }
 
 // UsersWrite reports whether a register is a field that users decide.
 func UsersWrite(path string) bool {

@@ -23,8 +23,8 @@ func TestConflictsAreWhatBothSidesWroteDifferently(t *testing.T) {
 		b.put(t, resource, obj, right)
 		base, mine, theirs := mustFlattenAs(t, resource, obj), mustFlattenAs(t, resource, left), mustFlattenAs(t, resource, right)
 		merged := crdt.Join(a.rec, b.rec)
-		have := Conflicts(key, merged)
-		if other := Conflicts(key, crdt.Join(b.rec, a.rec)); !reflect.DeepEqual(have, other) {
+		have := builtin.Of(key).Conflicts(merged)
+		if other := builtin.Of(key).Conflicts(crdt.Join(b.rec, a.rec)); !reflect.DeepEqual(have, other) {
 			t.Fatalf("%v\nand %v", have, other)
 		}
 		found := map[string]Conflict{}
@@ -57,7 +57,7 @@ func TestConflictsAreWhatBothSidesWroteDifferently(t *testing.T) {
 			}
 			settled.rec = rec
 		}
-		if left := Conflicts(key, crdt.Join(crdt.Join(a.rec, b.rec), settled.rec)); len(left) > 0 {
+		if left := builtin.Of(key).Conflicts(crdt.Join(crdt.Join(a.rec, b.rec), settled.rec)); len(left) > 0 {
 			t.Fatalf("still in conflict: %v", left)
 		}
 	})
@@ -77,7 +77,7 @@ func TestWhatIsNeverInConflict(t *testing.T) {
 	a, b := split(t, Members, map[string]any{"name": "x"})
 	a.put(t, Members, map[string]any{"name": "x"}, map[string]any{"name": "y"})
 	b.put(t, Members, map[string]any{"name": "x"}, map[string]any{"name": "z"})
-	if c := Conflicts(MakeKey(Members, "", "p"), crdt.Join(a.rec, b.rec)); c != nil {
+	if c := builtin.Of(MakeKey(Members, "", "p")).Conflicts(crdt.Join(a.rec, b.rec)); c != nil {
 		t.Errorf("holon's own record is in conflict: %v", c)
 	}
 }
@@ -89,7 +89,7 @@ func TestConflictInARemovedElement(t *testing.T) {
 	a.put(t, Deployments, whole, load(t, base))
 	b.time += 10
 	b.put(t, Deployments, whole, edit(t, udp, udp+strings.Replace(sidecar, "log:1", "log:2", 1)))
-	have := Conflicts(MakeKey(Deployments, "default", "web"), crdt.Join(a.rec, b.rec))
+	have := builtin.Of(MakeKey(Deployments, "default", "web")).Conflicts(crdt.Join(a.rec, b.rec))
 	if len(have) != 1 || !have[0].Gone || have[0].Winner.Value != nil || have[0].Winner.Replica != a.id ||
 		len(have[0].Losers) != 1 || string(have[0].Losers[0].Value) != `"log:2"` {
 		t.Errorf("%+v", have)

@@ -112,7 +112,7 @@ func DecodeCronJob(key Key, rec *crdt.Record) (*CronJob, error) {
 	}
 	_, namespace, name := key.Split()
 	live := rec.Live()
-	c := &CronJob{Key: key, UID: identity(live), ObjectUID: obj.UID, Birth: obj.Birth.Dot, Name: name, Namespace: namespace, Object: obj.Value, Conflicts: Conflicts(key, rec)}
+	c := &CronJob{Key: key, UID: identity(live), ObjectUID: obj.UID, Birth: obj.Birth.Dot, Name: name, Namespace: namespace, Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec)}
 	var value map[string]any
 	value, c.Invalid, c.Awaits = running(key, live, obj.Value)
 	if err := c.read(value); err != nil {
@@ -163,7 +163,7 @@ func (c *CronJob) JobAt(due time.Time) (key Key, values map[string][]byte, err e
 		merge(object(meta, "labels"), c.labels)
 	}
 	key = MakeKey(Jobs, c.Namespace, valid.JobName(c.Name, due))
-	values, err = FlattenAs(Jobs, map[string]any{"metadata": meta, "spec": c.template})
+	values, err = builtin.Look(Jobs).Flatten(map[string]any{"metadata": meta, "spec": c.template})
 	if err != nil {
 		return key, nil, fmt.Errorf("%s: %w", key, err)
 	}

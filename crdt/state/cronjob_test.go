@@ -55,7 +55,7 @@ func TestJobOfACronJob(t *testing.T) {
 	if w.Job.Limit != 2 || w.Generation != 1 || w.Created != "2026-07-01T12:05:00Z" || w.Job.Owner == nil || *w.Job.Owner != c.Owner() {
 		t.Errorf("the Job is %+v", w.Job)
 	}
-	golden(t, "faces/job-of-cronjob.json", indented(t, WithMeta(key, uid.String(), w.Object)))
+	golden(t, "faces/job-of-cronjob.json", indented(t, builtin.Of(key).WithMeta(key, uid.String(), w.Object)))
 	face := CronJobFace(c, []JobRef{RefOf(w)}, "2026-07-01T12:00:09Z")
 	golden(t, "faces/cronjob.json", indented(t, face))
 }
@@ -95,13 +95,13 @@ func TestJobsOfTwoSidesAreOne(t *testing.T) {
 		}
 		results := Results(joined.Objects[crdt.UID{3}], joined.Live())
 		if edited.template["backoffLimit"] != c.template["backoffLimit"] {
-			if len(Conflicts(key, joined)) != 1 || len(results) > 0 {
-				t.Fatalf("in conflict are %v, results are %v", Conflicts(key, joined), results)
+			if len(builtin.Of(key).Conflicts(joined)) != 1 || len(results) > 0 {
+				t.Fatalf("in conflict are %v, results are %v", builtin.Of(key).Conflicts(joined), results)
 			}
 			return
 		}
-		if len(Conflicts(key, joined)) > 0 || w.Job.State != JobComplete || len(results) != 1 {
-			t.Fatalf("in conflict are %v, the Job is %+v, results are %v", Conflicts(key, joined), w.Job, results)
+		if len(builtin.Of(key).Conflicts(joined)) > 0 || w.Job.State != JobComplete || len(results) != 1 {
+			t.Fatalf("in conflict are %v, the Job is %+v, results are %v", builtin.Of(key).Conflicts(joined), w.Job, results)
 		}
 	})
 }
@@ -119,7 +119,7 @@ func TestCronNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		values, err := FlattenAs(Jobs, value.(map[string]any))
+		values, err := builtin.Look(Jobs).Flatten(value.(map[string]any))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -156,7 +156,7 @@ func (s *Service) slice(key Key, uid string, endpoints []Endpoint) map[string]an
 	for i := range endpoints {
 		list[i] = endpoints[i].entries(namespace).inSlice
 	}
-	v := AddMeta(key, uid, map[string]any{"addressType": string(family), "endpoints": list, "ports": s.portsOf(first)})
+	v := builtin.Of(key).AddMeta(key, uid, map[string]any{"addressType": string(family), "endpoints": list, "ports": s.portsOf(first)})
 	meta := object(v, "metadata")
 	meta["labels"] = map[string]any{discoveryv1.LabelServiceName: service, discoveryv1.LabelManagedBy: SlicesBy}
 	meta["generateName"] = service + "-"

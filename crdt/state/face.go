@@ -114,10 +114,15 @@ func object(parent map[string]any, key string) map[string]any {
 	return child
 }
 
+// withMeta is Kind.WithMeta for the kinds that have faces, which are all built in.
+func withMeta(key Key, uid string, stored map[string]any) map[string]any {
+	return builtin.Of(key).WithMeta(key, uid, stored)
+}
+
 // WithMeta completes a stored object: its kind, name and UID are in its key and
 // record, not in its registers. The stored value is not changed, but shared from
 // the second level on: who changes more than the result's metadata copies before.
-func WithMeta(key Key, uid string, stored map[string]any) map[string]any {
+func (k *Kind) WithMeta(key Key, uid string, stored map[string]any) map[string]any {
 	v := maps.Clone(stored)
 	if v == nil {
 		v = map[string]any{}
@@ -125,12 +130,12 @@ func WithMeta(key Key, uid string, stored map[string]any) map[string]any {
 	if meta, ok := stored["metadata"].(map[string]any); ok {
 		v["metadata"] = maps.Clone(meta)
 	}
-	return AddMeta(key, uid, v)
+	return k.AddMeta(key, uid, v)
 }
 
 // AddMeta is WithMeta of an object that nobody else has: it is changed itself.
-func AddMeta(key Key, uid string, v map[string]any) map[string]any {
-	resource, namespace, name := key.Split()
+func (k *Kind) AddMeta(key Key, uid string, v map[string]any) map[string]any {
+	_, namespace, name := key.Split()
 	meta, ok := v["metadata"].(map[string]any)
 	if !ok || meta == nil {
 		meta = map[string]any{}
@@ -140,6 +145,6 @@ func AddMeta(key Key, uid string, v map[string]any) map[string]any {
 		meta["namespace"] = namespace
 	}
 	v["metadata"] = meta
-	v["apiVersion"], v["kind"] = KindOf(resource)
+	v["apiVersion"], v["kind"] = k.APIVersion, k.Kind
 	return v
 }

@@ -25,7 +25,7 @@ func RefOf(w *Workload) JobRef {
 // CronJobFace adds the derived status to a stored CronJob: the Jobs that have not
 // ended, and when one was due and one succeeded last.
 func CronJobFace(c *CronJob, active []JobRef, succeeded string) map[string]any {
-	v := WithMeta(c.Key, c.ObjectUID.String(), copyObject(c.Object))
+	v := withMeta(c.Key, c.ObjectUID.String(), copyObject(c.Object))
 	status := map[string]any{}
 	var list []any
 	for _, j := range active {

@@ -14,7 +14,7 @@ type JobCounts struct {
 
 // JobFace adds to a stored Job what is derived: labels, selector and status.
 func JobFace(w *Workload, n JobCounts) map[string]any {
-	v := WithMeta(w.Key, w.ObjectUID.String(), copyObject(w.Object))
+	v := withMeta(w.Key, w.ObjectUID.String(), copyObject(w.Object))
 	spec := object(v, "spec")
 	template := object(spec, "template")
 	merge(object(object(template, "metadata"), "labels"), jobLabels(w))

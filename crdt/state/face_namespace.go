@@ -44,7 +44,7 @@ func NamespaceFace(key Key, rec *crdt.Record, left Remains) (map[string]any, err
 	if err != nil || !ok {
 		return nil, err
 	}
-	value := AddMeta(key, obj.UID.String(), obj.Value)
+	value := builtin.Of(key).AddMeta(key, obj.UID.String(), obj.Value)
 	if !LifeOf(rec.Live()).Deleting {
 		setStatus(value, map[string]any{"phase": "Active"})
 		return value, nil

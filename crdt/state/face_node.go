@@ -30,7 +30,7 @@ const RuntimeUnavailable = "RuntimeUnavailable"
 
 // NodeFace is the Node object.
 func NodeFace(n NodeView) map[string]any {
-	v := WithMeta(MakeKey(Nodes, "", n.Node.Name), n.Node.UID.String(), copyObject(n.Node.Object))
+	v := withMeta(MakeKey(Nodes, "", n.Node.Name), n.Node.UID.String(), copyObject(n.Node.Object))
 	s := n.Status
 	if s == nil {
 		s = &NodeStatus{}

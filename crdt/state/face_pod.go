@@ -110,9 +110,9 @@ func (p *PodFace) owned(meta, labels, notes map[string]any) {
 		meta["generateName"] = w.Name + "-"
 		meta["ownerReferences"] = ownerRef("apps/v1", "DaemonSet", w.Name, w.ObjectUID.String())
 	case w.Plain():
-		apiVersion, kind := KindOf(w.Key.Resource())
+		owner := builtin.Of(w.Key)
 		meta["generateName"] = w.Name + "-"
-		meta["ownerReferences"] = ownerRef(apiVersion, kind, w.Name, w.ObjectUID.String())
+		meta["ownerReferences"] = ownerRef(owner.APIVersion, owner.Kind, w.Name, w.ObjectUID.String())
 	default:
 		labels[TemplateHashLabel] = p.Revision
 		meta["generateName"] = ReplicaSetName(w, p.Revision) + "-"

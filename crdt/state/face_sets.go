@@ -44,7 +44,7 @@ func (w *Workload) withStatus(status map[string]any, counts map[string]int) map[
 	if list := w.standing(); len(list) > 0 {
 		status["conditions"] = list
 	}
-	v := WithMeta(w.Key, w.ObjectUID.String(), copyObject(w.Object))
+	v := withMeta(w.Key, w.ObjectUID.String(), copyObject(w.Object))
 	setStatus(v, status)
 	return v
 }
@@ -74,7 +74,7 @@ func ControllerRevisionFace(w *Workload, r *Revision) (map[string]any, error) {
 	labels := map[string]any{}
 	merge(labels, r.Template.Labels)
 	labels["controller.kubernetes.io/hash"] = r.Hash
-	_, kind := KindOf(w.Key.Resource())
+	kind := builtin.Of(w.Key).Kind
 	meta := map[string]any{
 		"name": RevisionName(w, r.Hash), "namespace": w.Namespace, "labels": labels,
 		"uid":             DerivedUID("controllerrevision", w.UID.String(), r.Hash).String(),

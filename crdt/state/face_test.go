@@ -299,7 +299,7 @@ func TestAnEvictedPodStaysEvicted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	values, err := Compacted(key, rec.Live(), w.replica)
+	values, err := builtin.Of(key).Compacted(rec.Live(), w.replica)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ type Rollout struct {
 
 // DeploymentFace adds the derived status to a stored Deployment.
 func DeploymentFace(w *Workload, n Rollout) map[string]any {
-	v := WithMeta(w.Key, w.ObjectUID.String(), copyObject(w.Object))
+	v := withMeta(w.Key, w.ObjectUID.String(), copyObject(w.Object))
 	if n.Number > 0 {
 		object(object(v, "metadata"), "annotations")[RevisionAnnotation] = strconv.FormatInt(n.Number, 10)
 	}

@@ -15,11 +15,11 @@ import (
 // The deepest Kubernetes type, a CRD's schema, stays far below.
 const FieldDepthMax = 128
 
-// Flatten is FlattenAs without a schema: objects are descended into, lists are
+// Flatten is Kind.Flatten without a schema: objects are descended into, lists are
 // atomic. It is for what Kubernetes' types do not describe.
-func Flatten(obj map[string]any) (map[string][]byte, error) { return FlattenAs("", obj) }
+func Flatten(obj map[string]any) (map[string][]byte, error) { return unknown.Flatten(obj) }
 
-// FlattenAs turns a Kubernetes-shaped JSON object of a resource into registers:
+// Flatten turns a Kubernetes-shaped JSON object of the kind into registers:
 // from path to canonical JSON value (keys sorted, no spaces). The path is a JSON
 // Pointer (RFC 6901) with two segments that no pointer has:
 //
@@ -38,9 +38,9 @@ func Flatten(obj map[string]any) (map[string][]byte, error) { return FlattenAs("
 // other types, NaN and infinities, strings that are not UTF-8, elements without
 // the shape that their keys need, and objects deeper than FieldDepthMax, naming
 // the path.
-func FlattenAs(resource string, obj map[string]any) (map[string][]byte, error) {
+func (k *Kind) Flatten(obj map[string]any) (map[string][]byte, error) {
 	out := make(map[string][]byte)
-	if err := flatten(out, "", obj, schema.Of(resource), 0); err != nil {
+	if err := flatten(out, "", obj, k.Schema, 0); err != nil {
 		return nil, err
 	}
 	return out, nil

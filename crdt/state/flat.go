@@ -14,6 +14,7 @@ import (
 // ConfigMaps and Leases. Its registers already hold its JSON, so it is compared and encoded without building a tree.
 type Flat struct {
 	UID    crdt.UID
+	kind   *Kind            // nil only from the deprecated ViewFlat
 	leaves []crdt.PathValue // in the order of comparePaths
 }
 
@@ -25,7 +26,7 @@ var keyPaths = [...][]byte{
 
 // ViewFlat reads the live object of an encoded record, which must not change afterwards. It reports false for an object
 // that needs DecodeObject. If it reports true, DecodeObject succeeds too.
-func ViewFlat(record []byte) (Flat, bool) {
+func (k *Kind) ViewFlat(record []byte) (Flat, bool) {
 	uid, registers, ok := crdt.ViewValues(record)
 	if !ok {
 		return Flat{}, false
@@ -45,7 +46,7 @@ func ViewFlat(record []byte) (Flat, bool) {
 			return Flat{}, false
 		}
 	}
-	return Flat{uid, leaves}, true
+	return Flat{uid, k, leaves}, true
 }
 
 // Equal reports whether readers see the same object in both.
@@ -57,11 +58,14 @@ func (f Flat) Equal(g Flat) bool {
 
 // AppendJSON appends exactly what json.Marshal makes of the object after AddMeta, with a resourceVersion unless that is empty.
 func (f Flat) AppendJSON(b []byte, key Key, resourceVersion string) ([]byte, error) {
-	resource, namespace, name := key.Split()
-	apiVersion, kind := KindOf(resource)
+	_, namespace, name := key.Split()
+	kind := f.kind
+	if kind == nil {
+		kind = builtin.Of(key)
+	}
 	w := pathWriter{out: append(slices.Grow(b, len(key)+f.sizeHint()), '{')}
 	leaves := f.leaves
-	for i, text := range [len(keyPaths)]string{apiVersion, kind, name, namespace, resourceVersion, f.UID.String()} {
+	for i, text := range [len(keyPaths)]string{kind.APIVersion, kind.Kind, name, namespace, resourceVersion, f.UID.String()} {
 		for ; len(leaves) > 0 && comparePaths(leaves[0].Path, keyPaths[i]) < 0; leaves = leaves[1:] {
 			w.out = append(w.field(leaves[0].Path), leaves[0].Value...)
 		}

@@ -16,14 +16,14 @@ func checkFlat(t *testing.T, key Key, registers map[string][]byte) (flat Flat, v
 	if err != nil {
 		t.Fatal(err)
 	}
-	if flat, ok = ViewFlat(rec.Encode()); !ok {
+	if flat, ok = builtin.Of(key).ViewFlat(rec.Encode()); !ok {
 		return flat, nil, false
 	}
 	o, _, err := DecodeObject(rec)
 	if err != nil {
 		t.Fatalf("%q is flat but does not decode: %v", registers, err)
 	}
-	value = AddMeta(key, o.UID.String(), o.Value)
+	value = builtin.Of(key).AddMeta(key, o.UID.String(), o.Value)
 	object(value, "metadata")["resourceVersion"] = "12"
 	want, _ := json.Marshal(value)
 	if got, err := flat.AppendJSON([]byte("x"), key, "12"); err != nil || string(got) != "x"+string(want) {
@@ -68,7 +68,7 @@ func TestFlatValuesEncodeAndCompareAsDecoded(t *testing.T) {
 }
 
 func TestAnOrdinaryConfigMapIsFlat(t *testing.T) {
-	registers, err := FlattenAs(ConfigMaps, map[string]any{
+	registers, err := builtin.Look(ConfigMaps).Flatten(map[string]any{
 		"metadata": map[string]any{"labels": map[string]any{"app.kubernetes.io/name": "web"}},
 		"data":     map[string]any{"index.html": "<p class=\"a\">\r\n\tcafé & \\</p>"}, "immutable": true,
 	})

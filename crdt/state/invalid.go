@@ -4,7 +4,6 @@ import (
 	"maps"
 
 	"holon/crdt"
-	"holon/crdt/state/valid"
 )
 
 // ValidPath is the hidden register in which a workload keeps its last valid form,
@@ -14,14 +13,14 @@ import (
 const ValidPath = "#valid"
 
 // Judge says what is wrong with an object as Kubernetes would see it.
-func Judge(key Key, o *crdt.Object, value map[string]any) error {
-	return valid.Object(key.Resource(), WithMeta(key, o.UID.String(), value))
+func (k *Kind) Judge(key Key, o *crdt.Object, value map[string]any) error {
+	return k.Rules.Judge(k.WithMeta(key, o.UID.String(), value), nil)
 }
 
 // JudgeUpdate says also what may not change.
-func JudgeUpdate(key Key, o *crdt.Object, value, old map[string]any) error {
+func (k *Kind) JudgeUpdate(key Key, o *crdt.Object, value, old map[string]any) error {
 	uid := o.UID.String()
-	return valid.Update(key.Resource(), WithMeta(key, uid, value), WithMeta(key, uid, old))
+	return k.Rules.Judge(k.WithMeta(key, uid, value), k.WithMeta(key, uid, old))
 }
 
 // Preview is an object as it is and as it will be once delta is written.
@@ -56,7 +55,7 @@ func KeepValid(key Key, o *crdt.Object) []byte {
 		return nil
 	}
 	value, err := BuildObject(o)
-	if err != nil || Judge(key, o, value) != nil {
+	if err != nil || builtin.Of(key).Judge(key, o, value) != nil {
 		return nil
 	}
 	text, err := appendJSON(nil, value, 0)
@@ -73,7 +72,7 @@ func running(key Key, o *crdt.Object, value map[string]any) (form map[string]any
 	if text == nil {
 		return value, "", 0
 	}
-	why := Judge(key, o, value)
+	why := builtin.Of(key).Judge(key, o, value)
 	if awaits = Awaits(o); awaits == 0 && why == nil {
 		return value, "", 0
 	}

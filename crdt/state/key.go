@@ -40,8 +40,7 @@ func (k Key) Within(prefix Key) bool { return strings.HasPrefix(string(k), strin
 
 // Internal says whether k is of holon's own bookkeeping, which no user wrote.
 func (k Key) Internal() bool {
-	kind := Look(k.Resource())
-	return strings.HasSuffix(k.Resource(), ".holon.dev") && !kind.Shown()
+	return strings.HasSuffix(k.Resource(), ".holon.dev") && !builtin.Of(k).Shown()
 }
 
 // Lasting says that an object of this key is never deleted. So no account of dots proves that it

@@ -1,8 +1,10 @@
 package state
 
 import (
-	"slices"
 	"strings"
+
+	"holon/crdt/state/schema"
+	"holon/crdt/state/valid"
 )
 
 // The resources that holon stores, as "<plural>.<group>" (the core group has no
@@ -57,9 +59,8 @@ const (
 	PodMeta   = "podmeta.holon.dev"   // labels and annotations written on a derived pod, named by pod UID
 )
 
-// Kind is what the whole program knows of a kind of object besides its rules (valid.Of), the
-// merging of its fields (schema.Of) and how the API shows it (node/api): one row a kind, so
-// that a new one is forgotten nowhere.
+// Kind is one row of a Registry: how the objects of a kind are named, stored, merged and validated.
+// node/api/kinds adds how the API serves them. A row must not change once it is in a Registry.
 type Kind struct {
 	Resource         string // as in Key
 	APIVersion, Kind string // empty for holon's own bookkeeping, which the API does not show
@@ -74,6 +75,13 @@ type Kind struct {
 	Conditions []string
 	// LastWins: nobody has to decide what two sides wrote.
 	LastWins bool
+	// StatusFields are the objects in the status, besides conditions, that are stored as clients write them.
+	StatusFields []string
+	// WholeStatus: holon derives nothing, and stores the status as one register. The last write wins.
+	WholeStatus bool
+
+	Schema *schema.Type // how its fields merge; nil: objects field by field, lists as a whole
+	Rules  valid.Rules  // zero: it has none
 }
 
 // Source is where the objects of a kind come from.
@@ -99,13 +107,16 @@ const (
 	Planners
 )
 
-// kinds is the table, in the order in which people are told of them.
+// kinds are the built-in rows, in the order in which people are told of them. Builtin adds their schemas and rules.
 var kinds = []Kind{
 	{
 		Resource: Pods, APIVersion: "v1", Kind: "Pod", Short: "po", All: true, Status: true,
 		Source: Stored, Reader: Planners, Conditions: []string{"PodScheduled", "Initialized", "ContainersReady", "Ready"},
 	},
-	{Resource: Services, APIVersion: "v1", Kind: "Service", Short: "svc", All: true, Status: true, Source: Stored, Reader: Planners},
+	{
+		Resource: Services, APIVersion: "v1", Kind: "Service", Short: "svc", All: true, Status: true,
+		Source: Stored, Reader: Planners, StatusFields: []string{"loadBalancer"},
+	},
 	{
 		Resource: Deployments, APIVersion: "apps/v1", Kind: "Deployment", Short: "deploy", All: true, Status: true,
 		Source: Stored, Reader: Planners, Conditions: []string{"Available", "Progressing"},
@@ -198,25 +209,6 @@ var kinds = []Kind{
 	{Resource: PodMeta, Source: Stored, Reader: Planners},
 }
 
-var kindIndex = func() map[string]*Kind {
-	index := make(map[string]*Kind, len(kinds))
-	for i := range kinds {
-		index[kinds[i].Resource] = &kinds[i]
-	}
-	return index
-}()
-
-// Kinds are all rows, in the order in which people are told of them.
-func Kinds() []Kind { return slices.Clone(kinds) }
-
-// Look finds the row of a resource; an empty one if a later holon has brought it.
-func Look(resource string) Kind {
-	if k := kindIndex[resource]; k != nil {
-		return *k
-	}
-	return Kind{}
-}
-
 // Shown reports whether the API shows objects of the kind.
 func (k *Kind) Shown() bool { return k.Kind != "" }
 
@@ -228,10 +220,3 @@ func (k *Kind) Plural() string {
 
 // Singular is how people name one of them.
 func (k *Kind) Singular() string { return strings.ToLower(k.Kind) }
-
-// KindOf gives apiVersion and kind of a resource that the API shows; both empty
-// for others.
-func KindOf(resource string) (apiVersion, kind string) {
-	k := Look(resource)
-	return k.APIVersion, k.Kind
-}

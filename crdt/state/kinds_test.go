@@ -3,17 +3,14 @@ package state
 import (
 	"strings"
 	"testing"
-
-	"holon/crdt/state/schema"
-	"holon/crdt/state/valid"
 )
 
 // TestEachKindIsWhole: a kind that is in the table is known wherever it has to be.
 func TestEachKindIsWhole(t *testing.T) {
 	rows := map[string]bool{}
-	for _, k := range Kinds() {
+	for k := range builtin.All() {
 		own := strings.HasSuffix(k.Resource, ".holon.dev")
-		_, ruled := valid.Of(k.Resource)
+		ruled := k.Rules.New != nil
 		_, decoded := decoders[k.Resource]
 		for what, wrong := range map[string]bool{
 			"stands twice":  rows[k.Resource],
@@ -23,7 +20,7 @@ func TestEachKindIsWhole(t *testing.T) {
 			"is stored and has no reader, or the other way":  (k.Source == Stored) != (k.Reader != 0),
 			"is planned by and has no decoder in check.go":   k.Reader > Anybody && !decoded,
 			"has no rules in crdt/state/valid":               k.Source == Stored && k.Shown() && !own && !ruled,
-			"has no fields in crdt/state/schema":             k.Source == Stored && k.Shown() && !own && schema.Of(k.Resource) == nil,
+			"has no fields in crdt/state/schema":             k.Source == Stored && k.Shown() && !own && k.Schema == nil,
 		} {
 			if wrong {
 				t.Errorf("%s %s", k.Resource, what)

@@ -29,7 +29,7 @@ func TestALeaseDoesNotGrow(t *testing.T) {
 	largest := 0
 	for n := range renewals {
 		for i, s := range held {
-			values, err := FlattenAs(Leases, claim(i, n))
+			values, err := builtin.Look(Leases).Flatten(claim(i, n))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -45,7 +45,7 @@ func TestALeaseDoesNotGrow(t *testing.T) {
 		if n%7 == 0 { // they see each other for a moment
 			joined := crdt.Join(held[0].rec, held[1].rec)
 			held[0].rec, held[1].rec = joined, joined
-			if found := Conflicts(key, joined); len(found) > 0 {
+			if found := builtin.Of(key).Conflicts(joined); len(found) > 0 {
 				t.Fatalf("after %d renewals somebody has to decide %v", n, found)
 			}
 			obj, _, err := DecodeObject(joined)

@@ -61,8 +61,7 @@ func LevelOf(resource string, registers map[string]crdt.Register) (level int, fi
 		return 0, nil
 	}
 	if level = kindSince[resource]; level > 0 {
-		_, kind := KindOf(resource)
-		fields = append(fields, "the kind "+kind)
+		fields = append(fields, "the kind "+builtin.Look(resource).Kind)
 	}
 	at := strings.TrimSuffix(podSpecAt(resource), "/spec")
 	for path, register := range registers {

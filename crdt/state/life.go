@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/runtime/schema"
-
 	"holon/crdt"
 )
 
@@ -131,8 +129,8 @@ func (l *Life) Finalized(how Cascade) []string {
 
 // Mark gives the registers to write so that an object bears the mark and these
 // finalizers; none if it does.
-func (l *Life) Mark(key Key, o *crdt.Object, finalizers []string, when string) (map[string][]byte, error) {
-	return editMeta(key, o, func(meta map[string]any) {
+func (k *Kind) Mark(o *crdt.Object, l *Life, finalizers []string, when string) (map[string][]byte, error) {
+	return k.editMeta(o, func(meta map[string]any) {
 		setList(meta, "finalizers", finalizers)
 		if !l.Deleting {
 			meta["deletionTimestamp"], meta["deletionGracePeriodSeconds"] = when, int64(0)
@@ -141,15 +139,15 @@ func (l *Life) Mark(key Key, o *crdt.Object, finalizers []string, when string) (
 }
 
 // WithoutFinalizer gives the registers to write so that an object has a finalizer no more.
-func (l *Life) WithoutFinalizer(key Key, o *crdt.Object, name string) (map[string][]byte, error) {
+func (k *Kind) WithoutFinalizer(o *crdt.Object, l *Life, name string) (map[string][]byte, error) {
 	left := slices.DeleteFunc(slices.Clone(l.Finalizers), func(f string) bool { return f == name })
-	return editMeta(key, o, func(meta map[string]any) { setList(meta, "finalizers", left) })
+	return k.editMeta(o, func(meta map[string]any) { setList(meta, "finalizers", left) })
 }
 
 // Disowned gives the registers to write so that an object goes on without some owners.
-func Disowned(key Key, o *crdt.Object, gone func(Owner) bool) (map[string][]byte, error) {
+func (k *Kind) Disowned(o *crdt.Object, gone func(Owner) bool) (map[string][]byte, error) {
 	cron := false // that is among them
-	delta, err := editMeta(key, o, func(meta map[string]any) {
+	delta, err := k.editMeta(o, func(meta map[string]any) {
 		refs, _ := meta["ownerReferences"].([]any)
 		var left []any
 		for i, owner := range owners(meta) {
@@ -178,7 +176,7 @@ func setList[T any](meta map[string]any, field string, list []T) {
 }
 
 // editMeta gives the registers to write so that an object's metadata is as edit makes it.
-func editMeta(key Key, o *crdt.Object, edit func(meta map[string]any)) (map[string][]byte, error) {
+func (k *Kind) editMeta(o *crdt.Object, edit func(meta map[string]any)) (map[string][]byte, error) {
 	value, err := BuildObject(o)
 	if err != nil {
 		return nil, err
@@ -186,11 +184,11 @@ func editMeta(key Key, o *crdt.Object, edit func(meta map[string]any)) (map[stri
 	before := map[string]any{"metadata": object(value, "metadata")}
 	after := copyObject(before)
 	edit(object(after, "metadata"))
-	old, err := FlattenAs(key.Resource(), before)
+	old, err := k.Flatten(before)
 	if err != nil {
 		return nil, err
 	}
-	next, err := FlattenAs(key.Resource(), after)
+	next, err := k.Flatten(after)
 	if err != nil {
 		return nil, err
 	}
@@ -218,41 +216,4 @@ func Names(o *crdt.Object) []string {
 		}
 	}
 	return uids
-}
-
-// resourceOf finds the resource of a group and kind, of those that the API shows.
-var resourceOf = func() map[schema.GroupKind]string {
-	byKind := make(map[schema.GroupKind]string, len(kinds))
-	for _, k := range kinds {
-		if k.Shown() {
-			byKind[schema.FromAPIVersionAndKind(k.APIVersion, k.Kind).GroupKind()] = k.Resource
-		}
-	}
-	return byKind
-}()
-
-// Key is where the owner of an object in a namespace is stored; empty if it is of a kind
-// that is not, or is derived.
-func (o *Owner) Key(namespace string) Key {
-	resource := resourceOf[schema.FromAPIVersionAndKind(o.APIVersion, o.Kind).GroupKind()]
-	switch {
-	case resource == "" || o.Name == "":
-		return ""
-	case Look(resource).Cluster:
-		namespace = ""
-	case namespace == "":
-		return "" // what is in no namespace is owned by nothing that is in one
-	}
-	return MakeKey(resource, namespace, o.Name)
-}
-
-// InNamespaces lists the kinds that the API shows and that are in namespaces, sorted.
-func InNamespaces() (resources []string) {
-	for _, k := range kinds {
-		if k.Shown() && !k.Cluster {
-			resources = append(resources, k.Resource)
-		}
-	}
-	slices.Sort(resources)
-	return resources
 }

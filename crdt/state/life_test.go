@@ -51,7 +51,7 @@ func TestFinalizersOfTwoSides(t *testing.T) {
 		first := slices.Clone(all[:rapid.IntRange(0, len(all)).Draw(t, "finalizers")])
 		meta := map[string]any{"labels": map[string]any{"l": "v"}}
 		setList(meta, "finalizers", first)
-		values, err := FlattenAs(ConfigMaps, map[string]any{"metadata": meta})
+		values, err := builtin.Look(ConfigMaps).Flatten(map[string]any{"metadata": meta})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -76,11 +76,11 @@ func TestFinalizersOfTwoSides(t *testing.T) {
 			var delta map[string][]byte
 			switch rapid.IntRange(0, 2).Draw(t, "what") {
 			case 0:
-				delta, err = life.Mark(key, live, life.Finalizers, fmt.Sprint(s.replica))
+				delta, err = builtin.Of(key).Mark(live, &life, life.Finalizers, fmt.Sprint(s.replica))
 				marked = true
 			case 1:
 				gone := rapid.SampledFrom(all).Draw(t, "finalizer")
-				delta, err = life.WithoutFinalizer(key, live, gone)
+				delta, err = builtin.Of(key).WithoutFinalizer(live, &life, gone)
 				delete(left, gone)
 			default:
 				delta = map[string][]byte{"/data/k": []byte(`"v"`)}
@@ -97,7 +97,7 @@ func TestFinalizersOfTwoSides(t *testing.T) {
 			if slices.Sort(life.Finalizers); life.Deleting != marked || !slices.Equal(life.Finalizers, slices.Sorted(maps.Keys(left))) {
 				t.Fatalf("marked %v, held by %v; want %v and %v", life.Deleting, life.Finalizers, marked, slices.Sorted(maps.Keys(left)))
 			}
-			for _, c := range Conflicts(key, joined) {
+			for _, c := range builtin.Of(key).Conflicts(joined) {
 				if c.Field != "data.k" {
 					t.Fatalf("conflict of %s: nobody has to decide that", c.Field)
 				}
@@ -136,16 +136,16 @@ func TestWhereAnOwnerIs(t *testing.T) {
 		"nodes//n":                                  {APIVersion: "v1", Kind: "Node", Name: "n"},
 		"clusterroles.rbac.authorization.k8s.io//r": {APIVersion: "rbac.authorization.k8s.io/v1", Kind: "ClusterRole", Name: "r"},
 	} {
-		if got := o.Key("team"); got != want {
+		if got := builtin.OwnerKey(o, "team"); got != want {
 			t.Errorf("%v is at %s, want %s", o, got, want)
 		}
 	}
 	for _, o := range []Owner{{APIVersion: "x.io/v1", Kind: "Deployment", Name: "a"}, {APIVersion: "v1", Kind: "ConfigMap"}} {
-		if got := o.Key("team"); got != "" {
+		if got := builtin.OwnerKey(o, "team"); got != "" {
 			t.Errorf("%v is at %s", o, got)
 		}
 	}
-	if got := (&Owner{APIVersion: "v1", Kind: "ConfigMap", Name: "a"}).Key(""); got != "" {
+	if got := builtin.OwnerKey(Owner{APIVersion: "v1", Kind: "ConfigMap", Name: "a"}, ""); got != "" {
 		t.Errorf("what is in no namespace is owned by %s", got)
 	}
 }

@@ -52,7 +52,7 @@ data: {left: "1", right: "1"}
 	if have := a.object(t); !reflect.DeepEqual(have, want) {
 		t.Errorf("%v\nwant %v", have, want)
 	}
-	if c := Conflicts(MakeKey(ConfigMaps, "default", "c"), a.rec); len(c) > 0 {
+	if c := builtin.Of(MakeKey(ConfigMaps, "default", "c")).Conflicts(a.rec); len(c) > 0 {
 		t.Errorf("in conflict: %v", c)
 	}
 }

@@ -85,7 +85,7 @@ func drawObjectAs(t *rapid.T, resource string) map[string]any {
 }
 
 func mustFlattenAs(t interface{ Fatal(...any) }, resource string, obj map[string]any) map[string][]byte {
-	values, err := FlattenAs(resource, obj)
+	values, err := builtin.Look(resource).Flatten(obj)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -395,7 +395,7 @@ func TestExamplesSurvive(t *testing.T) {
 			obj := load(t, document)
 			kind, _ := obj["kind"].(string)
 			for _, resource := range resources {
-				if _, is := KindOf(resource); is != "" && is == kind {
+				if is := builtin.Look(resource).Kind; is != "" && is == kind {
 					documents++
 					if back := mustBuild(t, mustFlattenAs(t, resource, obj)); !reflect.DeepEqual(back, obj) {
 						t.Errorf("%s: %v\nwant %v", name, back, obj)
@@ -414,7 +414,7 @@ func TestMalformedElementsAreRefused(t *testing.T) {
 		"a scalar among objects": []any{"x"}, "a key that is an object": []any{map[string]any{"name": map[string]any{}}},
 	} {
 		obj := map[string]any{"spec": map[string]any{"containers": list}}
-		if values, err := FlattenAs(Pods, obj); err == nil || !strings.Contains(err.Error(), "/spec/containers") {
+		if values, err := builtin.Look(Pods).Flatten(obj); err == nil || !strings.Contains(err.Error(), "/spec/containers") {
 			t.Errorf("%s: %q, %v", name, values, err)
 		}
 	}

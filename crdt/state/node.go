@@ -44,7 +44,7 @@ func DecodeNode(key Key, rec *crdt.Record) (n Node, ok bool, err error) {
 	return Node{
 		Name: name, UID: obj.UID, Labels: typed.Labels, Taints: typed.Spec.Taints,
 		Unschedulable: typed.Spec.Unschedulable, Drain: typed.Spec.Unschedulable && typed.Annotations[DrainAnnotation] == valid.DrainOn,
-		Object: obj.Value, Conflicts: Conflicts(key, rec),
+		Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec),
 	}, true, nil
 }
 

@@ -13,18 +13,26 @@ import (
 // mergedConditions may be of any object; see mergeConditions and standing.
 var mergedConditions = []string{"FieldConflict", "MergedInvalid", "AwaitsUpdate"}
 
-// DerivesCondition reports whether holon itself says of a resource what a condition says.
-func DerivesCondition(resource, kind string) bool {
-	return slices.Contains(Look(resource).Conditions, kind) || slices.Contains(mergedConditions, kind)
+// DerivesCondition reports whether holon itself sets the conditions of a type on objects of the kind.
+func (k *Kind) DerivesCondition(conditionType string) bool {
+	return slices.Contains(k.Conditions, conditionType) || slices.Contains(mergedConditions, conditionType)
+}
+
+// KeepsStatus reports whether a field of the status is stored when a client writes it.
+func (k *Kind) KeepsStatus(field string) bool {
+	return k.WholeStatus || field == "conditions" || slices.Contains(k.StatusFields, field)
 }
 
 // KeptStatus gives the registers of what is kept of the status of an object, as somebody wrote it.
-func KeptStatus(resource string, object map[string]any) (map[string][]byte, error) {
+func (k *Kind) KeptStatus(object map[string]any) (map[string][]byte, error) {
 	status, _ := object["status"].(map[string]any)
 	kept := map[string][]byte{}
+	if k.WholeStatus && len(status) > 0 {
+		return kept, leaf(kept, "/status", status, 0)
+	}
 	list, _ := status["conditions"].([]any)
 	for _, item := range list {
-		if DerivesCondition(resource, fmt.Sprint(typeOf(item))) {
+		if k.DerivesCondition(fmt.Sprint(typeOf(item))) {
 			continue
 		}
 		segment, err := segmentBy([]string{"type"}, item)
@@ -37,8 +45,12 @@ func KeptStatus(resource string, object map[string]any) (map[string][]byte, erro
 			return nil, err
 		}
 	}
-	if balancer, _ := status["loadBalancer"].(map[string]any); resource == Services && len(balancer) > 0 {
-		return kept, leaf(kept, "/status/loadBalancer", balancer, 0)
+	for _, field := range k.StatusFields {
+		if value, _ := status[field].(map[string]any); len(value) > 0 {
+			if err := leaf(kept, "/status/"+field, value, 0); err != nil {
+				return nil, err
+			}
+		}
 	}
 	return kept, nil
 }

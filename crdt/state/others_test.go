@@ -15,7 +15,7 @@ func TestOthersKeepTheirConditions(t *testing.T) {
 	key := MakeKey(Deployments, "default", "web")
 	theirs := map[string]any{"type": "example.com/Backed-up", "status": "True", "reason": "Done", "lastTransitionTime": nil}
 	written := map[string]any{"status": map[string]any{"replicas": int64(7), "conditions": []any{theirs, condition("Available", false, "No", "")}}}
-	registers, err := KeptStatus(Deployments, written)
+	registers, err := builtin.Look(Deployments).KeptStatus(written)
 	if err != nil || len(registers) != 1 {
 		t.Fatalf("kept: %q, %v", registers, err)
 	}
@@ -56,7 +56,7 @@ func TestEveryDerivedConditionIsKnown(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if kept, err := KeptStatus(resources[face["kind"]], face); err != nil || len(kept) > 0 {
+		if kept, err := builtin.Look(resources[face["kind"]]).KeptStatus(face); err != nil || len(kept) > 0 {
 			t.Errorf("%s: %q %v", file, kept, err)
 		}
 	}

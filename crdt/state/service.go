@@ -51,7 +51,7 @@ func DecodeService(key Key, rec *crdt.Record) (*Service, error) {
 	}
 	live := rec.Live()
 	s := &Service{
-		Key: key, UID: obj.UID, Object: obj.Value, Conflicts: Conflicts(key, rec), Born: live.Birth.Stamp,
+		Key: key, UID: obj.UID, Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec), Born: live.Birth.Stamp,
 		Spec: typed.Spec, selector: labels.SelectorFromSet(typed.Spec.Selector),
 	}
 	err = DecodeRegisters(key, live, map[string]any{ServiceAllocation: &s.Given})
@@ -154,7 +154,7 @@ func (s *Service) hash(n int, more ...string) uint32 {
 
 // ServiceFace adds to a stored Service its address, the node ports that it was given, and a status.
 func ServiceFace(s *Service, chosen netip.Addr) map[string]any {
-	v := WithMeta(s.Key, s.UID.String(), copyObject(s.Object))
+	v := withMeta(s.Key, s.UID.String(), copyObject(s.Object))
 	spec := object(v, "spec")
 	address := s.Spec.ClusterIP
 	if s.WantsAddress() && chosen.IsValid() {

@@ -68,7 +68,7 @@ func DecodeSnapshot(key Key, rec *crdt.Record) (*Snapshot, error) {
 	live := rec.Live()
 	return &Snapshot{
 		Key: key, UID: obj.UID, Born: live.Birth.Stamp, Nodes: typed.Spec.Nodes,
-		Object: obj.Value, Conflicts: Conflicts(key, rec), Losers: losersIn(rec),
+		Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec), Losers: losersIn(rec),
 	}, nil
 }
 
@@ -129,7 +129,7 @@ func SnapshotPhase(copies []NodeCopy) string {
 
 // SnapshotFace adds the derived status to a stored Snapshot.
 func SnapshotFace(s *Snapshot, copies []NodeCopy) map[string]any {
-	v := WithMeta(s.Key, s.UID.String(), copyObject(s.Object))
+	v := withMeta(s.Key, s.UID.String(), copyObject(s.Object))
 	list := make([]any, len(copies))
 	for i := range copies {
 		c := &copies[i]

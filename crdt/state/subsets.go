@@ -25,7 +25,7 @@ func EndpointsFace(s *Service, endpoints []Endpoint) (Key, map[string]any) {
 	})
 	_, namespace, name := s.Key.Split()
 	key := MakeKey(Endpoints, namespace, name)
-	v := AddMeta(key, DerivedUID("endpoints", string(s.Key), s.UID.String()).String(), map[string]any{})
+	v := builtin.Of(key).AddMeta(key, DerivedUID("endpoints", string(s.Key), s.UID.String()).String(), map[string]any{})
 	meta := object(v, "metadata")
 	stored, _ := s.Object["metadata"].(map[string]any)
 	if born := stored["creationTimestamp"]; born != nil {

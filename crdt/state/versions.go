@@ -10,7 +10,7 @@ import (
 // Versions lists what an object may be, as long as nobody has settled its conflicts: first
 // what readers see, then the same with each value that lost a field, and the objects
 // that lost the name. For whoever must be sure that a right is given on every side.
-func Versions(key Key, rec *crdt.Record) []map[string]any {
+func (k *Kind) Versions(rec *crdt.Record) []map[string]any {
 	live := rec.Live()
 	if live == nil {
 		return nil
@@ -29,7 +29,7 @@ func Versions(key Key, rec *crdt.Record) []map[string]any {
 			}
 		}
 	}
-	for _, c := range Conflicts(key, rec) {
+	for _, c := range k.Conflicts(rec) {
 		if _, object := c.LoserOf(); !object {
 			continue
 		}

@@ -23,7 +23,7 @@ func TestVersionsHoldWhatBothSidesWrote(t *testing.T) {
 		a.put(t, Roles, base, left)
 		b.put(t, Roles, base, right)
 		merged := crdt.Join(a.rec, b.rec)
-		all := Versions(key, merged)
+		all := builtin.Of(key).Versions(merged)
 		has := func(want map[string]any) bool {
 			for _, v := range all {
 				if reflect.DeepEqual(v["rules"], want["rules"]) {
@@ -49,7 +49,7 @@ func TestVersionsHoldTheLoserOfAName(t *testing.T) {
 	made := func(replica byte, verb string) *crdt.Record {
 		var id crdt.ReplicaID
 		id[0] = replica
-		values, err := FlattenAs(Roles, map[string]any{"rules": []any{map[string]any{"verbs": []any{verb}}}})
+		values, err := builtin.Look(Roles).Flatten(map[string]any{"rules": []any{map[string]any{"verbs": []any{verb}}}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,7 +61,7 @@ func TestVersionsHoldTheLoserOfAName(t *testing.T) {
 		}
 		return rec
 	}
-	all := Versions(key, crdt.Join(made(1, "get"), made(2, "delete")))
+	all := builtin.Of(key).Versions(crdt.Join(made(1, "get"), made(2, "delete")))
 	if len(all) != 2 || reflect.DeepEqual(all[0]["rules"], all[1]["rules"]) {
 		t.Fatalf("versions: %v", all)
 	}

@@ -102,7 +102,7 @@ func (v *Volume) modes() (modes []any) {
 
 // Face is the stored volume with what has become of it. c: the claim that has it; nil: none.
 func (v *Volume) Face(c *Claim) map[string]any {
-	face := WithMeta(v.Key, v.UID.String(), copyObject(v.Object))
+	face := withMeta(v.Key, v.UID.String(), copyObject(v.Object))
 	phase := corev1.VolumeAvailable
 	switch {
 	case c != nil:

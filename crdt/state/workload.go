@@ -136,7 +136,7 @@ func DecodeWorkload(key Key, rec *crdt.Record) (*Workload, error) {
 		return nil, err
 	}
 	_, namespace, name := key.Split()
-	w := &Workload{Key: key, UID: identity(rec.Live()), ObjectUID: obj.UID, Birth: obj.Birth.Dot, Name: name, Namespace: namespace, Object: obj.Value, Conflicts: Conflicts(key, rec)}
+	w := &Workload{Key: key, UID: identity(rec.Live()), ObjectUID: obj.UID, Birth: obj.Birth.Dot, Name: name, Namespace: namespace, Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec)}
 	var value map[string]any
 	value, w.Invalid, w.Awaits = running(key, rec.Live(), obj.Value)
 	if w.Awaits == 0 {

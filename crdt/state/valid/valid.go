@@ -55,20 +55,10 @@ func by[T runtime.Object](f func(T)) func(runtime.Object) {
 	return func(o runtime.Object) { f(o.(T)) }
 }
 
-// Object says what is wrong with an object of a resource, given as JSON data with
-// its metadata; nil also for a resource that has no rules, or lenient ones.
-func Object(resource string, value map[string]any) error {
-	return judge(resource, value, nil)
-}
-
-// Update says what is wrong with an object that takes the place of old.
-func Update(resource string, value, old map[string]any) error {
-	return judge(resource, value, old)
-}
-
-func judge(resource string, value, old map[string]any) error {
-	k, ok := rules[resource]
-	if !ok || k.Lenient {
+// Judge says what is wrong with an object, given as JSON data with its metadata. Old is the
+// object that it replaces, or nil. Zero and lenient rules accept everything.
+func (k Rules) Judge(value, old map[string]any) error {
+	if k.New == nil || k.Lenient {
 		return nil
 	}
 	obj, err := k.read(value)
