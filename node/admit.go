@@ -16,6 +16,8 @@ import (
 	"holon/crdt"
 	"holon/node/api"
 	"holon/node/core"
+	"holon/node/internal/datadir"
+	"holon/node/internal/object"
 	"holon/p2p"
 	"holon/p2p/cert"
 )
@@ -31,9 +33,9 @@ type tokenBook struct {
 
 func (b *tokenBook) load(s Store) {
 	b.known, b.deadlines, b.changed = map[string]core.Token{}, map[string]core.Instant{}, make(chan struct{}, 1)
-	_ = s.Load(diskTokens, func(key string, value []byte) error {
+	_ = s.Load(datadir.TokenPrefix, func(key string, value []byte) error {
 		if len(value) == 8 {
-			b.deadlines[strings.TrimPrefix(key, diskTokens)] = core.Instant(binary.BigEndian.Uint64(value))
+			b.deadlines[strings.TrimPrefix(key, datadir.TokenPrefix)] = core.Instant(binary.BigEndian.Uint64(value))
 		}
 		return nil
 	})
@@ -169,7 +171,7 @@ func (n *Node) CreateToken(ctx context.Context, uses int, ttl time.Duration) (st
 	t.ID = strings.ToLower(base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(random[:]))
 	// The deadline is on disk first: a token must not outlive its issuer's crash.
 	deadline := n.now() + ttl
-	err := n.cfg.Store.Commit([]crdt.KV{{Key: diskTokens + t.ID, Value: binary.BigEndian.AppendUint64(nil, uint64(deadline))}})
+	err := n.cfg.Store.Commit([]crdt.KV{{Key: datadir.TokenPrefix + t.ID, Value: binary.BigEndian.AppendUint64(nil, uint64(deadline))}})
 	if err != nil {
 		return "", api.TokenInfo{}, fmt.Errorf("%w: %v", api.ErrNotDurable, err)
 	}
@@ -178,7 +180,7 @@ func (n *Node) CreateToken(ctx context.Context, uses int, ttl time.Duration) (st
 	n.tokens.mu.Unlock()
 	stored := core.Token{ID: t.ID, SecretHash: cert.SecretHash(t.Secret), UsesLeft: uses, TTL: ttl, Issuer: id.Name}
 	if _, err := n.ask(ctx, core.PutToken{Token: stored}); err != nil {
-		return "", api.TokenInfo{}, apiError(err)
+		return "", api.TokenInfo{}, object.APIError(err)
 	}
 	n.setDoor(true)
 	t.Addrs = n.mesh.DoorAddrs()
@@ -217,7 +219,7 @@ func (n *Node) Tokens(context.Context) ([]api.TokenInfo, error) {
 // RevokeToken ends a token for good.
 func (n *Node) RevokeToken(ctx context.Context, id string) error {
 	_, err := n.ask(ctx, core.RevokeToken{ID: id})
-	return apiError(err)
+	return object.APIError(err)
 }
 
 // admit answers one who knocks with a token: his certificate is signed and his

@@ -2,11 +2,9 @@ package node
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +15,7 @@ import (
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/object"
 	"holon/p2p"
 	"holon/runtime"
 )
@@ -43,7 +42,7 @@ func (n *Node) Mutate(ctx context.Context, m api.Mutation) (cache.Object, error)
 	before, _ := n.cfg.Cache.Get(m.Key)
 	ack, err := n.ask(ctx, op)
 	if err != nil {
-		return cache.Object{}, apiError(err)
+		return cache.Object{}, object.APIError(err)
 	}
 	if m.New == nil {
 		return before, nil
@@ -72,14 +71,14 @@ func (n *Node) mutation(m api.Mutation) (core.Mutate, error) {
 		}
 	}
 	if op.Create {
-		if op.NewUID, err = newUID(); err != nil {
+		if op.NewUID, err = object.NewUID(); err != nil {
 			return op, err
 		}
 	}
 	if op.Create {
-		m.New = withCreation(m.New)
+		m.New = object.WithCreation(m.New)
 	}
-	written := registers
+	written := object.Registers
 	if m.Status {
 		written = state.KeptStatus
 	}
@@ -96,16 +95,6 @@ func (n *Node) mutation(m api.Mutation) (core.Mutate, error) {
 		return podMetaMutation(op, m)
 	}
 	return op, nil
-}
-
-// withCreation stamps a new object with this node's wall clock, for display.
-func withCreation(object map[string]any) map[string]any {
-	out := copyOf(object)
-	meta, _ := out["metadata"].(map[string]any)
-	meta = copyOf(meta)
-	meta["creationTimestamp"] = time.Now().UTC().Format(time.RFC3339)
-	out["metadata"] = meta
-	return out
 }
 
 func (n *Node) derivedPod(k cache.Key) bool {
@@ -146,71 +135,20 @@ func podMetaMutation(op core.Mutate, m api.Mutation) (core.Mutate, error) {
 	return op, nil
 }
 
-// registers strips an object of what is not stored: what its key and record say,
-// and what is derived.
-func registers(resource string, object map[string]any) (map[string][]byte, error) {
-	if object == nil {
-		return nil, nil
-	}
-	stored := copyOf(object)
-	delete(stored, "apiVersion")
-	delete(stored, "kind")
-	delete(stored, "status")
-	if meta, ok := object["metadata"].(map[string]any); ok {
-		meta = copyOf(meta)
-		for _, field := range []string{"name", "namespace", "uid", "resourceVersion", "generation", "selfLink"} {
-			delete(meta, field)
-		}
-		stored["metadata"] = meta
-		if len(meta) == 0 {
-			delete(stored, "metadata")
-		}
-	}
-	if len(stored) == 0 {
-		return map[string][]byte{}, nil
-	}
-	return state.FlattenAs(resource, stored)
-}
-
-func newUID() (crdt.UID, error) {
-	var u crdt.UID
-	if _, err := rand.Read(u[:]); err != nil {
-		return u, err
-	}
-	u[6], u[8] = u[6]&0x0f|0x40, u[8]&0x3f|0x80 // version 4, RFC 9562
-	return u, nil
-}
-
-// apiError gives the API's word for what the core says.
-func apiError(err error) error {
-	if text, ok := strings.CutPrefix(fmt.Sprint(err), core.ErrInvalid.Error()+": "); ok && errors.Is(err, core.ErrInvalid) {
-		return fmt.Errorf("%w: %s", api.ErrInvalid, text)
-	}
-	for from, to := range map[error]error{
-		core.ErrNotFound: api.ErrNotFound, core.ErrExists: api.ErrExists, core.ErrConflict: api.ErrConflict,
-		crdt.ErrTooLarge: api.ErrInvalid, crdt.ErrDead: api.ErrNotFound,
-	} {
-		if errors.Is(err, from) {
-			return fmt.Errorf("%w: %v", to, err)
-		}
-	}
-	return err
-}
-
 // DeletePod gives the slot behind a derived pod a new run.
 func (n *Node) DeletePod(ctx context.Context, namespace, name string) error {
-	pod, err := n.pod(namespace, name)
+	pod, err := object.FindPod(n.cfg.Cache, namespace, name)
 	if err != nil {
 		return err
 	}
-	_, err = n.ask(ctx, core.DeletePod{Slot: pod.Slot})
-	return apiError(err)
+	_, err = n.ask(ctx, core.DeletePod{Slot: object.PodRef(pod).Slot})
+	return object.APIError(err)
 }
 
 // DismissPod has a pod not shown any more that is on its way out.
 func (n *Node) DismissPod(ctx context.Context, namespace, name, uid string) error {
 	_, err := n.ask(ctx, core.Dismiss{Pod: state.MakeKey(state.Pods, namespace, name), UID: uid})
-	return apiError(err)
+	return object.APIError(err)
 }
 
 // placed is where a pod runs.
@@ -227,18 +165,18 @@ func (p placed) request(container string, who access.Actor) sessionRequest {
 }
 
 func (n *Node) pod(namespace, name string) (placed, error) {
-	pod, ok := n.cfg.Cache.Get(cache.Key{Resource: state.Pods, Namespace: namespace, Name: name})
-	if !ok {
-		return placed{}, fmt.Errorf("%w: pod %s/%s", api.ErrNotFound, namespace, name)
+	pod, err := object.FindPod(n.cfg.Cache, namespace, name)
+	if err != nil {
+		return placed{}, err
 	}
 	spec, _ := pod.Value()["spec"].(map[string]any)
-	p := placed{PodRef: refOf(pod), namespace: namespace, name: name}
+	p := placed{PodRef: object.PodRef(pod), namespace: namespace, name: name}
 	p.containers, p.inits = namesIn(spec["containers"]), namesIn(spec["initContainers"])
 	return p, nil
 }
 
 func namesIn(containers any) (names []string) {
-	for _, c := range list(containers) {
+	for _, c := range object.List(containers) {
 		name, _ := c["name"].(string)
 		names = append(names, name)
 	}
@@ -341,11 +279,4 @@ func (n *Node) nameOf(peer p2p.PeerID) string {
 		}
 	}
 	return string(peer)
-}
-
-// copyOf is maps.Clone, but never nil.
-func copyOf(m map[string]any) map[string]any {
-	out := make(map[string]any, len(m))
-	maps.Copy(out, m)
-	return out
 }

@@ -10,6 +10,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/core"
+	"holon/node/internal/datadir"
 	"holon/node/network"
 )
 
@@ -100,7 +101,7 @@ func (n *Node) carryServices(ctx context.Context) {
 		return
 	}
 	said := map[network.Problem]bool{}
-	peers := locator{secret: n.cfg.Identity.tunnelSecret(), meets: n.meets, exposed: n.exposed}
+	peers := locator{secret: datadir.TunnelSecret(&n.cfg.Identity), meets: n.meets, exposed: n.exposed}
 	for {
 		select {
 		case <-ctx.Done():

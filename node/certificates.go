@@ -18,6 +18,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/object"
 	"holon/node/network"
 )
 
@@ -220,7 +221,7 @@ func (n *Node) dataOf(sealed *cache.Object) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	secrets, err := typed[corev1.Secret]([]cache.Object{opened})
+	secrets, err := object.Typed[corev1.Secret]([]cache.Object{opened})
 	if err != nil {
 		return nil, err
 	}

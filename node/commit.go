@@ -11,6 +11,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/datadir"
 	"holon/node/network"
 	"holon/p2p"
 )
@@ -115,7 +116,7 @@ func (n *Node) persist(ctx context.Context, b batch) bool {
 	wait := diskRetryFirst
 	reshow := func() {}
 	for {
-		err := commitParts(n.cfg.Store, &b.persist)
+		err := datadir.CommitParts(n.cfg.Store, &b.persist)
 		if err == nil {
 			reshow()
 			if n.disk.failing.Swap(nil) != nil {
@@ -158,41 +159,14 @@ func (n *Node) showDiskFailure(text string) (again func()) {
 	return func() { show(before.Value()) }
 }
 
-// Bounds of one transaction: less than the store takes, because the guard adds a
-// pair.
-const (
-	partPairsMax = 1024
-	partBytesMax = 240 << 10
-)
-
-// commitParts writes a batch in transactions that the store takes, in order: a
-// crash between two of them keeps a prefix, which is a state that the core was
-// in. What is written is cut off, so that a retry goes on behind it.
-func commitParts(store Store, batch *[]crdt.KV) error {
-	for len(*batch) > 0 {
-		part, bytes := 0, 0
-		for part < len(*batch) && part < partPairsMax {
-			kv := (*batch)[part]
-			size := len(kv.Key) + len(kv.Value)
-			if part > 0 && bytes+size > partBytesMax {
-				break
-			}
-			part, bytes = part+1, bytes+size
-		}
-		if err := store.Commit((*batch)[:part]); err != nil {
-			return err
-		}
-		*batch = (*batch)[part:]
-	}
-	return nil
-}
-
 // release lets out what a durable batch brought: first to peers, because they only
 // begin with it now, then to readers here, then to askers, then to the runtime.
 func (n *Node) release(ctx context.Context, b batch) {
 	if b.members != nil {
 		n.mesh.SetMembers(b.members)
-		n.remember(b.members)
+		if err := datadir.Remember(n.cfg.DataDir, b.members); err != nil {
+			n.log.Warn("cannot save the list of known members", "file", KnownFile, "error", err)
+		}
 	}
 	for _, e := range b.send {
 		n.send(e)

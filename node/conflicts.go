@@ -13,6 +13,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/core"
+	"holon/node/internal/object"
 )
 
 // noteConflicts remembers what is in conflict in a record that has changed.
@@ -48,7 +49,7 @@ func (n *Node) Conflicts(context.Context) ([]kinds.ConflictSpec, error) {
 	}
 	list := []kinds.ConflictSpec{}
 	n.conflicts.Range(func(k, v any) bool {
-		key := apiKey(k.(state.Key))
+		key := object.APIKey(k.(state.Key))
 		_, kind := state.KindOf(key.Resource)
 		for _, c := range v.([]state.Conflict) {
 			item := kinds.ConflictSpec{
@@ -76,7 +77,7 @@ func (n *Node) Settle(ctx context.Context, k cache.Key, field string, loser int)
 	for _, c := range found {
 		if c.Field == field || c.Path == field {
 			_, err := n.ask(ctx, core.Settle{Key: key, Path: c.Path, Loser: loser})
-			return apiError(err)
+			return object.APIError(err)
 		}
 	}
 	return fmt.Errorf("%w: no conflict of %s at %q", api.ErrNotFound, key, field)
@@ -84,10 +85,10 @@ func (n *Node) Settle(ctx context.Context, k cache.Key, field string, loser int)
 
 // Compact frees what removed fields hold of an object.
 func (n *Node) Compact(ctx context.Context, k cache.Key, recreate bool) (string, error) {
-	uid, err := newUID()
+	uid, err := object.NewUID()
 	if err != nil {
 		return "", err
 	}
 	_, err = n.ask(ctx, core.Compact{Key: state.MakeKey(k.Resource, k.Namespace, k.Name), Recreate: recreate, NewUID: uid})
-	return uid.String(), apiError(err)
+	return uid.String(), object.APIError(err)
 }

@@ -19,12 +19,9 @@ import (
 	"holon/node/api"
 	"holon/node/core"
 	"holon/node/image"
+	"holon/node/internal/datadir"
 	"holon/runtime"
 )
-
-// SnapshotsDir is where in the data directory the copies for Snapshots are, each in a file
-// named after the object's UID.
-const SnapshotsDir = "snapshots"
 
 const (
 	copySuffix   = ".snap"
@@ -123,7 +120,7 @@ func (n *Node) carryOutCopy(ctx context.Context, o core.CopyOrder) state.Snapsho
 	out := state.SnapshotCopy{UID: o.UID}
 	path := n.copyPath(o.UID)
 	if o.Remove {
-		if err := removeSynced(path); err != nil {
+		if err := datadir.RemoveSynced(path); err != nil {
 			out.State, out.Message = state.CopyKept, fmt.Sprintf("the copy cannot be removed: %v", err)
 		}
 		return out
@@ -170,7 +167,7 @@ func (n *Node) writeCopy(ctx context.Context, path string, o core.CopyOrder) err
 		return fmt.Errorf("%w: the copy may need %s, %s is free, and %s must stay free",
 			api.ErrNoRoom, image.Bytes(int64(need)), image.Bytes(int64(room)), image.Bytes(copyReserve))
 	}
-	return replaceFile(path, 0o600, func(f *os.File) error {
+	return datadir.ReplaceFile(path, 0o600, func(f *os.File) error {
 		out := bufio.NewWriterSize(f, 1<<20)
 		if err := writeSnapshot(ctx, out, ack.Copied, head); err != nil {
 			return err
@@ -188,17 +185,6 @@ func usersObject(r crdt.KV) int64 {
 		return 0
 	}
 	return 1
-}
-
-// removeSynced removes a file for good; one that is not there is removed.
-func removeSynced(path string) error {
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := syncDir(filepath.Dir(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
 }
 
 // SnapshotData streams the copy for a Snapshot from the first of some nodes that can be asked,

@@ -16,6 +16,7 @@ import (
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/object"
 )
 
 const roomForCopies = 1 << 30
@@ -30,7 +31,7 @@ func (m *member) snapshotShown(name string) (uid, phase string, said map[string]
 	}
 	value, said := o.Value(), map[string]string{}
 	status, _ := value["status"].(map[string]any)
-	for _, c := range list(status["copies"]) {
+	for _, c := range object.List(status["copies"]) {
 		said[fmt.Sprint(c["node"])] = fmt.Sprintf("%v %v %v", c["state"], c["sha256"], c["message"])
 	}
 	return fmt.Sprint(value["metadata"].(map[string]any)["uid"]), fmt.Sprint(status["phase"]), said

@@ -2,15 +2,17 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"holon/node/api"
 	"holon/node/core"
+	"holon/node/internal/object"
 )
 
 // EvictMember ends the membership of another node for good.
 func (n *Node) EvictMember(ctx context.Context, member string, e api.MemberEviction) error {
 	_, err := n.ask(ctx, core.EvictMember{Member: member, Gone: e.Gone, Force: e.Force})
-	return apiError(err)
+	return object.APIError(err)
 }
 
 // noteEviction is told each view, by the committer.
@@ -39,4 +41,20 @@ func (n *Node) watchEviction(ctx context.Context) {
 	if n.cfg.Left != nil && ctx.Err() == nil {
 		n.cfg.Left()
 	}
+}
+
+// Departure tells how the membership of a node has ended whose Config.Left was called.
+func (n *Node) Departure() Departure {
+	v := n.view.Load()
+	d := Departure{By: v.EvictedBy, Replaced: v.Evicted && v.EvictedBy == ""}
+	if !d.Dismissed() {
+		return d
+	}
+	n.tokens.mu.Lock()
+	defer n.tokens.mu.Unlock()
+	for id := range n.tokens.known {
+		d.Tokens = append(d.Tokens, id)
+	}
+	slices.Sort(d.Tokens)
+	return d
 }

@@ -12,6 +12,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/object"
 	"holon/p2p"
 )
 
@@ -113,11 +114,11 @@ func (n *Node) mutateEvent(ctx context.Context, m api.Mutation) (cache.Object, e
 	}
 	value := m.New
 	if m.UID == "" {
-		uid, err := newUID()
+		uid, err := object.NewUID()
 		if err != nil {
 			return cache.Object{}, err
 		}
-		value = withCreation(value)
+		value = object.WithCreation(value)
 		value["metadata"].(map[string]any)["uid"] = uid.String()
 	}
 	known, gone, err := n.notes.keep(n.now(), m.Key, value)

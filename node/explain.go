@@ -13,6 +13,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/object"
 )
 
 // Why explains a placement from what the core published with its last plan.
@@ -27,7 +28,7 @@ func (n *Node) Why(_ context.Context, k cache.Key) (api.Why, error) {
 	owner := k
 	if k.Resource == state.Pods {
 		pod, _ := n.cfg.Cache.Get(k)
-		owner = apiKey(refOf(pod).Workload)
+		owner = object.APIKey(object.PodRef(pod).Workload)
 	}
 	said, ok := n.reasons.Load(state.MakeKey(owner.Resource, owner.Namespace, owner.Name))
 	if !ok && there && k.Resource != state.Pods && !state.IsWorkload(k.Resource) {
@@ -62,8 +63,8 @@ func (n *Node) runsOf(owner cache.Key) map[state.SlotID][]string {
 	found := map[state.SlotID][]string{}
 	pods, _ := n.cfg.Cache.List(state.Pods, owner.Namespace)
 	for _, pod := range pods {
-		ref := refOf(pod)
-		if apiKey(ref.Workload) != owner {
+		ref := object.PodRef(pod)
+		if object.APIKey(ref.Workload) != owner {
 			continue
 		}
 		status, _ := pod.Value()["status"].(map[string]any)
@@ -78,7 +79,7 @@ func runWords(status map[string]any) string {
 	if reason, ok := status["reason"]; ok {
 		text += fmt.Sprintf(", %v: %v", reason, status["message"])
 	}
-	for _, c := range append(list(status["initContainerStatuses"]), list(status["containerStatuses"])...) {
+	for _, c := range append(object.List(status["initContainerStatuses"]), object.List(status["containerStatuses"])...) {
 		now, _ := c["state"].(map[string]any)
 		before, _ := c["lastState"].(map[string]any)
 		words := stateWords(now)

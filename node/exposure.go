@@ -15,6 +15,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/object"
 	"holon/node/network"
 )
 
@@ -63,7 +64,7 @@ func (e *exposure) read(objects *cache.Cache, node string) (ports []network.Open
 		known[o.RV], ports = some, append(ports, some...)
 	}
 	for _, o := range now.List(state.Pods, "") {
-		if refOf(o).Node == node {
+		if object.PodRef(o).Node == node {
 			add(o, hostPortsOf)
 		}
 	}

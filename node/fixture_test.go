@@ -36,26 +36,10 @@ type memory struct {
 	mu    sync.Mutex
 	pairs map[string][]byte
 	fail  error
-	rot   map[string]bool // keys whose pairs do not read back
 }
-
-// corrupt is how a store tells of pairs that it has set aside.
-type corrupt []string
-
-func (c corrupt) Error() string         { return fmt.Sprint("damaged: ", []string(c)) }
-func (c corrupt) CorruptKeys() []string { return c }
 
 func (m *memory) Load(prefix string, f func(string, []byte) error) error {
 	m.mu.Lock()
-	var set corrupt
-	for key := range m.rot {
-		if strings.HasPrefix(key, prefix) {
-			set = append(set, key)
-			delete(m.rot, key)
-			delete(m.pairs, key)
-			m.pairs[diskDamage] = []byte(key)
-		}
-	}
 	pairs := maps.Clone(m.pairs)
 	m.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(pairs)) {
@@ -64,9 +48,6 @@ func (m *memory) Load(prefix string, f func(string, []byte) error) error {
 				return err
 			}
 		}
-	}
-	if len(set) > 0 {
-		return set
 	}
 	return nil
 }
@@ -86,12 +67,6 @@ func (m *memory) Commit(batch []crdt.KV) error {
 		}
 	}
 	return nil
-}
-
-func (m *memory) value(key string) []byte {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.pairs[key]
 }
 
 func (m *memory) Close() error { return nil }
@@ -482,12 +457,14 @@ func startsOf(m *member) (starts map[runtimetest.Start]int) {
 	return starts
 }
 
-type publicKey = ed25519.PublicKey
-
-func clusterKey() ed25519.PrivateKey { return ed25519.NewKeyFromSeed(make([]byte, 32)) }
-
 func nodeKey(n byte) ed25519.PrivateKey {
 	seed := make([]byte, 32)
 	seed[0] = n
 	return ed25519.NewKeyFromSeed(seed)
+}
+
+func (m *memory) value(key string) []byte {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.pairs[key]
 }

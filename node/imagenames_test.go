@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/internal/object"
 	"holon/runtime/runtimetest"
 )
 
@@ -28,7 +29,7 @@ func TestOneImageOfManySpellings(t *testing.T) {
 		pods, _ := n.cfg.Cache.List(state.Pods, "")
 		shown := map[any]bool{}
 		for _, p := range pods {
-			shown[list(p.Value()["spec"].(map[string]any)["containers"])[0]["image"]] = true
+			shown[object.List(p.Value()["spec"].(map[string]any)["containers"])[0]["image"]] = true
 		}
 		for _, image := range spellings {
 			if !shown[image] {

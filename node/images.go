@@ -13,12 +13,11 @@ import (
 	"holon/crdt/state"
 	"holon/node/core"
 	"holon/node/image"
+	"holon/node/internal/datadir"
 	"holon/runtime"
 )
 
 const (
-	// imagesDir is where archives lie on their way, below the data directory.
-	imagesDir = "images"
 	// imageWait is how long an order waits for a transfer before the core hears how far
 	// it is: an order that takes long holds up others, and the end of its own run.
 	imageWait = 100 * time.Millisecond
@@ -43,7 +42,7 @@ func (n *Node) serveImages(ctx context.Context) {
 		return
 	}
 	n.images = image.Start(ctx, image.Config{
-		Images: images, Dir: filepath.Join(n.cfg.DataDir, imagesDir), Self: n.cfg.Identity.Name, Arch: n.cfg.Host.Arch,
+		Images: images, Dir: filepath.Join(n.cfg.DataDir, datadir.ImagesDir), Self: n.cfg.Identity.Name, Arch: n.cfg.Host.Arch,
 		Peers: n.imagePeers, Open: n.mesh.Open, Log: n.log, Free: n.cfg.DiskFree,
 	})
 	n.startPulls(ctx, images)

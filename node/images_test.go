@@ -17,6 +17,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/image"
+	"holon/node/internal/object"
 	"holon/p2p"
 	"holon/runtime"
 	"holon/runtime/runtimetest"
@@ -277,7 +278,7 @@ func (m *member) waits() (words []string) {
 	pods, _ := m.cfg.Cache.List(state.Pods, "")
 	for _, p := range pods {
 		status, _ := p.Value()["status"].(map[string]any)
-		for _, c := range list(status["containerStatuses"]) {
+		for _, c := range object.List(status["containerStatuses"]) {
 			states, _ := c["state"].(map[string]any)
 			if w, ok := states["waiting"].(map[string]any); ok {
 				words = append(words, fmt.Sprint(w["reason"], ": ", w["message"]))
@@ -345,7 +346,7 @@ func cordon(t *testing.T, m *member) {
 	key := cache.Key{Resource: state.Nodes, Name: m.id.Name}
 	node, _ := m.cfg.Cache.Get(key)
 	before := node.Value()
-	after := copyOf(before)
+	after := object.Copy(before)
 	after["spec"] = map[string]any{"unschedulable": true}
 	meta, _ := before["metadata"].(map[string]any)
 	if _, err := m.Mutate(t.Context(), api.Mutation{Key: key, UID: fmt.Sprint(meta["uid"]), Old: before, New: after}); err != nil {

@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-	apiruntime "k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
@@ -19,6 +18,7 @@ import (
 	"holon/node/core"
 	"holon/node/ingress"
 	"holon/node/internal/adoption"
+	"holon/node/internal/object"
 	"holon/node/network"
 )
 
@@ -113,11 +113,11 @@ func (n *Node) showIngresses(served []network.Ingress, addresses []string) {
 
 // ingressesIn are those of one state, with their certificates. It fails if a Secret cannot be read now.
 func (n *Node) ingressesIn(now *cache.State) ([]network.Ingress, []ingress.Problem, error) {
-	classes, err := typed[networkingv1.IngressClass](now.List(state.IngressClasses, ""))
+	classes, err := object.Typed[networkingv1.IngressClass](now.List(state.IngressClasses, ""))
 	if err != nil {
 		return nil, nil, err
 	}
-	objects, err := typed[networkingv1.Ingress](now.List(state.Ingresses, ""))
+	objects, err := object.Typed[networkingv1.Ingress](now.List(state.Ingresses, ""))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -156,20 +156,6 @@ func servicesIn(now *cache.State) ingress.Services {
 		}
 		return s
 	}
-}
-
-func typed[T any, P interface {
-	*T
-	apiruntime.Object
-}](objects []cache.Object) ([]P, error) {
-	all := make([]P, len(objects))
-	for i := range objects {
-		all[i] = new(T)
-		if err := kinds.IntoGo(objects[i].Value(), all[i]); err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
 }
 
 // isFirst reports whether this node does what one node of many has to do.

@@ -10,6 +10,7 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/image"
+	"holon/node/internal/object"
 	"holon/scheduler"
 )
 
@@ -142,29 +143,18 @@ func runsFrom(pod map[string]any) (node string, images []string) {
 	status, _ := pod["status"].(map[string]any)
 	node, _ = spec["nodeName"].(string)
 	running := map[any]bool{}
-	for _, c := range list(status["containerStatuses"]) {
+	for _, c := range object.List(status["containerStatuses"]) {
 		states, _ := c["state"].(map[string]any)
 		running[c["name"]] = states["running"] != nil
 	}
-	for _, c := range list(status["initContainerStatuses"]) {
+	for _, c := range object.List(status["initContainerStatuses"]) {
 		states, _ := c["state"].(map[string]any)
 		running[c["name"]] = states["running"] != nil || states["terminated"] != nil
 	}
-	for _, c := range append(list(spec["initContainers"]), list(spec["containers"])...) {
+	for _, c := range append(object.List(spec["initContainers"]), object.List(spec["containers"])...) {
 		if ref, ok := c["image"].(string); ok && running[c["name"]] {
 			images = append(images, ref)
 		}
 	}
 	return node, images
-}
-
-// list is a list of objects in an unstructured one.
-func list(v any) (objects []map[string]any) {
-	all, _ := v.([]any)
-	for _, e := range all {
-		if o, ok := e.(map[string]any); ok {
-			objects = append(objects, o)
-		}
-	}
-	return objects
 }

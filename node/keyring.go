@@ -2,7 +2,6 @@ package node
 
 import (
 	"crypto/ed25519"
-	"crypto/rand"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"holon/crdt/seal"
 	"holon/crdt/state"
 	"holon/node/core"
+	"holon/node/internal/datadir"
 	"holon/p2p"
 )
 
@@ -51,18 +51,11 @@ func newKeyring(stored [][]byte) (*keyring, error) {
 	for _, bytes := range stored {
 		key, err := seal.MakeKey(bytes)
 		if err != nil {
-			return k, fmt.Errorf("%s: %w; restore it from a copy, or move the data directory away and join again", identityFile, err)
+			return k, fmt.Errorf("%s: %w; restore it from a copy, or move the data directory away and join again", datadir.IdentityFile, err)
 		}
 		k.hold(key)
 	}
 	return k, nil
-}
-
-// NewDataKey makes a data key for Identity.DataKeys.
-func NewDataKey() ([]byte, error) {
-	key := make([]byte, seal.KeySize)
-	_, err := rand.Read(key)
-	return key, err
 }
 
 // hold keeps a key; false if it was there.

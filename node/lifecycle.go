@@ -2,17 +2,14 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"holon/crdt/state"
-	"holon/crdt/state/defaults"
 	"holon/node/core"
-	"holon/node/internal/adoption"
+	"holon/node/internal/object"
 	"holon/p2p"
 )
 
@@ -31,7 +28,7 @@ func (n *Node) Introduce(ctx context.Context, founder bool, labels map[string]st
 	if founder {
 		first := core.FirstMember{
 			Admit:   core.Admit{Peer: n.cfg.Identity.Peer(), Name: n.cfg.Identity.Name, Chain: n.cfg.Identity.Chain},
-			Objects: foundation(n.cfg.Identity.Cluster),
+			Objects: object.Foundation(n.cfg.Identity.Cluster),
 		}
 		if _, err := n.ask(ctx, first); err != nil {
 			return fmt.Errorf("create the cluster: %w", err)
@@ -44,54 +41,20 @@ func (n *Node) Introduce(ctx context.Context, founder bool, labels map[string]st
 			return ctx.Err()
 		}
 	}
-	uid, err := newUID()
+	uid, err := object.NewUID()
 	if err != nil {
 		return err
 	}
-	_, err = n.ask(ctx, core.Mutate{Key: state.MakeKey(state.Nodes, "", n.cfg.Identity.Name), Create: true, NewUID: uid, New: created(labels)})
+	_, err = n.ask(ctx, core.Mutate{Key: state.MakeKey(state.Nodes, "", n.cfg.Identity.Name), Create: true, NewUID: uid, New: object.Created(labels)})
 	if errors.Is(err, core.ErrExists) {
 		return nil
 	}
 	return err
 }
 
-// foundation is what every cluster has.
-func foundation(cluster string) []core.Mutate {
-	var objects []core.Mutate
-	for _, name := range []string{"default", defaults.ClusterRecord} {
-		registers := created(nil)
-		if name == defaults.ClusterRecord {
-			maps.Copy(registers, adoption.Founding())
-		}
-		objects = append(objects, core.Mutate{
-			Key: state.MakeKey(state.Namespaces, "", name), Create: true,
-			NewUID: state.DerivedUID("namespace", cluster, name), New: registers,
-		})
-	}
-	return objects
-}
-
 // admitted reports whether this node's own member record is here.
 func (n *Node) admitted() bool {
 	return slices.ContainsFunc(n.view.Load().Members, func(m core.MemberView) bool { return m.Peer == n.cfg.Identity.Peer() })
-}
-
-// created is the metadata of an object that holon makes by itself.
-func created(labels map[string]string) map[string][]byte {
-	text, err := json.Marshal(time.Now().UTC().Format(time.RFC3339))
-	if err != nil {
-		panic(fmt.Sprintf("node: a time does not encode: %v", err))
-	}
-	registers := map[string][]byte{"/metadata/creationTimestamp": text}
-	for key, value := range labels {
-		flat, err := state.FlattenAs(state.Nodes, map[string]any{"metadata": map[string]any{"labels": map[string]any{key: value}}})
-		if err == nil {
-			for path, v := range flat {
-				registers[path] = v
-			}
-		}
-	}
-	return registers
 }
 
 // SayRestarting tells the others that this node will be back soon, unless it was

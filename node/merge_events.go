@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"holon/node/internal/object"
 )
 
 // togetherMax is how far apart several nodes may report what counts as one thing.
@@ -68,7 +70,7 @@ func mergeEvent(a, b map[string]any) map[string]any {
 	if reporters(b)[0] < reporters(a)[0] {
 		first, other = b, a
 	}
-	e := copyOf(first)
+	e := object.Copy(first)
 	names := append(reporters(a), reporters(b)...)
 	slices.Sort(names)
 	e["reportingInstance"] = strings.Join(names, ",")

@@ -12,13 +12,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/image"
 	"holon/node/internal/adoption"
+	"holon/node/internal/datadir"
 	"holon/node/network"
 	"holon/p2p"
 	"holon/p2p/cert"
@@ -37,13 +37,6 @@ const (
 
 	wakeMax = time.Second // the loop steps at least this often
 )
-
-// Store keeps pairs on disk. A Commit that returned nil survives a power cut.
-type Store interface {
-	Load(prefix string, f func(key string, value []byte) error) error
-	Commit(batch []crdt.KV) error
-	Close() error
-}
 
 // Mesh is what a node asks of its network beyond p2p.Mesh: a door for those who
 // hold a token, and a way to play partition in a test network.
@@ -169,7 +162,7 @@ func New(cfg Config) (*Node, error) {
 	}
 	given := cfg.Store
 	c, err := cfg.load(given)
-	if damaged(err) { // again, without what was in the damaged records
+	if datadir.Damaged(err) { // again, without what was in the damaged records
 		c, err = cfg.load(given)
 	}
 	if err != nil {
@@ -203,7 +196,7 @@ func New(cfg Config) (*Node, error) {
 
 // load boots a store and makes the core from it. It fills in Core and Store.
 func (cfg *Config) load(s Store) (*core.Core, error) {
-	store, boot, err := bootStore(s, cfg.DataDir, cfg.Machine)
+	store, boot, err := datadir.Boot(s, cfg.DataDir, cfg.Machine)
 	if err != nil {
 		return nil, err
 	}
@@ -212,15 +205,13 @@ func (cfg *Config) load(s Store) (*core.Core, error) {
 	cc.Node, cc.Peer, cc.Cluster, cc.ClusterKey = id.Name, id.Peer(), id.Cluster, id.ClusterKey
 	cc.FormerNames = id.FormerNames
 	cc.Known, cc.RootCA = id.Known, string(id.CACert)
-	if boot.fresh {
-		more, err := remembered(cfg.DataDir, cc.Peer)
-		if err != nil {
+	if boot.Fresh {
+		if cc.Known, err = datadir.Known(cfg.DataDir, &id); err != nil {
 			cfg.Logger.Warn("cannot read the list of known members; using those from when this node joined", "file", KnownFile, "error", err)
 		}
-		cc.Known = alsoKnown(id.Known, more)
 	}
-	cc.Epoch, cc.Seed = boot.epoch, boot.seed
-	cc.Replica, cc.Former, cc.Doubt = boot.replica, boot.former, boot.doubt
+	cc.Epoch, cc.Seed = boot.Epoch, boot.Seed
+	cc.Replica, cc.Former, cc.Doubt = boot.Replica, boot.Former, boot.Doubt
 	cfg.Store = store
 	return core.New(*cc, cfg.Clock(), store.Load)
 }

@@ -13,6 +13,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/object"
 )
 
 func noteOf(name, by string) (cache.Key, map[string]any) {
@@ -97,7 +98,7 @@ func TestAnyNodeWritesEvents(t *testing.T) {
 			t.Errorf("made twice: %v", err)
 		}
 		n2.sees("e", func(e map[string]any) bool { return eventCount(e) == 1 })
-		value = copyOf(value)
+		value = object.Copy(value)
 		value["count"], value["lastTimestamp"] = int64(2), time.Now().UTC().Format(time.RFC3339)
 		write(n2, key, "1", value)
 		if got := len(n1.notes.list(n1.now(), "")); got != 0 {

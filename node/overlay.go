@@ -1,41 +1,13 @@
 package node
 
 import (
-	"crypto/ecdh"
-	"crypto/ed25519"
-	"crypto/hmac"
-	"crypto/sha256"
 	"net/netip"
 	"reflect"
 	"slices"
 
-	"holon/crdt/state"
 	"holon/node/network"
 	"holon/p2p"
 )
-
-// tunnelSecret follows from the node's key, so nothing more is stored, and does not give that away: the network process,
-// which strangers talk to, cannot speak as a member.
-func (id *Identity) tunnelSecret() network.Keys {
-	derive := func(purpose string) [32]byte {
-		mac := hmac.New(sha256.New, id.Key.Seed())
-		mac.Write([]byte("holon tunnel 1 " + purpose))
-		return [32]byte(mac.Sum(nil))
-	}
-	return network.Keys{WireGuard: derive("wireguard"), TLS: derive("tls")}
-}
-
-// Tunnel is what the node tells others if its pods are reached at a port.
-func (id *Identity) Tunnel(port uint16) (*state.Tunnel, error) {
-	secret := id.tunnelSecret()
-	key, err := ecdh.X25519().NewPrivateKey(secret.WireGuard[:])
-	if err != nil {
-		return nil, err
-	}
-	t := &state.Tunnel{Port: port, WireGuard: key.PublicKey().Bytes(), TLS: ed25519.NewKeyFromSeed(secret.TLS[:]).Public().(ed25519.PublicKey)}
-	t.Sign(id.Key)
-	return t, nil
-}
 
 // locator adds to what the core says of the pod network where the mesh meets each peer: behind NAT, or with several
 // networks, a host is not where it says it is.

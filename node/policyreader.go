@@ -13,6 +13,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/core"
+	"holon/node/internal/object"
 	"holon/node/network"
 	"holon/node/network/policy"
 	"holon/runtime"
@@ -53,7 +54,7 @@ func decodePolicyPod(o cache.Object) (*policyPod, error) {
 }
 
 func (r *policyReader) read(now *cache.State, node string, host *core.Host, here map[runtime.RunID]sandbox) (*policy.Cluster, error) {
-	policies, err := typed[networkingv1.NetworkPolicy](now.List(state.NetworkPolicies, ""))
+	policies, err := object.Typed[networkingv1.NetworkPolicy](now.List(state.NetworkPolicies, ""))
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +65,7 @@ func (r *policyReader) read(now *cache.State, node string, host *core.Host, here
 		}
 	}
 	for _, o := range now.List(state.Namespaces, "") {
-		c.Namespaces[o.Name] = labelsOf(o)
+		c.Namespaces[o.Name] = object.Labels(o)
 	}
 	pods, err := r.pods(now)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/object"
 )
 
 // project makes the cache show what a durable batch brought. Plain kinds are
@@ -19,30 +20,16 @@ func (n *Node) project(changed []core.Change, derived []core.Derived) {
 		}
 	}
 	for _, d := range derived {
-		o := cache.Object{Key: apiKey(d.Key), Token: d.Token}
+		o := cache.Object{Key: object.APIKey(d.Key), Token: d.Token}
 		switch {
 		case d.Pod != nil:
-			o.Source = shownPod{cache.Decoded(d.Value), d.Pod}
+			o.Source = object.Pod{Decoded: d.Value, Ref: d.Pod}
 		case d.Value != nil:
 			o.Source = cache.Decoded(d.Value)
 		}
 		states = append(states, o)
 	}
 	n.show(states)
-}
-
-// shownPod is a pod that is kept as it is shown, with what it is the face of.
-type shownPod struct {
-	cache.Decoded
-	ref *core.PodRef
-}
-
-// refOf is what a pod of the cache is the face of; nothing if it is not there any more.
-func refOf(pod cache.Object) (ref core.PodRef) {
-	if shown, ok := pod.Source.(shownPod); ok {
-		ref = *shown.ref
-	}
-	return ref
 }
 
 // projectMax bounds what projectAll hands to the cache at once.
@@ -76,11 +63,11 @@ func (n *Node) follow(c core.Change) (o cache.Object, shown bool) {
 		n.followKeys(c)
 	case !kind.Shown():
 	case kind.Reader != state.Planners:
-		return cache.Object{Key: apiKey(c.Key), Token: c.Token, Source: n.plain(c)}, true
+		return cache.Object{Key: object.APIKey(c.Key), Token: c.Token, Source: n.plain(c)}, true
 	case c.Record.Live() == nil:
 		n.reasons.Delete(c.Key)
 		// A pod is shown until its program has ended, see core.Core.
-		return cache.Object{Key: apiKey(c.Key)}, resource != state.Pods
+		return cache.Object{Key: object.APIKey(c.Key)}, resource != state.Pods
 	}
 	return cache.Object{}, false
 }
@@ -114,11 +101,6 @@ func newest(states []cache.Object) (objects []cache.Object, gone []cache.Key) {
 		}
 	}
 	return objects, gone
-}
-
-func apiKey(k state.Key) cache.Key {
-	resource, namespace, name := k.Split()
-	return cache.Key{Resource: resource, Namespace: namespace, Name: name}
 }
 
 // plain shows a kind that is stored as the user wrote it, Secrets sealed; nil if it

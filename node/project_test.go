@@ -12,6 +12,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/object"
 )
 
 // TestNewest wants the last state of each object out of one batch, also when
@@ -81,7 +82,7 @@ func TestSharedObjectsAreShownAsDecoded(t *testing.T) {
 				default:
 					want = 1
 				}
-				o, there := b.cfg.Cache.Get(apiKey(key))
+				o, there := b.cfg.Cache.Get(object.APIKey(key))
 				if there != (value != nil) || !reflect.DeepEqual(o.Value(), value) || heard[key] != want {
 					t.Fatalf("%s is shown as %v, want %v; before %v; %d changes heard, want %d", key, o.Value(), value, shown[key], heard[key], want)
 				}

@@ -10,6 +10,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/object"
 	"holon/scheduler"
 )
 
@@ -81,11 +82,11 @@ func (n *Node) resealOne(ctx context.Context, o cache.Object, newest seal.Key) e
 		return err
 	}
 	key, uid := state.MakeKey(o.Resource, o.Namespace, o.Name), uidOf(o)
-	old, err := registers(o.Resource, o.Value())
+	old, err := object.Registers(o.Resource, o.Value())
 	if err != nil {
 		return err
 	}
-	plain, err := registers(o.Resource, opened.Value())
+	plain, err := object.Registers(o.Resource, opened.Value())
 	if err != nil {
 		return err
 	}
@@ -122,7 +123,7 @@ func staleUnder(o cache.Object, newest seal.ID) bool {
 // keysIn are the data keys under which an object of the cache has values.
 func keysIn(o cache.Object) map[seal.ID]bool {
 	found := map[seal.ID]bool{}
-	flat, err := registers(o.Resource, o.Value())
+	flat, err := object.Registers(o.Resource, o.Value())
 	if err != nil {
 		return found
 	}

@@ -10,6 +10,8 @@ import (
 	"holon/crdt/seal"
 	"holon/crdt/state"
 	"holon/node/core"
+	"holon/node/internal/datadir"
+	"holon/node/internal/object"
 )
 
 // Restorer fills an empty store with the first state of a new cluster: the objects
@@ -44,14 +46,14 @@ func NewRestorer(store Store, dir string, id Identity, opens SecretKeys) (*Resto
 	if err != nil {
 		return nil, err
 	}
-	guarded, boot, err := bootStore(store, dir, ThisMachine())
+	guarded, boot, err := datadir.Boot(store, dir, ThisMachine())
 	if err != nil {
 		return nil, err
 	}
 	r := &Restorer{opens: opens, store: guarded, id: id, now: BootTime()}
 	r.core, err = core.New(core.Config{
 		Node: id.Name, Peer: id.Peer(), Cluster: id.Cluster, ClusterKey: id.ClusterKey,
-		Epoch: boot.epoch, Replica: boot.replica, Seed: boot.seed, Passive: true,
+		Epoch: boot.Epoch, Replica: boot.Replica, Seed: boot.Seed, Passive: true,
 	}, r.now, store.Load)
 	r.seals, _ = own.newest()
 	return r, err
@@ -80,7 +82,7 @@ func (r *Restorer) recreate(key state.Key, rec *crdt.Record) (*core.Mutate, erro
 	if live == nil || key.Internal() || state.OfMachines(key.Resource()) {
 		return nil, nil
 	}
-	uid, err := newUID()
+	uid, err := object.NewUID()
 	if err != nil {
 		return nil, err
 	}
@@ -89,15 +91,15 @@ func (r *Restorer) recreate(key state.Key, rec *crdt.Record) (*core.Mutate, erro
 		create.New = liveRegisters(live)
 		return create, nil
 	}
-	object, _, err := state.DecodeObject(rec)
+	stored, _, err := state.DecodeObject(rec)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
-	opened, err := r.opens.Open(key, object)
+	opened, err := r.opens.Open(key, stored)
 	if err != nil {
 		return nil, err
 	}
-	create.New, err = registers(key.Resource(), withCreation(unowned(opened)))
+	create.New, err = object.Registers(key.Resource(), object.WithCreation(unowned(opened)))
 	if err == nil && key.Resource() == state.Secrets {
 		create.New, err = state.SealRegisters(r.seals, key, uid, create.New)
 	}
@@ -108,18 +110,18 @@ func (r *Restorer) recreate(key state.Key, rec *crdt.Record) (*core.Mutate, erro
 }
 
 // unowned drops what names UIDs of the old cluster, and that the object was being deleted.
-func unowned(object map[string]any) map[string]any {
-	out := copyOf(object)
+func unowned(value map[string]any) map[string]any {
+	out := object.Copy(value)
 	meta, _ := out["metadata"].(map[string]any)
-	meta = copyOf(meta)
+	meta = object.Copy(meta)
 	delete(meta, "ownerReferences")
 	delete(meta, "deletionTimestamp")
 	delete(meta, "deletionGracePeriodSeconds")
 	out["metadata"] = meta
 	if spec, _ := out["spec"].(map[string]any); spec["claimRef"] != nil { // the claim has another UID now, and gets its volume by name
-		spec = copyOf(spec)
+		spec = object.Copy(spec)
 		ref, _ := spec["claimRef"].(map[string]any)
-		ref = copyOf(ref)
+		ref = object.Copy(ref)
 		delete(ref, "uid")
 		spec["claimRef"], out["spec"] = ref, spec
 	}
@@ -144,7 +146,7 @@ func (r *Restorer) Finish() error {
 	if err := r.flush(); err != nil {
 		return err
 	}
-	first := core.FirstMember{Admit: core.Admit{Peer: r.id.Peer(), Name: r.id.Name, Chain: r.id.Chain}, Objects: foundation(r.id.Cluster)}
+	first := core.FirstMember{Admit: core.Admit{Peer: r.id.Peer(), Name: r.id.Name, Chain: r.id.Chain}, Objects: object.Foundation(r.id.Cluster)}
 	if err := r.ask(first); err != nil {
 		return err
 	}
@@ -175,7 +177,7 @@ func (r *Restorer) ask(op core.Op) error {
 // the daemon that starts from this store.
 func (r *Restorer) step(ev core.Event, failed *error) error {
 	ready := r.core.Step(r.now, ev)
-	if err := commitParts(r.store, &ready.Persist); err != nil {
+	if err := datadir.CommitParts(r.store, &ready.Persist); err != nil {
 		return err
 	}
 	for _, ack := range ready.Acks {

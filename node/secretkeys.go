@@ -7,6 +7,7 @@ import (
 
 	"holon/crdt/seal"
 	"holon/crdt/state"
+	"holon/node/internal/datadir"
 )
 
 // SecretKeys opens the Secrets of a snapshot. The zero value opens none.
@@ -22,7 +23,7 @@ func ReadSecretKeys(file string) (SecretKeys, error) {
 	if err != nil {
 		return SecretKeys{}, err
 	}
-	id, err := decodeIdentity(text)
+	id, err := datadir.DecodeIdentity(text)
 	if err != nil {
 		return SecretKeys{}, fmt.Errorf("%s is not the identity of a node: %w", file, err)
 	}

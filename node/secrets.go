@@ -15,6 +15,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/object"
 	"holon/p2p"
 	"holon/p2p/cert"
 	"holon/runtime"
@@ -267,7 +268,7 @@ func (n *Node) RotateDataKey(ctx context.Context) (string, error) {
 	}
 	id, err := n.rotate(ctx, members)
 	if err != nil {
-		return "", apiError(err)
+		return "", object.APIError(err)
 	}
 	return id.String(), nil
 }

@@ -19,6 +19,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/object"
 	"holon/p2p"
 	"holon/runtime"
 	"holon/runtime/runtimetest"
@@ -69,8 +70,8 @@ func (m *member) write(name, key, value string) error {
 	if err != nil {
 		return err
 	}
-	next := copyOf(opened.Value())
-	data := copyOf(next["data"].(map[string]any))
+	next := object.Copy(opened.Value())
+	data := object.Copy(next["data"].(map[string]any))
 	data[key] = base64.StdEncoding.EncodeToString([]byte(value))
 	next["data"] = data
 	meta, _ := o.Value()["metadata"].(map[string]any)
@@ -280,7 +281,7 @@ func TestAnUnsealedSecretIsCaught(t *testing.T) {
 		c := newCluster(t, 2)
 		defer c.close()
 		n := c.nodes[0]
-		plain, err := registers(state.Secrets, secret(map[string]string{"password": planted}))
+		plain, err := object.Registers(state.Secrets, secret(map[string]string{"password": planted}))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -292,7 +293,7 @@ func TestAnUnsealedSecretIsCaught(t *testing.T) {
 		if _, err := n.ask(t.Context(), op); err != nil {
 			t.Fatal(err)
 		}
-		c.await("the other node has it", func() bool { _, ok := c.nodes[1].cfg.Cache.Get(apiKey(op.Key)); return ok })
+		c.await("the other node has it", func() bool { _, ok := c.nodes[1].cfg.Cache.Get(object.APIKey(op.Key)); return ok })
 		found := strings.Join(c.leaks(), "\n")
 		for _, where := range []string{"n1's disk, r/configmaps/default/s", "n2's disk, r/configmaps/default/s", "a frame"} {
 			if !strings.Contains(found, where) {

@@ -13,6 +13,7 @@ import (
 	"holon/crdt/snapshot"
 	"holon/node/api"
 	"holon/node/core"
+	"holon/node/internal/datadir"
 )
 
 // Snapshot writes the state of the cluster, as this node has it at one moment, to
@@ -62,11 +63,11 @@ func SnapshotStore(ctx context.Context, store Store, id Identity, version string
 	if used, err := Used(store); err != nil || !used {
 		return nil, errors.Join(err, errors.New("the database contains no cluster state"))
 	}
-	on, err := readDisk(store)
+	replica, err := datadir.Replica(store)
 	if err != nil {
 		return nil, err
 	}
-	cfg := core.Config{Node: "nobody", Peer: "nobody", Cluster: "unknown", Replica: on.replica, Passive: true}
+	cfg := core.Config{Node: "nobody", Peer: "nobody", Cluster: "unknown", Replica: replica, Passive: true}
 	if id.Cluster != "" {
 		cfg.Node, cfg.Peer, cfg.Cluster, cfg.ClusterKey = id.Name, id.Peer(), id.Cluster, id.ClusterKey
 	}
@@ -77,7 +78,7 @@ func SnapshotStore(ctx context.Context, store Store, id Identity, version string
 			}
 			return f(key, value)
 		})
-		if keys := corruptKeys(err); keys != nil {
+		if keys := datadir.CorruptKeys(err); keys != nil {
 			damaged = append(damaged, keys...)
 			return nil
 		}
@@ -88,17 +89,4 @@ func SnapshotStore(ctx context.Context, store Store, id Identity, version string
 	}
 	acks := c.Step(BootTime(), core.Asked{ID: 1, Op: core.Copy{}}).Acks
 	return damaged, writeSnapshot(ctx, w, acks[0].Copied, snapshot.Header{Cluster: id.Cluster, Node: id.Name, Version: version})
-}
-
-// corruptKeys are those of damaged pairs, if they are all that err speaks of.
-func corruptKeys(err error) []string {
-	var joined interface{ Unwrap() []error }
-	if errors.As(err, &joined) && len(joined.Unwrap()) > 1 {
-		return nil
-	}
-	var corrupt interface{ CorruptKeys() []string }
-	if !errors.As(err, &corrupt) {
-		return nil
-	}
-	return corrupt.CorruptKeys()
 }

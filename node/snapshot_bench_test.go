@@ -15,9 +15,8 @@ import (
 const benchObjects = 100_000
 
 func benchDisk(b *testing.B) *memory {
-	disk := &memory{pairs: map[string][]byte{diskReplica: make([]byte, 16)}}
+	disk := &memory{pairs: map[string][]byte{}}
 	replica := crdt.ReplicaID{1}
-	disk.pairs[diskReplica] = replica[:]
 	text := fmt.Sprintf("%0400d", 0)
 	for i := range benchObjects {
 		w := crdt.Write{Dot: crdt.Dot{Replica: replica, Counter: uint64(i + 1)}, Stamp: crdt.Stamp{Time: uint64(i + 1), Replica: replica}}

@@ -24,6 +24,8 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/internal/datadir"
+	"holon/node/internal/object"
 	"holon/runtime/runtimetest"
 )
 
@@ -272,11 +274,11 @@ func plainValues(t rapid.TB, key state.Key, rec *crdt.Record) map[string]string 
 		values[path] = register.Value
 	}
 	if kindKnown(key) {
-		object, _, err := state.DecodeObject(rec)
+		decoded, _, err := state.DecodeObject(rec)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if values, err = registers(key.Resource(), object.Value); err != nil {
+		if values, err = object.Registers(key.Resource(), decoded.Value); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -410,7 +412,7 @@ func TestSecretsComeBackWithTheirKeys(t *testing.T) {
 		if err := n.id.Save(n.dir); err != nil {
 			t.Fatal(err)
 		}
-		keys, err := ReadSecretKeys(filepath.Join(n.dir, identityFile))
+		keys, err := ReadSecretKeys(filepath.Join(n.dir, datadir.IdentityFile))
 		if err != nil {
 			t.Fatal(err)
 		}

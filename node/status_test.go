@@ -8,6 +8,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/internal/object"
 )
 
 // conditions are the types in the status of an object as a node shows it.
@@ -17,7 +18,7 @@ func (m *member) conditions(key cache.Key) (types []string) {
 		return nil
 	}
 	status, _ := o.Value()["status"].(map[string]any)
-	for _, c := range list(status["conditions"]) {
+	for _, c := range object.List(status["conditions"]) {
 		types = append(types, c["type"].(string))
 	}
 	return types

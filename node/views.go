@@ -13,6 +13,7 @@ import (
 	"holon/node/api/kinds"
 	"holon/node/api/view"
 	"holon/node/core"
+	"holon/node/internal/object"
 )
 
 var _ api.Viewer = (*Node)(nil)
@@ -50,7 +51,7 @@ func (v *views) noteBatch(b *batch, before, after *cache.State) {
 				standIns[s.Slot.ID.Index] = s.StandIn
 			}
 		}
-		v.history.NoteStandIns(now, view.RefOf(apiKey(e.Key)), standIns)
+		v.history.NoteStandIns(now, view.RefOf(object.APIKey(e.Key)), standIns)
 		v.reasons.Add(1)
 	}
 	noted := map[state.Key]bool{}
@@ -59,7 +60,7 @@ func (v *views) noteBatch(b *batch, before, after *cache.State) {
 		if !kind.Shown() || kind.LastWins || noted[c.Key] {
 			continue
 		}
-		key := apiKey(c.Key)
+		key := object.APIKey(c.Key)
 		if kind.Reader == state.Planners && c.Record.Live() == nil {
 			v.history.NoteStandIns(now, view.RefOf(key), nil)
 			v.reasons.Add(1)
@@ -139,8 +140,8 @@ func (n *Node) conflictEntries(view.Entries) view.Entries {
 }
 
 func (n *Node) podSummary(o cache.Object) view.Pod {
-	ref := refOf(o)
-	pod := view.PodOf(o, view.RefOf(apiKey(ref.Workload)), ref.Slot.Index)
+	ref := object.PodRef(o)
+	pod := view.PodOf(o, view.RefOf(object.APIKey(ref.Workload)), ref.Slot.Index)
 	if pod.Reason == "NodeUnreachable" {
 		_, pod.LastHeard = n.views.history.Member(pod.Node)
 	}
@@ -153,11 +154,11 @@ func (n *Node) workloads() []view.Workload {
 	for _, said := range n.reasons.Range {
 		e := said.(core.Explanation)
 		order := e.Order()
-		if len(order) == 0 || now.Find(apiKey(e.Key)) == nil {
+		if len(order) == 0 || now.Find(object.APIKey(e.Key)) == nil {
 			continue
 		}
 		w := view.Workload{
-			Ref: view.RefOf(apiKey(e.Key)), Scheduler: order[0], Standbys: order[1:min(len(order), 1+view.StandbysMax)], Slots: []view.Slot{},
+			Ref: view.RefOf(object.APIKey(e.Key)), Scheduler: order[0], Standbys: order[1:min(len(order), 1+view.StandbysMax)], Slots: []view.Slot{},
 		}
 		for _, s := range e.Slots {
 			w.Slots = append(w.Slots, view.Slot{Index: s.Slot.ID.Index, Home: s.Slot.Home.Node, StandIn: s.StandIn, Reasons: s.Reasons})

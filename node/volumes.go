@@ -12,6 +12,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/core"
+	"holon/node/internal/object"
 )
 
 // volumesTimeout is how long the nodes may take to look at their volumes' files.
@@ -41,7 +42,7 @@ func (n *Node) Volumes(ctx context.Context) (api.VolumeList, error) {
 	})
 	ack, err := n.ask(ctx, core.ListVolumes{})
 	if err != nil {
-		return list, apiError(err)
+		return list, object.APIError(err)
 	}
 	for _, v := range ack.Volumes {
 		switch away := v.Node != n.cfg.Identity.Name; {
@@ -103,7 +104,7 @@ func (n *Node) answerVolumes(ctx context.Context, q volumeQuestion) (a volumeAns
 
 func (n *Node) removeOwn(ctx context.Context, volume string) error {
 	_, err := n.ask(ctx, core.RemoveVolume{Name: volume})
-	return evictionError(err)
+	return object.EvictionError(err)
 }
 
 // RemoveVolume removes an unused volume of a node.
@@ -133,5 +134,5 @@ func (n *Node) RemoveVolume(ctx context.Context, node, volume string) error {
 // AbandonVolume gives the data of a claim up.
 func (n *Node) AbandonVolume(ctx context.Context, namespace, name string, force bool) error {
 	_, err := n.ask(ctx, core.AbandonVolume{Claim: state.MakeKey(state.Claims, namespace, name), Force: force})
-	return evictionError(err)
+	return object.EvictionError(err)
 }

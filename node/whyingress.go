@@ -13,6 +13,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/ingress"
+	"holon/node/internal/object"
 	"holon/node/network"
 	"holon/runtime"
 )
@@ -72,7 +73,7 @@ func (n *Node) whereIngressesAreServed(now *cache.State) (say []string) {
 	if say = n.carrier.ingressProblems("", ""); say == nil {
 		return []string{fmt.Sprintf("this node answers at port %d for HTTP and %d for HTTPS", plain, secure)}
 	}
-	pods, _ := typed[corev1.Pod](now.List(state.Pods, ""))
+	pods, _ := object.Typed[corev1.Pod](now.List(state.Pods, ""))
 	for _, pod := range pods {
 		if pod.Spec.NodeName == n.cfg.Identity.Name && pod.Status.Phase == corev1.PodRunning && publishes(pod, plain, secure) {
 			say = append(say, "a pod on this node publishes such a port as its hostPort") // its name may be of another namespace

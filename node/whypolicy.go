@@ -7,12 +7,13 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/internal/object"
 	"holon/node/network/policy"
 )
 
 // whyIsolated names the NetworkPolicies that select the pods of a workload, and the nodes that cannot enforce them.
 func (n *Node) whyIsolated(owner cache.Key) []string {
-	by, running := n.selectedPods(owner.Namespace, func(pod cache.Object) bool { return apiKey(refOf(pod).Workload) == owner })
+	by, running := n.selectedPods(owner.Namespace, func(pod cache.Object) bool { return object.APIKey(object.PodRef(pod).Workload) == owner })
 	if len(by) == 0 {
 		return nil
 	}
@@ -47,7 +48,7 @@ func cannotEnforce(node *state.NodeStatus, running []string) string {
 // selectedPods lists the policies that select any of some pods, and by node those of the selected that run.
 func (n *Node) selectedPods(namespace string, among func(cache.Object) bool) (by []string, running map[string][]string) {
 	now := n.cfg.Cache.Now()
-	policies, err := typed[networkingv1.NetworkPolicy](now.List(state.NetworkPolicies, namespace))
+	policies, err := object.Typed[networkingv1.NetworkPolicy](now.List(state.NetworkPolicies, namespace))
 	if err != nil || len(policies) == 0 { // Node.policy logs what cannot be read
 		return nil, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/internal/object"
 	"holon/node/network"
 	"holon/node/network/policy"
 )
@@ -20,15 +21,15 @@ import (
 // connections or does not.
 func (n *Node) whyService(k cache.Key) (api.Why, error) {
 	now := n.cfg.Cache.Now()
-	object := now.Find(k)
-	if object == nil {
+	found := now.Find(k)
+	if found == nil {
 		return api.Why{}, fmt.Errorf("%w: no service %s/%s", api.ErrNotFound, k.Namespace, k.Name)
 	}
-	services, err := typed[corev1.Service]([]cache.Object{*object})
+	services, err := object.Typed[corev1.Service]([]cache.Object{*found})
 	if err != nil {
 		return api.Why{}, err
 	}
-	all, err := typed[discoveryv1.EndpointSlice](now.List(state.EndpointSlices, k.Namespace))
+	all, err := object.Typed[discoveryv1.EndpointSlice](now.List(state.EndpointSlices, k.Namespace))
 	if err != nil {
 		return api.Why{}, err
 	}
@@ -147,7 +148,7 @@ func podsBehind(s *corev1.Service, behind []*discoveryv1.EndpointSlice, pods []c
 		}
 	}
 	for _, pod := range pods {
-		if len(s.Spec.Selector) == 0 || !labels.SelectorFromSet(s.Spec.Selector).Matches(labelsOf(pod)) {
+		if len(s.Spec.Selector) == 0 || !labels.SelectorFromSet(s.Spec.Selector).Matches(object.Labels(pod)) {
 			continue
 		}
 		status, _ := pod.Value()["status"].(map[string]any)
@@ -162,18 +163,10 @@ func podsBehind(s *corev1.Service, behind []*discoveryv1.EndpointSlice, pods []c
 	return lines
 }
 
-func labelsOf(o cache.Object) labels.Set {
-	set := labels.Set{}
-	for name, value := range cache.MetaMap(o.Value(), "labels") {
-		set[name], _ = value.(string)
-	}
-	return set
-}
-
 // nobodyHas names the label that keeps all pods out, if it is one alone.
 func nobodyHas(selector map[string]string, pods []cache.Object) string {
 	for _, name := range slices.Sorted(maps.Keys(selector)) {
-		has := func(o cache.Object) bool { return labelsOf(o)[name] == selector[name] }
+		has := func(o cache.Object) bool { return object.Labels(o)[name] == selector[name] }
 		if !slices.ContainsFunc(pods, has) {
 			return fmt.Sprintf("no pod of the namespace has the label %s=%s that it selects", name, selector[name])
 		}

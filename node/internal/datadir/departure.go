@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"errors"
@@ -28,33 +28,8 @@ func (d *Departure) Dismissed() bool { return d.By != "" || d.Replaced }
 // retired is what is added to the names of files that Retire sets aside.
 const retired = ".left"
 
-// Files names what a node itself keeps in its data directory, the identity last.
-func Files() []string {
-	names := []string{SnapshotsDir, imagesDir, ChoiceFile}
-	for _, name := range membershipFiles {
-		names = append(names, name+retired, name)
-	}
-	return names
-}
-
 // membershipFiles are of no use in another membership.
-var membershipFiles = []string{StateDir, MarkFile, KnownFile, identityFile}
-
-// Departure tells how the membership of a node has ended whose Config.Left was called.
-func (n *Node) Departure() Departure {
-	v := n.view.Load()
-	d := Departure{By: v.EvictedBy, Replaced: v.Evicted && v.EvictedBy == ""}
-	if !d.Dismissed() {
-		return d
-	}
-	n.tokens.mu.Lock()
-	defer n.tokens.mu.Unlock()
-	for id := range n.tokens.known {
-		d.Tokens = append(d.Tokens, id)
-	}
-	slices.Sort(d.Tokens)
-	return d
-}
+var membershipFiles = []string{StateDir, MarkFile, KnownFile, IdentityFile}
 
 // Depart writes down that a membership has ended. From then on only Retire is left to be
 // done, also by the next daemon, should a crash come first.
@@ -91,7 +66,7 @@ func Retire(dir string) error {
 // Dismissed returns who the last node of a data directory was, and the file that says so,
 // if it did not leave by itself; nil if it did.
 func Dismissed(dir string) (*Identity, string, error) {
-	path := filepath.Join(dir, identityFile+retired)
+	path := filepath.Join(dir, IdentityFile+retired)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, path, nil
@@ -99,7 +74,7 @@ func Dismissed(dir string) (*Identity, string, error) {
 	if err != nil {
 		return nil, path, err
 	}
-	id, err := decodeIdentity(text)
+	id, err := DecodeIdentity(text)
 	if err != nil {
 		return nil, path, fmt.Errorf("%s is damaged, so it is unknown whether this node may rejoin: %w; move it away to continue", path, err)
 	}
@@ -107,4 +82,21 @@ func Dismissed(dir string) (*Identity, string, error) {
 		return nil, path, nil
 	}
 	return &id, path, nil
+}
+
+// FormerNames are the names that the machine of a data directory bore in a cluster before it
+// left: data that claims have on one of them is here. Without the former identity there are
+// none; then the data is given up, or the machine joins under its old name.
+func FormerNames(dir, cluster string) []string {
+	text, err := os.ReadFile(filepath.Join(dir, IdentityFile+retired))
+	if err != nil {
+		return nil
+	}
+	before, err := DecodeIdentity(text)
+	if err != nil || before.Cluster != cluster {
+		return nil
+	}
+	names := append(slices.Clone(before.FormerNames), before.Name)
+	slices.Sort(names)
+	return slices.Compact(names)
 }

@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"bytes"
@@ -112,7 +112,7 @@ func readMark(dir string) (m mark, inode uint64, err error) {
 // write replaces the file and syncs it and its name. The file's own number goes
 // into it.
 func (m *mark) write(dir string) error {
-	err := replaceFile(filepath.Join(dir, MarkFile), 0o600, func(f *os.File) (err error) {
+	err := ReplaceFile(filepath.Join(dir, MarkFile), 0o600, func(f *os.File) (err error) {
 		if m.Inode, err = fileNumber(f); err == nil {
 			_, err = f.Write(m.encode())
 		}

@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"encoding/binary"
@@ -26,12 +26,12 @@ func (d *onDisk) used() bool {
 	return d.replica != crdt.ReplicaID{} || d.db != "" || d.damage != ""
 }
 
-// readDisk reads what bootStore wants to know. Damaged pairs are set aside by
+// readDisk reads what Boot wants to know. Damaged pairs are set aside by
 // the store, which leaves a note of that.
 func readDisk(s Store) (d onDisk, err error) {
 	for _, prefix := range []string{"m/", "n/"} {
 		for range 2 { // again, if there was damage: then with its note
-			if err = s.Load(prefix, d.read); !damaged(err) {
+			if err = s.Load(prefix, d.read); !Damaged(err) {
 				break
 			}
 		}
@@ -60,12 +60,6 @@ func (d *onDisk) read(key string, value []byte) error {
 		}
 	}
 	return nil
-}
-
-// damaged tells whether Load met pairs that it has set aside.
-func damaged(err error) bool {
-	var e interface{ CorruptKeys() []string }
-	return errors.As(err, &e)
 }
 
 // doubt says why a used database may lack what it once had, or be one of two; an

@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"bytes"
@@ -119,13 +119,13 @@ func reserve(counter uint64) crdt.KV {
 	return core.EncodeReserved(marks)
 }
 
-func bootFor(t *testing.T, d *traced) (*guard, boot) {
+func bootFor(t *testing.T, d *traced) (*guard, Start) {
 	t.Helper()
-	g, b, err := bootStore(d, d.dir, Machine{"machine-id": "here"})
+	g, b, err := Boot(d, d.dir, Machine{"machine-id": "here"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return g, b
+	return g.(*guard), b
 }
 
 // The mark promises a counter before the batch that reserves it is committed,
@@ -152,12 +152,12 @@ func TestACrashIsNoDoubt(t *testing.T) {
 		for _, after := range []bool{false, true} {
 			d := &traced{memory: memory{pairs: map[string][]byte{}}, dir: t.TempDir(), killAt: killAt, after: after}
 			for range 3 { // lives
-				g, b, err := bootStore(d, d.dir, Machine{})
+				g, b, err := Boot(d, d.dir, Machine{})
 				if errors.Is(err, errKilled) {
 					continue
 				}
-				if err != nil || b.doubt != "" {
-					t.Fatalf("killed at %d (after: %v): %q, %v", killAt, after, b.doubt, err)
+				if err != nil || b.Doubt != "" {
+					t.Fatalf("killed at %d (after: %v): %q, %v", killAt, after, b.Doubt, err)
 				}
 				on, err := readDisk(&d.memory)
 				if err != nil {
@@ -248,18 +248,18 @@ func TestEveryDoubtEndsInAFreshReplica(t *testing.T) {
 			if machine == nil {
 				machine = Machine{"machine-id": "here", "board": "only root can read it"}
 			}
-			_, second, err := bootStore(d, d.dir, machine)
-			if err != nil || !strings.Contains(second.doubt, c.says) {
-				t.Fatalf("doubt %q, %v; want %q", second.doubt, err, c.says)
+			_, second, err := Boot(d, d.dir, machine)
+			if err != nil || !strings.Contains(second.Doubt, c.says) {
+				t.Fatalf("doubt %q, %v; want %q", second.Doubt, err, c.says)
 			}
-			if second.replica == first.replica || second.former != first.replica || second.epoch < first.epoch+doubtEpochs {
+			if second.Replica == first.Replica || second.Former != first.Replica || second.Epoch < first.Epoch+doubtEpochs {
 				t.Errorf("first %+v, then %+v", first, second)
 			}
 			if _, claims := d.pairs["m/context"]; claims {
 				t.Error("it still claims what it may not have")
 			}
-			_, third, err := bootStore(d, d.dir, machine)
-			if err != nil || third.doubt != "" || third.replica != second.replica || third.epoch != second.epoch+1 {
+			_, third, err := Boot(d, d.dir, machine)
+			if err != nil || third.Doubt != "" || third.Replica != second.Replica || third.Epoch != second.Epoch+1 {
 				t.Errorf("the boot after: %+v, %v", third, err)
 			}
 		})
@@ -272,12 +272,12 @@ func TestNoFalseAlarm(t *testing.T) {
 	d := &traced{memory: memory{pairs: map[string][]byte{}}, dir: t.TempDir()}
 	_, first := bootFor(t, d)
 	for _, machine := range []Machine{{}, {"machine-id": "here", "product_uuid": "x"}, {"product_uuid": "x"}, nil} {
-		if _, b, err := bootStore(d, d.dir, machine); err != nil || b.doubt != "" || b.replica != first.replica {
+		if _, b, err := Boot(d, d.dir, machine); err != nil || b.Doubt != "" || b.Replica != first.Replica {
 			t.Errorf("%v: %+v, %v", machine, b, err)
 		}
 	}
 	d.pairs = map[string][]byte{}
-	if _, b, err := bootStore(d, d.dir, Machine{}); err != nil || b.doubt != "" || b.replica == first.replica || b.epoch != 6 {
+	if _, b, err := Boot(d, d.dir, Machine{}); err != nil || b.Doubt != "" || b.Replica == first.Replica || b.Epoch != 6 {
 		t.Errorf("with an empty database: %+v, %v", b, err)
 	}
 	if m := ThisMachine(); !maps.Equal(m, ThisMachine()) {
@@ -305,7 +305,7 @@ func TestMarkRemovedUnderARunningNode(t *testing.T) {
 	if err := g.mark.note(d.dir); err != nil {
 		t.Fatal(err)
 	}
-	if _, b := bootFor(t, d); b.doubt != "" {
-		t.Error(b.doubt)
+	if _, b := bootFor(t, d); b.Doubt != "" {
+		t.Error(b.Doubt)
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"bytes"
@@ -30,17 +30,21 @@ type known struct {
 
 const knownFormat = 1
 
-// remember writes the members down. It is a help for a bad day: if the disk is
-// full, only that day is worse.
-func (n *Node) remember(members []p2p.Member) {
+// Remember writes the members down, unless the file has them already.
+func Remember(dir string, members []p2p.Member) error {
 	text, err := json.Marshal(known{Version: knownFormat, Members: p2p.Present(members)})
-	path := filepath.Join(n.cfg.DataDir, KnownFile)
+	path := filepath.Join(dir, KnownFile)
 	if before, _ := os.ReadFile(path); err == nil && len(text) <= knownMax && !bytes.Equal(text, before) {
 		err = WriteFile(path, text, 0o600)
 	}
-	if err != nil {
-		n.log.Warn("cannot save the list of known members", "file", KnownFile, "error", err)
-	}
+	return err
+}
+
+// Known lists the members that let this node in and those that it has remembered since. If the file cannot be
+// read, the former are returned with the error.
+func Known(dir string, id *Identity) ([]p2p.Member, error) {
+	more, err := remembered(dir, id.Peer())
+	return alsoKnown(id.Known, more), err
 }
 
 // Alone reports whether the node of a data directory was the only member of its cluster when it last ran.
@@ -52,7 +56,7 @@ func Alone(dir string, id *Identity) bool {
 	return err == nil && len(others) == 0
 }
 
-// remembered reads what remember wrote, without this node itself.
+// remembered reads what Remember wrote, without this node itself.
 func remembered(dir string, self p2p.PeerID) ([]p2p.Member, error) {
 	f, err := os.Open(filepath.Join(dir, KnownFile))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -1,8 +1,11 @@
-package node
+package datadir
 
 import (
+	"crypto/ecdh"
 	"crypto/ed25519"
+	"crypto/hmac"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -13,6 +16,9 @@ import (
 	"reflect"
 	"strings"
 
+	"holon/crdt/seal"
+	"holon/crdt/state"
+	"holon/node/network"
 	"holon/p2p"
 	"holon/p2p/cert"
 )
@@ -54,21 +60,21 @@ func (id *Identity) Peer() p2p.PeerID {
 	return cert.PeerIDOf(id.Key.Public().(ed25519.PublicKey))
 }
 
-const identityFile = "identity.json"
+const IdentityFile = "identity.json"
 
 // ErrNoIdentity says that a data directory belongs to no node yet.
 var ErrNoIdentity = errors.New("data directory holds no node identity")
 
 // LoadIdentity reads the identity in a data directory.
 func LoadIdentity(dir string) (Identity, error) {
-	return loadIdentity(filepath.Join(dir, identityFile))
+	return loadIdentity(filepath.Join(dir, IdentityFile))
 }
 
 // LastIdentity is LoadIdentity that also finds a node that has left.
 func LastIdentity(dir string) (Identity, error) {
 	id, err := LoadIdentity(dir)
 	if errors.Is(err, ErrNoIdentity) {
-		return loadIdentity(filepath.Join(dir, identityFile+retired))
+		return loadIdentity(filepath.Join(dir, IdentityFile+retired))
 	}
 	return id, err
 }
@@ -82,7 +88,7 @@ func loadIdentity(path string) (Identity, error) {
 	if err != nil {
 		return id, err
 	}
-	if id, err = decodeIdentity(text); err != nil {
+	if id, err = DecodeIdentity(text); err != nil {
 		return id, fmt.Errorf("%s is damaged: %w; restore it from a copy, or move the data directory away and join again", path, err)
 	}
 	if id.Version > IdentityVersion {
@@ -92,7 +98,7 @@ func loadIdentity(path string) (Identity, error) {
 	return id, id.check(path)
 }
 
-func decodeIdentity(text []byte) (Identity, error) {
+func DecodeIdentity(text []byte) (Identity, error) {
 	var id Identity
 	err := errors.Join(json.Unmarshal(text, &id), json.Unmarshal(text, &id.later))
 	for field := range reflect.TypeFor[Identity]().Fields() {
@@ -143,7 +149,7 @@ func (id *Identity) Save(dir string) error {
 	if err != nil {
 		return err
 	}
-	return WriteFile(filepath.Join(dir, identityFile), text, 0o600)
+	return WriteFile(filepath.Join(dir, IdentityFile), text, 0o600)
 }
 
 // NewKey makes the key of a node.
@@ -178,43 +184,32 @@ func Found(name string, key ed25519.PrivateKey, introduce bool) (Identity, error
 	return id, err
 }
 
-// StateDir is the database's directory inside the data directory.
-const StateDir = "state"
-
-// WriteFile replaces a file atomically and syncs it and its directory, so that a
-// power cut leaves the old content or the new one.
-func WriteFile(path string, data []byte, mode fs.FileMode) error {
-	return replaceFile(path, mode, func(f *os.File) error {
-		_, err := f.Write(data)
-		return err
-	})
+// NewDataKey makes a data key for Identity.DataKeys.
+func NewDataKey() ([]byte, error) {
+	key := make([]byte, seal.KeySize)
+	_, err := rand.Read(key)
+	return key, err
 }
 
-// replaceFile is WriteFile for content that depends on the file.
-func replaceFile(path string, mode fs.FileMode, write func(f *os.File) error) error {
-	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
-	if err != nil {
-		return err
+// TunnelSecret follows from the node's key, so nothing more is stored, and does not give that away: the network process,
+// which strangers talk to, cannot speak as a member.
+func TunnelSecret(id *Identity) network.Keys {
+	derive := func(purpose string) [32]byte {
+		mac := hmac.New(sha256.New, id.Key.Seed())
+		mac.Write([]byte("holon tunnel 1 " + purpose))
+		return [32]byte(mac.Sum(nil))
 	}
-	defer os.Remove(tmp.Name())
-	err = errors.Join(write(tmp), tmp.Chmod(mode))
-	if err == nil {
-		err = tmp.Sync()
-	}
-	if err = errors.Join(err, tmp.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(tmp.Name(), path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
+	return network.Keys{WireGuard: derive("wireguard"), TLS: derive("tls")}
 }
 
-// syncDir makes durable which files a directory has.
-func syncDir(path string) error {
-	dir, err := os.Open(path)
+// Tunnel is what the node tells others if its pods are reached at a port.
+func (id *Identity) Tunnel(port uint16) (*state.Tunnel, error) {
+	secret := TunnelSecret(id)
+	key, err := ecdh.X25519().NewPrivateKey(secret.WireGuard[:])
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return errors.Join(dir.Sync(), dir.Close())
+	t := &state.Tunnel{Port: port, WireGuard: key.PublicKey().Bytes(), TLS: ed25519.NewKeyFromSeed(secret.TLS[:]).Public().(ed25519.PublicKey)}
+	t.Sign(id.Key)
+	return t, nil
 }

@@ -1,0 +1,78 @@
+// Package datadir owns the files of a node's data directory: the identity, the known members, the choice of a
+// runtime, and the mark that shows whether the database was rolled back or copied.
+package datadir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// StateDir is the database's directory inside the data directory.
+const StateDir = "state"
+
+// SnapshotsDir is where in the data directory the copies for Snapshots are, each in a file
+// named after the object's UID.
+const SnapshotsDir = "snapshots"
+
+// ImagesDir is where archives of images lie while they are transferred.
+const ImagesDir = "images"
+
+// Files names what a node itself keeps in its data directory, the identity last.
+func Files() []string {
+	names := []string{SnapshotsDir, ImagesDir, ChoiceFile}
+	for _, name := range membershipFiles {
+		names = append(names, name+retired, name)
+	}
+	return names
+}
+
+// WriteFile replaces a file atomically and syncs it and its directory, so that a
+// power cut leaves the old content or the new one.
+func WriteFile(path string, data []byte, mode fs.FileMode) error {
+	return ReplaceFile(path, mode, func(f *os.File) error {
+		_, err := f.Write(data)
+		return err
+	})
+}
+
+// ReplaceFile is WriteFile for content that depends on the file.
+func ReplaceFile(path string, mode fs.FileMode, write func(f *os.File) error) error {
+	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(tmp.Name())
+	err = errors.Join(write(tmp), tmp.Chmod(mode))
+	if err == nil {
+		err = tmp.Sync()
+	}
+	if err = errors.Join(err, tmp.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(tmp.Name(), path); err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(path))
+}
+
+// syncDir makes durable which files a directory has.
+func syncDir(path string) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// RemoveSynced removes a file for good; one that is not there is removed.
+func RemoveSynced(path string) error {
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := syncDir(filepath.Dir(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,42 @@
+package object
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"holon/crdt"
+	"holon/node/api"
+	"holon/node/core"
+)
+
+// APIError gives the API's word for what the core says.
+func APIError(err error) error {
+	if text, ok := strings.CutPrefix(fmt.Sprint(err), core.ErrInvalid.Error()+": "); ok && errors.Is(err, core.ErrInvalid) {
+		return fmt.Errorf("%w: %s", api.ErrInvalid, text)
+	}
+	for from, to := range map[error]error{
+		core.ErrNotFound: api.ErrNotFound, core.ErrExists: api.ErrExists, core.ErrConflict: api.ErrConflict,
+		crdt.ErrTooLarge: api.ErrInvalid, crdt.ErrDead: api.ErrNotFound,
+	} {
+		if errors.Is(err, from) {
+			return fmt.Errorf("%w: %v", to, err)
+		}
+	}
+	return err
+}
+
+// EvictionError gives the API's word for what the core says of an eviction.
+func EvictionError(err error) error {
+	var budget *core.BudgetError
+	if errors.As(err, &budget) {
+		_, _, name := budget.Budget.Split()
+		return &api.BudgetError{Budget: name, Needs: budget.Needs, Has: budget.Has}
+	}
+	for from, to := range map[error]error{core.ErrStays: api.ErrStays, core.ErrTwice: api.ErrTwice} {
+		if errors.Is(err, from) {
+			return fmt.Errorf("%w: %s", to, strings.TrimPrefix(err.Error(), from.Error()+": "))
+		}
+	}
+	return APIError(err)
+}

@@ -1,0 +1,88 @@
+// Package object converts between the core's terms (keys, registers, errors) and the API's (cached objects,
+// Kubernetes types, errors). All parts of the shell share it. It has no state.
+package object
+
+import (
+	"fmt"
+	"maps"
+
+	"k8s.io/apimachinery/pkg/labels"
+	apiruntime "k8s.io/apimachinery/pkg/runtime"
+
+	"holon/crdt/state"
+	"holon/node/api"
+	"holon/node/api/cache"
+	"holon/node/api/kinds"
+	"holon/node/core"
+)
+
+// APIKey is the key under which the cache shows a record.
+func APIKey(k state.Key) cache.Key {
+	resource, namespace, name := k.Split()
+	return cache.Key{Resource: resource, Namespace: namespace, Name: name}
+}
+
+// Pod is the cache's source of a pod: its value, and the slot and run behind it.
+type Pod struct {
+	cache.Decoded
+	Ref *core.PodRef
+}
+
+// PodRef is the slot and run behind a pod of the cache; zero if there is none.
+func PodRef(pod cache.Object) (ref core.PodRef) {
+	if shown, ok := pod.Source.(Pod); ok {
+		ref = *shown.Ref
+	}
+	return ref
+}
+
+// FindPod looks a pod up, or fails with api.ErrNotFound.
+func FindPod(c *cache.Cache, namespace, name string) (cache.Object, error) {
+	pod, ok := c.Get(cache.Key{Resource: state.Pods, Namespace: namespace, Name: name})
+	if !ok {
+		return pod, fmt.Errorf("%w: pod %s/%s", api.ErrNotFound, namespace, name)
+	}
+	return pod, nil
+}
+
+// Typed decodes objects into their Kubernetes type.
+func Typed[T any, P interface {
+	*T
+	apiruntime.Object
+}](objects []cache.Object) ([]P, error) {
+	all := make([]P, len(objects))
+	for i := range objects {
+		all[i] = new(T)
+		if err := kinds.IntoGo(objects[i].Value(), all[i]); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// Labels are the labels of an object.
+func Labels(o cache.Object) labels.Set {
+	set := labels.Set{}
+	for name, value := range cache.MetaMap(o.Value(), "labels") {
+		set[name], _ = value.(string)
+	}
+	return set
+}
+
+// List is a list of objects in an unstructured one.
+func List(v any) (objects []map[string]any) {
+	all, _ := v.([]any)
+	for _, e := range all {
+		if o, ok := e.(map[string]any); ok {
+			objects = append(objects, o)
+		}
+	}
+	return objects
+}
+
+// Copy is maps.Clone, but never nil.
+func Copy(m map[string]any) map[string]any {
+	out := make(map[string]any, len(m))
+	maps.Copy(out, m)
+	return out
+}
