@@ -57,3 +57,16 @@ test-arm: ## a node from each ARM package, and the tests of the pure packages, u
 	$(INSTALL_TEST) -run TestARM
 	GOARCH=arm go test $(GOTAGS) -vet=off -timeout 2h -exec qemu-arm-static $(EMULATED)
 	GOARCH=arm64 go test $(GOTAGS) -vet=off -timeout 2h -exec qemu-aarch64-static $(EMULATED)
+
+.PHONY: lint-api
+lint: lint-api
+lint-api: ## compare exported Go names, commands and flags with those of every release
+	@$(COMPAT)
+
+# $(COMPAT) VERSION DIRECTORY describes a release.
+COMPAT = GOFLAGS="$(GOFLAGS) -tags=$$(tr ' ' , <<<'$(TAGS)')" go run ./testnet/internal/compat
+
+.PHONY: describe-release
+describe-release: ## record what a release offers, for lint-api: NUMBER=0.2.0 COMMIT=HEAD
+	dir=$$(mktemp -d) && trap 'rm -r $$dir' EXIT && git archive $(or $(COMMIT),HEAD) | tar -x -C $$dir && \
+	  $(COMPAT) $(or $(NUMBER),$(error set NUMBER to that of the release)) $$dir
