@@ -27,7 +27,7 @@ func TestUnknownAnnotationsAreWarnedAbout(t *testing.T) {
 		if c.old != nil {
 			old = &corev1.ConfigMap{}
 		}
-		if _, err := s.prepare(kinds.Of("", "v1", "configmaps"), value, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a", Namespace: "default"}}, old, c.old, warn); err != nil {
+		if _, err := s.prepare(kinds.Builtin().Of("", "v1", "configmaps"), value, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a", Namespace: "default"}}, old, c.old, warn); err != nil {
 			t.Fatal(err)
 		}
 		if len(warn.said) != c.said {

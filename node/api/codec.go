@@ -92,6 +92,9 @@ func decode(r *http.Request, body []byte, gvk schema.GroupVersionKind, obj runti
 	if !ok {
 		return nil, unsupportedMedia(media, typeJSON, typeYAML, typeProtobuf)
 	}
+	if _, untyped := obj.(runtime.Unstructured); untyped && media == typeProtobuf {
+		return nil, unsupportedMedia(media, typeJSON, typeYAML)
+	}
 	_, actual, err := decoder.Decode(body, &gvk, obj)
 	if strictErr, ok := runtime.AsStrictDecodingError(err); ok {
 		for _, e := range strictErr.Errors() {

@@ -110,7 +110,7 @@ type Compacted struct {
 
 // objectOf is the object that the path of a request names.
 func objectOf(r *http.Request) (cache.Key, *kinds.Kind) {
-	k := kinds.Named(r.PathValue("resource"))
+	k := intentIn(r.Context()).kinds.Named(r.PathValue("resource"))
 	if k == nil {
 		return cache.Key{}, nil
 	}

@@ -23,7 +23,7 @@ const (
 )
 
 // discoveryRoutes answer what there is, path by path and, of /api and /apis, all at once.
-func (s *Server) discoveryRoutes(mux *http.ServeMux) {
+func discoveryRoutes(mux *http.ServeMux, set *kinds.Registry) {
 	static := func(path string, body any) {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) { writeJSON(w, r, http.StatusOK, body) })
 	}
@@ -31,7 +31,7 @@ func (s *Server) discoveryRoutes(mux *http.ServeMux) {
 		Major: kubernetesMajor, Minor: kubernetesMinor, GitVersion: kubernetesVersion + "+holon",
 		GoVersion: goruntime.Version(), Compiler: goruntime.Compiler, Platform: goruntime.GOOS + "/" + goruntime.GOARCH,
 	})
-	core := resourceList("", "v1")
+	core := resourceList(set, "", "v1")
 	eitherDiscovery(mux, "/api", metav1.APIVersions{
 		TypeMeta: metav1.TypeMeta{Kind: "APIVersions", APIVersion: "v1"}, Versions: []string{"v1"},
 		ServerAddressByClientCIDRs: []metav1.ServerAddressByClientCIDR{},
@@ -39,12 +39,12 @@ func (s *Server) discoveryRoutes(mux *http.ServeMux) {
 	static("/api/v1", core)
 	var whole []apidiscoveryv2.APIGroupDiscovery
 	list := metav1.APIGroupList{TypeMeta: metav1.TypeMeta{Kind: "APIGroupList", APIVersion: "v1"}}
-	for _, versions := range groupsNamed() {
+	for _, versions := range groupsNamed(set) {
 		group := metav1.APIGroup{Name: versions[0].Group}
 		all := apidiscoveryv2.APIGroupDiscovery{ObjectMeta: metav1.ObjectMeta{Name: group.Name}}
 		for _, gv := range versions {
 			group.Versions = append(group.Versions, metav1.GroupVersionForDiscovery{GroupVersion: gv.String(), Version: gv.Version})
-			resources := resourceList(gv.Group, gv.Version)
+			resources := resourceList(set, gv.Group, gv.Version)
 			static("/apis/"+gv.String(), resources)
 			all.Versions = append(all.Versions, aggregated(resources, gv.Group, gv.Version).Versions...)
 		}
@@ -57,15 +57,15 @@ func (s *Server) discoveryRoutes(mux *http.ServeMux) {
 	for _, path := range health {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "ok") })
 	}
-	static("/{$}", metav1.RootPaths{Paths: rootPaths()})
+	static("/{$}", metav1.RootPaths{Paths: rootPaths(set)})
 }
 
 var health = []string{"/healthz", "/livez", "/readyz"}
 
 // rootPaths are the places where a client that knows nothing begins.
-func rootPaths() []string {
+func rootPaths(set *kinds.Registry) []string {
 	paths := append([]string{"/api", "/api/v1", "/apis", "/openapi/v2", "/openapi/v3", "/version"}, health...)
-	for _, versions := range groupsNamed() {
+	for _, versions := range groupsNamed(set) {
 		paths = append(paths, "/apis/"+versions[0].Group)
 		for _, gv := range versions {
 			paths = append(paths, groupPath(gv))
@@ -77,8 +77,8 @@ func rootPaths() []string {
 
 // groupsNamed are the versions of each group, of what is served and what is refused in
 // words, the preferred version first.
-func groupsNamed() (all [][]schema.GroupVersion) {
-	list := groups()
+func groupsNamed(set *kinds.Registry) (all [][]schema.GroupVersion) {
+	list := groups(set)
 	for _, f := range refusals {
 		if f.Group != "" && !slices.Contains(list, f.GroupVersion) {
 			list = append(list, f.GroupVersion)
@@ -96,8 +96,8 @@ func groupsNamed() (all [][]schema.GroupVersion) {
 }
 
 // groups are those of all kinds, holon's own among them.
-func groups() (list []schema.GroupVersion) {
-	for _, k := range kinds.All {
+func groups(set *kinds.Registry) (list []schema.GroupVersion) {
+	for k := range set.All() {
 		if gv := k.GroupVersion(); gv.Group != "" && !slices.Contains(list, gv) {
 			list = append(list, gv)
 		}
@@ -108,7 +108,7 @@ func groups() (list []schema.GroupVersion) {
 	return list
 }
 
-func resourceList(group, version string) metav1.APIResourceList {
+func resourceList(set *kinds.Registry, group, version string) metav1.APIResourceList {
 	list := metav1.APIResourceList{
 		TypeMeta:     metav1.TypeMeta{Kind: "APIResourceList", APIVersion: "v1"},
 		GroupVersion: metav1.GroupVersion{Group: group, Version: version}.String(), APIResources: []metav1.APIResource{},
@@ -116,7 +116,7 @@ func resourceList(group, version string) metav1.APIResourceList {
 	if group == kinds.HolonGroup {
 		list.APIResources = append(list.APIResources, holonResources...)
 	}
-	for _, k := range kinds.All {
+	for k := range set.All() {
 		if k.Group != group || k.Version != version {
 			continue
 		}

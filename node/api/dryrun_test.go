@@ -47,7 +47,7 @@ var samples = map[string]string{
 
 // A dry run of any write, of any kind, answers what the write would, and changes nothing.
 func TestADryRunIsAnsweredAsTheWriteIs(t *testing.T) {
-	for _, k := range kinds.All {
+	for k := range kinds.Builtin().All() {
 		if !k.Can("create") || k.Question {
 			continue
 		}

@@ -39,7 +39,7 @@ func BenchmarkFanOut(b *testing.B) {
 	for _, accept := range []string{typeJSON, typeProtobuf, tableAccept} {
 		b.Run(strings.NewReplacer("/", "-", ";", ",").Replace(accept), func(b *testing.B) {
 			const watchers = 1000
-			kind := kinds.Of("", "v1", "configmaps")
+			kind := kinds.Builtin().Of("", "v1", "configmaps")
 			r := httptest.NewRequest(http.MethodGet, "/api/v1/configmaps?watch=1", nil)
 			r.Header.Set("Accept", accept)
 			f, err := negotiate(r, true)

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"holon/node/api/cache"
+	"holon/node/api/kinds"
 )
 
 // client keeps what it is sent.
@@ -37,7 +38,7 @@ func newLooker(t *rapid.T, c *cache.Cache) *looker {
 	query := rapid.SampledFrom([]string{"", "&includeObject=None", "&includeObject=Object", "&labelSelector=app%3Dweb", "&fieldSelector=metadata.name%3Da"}).Draw(t, "query")
 	r := httptest.NewRequest(http.MethodGet, "/api/v1/configmaps?watch=1"+query, nil)
 	r.Header.Set("Accept", accept)
-	target := intentOf(r).target
+	target := intentOf(r, kinds.Builtin()).target
 	f, err := negotiate(r, true)
 	fatal(t, err)
 	l := &looker{url: r.URL.String() + " as " + accept}

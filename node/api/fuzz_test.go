@@ -15,6 +15,7 @@ import (
 
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/kinds"
 )
 
 // FuzzRequest sends what anybody with a credential may send: paths, selectors, continue
@@ -40,7 +41,7 @@ func FuzzRequest(f *testing.F) {
 		if err != nil {
 			return
 		}
-		about := intentOf(r)
+		about := intentOf(r, kinds.Builtin())
 		if about.lasts {
 			cancel() // it is only to be understood
 		}
@@ -56,7 +57,7 @@ func FuzzRequest(f *testing.F) {
 				t.Fatalf("%s %q (%q, %q) %q: %v", method, target, sends, accepts, body, p)
 			}
 		}()
-		s.handler.ServeHTTP(w, r.WithContext(withIntent(ctx, about)))
+		s.routerFor(about.kinds).ServeHTTP(w, r.WithContext(withIntent(ctx, about)))
 		if w.Code == http.StatusInternalServerError && ctx.Err() == nil {
 			t.Errorf("%s %q (%q, %q) %q is answered by %d %s", method, target, sends, accepts, body, w.Code, w.Body)
 		}

@@ -15,6 +15,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/node/api/access"
+	"holon/node/api/kinds"
 )
 
 const (
@@ -87,7 +88,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(seen, r, err)
 		return
 	}
-	about := intentOf(r)
+	about := intentOf(r, kinds.In(s.config.Cache.Now()))
 	user, err := s.authorize(bearer, r.Header, about)
 	if err != nil {
 		writeError(seen, r, err)
@@ -125,7 +126,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		defer func() { _ = control.SetWriteDeadline(time.Time{}) }()
 	}
 	s.noteStaleness(seen, r)
-	s.handler.ServeHTTP(seen, r.WithContext(ctx))
+	s.routerFor(about.kinds).ServeHTTP(seen, r.WithContext(ctx))
 }
 
 // serveConsole ends the console's streams from other nodes when the server closes.

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"holon/node/api/access"
+	"holon/node/api/kinds"
 	"holon/node/api/rbac"
 )
 
@@ -183,7 +184,7 @@ func TestWhichRequestsLast(t *testing.T) {
 		"GET " + maps + "/log": false, "GET " + maps + "/exec": false, "GET " + pod: false, "GET " + maps: false, "GET /apis/holon.dev/v1/images": false,
 	} {
 		method, path, _ := strings.Cut(at, " ")
-		if got := intentOf(httptest.NewRequest(method, path, nil)).lasts; got != want {
+		if got := intentOf(httptest.NewRequest(method, path, nil), kinds.Builtin()).lasts; got != want {
 			t.Errorf("%s lasts: %v, want %v", at, got, want)
 		}
 	}

@@ -40,7 +40,8 @@ func (s *Server) listIssued(ctx context.Context, c access.Credential, owner bool
 		User: c.User, Groups: c.Groups, Expires: c.Expires, Node: status.Node, Peer: status.Peer, Owner: owner,
 	}}
 	entry.Name = c.Serial
-	entry.APIVersion, entry.Kind = state.KindOf(state.IssuedCredentials)
+	kind := state.Builtin().Look(state.IssuedCredentials)
+	entry.APIVersion, entry.Kind = kind.APIVersion, kind.Kind
 	return s.ensure(ctx, cache.Key{Resource: state.IssuedCredentials, Name: entry.Name}, entry)
 }
 

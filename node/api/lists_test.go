@@ -204,7 +204,7 @@ func TestPartsOfAList(t *testing.T) {
 	l := f.server.large
 	const objects, size = 40, partBytes / 8
 	f.addMaps(objects, size, func() {})
-	kind := kinds.Named(state.ConfigMaps)
+	kind := kinds.Builtin().Named(state.ConfigMaps)
 	read := func() (*listing, error) {
 		found, _ := f.cache.List(state.ConfigMaps, "")
 		return f.server.listing(kind, form{}, found, metav1.ListMeta{})

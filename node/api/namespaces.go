@@ -87,12 +87,13 @@ func (s *Server) deleteNamespace(ctx context.Context, t *target, o cache.Object)
 	}
 	defer s.terminating.begin(o.Name)()
 	for range contentRounds {
-		content := NamespaceContent(s.config.Cache, o.Name)
+		now := s.config.Cache.Now()
+		content := contentOf(now, o.Name)
 		if len(content) == 0 {
 			return s.remove(ctx, t, Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value()})
 		}
 		err := eachOf(ctx, content, func(ctx context.Context, o cache.Object) error {
-			one := &target{kind: kinds.Named(o.Resource), namespace: o.Namespace, name: o.Name}
+			one := &target{kind: kinds.In(now).Named(o.Resource), namespace: o.Namespace, name: o.Name}
 			_, err := s.remove(ctx, one, Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value(), Cascade: state.Background})
 			if err != nil && !apierrors.IsNotFound(err) {
 				return err
@@ -111,13 +112,15 @@ func (s *Server) deleteNamespace(ctx context.Context, t *target, o cache.Object)
 // NamespaceContent lists the stored objects of a namespace: those that are not
 // derived from others or given, do not stop by themselves, and are not asked from nodes.
 func NamespaceContent(c *cache.Cache, namespace string) []cache.Object {
-	var out []cache.Object
-	for _, k := range kinds.All {
+	return contentOf(c.Now(), namespace)
+}
+
+func contentOf(now *cache.State, namespace string) (out []cache.Object) {
+	for k := range kinds.In(now).All() {
 		if !k.Namespaced || k.Asked || !k.Can("delete") {
 			continue
 		}
-		objects, _ := c.List(k.Key(), namespace)
-		for _, o := range objects {
+		for _, o := range now.List(k.Key(), namespace) {
 			if !derivedPod(o) && !o.IsGiven() && cache.MetaString(o.Value(), "deletionTimestamp") == "" {
 				out = append(out, o)
 			}

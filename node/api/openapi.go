@@ -15,8 +15,8 @@ import (
 
 // openAPIRoutes answer what the kinds look like and what can be asked, by which clients
 // explain, check and merge objects, and others are generated.
-func (s *Server) openAPIRoutes(mux *http.ServeMux) {
-	places := places()
+func openAPIRoutes(mux *http.ServeMux, set *kinds.Registry) {
+	places := places(set)
 	index := map[string]any{}
 	for _, name := range openapi.Documents(places) {
 		index[name] = map[string]any{"serverRelativeURL": "/openapi/v3/" + name}
@@ -59,11 +59,11 @@ func groupPath(gv schema.GroupVersion) string {
 	return "/apis/" + gv.String()
 }
 
-// Served has an object of each kind that clients read or write, with its lists and the
+// Served has an object of each built-in kind that clients read or write, with its lists and the
 // kinds of its subresources: what openapi has schemas of.
 func Served() map[schema.GroupVersionKind]runtime.Object {
 	all := map[schema.GroupVersionKind]runtime.Object{}
-	for _, k := range kinds.All {
+	for k := range kinds.Builtin().All() {
 		all[k.GroupVersionKind] = k.Make()
 		others := []schema.GroupVersionKind{k.GroupVersion().WithKind(k.Kind + "List")}
 		for _, sub := range k.Subresources {

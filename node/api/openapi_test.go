@@ -27,7 +27,7 @@ func TestOpenAPIDescribesWhatIsServed(t *testing.T) {
 	}
 	paths, err := f.kube.Discovery().OpenAPIV3().Paths()
 	check(t, err)
-	for _, k := range kinds.All {
+	for k := range kinds.Builtin().All() {
 		if name := k.Group + "/" + k.Version + " " + k.Kind; !described[name] {
 			t.Errorf("OpenAPI v2 does not describe %s", name)
 		}
@@ -60,7 +60,7 @@ func TestOpenAPIHasAllOperations(t *testing.T) {
 			at[operation.OperationID] = method + " " + path
 		}
 	}
-	for _, k := range kinds.All {
+	for k := range kinds.Builtin().All() {
 		path := groupPath(k.GroupVersion()) + "/"
 		if k.Namespaced {
 			path += "namespaces/{namespace}/"

@@ -47,7 +47,7 @@ func (w *walk) page(limit int, more url.Values) (done bool, err error) {
 	for k, v := range more {
 		query[k] = v
 	}
-	p, m, err := w.node.page(httptest.NewRequest(http.MethodGet, "/?"+query.Encode(), nil), &target{kind: kinds.Named(state.ConfigMaps), namespace: w.namespace})
+	p, m, err := w.node.page(httptest.NewRequest(http.MethodGet, "/?"+query.Encode(), nil), &target{kind: kinds.Builtin().Named(state.ConfigMaps), namespace: w.namespace})
 	if apierrors.IsResourceExpired(err) {
 		w.gone++
 		offered := statusOf(err).ListMeta.Continue
@@ -262,7 +262,7 @@ func TestPagersShowAllInEveryForm(t *testing.T) {
 	asked := 0
 	config := rest.CopyConfig(f.config)
 	config.Wrap(func(rt http.RoundTripper) http.RoundTripper { return pages{rt, &asked} })
-	gv := kinds.Named(state.ConfigMaps).GroupVersion()
+	gv := kinds.Builtin().Named(state.ConfigMaps).GroupVersion()
 	object, err := metadata.NewForConfig(config)
 	check(t, err)
 	client, err := rest.HTTPClientFor(config)

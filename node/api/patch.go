@@ -184,6 +184,10 @@ func (p *patcher) strategic(original map[string]any) (map[string]any, error) {
 	if err := utiljson.Unmarshal(p.body, &patch); err != nil {
 		return nil, err
 	}
+	obj := p.make()
+	if _, untyped := obj.(runtime.Unstructured); untyped { // the merge keys are tags of the Go type
+		return nil, unsupportedMedia(p.media, string(types.JSONPatchType), string(types.MergePatchType), string(types.ApplyYAMLPatchType))
+	}
 	// The library changes the object it is given.
-	return strategicpatch.StrategicMergeMapPatch(runtime.DeepCopyJSON(original), patch, p.make())
+	return strategicpatch.StrategicMergeMapPatch(runtime.DeepCopyJSON(original), patch, obj)
 }

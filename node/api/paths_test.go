@@ -62,7 +62,7 @@ func (f *fixture) wrote(name string, want []string) {
 	flat := func(value map[string]any) map[string][]byte {
 		value = maps.Clone(value)
 		delete(value, "status")
-		values, err := state.FlattenAs(last.Resource, value)
+		values, err := state.Builtin().Look(last.Resource).Flatten(value)
 		check(f.t, err)
 		return values
 	}

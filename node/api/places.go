@@ -42,14 +42,14 @@ var verbOperations = map[string]struct {
 
 // places are all paths of objects, with what their kinds can do. The names of operations are
 // Kubernetes' own, so that a generated client is called as those are that people know.
-func places() (all []openapi.Place) {
-	for _, k := range kinds.All {
+func places(set *kinds.Registry) (all []openapi.Place) {
+	for k := range set.All() {
 		all = append(all, placesOf(k)...)
 	}
 	for _, f := range refusals {
 		all = append(all, f.place())
 	}
-	return append(all, discoveryPlaces()...)
+	return append(all, discoveryPlaces(set)...)
 }
 
 // clientName is how names of operations call a group and version: RbacAuthorizationV1.
@@ -136,7 +136,7 @@ func operationOn(sub *kinds.Subresource, o openapi.Operation, verb, name string)
 	switch {
 	case sub.Name == "log":
 		o.Query, o.Answer = logQuery, openapi.Text
-	case strings.HasSuffix(sub.Gvk.Kind, "Options"): // a connection, by either method
+	case sub.Name != "status" && strings.HasSuffix(sub.Gvk.Kind, "Options"): // a connection, by either method
 		o.Action, o.Body, o.Answer, o.Query = "connect", schema.GroupVersionKind{}, schema.GroupVersionKind{}, streamQuery
 		if sub.Name == "portforward" {
 			o.Query = []string{"ports"}
@@ -164,7 +164,7 @@ func (f *refusal) place() openapi.Place {
 }
 
 // discoveryPlaces are what clients ask first. They end with a slash, as in Kubernetes.
-func discoveryPlaces() (all []openapi.Place) {
+func discoveryPlaces(set *kinds.Registry) (all []openapi.Place) {
 	add := func(document, id, answer string) {
 		o := openapi.Operation{Method: strings.ToLower(http.MethodGet), ID: id, Answer: coreV1.WithKind(answer)}
 		all = append(all, openapi.Place{Document: document, Path: "/" + document + "/", Operations: []openapi.Operation{o}})
@@ -173,7 +173,7 @@ func discoveryPlaces() (all []openapi.Place) {
 	add("api", "getCoreAPIVersions", "APIVersions")
 	add("apis", "getAPIVersions", "APIGroupList")
 	add("api/v1", "getCoreV1APIResources", "APIResourceList")
-	for _, versions := range groupsNamed() {
+	for _, versions := range groupsNamed(set) {
 		add("apis/"+versions[0].Group, "get"+strings.TrimSuffix(clientName(schema.GroupVersion{Group: versions[0].Group, Version: "x"}), "X")+"APIGroup", "APIGroup")
 		for _, gv := range versions {
 			add(groupPath(gv)[1:], "get"+clientName(gv)+"APIResources", "APIResourceList")

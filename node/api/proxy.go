@@ -152,7 +152,7 @@ func (s *Server) portBehind(_ context.Context, t *target, port string) (int, err
 		return 0, apierrors.NewServiceUnavailable(fmt.Sprintf("no endpoints available for service %q", t.name))
 	}
 	chosen := ready[rand.IntN(len(ready))]
-	t.kind, t.name = kinds.Of("", "v1", state.Pods), chosen.pod
+	t.kind, t.name = kinds.Builtin().Named(state.Pods), chosen.pod
 	return int(chosen.port), nil
 }
 

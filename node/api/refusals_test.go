@@ -30,7 +30,7 @@ func TestRefusedKindsAreRefusedInWords(t *testing.T) {
 	words := func(r *refusal) string { return fmt.Sprintf("holon has no %s: ", plurals(r.kind)) }
 	for i := range absent {
 		r := &absent[i]
-		if kinds.Of(r.Group, r.Version, r.plural) != nil {
+		if kinds.Builtin().Of(r.Group, r.Version, r.plural) != nil {
 			t.Errorf("%s is served and refused", r.plural)
 		}
 		if len(r.why) < 20 || strings.HasSuffix(r.why, ".") {
@@ -89,7 +89,7 @@ func TestRefusedKindsAreEmpty(t *testing.T) {
 func TestDeletingWhatIsNotThereIsNotFound(t *testing.T) {
 	f := serve(t)
 	readOnly := 0
-	for _, k := range kinds.All {
+	for k := range kinds.Builtin().All() {
 		if !k.Can("get") {
 			continue
 		}
@@ -122,7 +122,7 @@ func TestRefusedKindsAreNotAmongThoseThatAreThere(t *testing.T) {
 			if strings.Contains(r.Name, "/") {
 				continue
 			}
-			served := kinds.Of(gv.Group, gv.Version, r.Name) != nil || gv.Group == kinds.HolonGroup
+			served := kinds.Builtin().Of(gv.Group, gv.Version, r.Name) != nil || gv.Group == kinds.HolonGroup
 			if served != (len(r.Verbs) > 0) || !served && len(r.Categories) > 0 {
 				t.Errorf("%s %s: served %v, verbs %v, categories %v", gv, r.Name, served, r.Verbs, r.Categories)
 			}

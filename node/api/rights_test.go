@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"holon/node/api/kinds"
 )
 
 const applyType = "Content-Type: application/apply-patch+yaml"
@@ -43,7 +45,7 @@ func TestTheVerbFollowsTheMethod(t *testing.T) {
 		for _, upgrade := range []string{"", "websocket"} {
 			r := httptest.NewRequest(c.method, c.path, nil)
 			r.Header.Set("Upgrade", upgrade)
-			if got := intentOf(r).right.Verb; got != c.verb {
+			if got := intentOf(r, kinds.Builtin()).right.Verb; got != c.verb {
 				t.Errorf("%s %s with Upgrade %q needs %s, want %s", c.method, c.path, upgrade, got, c.verb)
 			}
 		}
@@ -57,7 +59,7 @@ func TestWhatIsServedIsWhatWasAuthorized(t *testing.T) {
 		for range 100 {
 			path := rapid.SampledFrom([]string{"/api/v1/", "/api/v1/namespaces/a/", "/apis/apps/v1/", holonPath}).Draw(t, "group") +
 				strings.Join(rapid.SliceOfN(words, 1, 6).Draw(t, "segments"), "/") + rapid.SampledFrom([]string{"", "?watch"}).Draw(t, "query")
-			i := intentOf(httptest.NewRequest(rapid.SampledFrom([]string{"GET", "POST", "PUT", "PATCH", "DELETE"}).Draw(t, "method"), path, nil))
+			i := intentOf(httptest.NewRequest(rapid.SampledFrom([]string{"GET", "POST", "PUT", "PATCH", "DELETE"}).Draw(t, "method"), path, nil), kinds.Builtin())
 			to, r := i.target, i.right
 			if to == nil || to.kind.Plural == "namespaces" && to.sub != "" && to.sub != "status" { // neither is served
 				continue
@@ -71,7 +73,7 @@ func TestWhatIsServedIsWhatWasAuthorized(t *testing.T) {
 }
 
 func TestAProxiedPathMayBelongToSomethingCalledProxy(t *testing.T) {
-	if got := intentOf(httptest.NewRequest("GET", "/api/v1/namespaces/proxy/services/proxy-a/proxy/b", nil)).target.path; got != "/b" {
+	if got := intentOf(httptest.NewRequest("GET", "/api/v1/namespaces/proxy/services/proxy-a/proxy/b", nil), kinds.Builtin()).target.path; got != "/b" {
 		t.Errorf("the program is asked for %q", got)
 	}
 }

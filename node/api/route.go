@@ -30,18 +30,19 @@ func (t *target) key() cache.Key {
 // intent is what a request is about. It is read once, and all go by it: who judges whether
 // the user may, who bounds how long he is answered, and who answers.
 type intent struct {
-	refused *refusal // a kind that holon has not; nil: it is about none
-	name    string   // what the path says behind that
-	target  *target  // nil: no object or collection that is served
-	verb    string   // on the target, but for its subresources
+	kinds   *kinds.Registry // as they were when the request came in
+	refused *refusal        // a kind that holon has not; nil: it is about none
+	name    string          // what the path says behind that
+	target  *target         // nil: no object or collection that is served
+	verb    string          // on the target, but for its subresources
 	right   rbac.Request
 	lasts   bool // as long as the client wants
 }
 
-func intentOf(r *http.Request) *intent {
+func intentOf(r *http.Request, set *kinds.Registry) *intent {
 	gv, segments := splitPath(r.URL.Path)
 	segments, path := cutProxied(segments, r.URL.Path)
-	i := &intent{target: targetOf(gv, segments)}
+	i := &intent{kinds: set, target: targetOf(set, gv, segments)}
 	if i.target != nil {
 		i.target.path = path
 	}
@@ -66,17 +67,17 @@ func intentIn(ctx context.Context) *intent { return ctx.Value(intentKey{}).(*int
 // nothing here.
 //
 //	[namespaces/NS/]PLURAL[/NAME[/SUB]]
-func targetOf(gv schema.GroupVersion, segments []string) *target {
+func targetOf(set *kinds.Registry, gv schema.GroupVersion, segments []string) *target {
 	group, version := gv.Group, gv.Version
 	t := &target{}
 	inNamespace := false
-	if len(segments) >= 3 && segments[0] == "namespaces" && kinds.Of(group, version, segments[2]) != nil {
+	if len(segments) >= 3 && segments[0] == "namespaces" && set.Of(group, version, segments[2]) != nil {
 		t.namespace, segments, inNamespace = segments[1], segments[2:], true
 	}
 	if len(segments) == 0 || len(segments) > 3 || slices.Contains(segments, "") {
 		return nil
 	}
-	t.kind = kinds.Of(group, version, segments[0])
+	t.kind = set.Of(group, version, segments[0])
 	if t.kind == nil || inNamespace != t.kind.Namespaced && (inNamespace || len(segments) > 1) {
 		return nil
 	}
@@ -195,7 +196,7 @@ func verbOf(r *http.Request, t *target) string {
 }
 
 func (s *Server) serveSubresource(w http.ResponseWriter, r *http.Request, t *target) error {
-	if t.sub == "status" && state.Look(t.kind.Key()).Status {
+	if t.sub == "status" && t.kind.Stored != nil && t.kind.Stored.Status {
 		return s.serveStatus(w, r, t)
 	}
 	switch t.kind.Key() + "/" + t.sub {

@@ -21,6 +21,7 @@ import (
 
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/kinds"
 )
 
 const (
@@ -69,7 +70,7 @@ type Console interface {
 type Server struct {
 	config      Config
 	log         *slog.Logger
-	handler     http.Handler
+	router      atomic.Pointer[router]
 	hosts       atomic.Pointer[hostList]
 	listeners   []net.Listener
 	tcp         net.Listener
@@ -104,7 +105,6 @@ func New(config Config) (*Server, error) {
 		s.log = slog.New(slog.DiscardHandler)
 	}
 	libraryLogs.Do(func() { klog.SetSlogLogger(slog.New(demoted{s.log.Handler()})) })
-	s.handler = s.routes()
 	s.http = &http.Server{
 		Handler: http.HandlerFunc(s.serveHTTP), ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: headerBytesMax,
 		IdleTimeout: idleTimeout, ConnContext: access.ConnContext, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
@@ -261,17 +261,28 @@ func (s *Server) tlsConfig() *tls.Config {
 	}
 }
 
-// routes maps paths to handlers. Objects are parsed by their own table.
-func (s *Server) routes() http.Handler {
+// router maps paths to handlers for one set of kinds. The paths of objects are parsed by intentOf.
+type router struct {
+	http.Handler
+	kinds *kinds.Registry
+}
+
+// routerFor builds a new router whenever the set of kinds has changed.
+func (s *Server) routerFor(set *kinds.Registry) *router {
+	if last := s.router.Load(); last != nil && last.kinds == set {
+		return last
+	}
 	mux := http.NewServeMux()
-	s.discoveryRoutes(mux)
-	s.openAPIRoutes(mux)
+	discoveryRoutes(mux, set)
+	openAPIRoutes(mux, set)
 	s.holonRoutes(mux)
 	mux.Handle("/", s.answer(s.serveObjects))
 	if s.config.TestControl != nil {
 		mux.Handle("/testnet/", http.StripPrefix("/testnet", s.config.TestControl))
 	}
-	return mux
+	r := &router{mux, set}
+	s.router.Store(r)
+	return r
 }
 
 // answer turns a function that may fail into a handler.

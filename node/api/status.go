@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
-	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/fields"
 	"holon/node/api/kinds"
@@ -21,7 +20,7 @@ import (
 
 // serveStatus answers the status subresource. What holon derives of a status stays as it is,
 // whoever writes it, as Kubernetes' own controllers would write it again; what others may keep
-// there (state.KeptStatus) is stored with the object.
+// there (state.Kind.KeptStatus) is stored with the object.
 func (s *Server) serveStatus(w http.ResponseWriter, r *http.Request, t *target) error {
 	switch r.Method {
 	case http.MethodGet:
@@ -98,8 +97,12 @@ func statusPatcherOf(w http.ResponseWriter, r *http.Request, t *target) (*patche
 	if err != nil {
 		return nil, err
 	}
+	media := types.StrategicMergePatchType
+	if _, untyped := t.kind.Make().(runtime.Unstructured); untyped {
+		media = types.MergePatchType
+	}
 	body, err := json.Marshal(map[string]any{"status": config["status"]})
-	return &patcher{media: string(types.StrategicMergePatchType), body: body, gvk: t.kind.GroupVersionKind, make: t.kind.Make}, err
+	return &patcher{media: string(media), body: body, gvk: t.kind.GroupVersionKind, make: t.kind.Make}, err
 }
 
 // writeStatus keeps what may be kept of the status of obj, and warns of what else it says anew.
@@ -127,7 +130,7 @@ func (s *Server) writeStatus(ctx context.Context, t *target, current cache.Objec
 	next["status"] = value["status"]
 	var kept [2]map[string][]byte
 	for i, v := range []map[string]any{old, next} {
-		if kept[i], err = state.KeptStatus(t.kind.Key(), v); err != nil {
+		if kept[i], err = t.kind.Stored.KeptStatus(v); err != nil {
 			return cache.Object{}, apierrors.NewBadRequest("status: " + err.Error())
 		}
 	}
@@ -150,8 +153,7 @@ func warnStatus(k *kinds.Kind, old, next map[string]any, warn *warnings) {
 	was, _ := old["status"].(map[string]any)
 	is, _ := next["status"].(map[string]any)
 	for _, field := range slices.Sorted(maps.Keys(is)) {
-		kept := field == "conditions" || field == "loadBalancer" && k.Key() == state.Services
-		if !kept && !fields.IsZero(is[field]) && !reflect.DeepEqual(was[field], is[field]) {
+		if !k.Stored.KeepsStatus(field) && !fields.IsZero(is[field]) && !reflect.DeepEqual(was[field], is[field]) {
 			warn.add("status.%s: holon derives it, so what is written there is not kept", field)
 		}
 	}

@@ -40,11 +40,11 @@ func everyPath(t *testing.T) (paths []string) {
 	for _, route := range routed.FindAllStringSubmatch(string(source), -1) {
 		paths = append(paths, holonPath+placed.ReplaceAllString(route[1], "x"))
 	}
-	for _, gv := range groups() {
+	for _, gv := range groups(kinds.Builtin()) {
 		paths = append(paths, "/apis/"+gv.Group, "/apis/"+gv.String(), "/openapi/v3/apis/"+gv.String())
 	}
 	paths = append(paths, "/api", "/apis", "/api/v1", "/version", "/healthz", "/livez", "/readyz", "/openapi/v2", "/openapi/v3")
-	for _, k := range kinds.All {
+	for k := range kinds.Builtin().All() {
 		base := "/apis/" + k.GroupVersion().String() + "/"
 		if k.Group == "" {
 			base = "/api/v1/"
@@ -70,8 +70,9 @@ func everyPath(t *testing.T) (paths []string) {
 // something else than 401, or is only looked up, is open to the world, and nothing is.
 func TestNothingIsOpen(t *testing.T) {
 	f := serve(t, func(c *Config) { c.TestControl = http.NotFoundHandler() })
-	routes := f.server.handler
-	f.server.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	last := f.server.routerFor(kinds.Builtin())
+	routes := last.Handler
+	last.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		t.Errorf("%s %s of a stranger is looked up", r.Method, r.URL)
 		routes.ServeHTTP(w, r)
 	})

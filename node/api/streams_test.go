@@ -143,7 +143,7 @@ func TestASlowClientGetsTheErrorEvent(t *testing.T) {
 func TestBookmark(t *testing.T) {
 	var out bytes.Buffer
 	w := recorder{header: http.Header{}, out: &out}
-	k := kinds.Named("pods")
+	k := kinds.Builtin().Named("pods")
 	for shape, want := range map[shape]string{
 		asObject: `{"type":"BOOKMARK","object":{"apiVersion":"v1","kind":"Pod","metadata":{"creationTimestamp":null,"resourceVersion":"77"}}}`,
 		asTable:  `"kind":"Table"`, asMetadata: `"kind":"PartialObjectMetadata"`,

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"holon/node/api/cache"
+	"holon/node/api/kinds"
 )
 
 const (
@@ -92,6 +93,9 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, t *target) error 
 		return expired(err)
 	}
 	defer watcher.Stop()
+	if row := t.kind.Stored; row != nil && kinds.In(s.config.Cache.Now()).Look(row.Resource) != row {
+		return expired(cache.KindChanged(row.Resource)) // after the request came in, too early for the cache to end the watch
+	}
 	frames := &frameWriter{s: s, out: timed(w, frameTimeout), r: r, kind: t.kind, format: f, include: includeObject(r)}
 	contentType := typeJSON
 	if f.protobuf {

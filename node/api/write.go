@@ -181,7 +181,10 @@ func (s *Server) prepare(
 	k *kinds.Kind, asSent map[string]any, obj, old runtime.Object, oldValue map[string]any, warn *warnings,
 ) (map[string]any, error) {
 	advice := &warnings{header: http.Header{}}
-	errs := k.Fields.Review(asSent, advice.add)
+	var errs field.ErrorList
+	if k.Fields != nil {
+		errs = k.Fields.Review(asSent, advice.add)
+	}
 	if len(errs) == 0 {
 		errs = complete(k, obj, old)
 	}
@@ -435,7 +438,7 @@ func (s *Server) sameObject(t *target, current cache.Object, uid types.UID, vers
 
 // mutate performs a write and waits until this node's readers can see it.
 func (s *Server) mutate(ctx context.Context, t *target, m Mutation) (cache.Object, error) {
-	m.Actor = access.NameOf(ctx)
+	m.Kind, m.Actor = t.kind.Stored, access.NameOf(ctx)
 	if t.kind.Face != nil && m.New != nil {
 		var err error
 		if m.New, err = t.kind.Face.Store(m.New); err != nil {
@@ -513,6 +516,8 @@ func randomUID() string {
 // change different fields never undo each other.
 type Mutation struct {
 	cache.Key
+	// Kind is the row by which the write was validated; nil: the resource's present row.
+	Kind *state.Kind
 	// UID of the object that is meant; empty: create it. A create of a name that
 	// is taken fails with ErrExists, a UID that is not there with ErrNotFound.
 	UID string
@@ -522,7 +527,7 @@ type Mutation struct {
 	// Old and New are the object as the client saw it and as it shall be; New nil
 	// deletes, Old nil creates. Status, resourceVersion and uid in them are ignored.
 	Old, New map[string]any
-	// Status: of the object's status is written what others may keep there (state.KeptStatus),
+	// Status: of the object's status is written what others may keep there (Kind.KeptStatus),
 	// and nothing else of the object.
 	Status bool
 	// Cascade is what becomes of what depends on an object that is deleted. One that has

@@ -42,7 +42,8 @@ const UnlistedName = "unlisted"
 // make one object.
 func NewRevocation(spec RevocationSpec) *Revocation {
 	r := &Revocation{Spec: spec}
-	r.APIVersion, r.Kind = state.KindOf(state.Revocations)
+	kind := state.Builtin().Look(state.Revocations)
+	r.APIVersion, r.Kind = kind.APIVersion, kind.Kind
 	switch {
 	case spec.Serial != "":
 		r.Name = "serial-" + spec.Serial

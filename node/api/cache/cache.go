@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 
 	"github.com/tidwall/btree"
+
+	"holon/crdt/state"
 )
 
 // A resourceVersion is a decimal of 63 bits: a counter of 43 bits that only
@@ -77,6 +79,7 @@ type Cache struct {
 // State is one immutable state of everything.
 type State struct {
 	rv    uint64
+	kinds Kinds
 	trees map[string]*btree.BTreeG[*Object] // by resource, ordered by namespace and name
 }
 
@@ -94,7 +97,7 @@ func New(tag uint32, start uint64, reserve func(until uint64) error) *Cache {
 		changed:  make(chan struct{}),
 	}
 	c.reserved = c.counter
-	c.current.Store(&State{rv: c.rv(c.counter), trees: map[string]*btree.BTreeG[*Object]{}})
+	c.current.Store(&State{rv: c.rv(c.counter), kinds: state.Builtin(), trees: map[string]*btree.BTreeG[*Object]{}})
 	return c
 }
 
@@ -180,12 +183,13 @@ func (c *Cache) Apply(objects []Object, deletes []Key) error {
 func (c *Cache) change(write func(*writing)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w := &writing{cache: c, trees: maps.Clone(c.current.Load().trees), own: map[string]bool{}}
+	now := c.current.Load()
+	w := &writing{cache: c, kinds: now.kinds, trees: maps.Clone(now.trees), own: map[string]bool{}}
 	write(w)
 	if !w.touched {
 		return w.err
 	}
-	c.current.Store(&State{rv: c.rv(c.counter), trees: w.trees})
+	c.current.Store(&State{rv: c.rv(c.counter), kinds: w.kinds, trees: w.trees})
 	for _, s := range w.changes {
 		c.publish(s)
 	}
@@ -226,6 +230,7 @@ func (c *Cache) publish(s step) {
 // writing is a state in the making.
 type writing struct {
 	cache   *Cache
+	kinds   Kinds
 	trees   map[string]*btree.BTreeG[*Object]
 	own     map[string]bool // trees that are already copies
 	changes []step
@@ -371,7 +376,7 @@ func (w *Watcher) Stop() {
 	w.cache.drop(w, nil)
 }
 
-// Err tells why C was closed: ErrSlow, or nil if the watch was stopped.
+// Err tells why C was closed: ErrSlow, ErrGone if the kind has changed, or nil if the watch was stopped.
 func (w *Watcher) Err() error {
 	w.cache.mu.Lock()
 	defer w.cache.mu.Unlock()

@@ -27,7 +27,8 @@ var oldAutoscalerKind = &Kind{
 	GroupVersionKind: schema.GroupVersionKind{Group: autoscalingv1.GroupName, Version: "v1", Kind: "HorizontalPodAutoscaler"},
 	Plural:           autoscalerKind.Plural, Singular: autoscalerKind.Singular, Short: autoscalerKind.Short, Categories: autoscalerKind.Categories,
 	Namespaced: true, Verbs: allVerbs,
-	Face:   &face{of: autoscalerKind.Key(), show: asOldAutoscaler, Store: asNewAutoscaler},
+	Stored: autoscalerKind.Stored,
+	Face:   &face{show: asOldAutoscaler, Store: asNewAutoscaler},
 	Make:   func() runtime.Object { return &autoscalingv1.HorizontalPodAutoscaler{} },
 	Fields: fields.OldAutoscaler,
 	Defaults: func(o runtime.Object) {

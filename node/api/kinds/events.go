@@ -36,7 +36,8 @@ var (
 		GroupVersionKind: schema.GroupVersionKind{Group: eventsv1.GroupName, Version: "v1", Kind: "Event"},
 		Plural:           "events", Singular: "event", Short: []string{"ev"},
 		Namespaced: true, Verbs: allVerbs, Asked: true,
-		Face:           &face{of: eventKind.Key(), show: asNewEvent, Store: asCoreEvent},
+		Stored:         eventKind.Stored,
+		Face:           &face{show: asNewEvent, Store: asCoreEvent},
 		Make:           func() runtime.Object { return &eventsv1.Event{} },
 		Fields:         fields.NewEvent,
 		Validate:       on(func(e *eventsv1.Event) field.ErrorList { return eventErrors(coreEvent(e)) }),
@@ -51,7 +52,6 @@ var (
 
 // face shows objects of another kind as ones of this, and takes them back.
 type face struct {
-	of    string // the kind that is stored, as Key.Resource spells it
 	show  func(map[string]any) map[string]any
 	Store func(map[string]any) (map[string]any, error)
 }

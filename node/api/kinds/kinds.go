@@ -1,4 +1,4 @@
-// Package kinds is the table of what the API serves: for each kind its names and verbs, its
+// Package kinds is the Registry of what the API serves: for each kind its names and verbs, its
 // Go type, how it is judged and completed, what its author is told, and its columns.
 package kinds
 
@@ -23,6 +23,8 @@ import (
 // the same for all kinds; what differs is in this table.
 type Kind struct {
 	schema.GroupVersionKind
+	// Stored is the store's row for its objects; nil if the store has none, as for reviews and metrics.
+	Stored           *state.Kind
 	Plural, Singular string
 	Short            []string
 	Categories       []string
@@ -66,6 +68,7 @@ type Kind struct {
 	Selectable []string
 	columns    []metav1.TableColumnDefinition
 	row        func(runtime.Object) []any
+	defined    bool // it came from a Definition, so it can be replaced or removed
 }
 
 type Subresource struct {
@@ -76,8 +79,8 @@ type Subresource struct {
 
 // Key is the kind as Key.Resource spells it: the one that is stored.
 func (k *Kind) Key() string {
-	if k.Face != nil {
-		return k.Face.of
+	if k.Stored != nil {
+		return k.Stored.Resource
 	}
 	return k.GroupResource().String()
 }
@@ -94,9 +97,12 @@ var (
 	allVerbs  = []string{"create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"}
 )
 
-// served is a kind of the store as the API serves it: k says what the tables of the store do not.
-func served(resource string, k Kind) *Kind {
-	is := state.Look(resource)
+// served completes k with the store's built-in row of a resource.
+func served(resource string, k Kind) *Kind { return completed(state.Builtin().Look(resource), k) }
+
+// completed fills in what follows from the store's row: names, scope, the status subresource and the rules.
+func completed(is *state.Kind, k Kind) *Kind {
+	k.Stored = is
 	k.GroupVersionKind = schema.FromAPIVersionAndKind(is.APIVersion, is.Kind)
 	k.Plural, k.Singular, k.Namespaced = is.Plural(), is.Singular(), !is.Cluster
 	if is.Short != "" {
@@ -108,7 +114,7 @@ func served(resource string, k Kind) *Kind {
 	if is.Status {
 		k.Subresources = append(k.Subresources, Subresource{"status", k.GroupVersionKind, []string{"get", "patch", "update"}})
 	}
-	if rules, ok := valid.Of(resource); ok {
+	if rules := is.Rules; rules.New != nil {
 		k.Make, k.Defaults, k.ValidateCreate, k.ValidateUpdate = rules.New, rules.Default, rules.Create, rules.Update
 		if k.Validate == nil {
 			k.Validate = rules.Whole
@@ -123,10 +129,10 @@ func core(kind string) schema.GroupVersionKind {
 
 var ScaleKind = schema.GroupVersionKind{Group: "autoscaling", Version: "v1", Kind: "Scale"}
 
-// All is everything that is served, in the order of discovery.
-var All = slices.Concat(ordinaryKinds, grantKinds, reviewKinds, []*Kind{
+// static is the table of kinds that never change, in the order of discovery.
+var static = slices.Concat(ordinaryKinds, grantKinds, reviewKinds, []*Kind{
 	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, networkPolicyKind,
-	eventsKind, serviceAccountKind, leaseKind, claimKind, volumeKind, storageClassKind,
+	eventsKind, serviceAccountKind, claimKind, volumeKind, storageClassKind,
 	autoscalerKind, oldAutoscalerKind, revocationKind, issuedKind, snapshotKind, ConflictKind, nodeMetricsKind, podMetricsKind,
 })
 
@@ -233,27 +239,6 @@ func adviseNode(n *corev1.Node) []string {
 
 func row[T runtime.Object](f func(T) []any) func(runtime.Object) []any {
 	return func(o runtime.Object) []any { return f(o.(T)) }
-}
-
-// Of finds a kind by its group, version and plural.
-func Of(group, version, plural string) *Kind {
-	for _, k := range All {
-		if k.Group == group && k.Version == version && k.Plural == plural {
-			return k
-		}
-	}
-	return nil
-}
-
-// Named finds a kind as people spell it: plural, singular, short, with or
-// without its group.
-func Named(name string) *Kind {
-	for _, k := range All {
-		if name == k.Key() || name == k.Plural || name == k.Singular || slices.Contains(k.Short, name) {
-			return k
-		}
-	}
-	return nil
 }
 
 var TokenRequestKind = schema.GroupVersionKind{Group: authenticationv1.GroupName, Version: "v1", Kind: "TokenRequest"}

@@ -8,11 +8,11 @@ import (
 
 // What the store shows is served as its table says, and found by the names that people use.
 func TestEachKindOfTheStoreIsServed(t *testing.T) {
-	for _, is := range state.Kinds() {
+	for is := range state.Builtin().All() {
 		if !is.Shown() {
 			continue
 		}
-		k := Named(is.Singular())
+		k := builtin.Named(is.Singular())
 		if k == nil || k.Key() != is.Resource || k.Make == nil || k.row == nil || k.columns == nil {
 			t.Errorf("%s is in the table of the store, and in the API as %+v", is.Resource, k)
 			continue

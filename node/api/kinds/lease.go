@@ -12,11 +12,14 @@ import (
 const notExclusive = "a Lease does not exclude clients on the other side of a partition: each side grants it, and for a " +
 	"moment two nodes may"
 
-var leaseKind = served(state.Leases, Kind{
-	Verbs:  allVerbs,
+// leaseDefinition is added to the static table as any kind that is defined at run time would be. The core has
+// the same row, because it has to merge Leases.
+var leaseDefinition = Definition{
+	Kind:   *state.Builtin().Look(state.Leases),
 	Fields: fields.Lease, AdviseCreate: notExclusive,
-	columns: leaseColumns, row: row(leaseRow),
-})
+	Columns: leaseColumns, Row: row(leaseRow),
+	before: state.Claims,
+}
 
 var leaseColumns = []metav1.TableColumnDefinition{nameColumn, column("Holder"), column("Age")}
 

@@ -59,8 +59,11 @@ func NewObject(gvk schema.GroupVersionKind) runtime.Object {
 	return obj
 }
 
-// ToMap is the canonical JSON form of a typed object.
+// ToMap is the canonical JSON form of an object. It shares nothing with obj.
 func ToMap(obj runtime.Object) (map[string]any, error) {
+	if u, ok := obj.(runtime.Unstructured); ok {
+		return runtime.DeepCopyJSON(u.UnstructuredContent()), nil
+	}
 	m, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
 	if err != nil {
 		return nil, apierrors.NewInternalError(err)

@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/typed"
 
 	"holon/crdt/state/schema"
+	"holon/node/api/kinds"
 )
 
 // mergeTypes lets the library behind server-side apply read objects of one kind
@@ -30,15 +31,14 @@ func (t mergeTypes) TypedToObject(v *typed.TypedValue) (runtime.Object, error) {
 	return &unstructured.Unstructured{Object: content}, nil
 }
 
-func mergeTypesOf(resource string) (mergeTypes, error) {
-	root := schema.Of(resource)
-	if root == nil {
-		return mergeTypes{typed.DeducedParseableType}, nil // of what the store does not merge
+func mergeTypesOf(k *kinds.Kind) mergeTypes {
+	if k.Stored == nil || k.Stored.Schema == nil || k.Face != nil { // a face's fields are not the stored ones
+		return mergeTypes{typed.DeducedParseableType}
 	}
 	t := translator{names: map[*schema.Type]string{}, out: &smd.Schema{}}
 	t.untyped()
-	ref := t.ref(root)
-	return mergeTypes{typed.ParseableType{Schema: t.out, TypeRef: ref}}, nil
+	ref := t.ref(k.Stored.Schema)
+	return mergeTypes{typed.ParseableType{Schema: t.out, TypeRef: ref}}
 }
 
 // translator writes holon's schema in the library's words.

@@ -66,21 +66,19 @@ func Update(k *kinds.Kind, live, value map[string]any, manager string) error {
 	return nil
 }
 
-// made holds a *managedfields.FieldManager for each kind that was asked for:
-// making one reads the whole schema of the kind.
+// made has the field manager of each kind that was asked for, by group, version and kind:
+// making one reads the whole schema.
 var made sync.Map
 
+// madeFor is a field manager and the row that it was made from. A kind that is defined again gets a new one.
+type madeFor struct {
+	kind    *kinds.Kind
+	manager *managedfields.FieldManager
+}
+
 func ownersOf(k *kinds.Kind) (*managedfields.FieldManager, error) {
-	if there, ok := made.Load(k.GroupVersionKind); ok {
-		return there.(*managedfields.FieldManager), nil
-	}
-	resource := k.Key()
-	if k.Face != nil { // its fields are not those that are stored
-		resource = ""
-	}
-	types, err := mergeTypesOf(resource)
-	if err != nil {
-		return nil, err
+	if there, ok := made.Load(k.GroupVersionKind); ok && there.(madeFor).kind == k {
+		return there.(madeFor).manager, nil
 	}
 	// Status is nobody's: the nodes derive it. Nor is the note of kubectl's client-side apply,
 	// which kubectl keeps up to date by an apply of its own and does not force.
@@ -90,12 +88,12 @@ func ownersOf(k *kinds.Kind) (*managedfields.FieldManager, error) {
 		)),
 	}
 	owners, err := managedfields.NewDefaultCRDFieldManager(
-		types, oneVersion{}, oneVersion{}, oneVersion{}, k.GroupVersionKind, k.GroupVersion(), "", ignored)
+		mergeTypesOf(k), oneVersion{}, oneVersion{}, oneVersion{}, k.GroupVersionKind, k.GroupVersion(), "", ignored)
 	if err != nil {
 		return nil, fmt.Errorf("ownership of the fields of a %s: %w", k.Kind, err)
 	}
-	stored, _ := made.LoadOrStore(k.GroupVersionKind, owners)
-	return stored.(*managedfields.FieldManager), nil
+	made.Store(k.GroupVersionKind, madeFor{k, owners})
+	return owners, nil
 }
 
 // oneVersion converts, defaults and makes unstructured objects of kinds that have

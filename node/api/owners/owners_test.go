@@ -15,15 +15,11 @@ import (
 // Every kind that can be patched can be applied: its schema is there and knows
 // each field that holon honours.
 func TestEveryKindCanBeApplied(t *testing.T) {
-	for _, k := range kinds.All {
+	for k := range kinds.Builtin().All() {
 		if !slices.Contains(k.Verbs, "patch") {
 			continue
 		}
-		types, err := mergeTypesOf(k.Key())
-		if err != nil {
-			t.Errorf("%s: %v", k.Kind, err)
-			continue
-		}
+		types := mergeTypesOf(k)
 		obj, err := kinds.ToMap(k.Make())
 		check(t, err)
 		if _, err := types.ObjectToTyped(&unstructured.Unstructured{Object: withoutStatus(obj)}); err != nil {
@@ -34,8 +30,7 @@ func TestEveryKindCanBeApplied(t *testing.T) {
 	d.Spec.Template.Spec.Containers = []corev1.Container{{Name: "main", Env: []corev1.EnvVar{{Name: "A", Value: "1"}}}}
 	obj, err := kinds.ToMap(d)
 	check(t, err)
-	merge, err := mergeTypesOf("deployments.apps")
-	check(t, err)
+	merge := mergeTypesOf(kinds.Builtin().Named("deployments.apps"))
 	typed, err := merge.ObjectToTyped(&unstructured.Unstructured{Object: withoutStatus(obj)})
 	check(t, err)
 	set, err := typed.ToFieldSet()

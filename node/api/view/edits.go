@@ -2,6 +2,7 @@ package view
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -36,6 +37,7 @@ type Edit struct {
 // Change is what the node notes of a changed object. Nothing is decoded until somebody looks.
 type Change struct {
 	Key           cache.Key
+	Kind          *state.Kind   // nil: the built-in row of the resource
 	Before, After *cache.Object // nil: it was not there, or is not any more
 	Stored        Stored
 	Seen          time.Time
@@ -107,8 +109,9 @@ func (e *Edits) Section(writers func() map[crdt.ReplicaID]string) Section {
 }
 
 func (c *Change) edits(names map[crdt.ReplicaID]string) (list []Edit) {
+	kind := cmp.Or(c.Kind, state.Builtin().Look(c.Key.Resource))
 	edit := func(action string, w crdt.Write) Edit {
-		return Edit{Ref: RefOf(c.Key), Action: action, Write: w.Dot.String(), Node: names[w.Dot.Replica], Seen: c.Seen}
+		return Edit{Ref: refOf(kind, c.Key), Action: action, Write: w.Dot.String(), Node: names[w.Dot.Replica], Seen: c.Seen}
 	}
 	var before map[string]any
 	if c.Before != nil {
@@ -129,7 +132,7 @@ func (c *Change) edits(names map[crdt.ReplicaID]string) (list []Edit) {
 	case before == nil:
 		return []Edit{edit("created", live.Birth)}
 	}
-	for _, path := range changedPaths(c.Key.Resource, before, c.After.Value(), live) {
+	for _, path := range changedPaths(kind, before, c.After.Value(), live) {
 		e := edit("changed", live.Registers[path].Write)
 		if e.Field = state.FieldName(path); c.Key.Resource != state.Secrets {
 			e.Value = state.Short(live.Registers[path].Value)
@@ -140,9 +143,9 @@ func (c *Change) edits(names map[crdt.ReplicaID]string) (list []Edit) {
 }
 
 // changedPaths lists the stored fields of users in which two states of an object differ.
-func changedPaths(resource string, before, after map[string]any, stored *crdt.Object) (paths []string) {
-	was, errBefore := state.FlattenAs(resource, before)
-	is, errAfter := state.FlattenAs(resource, after)
+func changedPaths(kind *state.Kind, before, after map[string]any, stored *crdt.Object) (paths []string) {
+	was, errBefore := kind.Flatten(before)
+	is, errAfter := kind.Flatten(after)
 	if errBefore != nil || errAfter != nil {
 		return nil // the fields of such an object have no names
 	}

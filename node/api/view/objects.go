@@ -11,10 +11,11 @@ import (
 	"holon/node/api/kinds"
 )
 
-// RefOf names the object of a key.
-func RefOf(k cache.Key) Ref {
-	_, kind := state.KindOf(k.Resource)
-	return Ref{Kind: kind, Resource: k.Resource, Namespace: k.Namespace, Name: k.Name}
+// RefOf names an object of a built-in kind, such as a workload.
+func RefOf(k cache.Key) Ref { return refOf(state.Builtin().Look(k.Resource), k) }
+
+func refOf(kind *state.Kind, k cache.Key) Ref {
+	return Ref{Kind: kind.Kind, Resource: k.Resource, Namespace: k.Namespace, Name: k.Name}
 }
 
 // Objects is a section with a summary of each object of a resource, by NAMESPACE/NAME. An object is summarized
