@@ -2,11 +2,13 @@ package ingress
 
 import (
 	"bufio"
+	"flag"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -37,24 +39,28 @@ func (w *world) transcript(request string) (text string) {
 	return text
 }
 
-func TestShortcutChangesNothing(t *testing.T) {
+var rewrite = flag.Bool("rewrite", false, "write testdata/forwarded.txt again")
+
+// What pods and clients see of unusual requests and answers is recorded in testdata/forwarded.txt.
+func TestWhatIsForwarded(t *testing.T) {
 	w := newWorld(t, object("x", 0, nil, "shop.example Prefix / web:80"),
 		object("y", 0, with("rewrite-target: /new/$1\nupstream-vhost: inner\nenable-cors: true"), "api.example Prefix /old/(.*) web:80"))
 	var heard, says atomic.Value
+	large, server := strings.Repeat("x", 300000), w.plain
 	w.pod("web:80", func(w http.ResponseWriter, r *http.Request) {
+		if _, port, _ := net.SplitHostPort(server); r.Header.Get("X-Forwarded-Port") == port {
+			r.Header.Set("X-Forwarded-Port", "(port)")
+		}
 		heard.Store(fmt.Sprintln(r.Method, r.RequestURI, r.Host, r.Header))
 		c, _, _ := http.NewResponseController(w).Hijack()
 		say(c, strings.ReplaceAll(says.Load().(string), "\n", "\r\n"))
 		_ = c.Close()
 	})
-	compare := func(request, answer string) {
+	var got strings.Builder
+	record := func(request, answer string) {
 		says.Store(answer)
-		request += "\nX-Request-ID: 1"
-		short := fmt.Sprint(w.transcript(request), heard.Swap(""))
-		long := fmt.Sprint(w.transcript(request+"\nTE: gzip"), heard.Swap("")) // which is not passed on
-		if short != long || !strings.Contains(short, "X-Real-Ip") {
-			t.Errorf("%q, %.80q:\nshort %.900s\nlong  %.900s", request, answer, short, long)
-		}
+		client := strings.Replace(w.transcript(request+"\nX-Request-ID: 1"), large, "(large)", 1)
+		fmt.Fprintf(&got, "%q\n%.120q\n  pod:    %q\n  client: %q\n\n", request, answer, heard.Swap(""), client)
 	}
 	const get, ok = "GET / HTTP/1.1\nHost: shop.example", "HTTP/1.1 200 OK\nContent-Type: a/b\n"
 	for _, request := range []string{
@@ -66,12 +72,12 @@ func TestShortcutChangesNothing(t *testing.T) {
 		get + "\nConnection: close, secret, X-Real-IP\nSecret: 1\nKeep-Alive: 1\nProxy-Authorization: 1",
 		get + "\nX-Real-IP: 1\nX_Real_IP: 1\nForwarded: 1\nX-Forwarded-For: 1\nX-Forwarded-For: 2\nProxy: 1\nSSL-Client-DN: 1",
 	} {
-		compare(request, ok+"Vary: a\nAccess-Control-Allow-Origin: b\nContent-Length: 2\n\nhi")
+		record(request, ok+"Vary: a\nAccess-Control-Allow-Origin: b\nContent-Length: 2\n\nhi")
 	}
 	for _, answer := range []string{
 		ok + "\nuntil the end",
 		ok + "Set-Cookie: a\nSet-Cookie: b\nConnection: secret\nSecret: 1\nKeep-Alive: 1\nContent-Length: 0\n\n",
-		ok + "Content-Length: 300000\n\n" + strings.Repeat("x", 300000),
+		ok + "Content-Length: 300000\n\n" + large,
 		ok + "Transfer-Encoding: chunked\nTrailer: Sum\n\n2\nhi\n0\nSum: 1\n\n",
 		ok + "Transfer-Encoding: chunked\n\n2\nhi\n0\nSum: 1\n\n",
 		ok + "Transfer-Encoding: chunked\n\n2\nhi\n",
@@ -83,7 +89,17 @@ func TestShortcutChangesNothing(t *testing.T) {
 		"HTTP/1.1 304 Not Modified\nContent-Length: 2\n\n",
 		"nonsense\n", "",
 	} {
-		compare(get, answer)
+		record(get, answer)
+	}
+	const file = "testdata/forwarded.txt"
+	if *rewrite {
+		if err := os.WriteFile(file, []byte(got.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(file)
+	if err != nil || string(want) != got.String() {
+		t.Errorf("%s differs (%v); run with -rewrite and read the diff. Now:\n%s", file, err, &got)
 	}
 }
 
