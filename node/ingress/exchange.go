@@ -26,7 +26,7 @@ type exchange struct {
 	origin string
 	route  *Route
 	to     backend
-	link   *link // nil: the pod is not asked by net/http's HTTP/1
+	link   *link // nil: the pod is not asked by HTTP/1
 	pod    patience
 
 	clientSpelling, podSpelling spelling

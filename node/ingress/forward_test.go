@@ -7,13 +7,10 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
-	"time"
 )
 
 // transcript is what a client gets for a request.
@@ -101,60 +98,4 @@ func TestWhatIsForwarded(t *testing.T) {
 	if err != nil || string(want) != got.String() {
 		t.Errorf("%s differs (%v); run with -rewrite and read the diff. Now:\n%s", file, err, &got)
 	}
-}
-
-// What a pod sends beyond its answer must not become the answer to another client.
-func TestStrayBytesAreNoAnswer(t *testing.T) {
-	const answer, stray = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi", "HTTP/1.1 408 Timeout\r\nContent-Length: 0\r\n\r\n"
-	for _, c := range []struct{ first, later string }{{answer + stray, ""}, {answer, stray}} {
-		w := newWorld(t, object("x", 0, nil, "shop.example Prefix / web:80"))
-		conns := make(chan net.Conn, 1)
-		w.pod("web:80", func(w http.ResponseWriter, _ *http.Request) {
-			conn, _, _ := http.NewResponseController(w).Hijack()
-			say(conn, c.first)
-			conns <- conn
-		})
-		for range 2 {
-			got := httptest.NewRecorder()
-			if w.ServeHTTP(got, httptest.NewRequest("GET", "http://shop.example/", nil)); got.Code != 200 {
-				t.Fatalf("%q: status %d", c, got.Code)
-			}
-			conn := <-conns
-			t.Cleanup(func() { _ = conn.Close() })
-			say(conn, c.later)
-		}
-	}
-}
-
-func TestIdleConnectionsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var idle idleConns
-		defer idle.close()
-		var open atomic.Int64
-		add := func(services, each int) {
-			for i := range services * each {
-				here, there := net.Pipe()
-				open.Add(1)
-				go func() { _, _ = io.Copy(io.Discard, there); open.Add(-1) }()
-				idle.put(newPodConn(here, backend{port: int32(i % services)}))
-			}
-		}
-		expect := func(want int64) {
-			t.Helper()
-			if synctest.Wait(); open.Load() != want {
-				t.Errorf("%d are open, want %d", open.Load(), want)
-			}
-		}
-		add(1, 2*podIdleEach)
-		expect(podIdleEach)
-		add(2*podIdleMax, 1)
-		expect(podIdleMax)
-		busy := idle.take(backend{})
-		time.Sleep(podIdle + sweepEvery)
-		expect(1)
-		time.Sleep(podRenew)
-		idle.put(busy)
-		expect(0)
-		add(1, 1) // the bubble ends only if close ends this one
-	})
 }

@@ -136,10 +136,6 @@ func (s *Server) ask(e *exchange, r *http.Request) {
 			return
 		}
 	}
-	if e.fetches(r) {
-		s.shortcut(e, r)
-		return
-	}
 	ctx, end := context.WithCancelCause(context.WithValue(r.Context(), exchangeKey{}, e))
 	defer end(nil)
 	e.pod.start(end, i.Options.Connect+i.Options.Read)

@@ -69,21 +69,6 @@ func newPods(dial func(ctx context.Context, to backend) (net.Conn, error)) *pods
 // podTLS does not look at certificates: those of pods are for names that nobody here knows. Nor does ingress-nginx.
 func podTLS(name string) *tls.Config { return &tls.Config{ServerName: name, InsecureSkipVerify: true} }
 
-// A link is a connection of HTTP/1 to a pod, as net/http gets it.
-type link struct {
-	net.Conn
-	spelled speller
-}
-
-func (l *link) Read(b []byte) (int, error) {
-	n, err := l.Conn.Read(b)
-	l.spelled.see(b[:n])
-	return n, err
-}
-
-func (l *link) CloseWrite() error { return closeWrite(l.Conn) }
-func (l *link) NetConn() net.Conn { return l.Conn }
-
 // open makes a link, with TLS if there is a name for the server.
 func (p *pods) open(ctx context.Context, serverName string) (net.Conn, error) {
 	c, err := p.connect(ctx, exchangeOf(ctx))
@@ -91,7 +76,7 @@ func (p *pods) open(ctx context.Context, serverName string) (net.Conn, error) {
 		return nil, err
 	}
 	if serverName == "" {
-		return &link{Conn: c}, nil
+		return newLink(c), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, podHandshake)
 	defer cancel()
@@ -100,7 +85,7 @@ func (p *pods) open(ctx context.Context, serverName string) (net.Conn, error) {
 		_ = c.Close()
 		return nil, err
 	}
-	return &link{Conn: secured}, nil
+	return newLink(secured), nil
 }
 
 // connect opens a connection to a pod of the Service that a request is for.
@@ -131,7 +116,7 @@ func (p *pods) RoundTrip(r *http.Request) (*http.Response, error) {
 		ctx := httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{
 			GotConn: func(got httptrace.GotConnInfo) {
 				if e.link, _ = got.Conn.(*link); e.link != nil {
-					e.link.spelled.expect()
+					e.link.take(r.Context(), repeatable(r))
 				}
 				e.pod.asking(e.route.Ingress.Options.Read)
 			},

@@ -57,7 +57,6 @@ type Server struct {
 	place      atomic.Pointer[network.Place]
 	forward    *httputil.ReverseProxy
 	pods       *pods
-	idle       idleConns
 	limits     limits
 	bounds     bounds
 	selfSigned func() (*tls.Certificate, error)
@@ -145,7 +144,6 @@ func (s *Server) Shutdown(ctx context.Context) {
 	s.stop()
 	<-done
 	s.pods.close()
-	s.idle.close()
 }
 
 // errInternal is why a name outside the cluster is not followed.

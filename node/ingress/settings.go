@@ -201,3 +201,7 @@ func corsOrigins(w *wishes, value string) error {
 	}
 	return nil
 }
+
+func visible(text string) bool {
+	return !strings.ContainsFunc(text, func(c rune) bool { return c <= ' ' || c > '~' })
+}
