@@ -111,7 +111,6 @@ type Store struct {
 	loads  sync.WaitGroup // walks under way; added to under mu and before closed
 	names  logNames
 
-	compactors compactors
 	// Both under mu: the switch, and whether something was committed since the
 	// last turn of the collector.
 	valueLog valueLogSync
@@ -166,8 +165,6 @@ func Open(dir string, opts Options) (_ *Store, err error) {
 		return nil, errors.Join(classify(dir, err), s.db.Close())
 	}
 	s.valueLog, s.unclean = findValueLogSync(s.db), true
-	s.compactors.db = s.db
-	s.compactors.pauseIfQuiet()
 	go s.collect()
 	return s, nil
 }

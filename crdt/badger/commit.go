@@ -45,7 +45,6 @@ func (s *Store) commit(batch []crdt.KV) error {
 	if err := s.room(total); err != nil {
 		return err
 	}
-	s.compactors.expect(len(batch), total)
 	s.unclean = true
 	s.used.Store(true)
 	s.valueLog.set(large)

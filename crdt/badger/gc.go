@@ -30,9 +30,6 @@ func (s *Store) collect() {
 				s.log.Error("cannot free space in the value log", "cause", err)
 			}
 		case <-pages.C:
-			s.mu.Lock()
-			s.compactors.pauseIfQuiet()
-			s.mu.Unlock()
 			if s.used.Swap(false) {
 				s.letGo()
 			}
@@ -96,9 +93,6 @@ func (s *Store) begins() bool {
 	defer s.mu.Unlock()
 	due := s.unclean
 	s.unclean = false
-	if due {
-		s.compactors.resume() // Flatten leaves them running
-	}
 	return due
 }
 
