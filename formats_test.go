@@ -71,10 +71,10 @@ var decoders = map[string]string{
 	"node/image decodeRequest":              "image",
 	"node/image decodeImages":               "image",
 	"node/image Store.ask":                  "image",
-	"node/image Store.order":                "image",
+	"node/internal/transfer Await":          "image",
 	"node/image Store.Find":                 "image",
-	"node/image archive.begin":              "image",
-	"node/image archive.finish":             "image",
+	"node/internal/transfer Partial.begin":  "image",
+	"node/internal/transfer Partial.finish": "image",
 	"node/image checkManifest":              "- Docker's own manifest of an archive",
 	"node/image userArchive.read":           "- what is in archives of Docker and of OCI",
 	"node/image userArchive.image":          "- what is in archives of Docker and of OCI",
@@ -160,7 +160,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/replica", "node/internal/datadir", "node/image", "node/image/auth", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
+var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/replica", "node/internal/datadir", "node/image", "node/image/auth", "node/internal/transfer", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {
