@@ -30,7 +30,7 @@ var rows = []row{
 	{"P10", "longest gap between writes when a node is killed", writeGap},
 	{"P11", "placement core", placement},
 	{"P12", "submit to durable visible assignment: the store's half", assignments},
-	{"P13", "memory and disk, idle and with many ConfigMaps; restart", footprint},
+	{"P13", "memory and disk with many ConfigMaps; restart", footprint},
 	{"N1", "a pod on another host, beside wireguard-go and a bare veth", betweenHosts},
 	{"mesh", "a Service through the daemons of two nodes, beside a connection to the pod", betweenNodes},
 	{"N2", "a Service on one node beside a connection to its pod", ofServices("N2")},

@@ -10,13 +10,10 @@ import (
 	"time"
 )
 
-// footprint is P13: what nodes hold in memory and on disk, idle and with many
+// footprint is P13: what nodes hold in memory and on disk with many
 // ConfigMaps, and how long a killed node takes to serve them again.
 func footprint(ctx context.Context, b *bench) error {
 	for range min(b.rounds, b.scaled(3, 1)) {
-		if err := b.idleMemory(ctx); err != nil {
-			return err
-		}
 		if err := b.manyKeys(ctx, b.scaled(100_000, 100_000)); err != nil {
 			return err
 		}
@@ -31,24 +28,6 @@ const (
 	settleSlack = 1.0 // MiB
 	settleMax   = 90 * time.Second
 )
-
-// idleMemory measures the nodes of an idle testnet of ten.
-func (b *bench) idleMemory(ctx context.Context) error {
-	return b.withHolon(ctx, 10, 0, smallValue, func(t *testnet, _ *httpAPI) error {
-		pids, err := t.pids(ctx)
-		if err != nil {
-			return err
-		}
-		rss, err := settledMemory(ctx, pids)
-		if err != nil {
-			return err
-		}
-		b.figure("P13", "RSS of an idle node, of ten", "MiB", "", atMost("<= 80 MB", 80e6/(1<<20))).add(rss["VmRSS"].median(), 0)
-		b.figure("P13", "- of which anonymous (RssAnon)", "MiB", "", goal{}).add(rss["RssAnon"].median(), 0)
-		b.figure("P13", "- of which the program's file, shared by all nodes (RssFile)", "MiB", "", goal{}).add(rss["RssFile"].median(), 0)
-		return nil
-	})
-}
 
 // manyKeys fills holon and etcd with ConfigMaps of about 1 KB of equal bytes.
 func (b *bench) manyKeys(ctx context.Context, keys int) error {
@@ -207,7 +186,7 @@ func addMemory(pid int, to map[string]series) error {
 	}
 	for line := range strings.Lines(string(data)) {
 		name, value, _ := strings.Cut(line, ":")
-		if name == "VmRSS" || name == "VmHWM" || name == "RssAnon" || name == "RssFile" {
+		if name == "VmRSS" || name == "VmHWM" || name == "RssAnon" {
 			kib, err := strconv.Atoi(strings.Fields(value)[0])
 			if err != nil {
 				return err

@@ -34,7 +34,6 @@ func wireBytes(ctx context.Context, b *bench) error {
 			peer := map[string]string{"gossip": "raw GossipSub", "etcd": "etcd"}[c.peer]
 			what := fmt.Sprintf("N=%d, %.0f/s", c.members, c.rate)
 			b.figure("P5", what, "B/write", peer, c.goal).add(ours.perWrite(), theirs.perWrite())
-			b.figure("P5", what+", idle", "B/s", peer, goal{}).add(ours.Idle, theirs.Idle)
 		}
 	}
 	return nil
@@ -44,7 +43,6 @@ func wireBytes(ctx context.Context, b *bench) error {
 type wire struct {
 	Writes float64
 	Bytes  float64 // while they were written and until all showed them
-	Idle   float64 // bytes per second without writes
 	Record []byte  // of holon, for raw GossipSub
 }
 
@@ -52,7 +50,7 @@ func (w wire) perWrite() float64 { return w.Bytes / w.Writes }
 
 // wireCalm is how long what was said before may go on: GossipSub offers messages
 // again for three seconds.
-const wireCalm = 6 * time.Second
+const wireCalm = 9 * time.Second
 
 func (b *bench) wire(ctx context.Context, cluster string, members int, rate float64, record []byte) (result wire, err error) {
 	job := fmt.Sprintf("wire %s %d %.0f %d", cluster, members, rate, b.scaled(10, 5))
@@ -111,18 +109,10 @@ func measureWire(ctx context.Context, c cluster, rate float64, length time.Durat
 	if err != nil {
 		return err
 	}
-	const quiet = 3 * time.Second
-	if err := sleep(ctx, quiet); err != nil {
-		return err
-	}
-	idle, err := loopbackBytes()
-	if err != nil {
-		return err
-	}
 	if _, err := lossy(ctx, c, &ids, rate, length, time.Second); err != nil {
 		return err
 	}
 	after, err := loopbackBytes()
-	*result = wire{Writes: rate * length.Seconds(), Bytes: after - idle, Idle: (idle - before) / quiet.Seconds()}
+	*result = wire{Writes: rate * length.Seconds(), Bytes: after - before}
 	return err
 }

@@ -21,7 +21,7 @@ import (
 func detection(ctx context.Context, b *bench) error {
 	deaths := b.scaled(b.cuts, min(b.cuts, 2))
 	for round := range b.rounds {
-		job := deathsSpec{members: 10, silent: deaths, closed: deaths, idle: b.scaled(60, 5)}
+		job := deathsSpec{members: 10, silent: deaths, closed: deaths} // the row "idle" has their traffic
 		if round == 0 {
 			job.busy = b.busySeconds()
 		}
@@ -71,7 +71,9 @@ func (b *bench) compareDeaths(ctx context.Context, size, holon, peer string, job
 	if job.closed > 0 {
 		b.addQuantiles("P8", fmt.Sprintf("closed socket, %s, of %d", size, job.closed), name, ours.Closed, theirs.Closed, goal{}, atMost("<= 0.1x", 0.1))
 	}
-	b.figure("P8", "idle, per node, "+size, "B/s", name, goal{}).add(ours.Idle, theirs.Idle)
+	if job.idle > 0 {
+		b.figure("P8", "idle, per node, "+size, "B/s", name, goal{}).add(ours.Idle, theirs.Idle)
+	}
 	if job.busy > 0 {
 		what := fmt.Sprintf("false verdicts in %d s of busy cores, %s", job.busy, size)
 		b.figure("P8", what, "", "", atMost("0", 0)).add(float64(ours.False), 0)
@@ -131,7 +133,9 @@ func measureDeaths(ctx context.Context, m mortals, o *opinions, job deathsSpec, 
 	if err != nil {
 		return err
 	}
-	result.Idle = (after - before) / float64(job.idle) / float64(job.members)
+	if job.idle > 0 {
+		result.Idle = (after - before) / float64(job.idle) / float64(job.members)
+	}
 	if result.Silent, err = dieInTurn(ctx, m, o, job.silent, true); err != nil {
 		return err
 	}
