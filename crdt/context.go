@@ -32,6 +32,9 @@ type Range struct{ From, To uint64 }
 // for d = (r,c) ∈ ctx(sender) \ ctx(peer) on K, state(K).Vector[r] >= c by I2.
 // Either the dot (r, state(K).Vector[r]) is outside ctx(peer), then K was sent;
 // or the peer has it, and with it r's earlier writes to K, d among them.
+//
+// A replica that no longer writes stays in the set, at about 24 bytes. That is
+// cheap: a context is sent once per pull, and a digest carries only its hash.
 type Context struct {
 	replicas map[ReplicaID]coverage
 }

@@ -78,6 +78,8 @@ func (r *Record) Only(uids []UID) *Record {
 // that ours lacks although its birth is in the context. By I2 the context says
 // that ours has had the object, so it was deleted and purged. The vector stays,
 // so that nobody sends it again.
+// Testing against the floor instead would also reject objects that are merely
+// late.
 func (r *Record) Sift(ours *Record, has func(Dot) bool) (kept *Record, purged []UID) {
 	for uid, o := range r.orEmpty().Objects {
 		if _, here := ours.orEmpty().Objects[uid]; !here && has(o.Birth.Dot) {

@@ -40,6 +40,10 @@ type Sibling struct {
 // against SiblingsMax fails in the same way. The price: a conflict is forgotten
 // once SiblingsMax+1 other replicas have written the register with greater
 // stamps.
+//
+// A removed field keeps its register for the life of the object. Dropping it,
+// as an OR-set without tombstones does, is not associative when the writes kept
+// per register are bounded.
 type Register struct {
 	Write
 	Value    []byte // nil: absent

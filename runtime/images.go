@@ -23,6 +23,7 @@ type Images interface {
 
 	// SaveImage writes an image as a docker-archive that names no names. The bytes are a function of the
 	// image and of the runtime's version, so that a broken transfer may go on.
+	// The sender therefore keeps no second copy. An oci-archive would recompress the layers.
 	SaveImage(ctx context.Context, id string, w io.Writer) error
 
 	// LoadImages takes a docker-archive or an oci-archive in and returns the images

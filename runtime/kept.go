@@ -13,6 +13,8 @@ import (
 // Kept is the directory below which a runtime has the volumes that outlive their pods, a
 // directory each. Only its owner gets there; the volumes are open to any user that a
 // container runs as.
+// They are plain directories rather than Podman's named volumes, so both runtimes share
+// this code and `podman system reset` deletes nothing.
 type Kept string
 
 // gonePrefix begins the name of a volume that is being removed.

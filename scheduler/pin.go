@@ -40,6 +40,7 @@ func (v *View) pin(w *state.Workload, slot state.SlotID) Pin {
 
 // released reports whether another node than the home may run a slot at once, whatever
 // its kind: the home has not got the data, and starts without it nothing.
+// Such a stand-in needs no majority, because no other node could run the slot.
 func (v *View) released(w *state.Workload, s *state.Slot) bool {
 	pin := v.pin(w, s.ID)
 	return pin.Freed || v.elsewhere(&pin, s.Home.Node)

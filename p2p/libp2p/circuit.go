@@ -17,6 +17,8 @@ import (
 
 // A circuit is two streams that a relay splices. Its ends treat it like a TCP connection: Noise,
 // the gate, yamux. So the relay can neither read it nor pose as one of them.
+// libp2p's circuit v2 is not used: its reservations and vouchers are meant for strangers, and it
+// does not say who reaches whom.
 const (
 	hopProtocol  = protocol.ID("/holon/relay/hop/1")  // to the relay: the target's peer ID, then the circuit
 	stopProtocol = protocol.ID("/holon/relay/stop/1") // from the relay to the target: the circuit

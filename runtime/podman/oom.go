@@ -37,6 +37,7 @@ func (r *Runtime) oomKilled(a *attempt) bool {
 }
 
 // tellsOfOOMKill reads the kernel's summary of a kill, which names the victim's cgroup. Podman names that after the container.
+// That works with both versions of cgroups, whereas a pod's memory.events cannot tell its containers apart.
 func tellsOfOOMKill(record []byte, container string) bool {
 	_, summary, _ := bytes.Cut(record, []byte(";oom-kill:"))
 	_, group, _ := bytes.Cut(summary, []byte(",task_memcg="))

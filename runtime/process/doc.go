@@ -1,6 +1,9 @@
 // Package process runs pods as plain host processes: the runtime where there
 // is no Podman, and the cheap one of the testnet. It needs Linux >= 5.3.
 //
+// Images are ignored, with a warning. Unpacking them without namespaces would amount
+// to a third runtime.
+//
 // # Who owns what
 //
 // Each attempt of a container runs under a shim, a small process in its own

@@ -177,6 +177,7 @@ func (n *LocalNode) Snapshots() int {
 }
 
 // ownFiles is all that holon puts into a data directory. The identity is last, so a deletion that was cut short can go on.
+// Nothing else is deleted: `--data-dir /srv` must not cost the user /srv.
 var ownFiles = slices.Concat([]string{
 	local.PodmanDir(""), local.ProcessDir(""), local.SocketName, local.PIDFileName, local.KubeconfigName,
 	local.NetworkPIDName, networkLog, meshDir, foundingFile, enabledSocketFile, podmanURLFile,

@@ -3,6 +3,8 @@ package term
 import "slices"
 
 // Columns are ranked by their headers, because many tables come from the node.
+// Priorities in the API would change kubectl's output. Only tables for a terminal are fitted, because scripts read
+// columns by position.
 var (
 	// minorColumns are left out of a table that is too wide, in this order.
 	minorColumns = []string{

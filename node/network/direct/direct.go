@@ -1,5 +1,7 @@
 // Package direct connects the network processes of two hosts by TLS, one connection for each of a client. That is faster than the
 // way through both daemons, and outlives them. Peers know each other by their keys alone, so no clock has to be right.
+//
+// Multiplexing would save handshakes, but one lost packet, or TCP's back-off after a partition, would stall every stream.
 package direct
 
 import (

@@ -68,6 +68,7 @@ func (s *service) annotate(meta *metav1.ObjectMeta, field string, labels map[str
 }
 
 // restartPolicy keeps a service running, as Swarm does, unless the file shows that it is meant to end.
+// With Docker's default, "no", it would not survive the loss of a node.
 func (s *service) restartPolicy() (policy corev1.RestartPolicy, retries int32) {
 	deploy, field := valid.Deref(s.Deploy), "restart"
 	condition, count, _ := strings.Cut(s.Restart, ":")

@@ -23,6 +23,7 @@ const (
 type clients map[string]option
 
 // admissions returns the rules that accept in FORWARD what INPUT would accept at a port.
+// Accepting every forwarded port, as Docker does, would open a database behind the back of the host's owner.
 func (s ruleset) admissions(p network.OpenPort) []string {
 	w := walk{ruleset: s, port: p}
 	if !w.chain("INPUT", clients{}, 0) {

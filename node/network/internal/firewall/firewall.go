@@ -3,6 +3,9 @@
 // It adds the rules that pods need where iptables would refuse them by default, and keeps a copy of Podman's address
 // translation that survives a reload. Whether that was enough it finds out by sending probes through the real
 // firewall. For what is still blocked it words the commands that the owner can run.
+//
+// Probes work with any firewall and on a single node. Recognizing rule sets would miss every one that was not
+// foreseen.
 package firewall
 
 import (
