@@ -23,21 +23,14 @@ stage() {
 	gzip -9n "$tree"/share/man/man1/*
 }
 
-# Commit hashes have no order, so an untagged version begins with the time of its commit.
-debian_version() {
-	case $version in
-	v[0-9]*) echo "${version#v}" ;;
-	*) echo "0~$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d.%H%M%S).$version" ;;
-	esac | tr - +
-}
-
 deb() {
-	local root=$scratch/root
+	local root=$scratch/root debian_version
+	debian_version=$(packaging/version.sh debian "$version")
 	DESTDIR=$root PREFIX=/usr "$tree/install.sh" >/dev/null
 	mv "$root"/usr/share/zsh/{site-functions,vendor-completions}
 	install -D -m 644 packaging/debian/profile.sh "$root/etc/profile.d/holon.sh"
 	install -D -t "$root/DEBIAN" packaging/debian/{postinst,prerm,postrm}
-	sed -e "s/@VERSION@/$(debian_version)/; s/@ARCH@/$arch/; s/@SIZE@/$(du -sk --apparent-size "$root" | cut -f1)/" \
+	sed -e "s/@VERSION@/$debian_version/; s/@ARCH@/$arch/; s/@SIZE@/$(du -sk --apparent-size "$root" | cut -f1)/" \
 		-e "s|@MAINTAINER@|${DEBFULLNAME:-holon maintainers} <${DEBEMAIL:-root@localhost}>|" packaging/debian/control >"$root/DEBIAN/control"
 	(cd "$root" && find etc -type f -printf '/%p\n' | sort >DEBIAN/conffiles && find usr -type f | sort | xargs md5sum >DEBIAN/md5sums)
 	rm -f "$out"/holon_*_"$arch".deb # people name it by this pattern

@@ -1,4 +1,6 @@
 # Packages, installation, and the tests of both. The Makefile includes this.
+VERSION := $(shell packaging/version.sh)
+
 PREFIX ?= /usr/local
 DIST   := dist
 # Debian's names. armhf is ARMv7, unless GOARM=6 is set.
@@ -19,7 +21,7 @@ uninstall: ## remove them again
 install uninstall: build
 	@PREFIX="$(PREFIX:~/%=$(HOME)/%)" DESTDIR="$(DESTDIR)" packaging/pack.sh $@ bin/holon
 
-# The versions that updates are tested from, built from the history of this clone.
+# The versions that updates are tested from, built from the history of this clone: 0.1.0, the first build with Services, and 0.2.0.
 RELEASED := 2738428 ca05d78 921c3eb
 bin/released/%:
 	dir=$$(mktemp -d) && trap 'rm -r $$dir' EXIT && git archive $* | tar -x -C $$dir && cd $$dir && $(call link-holon,$(CURDIR)/$@,$*)

@@ -1,11 +1,19 @@
 package main
 
 import (
+	"cmp"
+	_ "embed"
 	"fmt"
 	"runtime/debug"
+	"strings"
 )
 
-// version is set by the linker: -X main.version=...
+// releaseNumber is that of this release, or of the next one with -dev.
+//
+//go:embed VERSION
+var releaseNumber string
+
+// version is set by the Makefile, which adds the commit to the number: -X main.version=...
 var version = ""
 
 type versionInfo struct {
@@ -15,7 +23,7 @@ type versionInfo struct {
 }
 
 func readVersion() versionInfo {
-	v := versionInfo{Version: version}
+	v := versionInfo{Version: cmp.Or(version, strings.TrimSpace(releaseNumber))}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v
@@ -25,9 +33,6 @@ func readVersion() versionInfo {
 		if s.Key == "vcs.revision" {
 			v.Commit = s.Value
 		}
-	}
-	if v.Version == "" {
-		v.Version = "devel"
 	}
 	return v
 }

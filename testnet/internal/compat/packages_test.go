@@ -78,7 +78,7 @@ func TestNewPackagesAreInternal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, problem := range misplaced(t, os.DirFS("../../.."), releases, public) {
+	for _, problem := range misplaced(t, os.DirFS(top), releases, public) {
 		t.Error(problem)
 	}
 }
