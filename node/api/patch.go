@@ -45,13 +45,18 @@ func (s *Server) patch(w http.ResponseWriter, r *http.Request, t *target) error 
 	if err != nil {
 		return err
 	}
+	return s.patchWith(w, r, t, p, opts, s.replace)
+}
+
+// patchWith applies a patch to the present object, and starts again if that changes meanwhile.
+func (s *Server) patchWith(w http.ResponseWriter, r *http.Request, t *target, p *patcher, opts writeOptions, write writeFunc) error {
 	for try := 1; ; try++ {
 		current, err := s.find(t)
 		if err != nil {
 			return err
 		}
 		warn := warningsTo(w)
-		stored, fresh, err := s.patchOnce(r, t, current, p, opts, warn)
+		stored, fresh, err := s.patchOnce(r, t, current, p, opts, warn, write)
 		if apierrors.IsConflict(err) && fresh && try < patchTries {
 			w.Header().Del("Warning")
 			s.awaitShown(r.Context(), t.key(), func(o cache.Object, there bool) bool { return !there || o.Token != current.Token })
@@ -67,7 +72,7 @@ func (s *Server) patch(w http.ResponseWriter, r *http.Request, t *target) error 
 // patchOnce applies the patch to one state. Fresh says that the client did not
 // insist on a resourceVersion, so that a conflict may be tried again.
 func (s *Server) patchOnce(
-	r *http.Request, t *target, current cache.Object, p *patcher, opts writeOptions, warn *warnings,
+	r *http.Request, t *target, current cache.Object, p *patcher, opts writeOptions, warn *warnings, write writeFunc,
 ) (stored cache.Object, fresh bool, err error) {
 	opened, err := s.open(t.kind, current)
 	if err != nil {
@@ -78,7 +83,8 @@ func (s *Server) patchOnce(
 	if err != nil {
 		return cache.Object{}, false, err
 	}
-	if cache.MetaString(patched, "name") != t.name || cache.MetaString(patched, "namespace") != t.namespace {
+	renamed := cache.MetaString(patched, "name") != t.name || cache.MetaString(patched, "namespace") != t.namespace
+	if renamed && t.sub == "" { // a patch of the status writes no metadata
 		return cache.Object{}, false, apierrors.NewBadRequest("a patch cannot change metadata.name or metadata.namespace")
 	}
 	obj, err := typedOf(t.kind, patched, "patched", opts, warn)
@@ -86,7 +92,7 @@ func (s *Server) patchOnce(
 		return cache.Object{}, false, err
 	}
 	fresh = cache.MetaString(patched, "resourceVersion") == cache.MetaString(original, "resourceVersion")
-	stored, err = s.replace(r.Context(), t, current, obj, opts, warn)
+	stored, err = write(r.Context(), t, current, obj, opts, warn)
 	return stored, fresh, err
 }
 

@@ -26,23 +26,7 @@ func (s *Server) serveStatus(w http.ResponseWriter, r *http.Request, t *target) 
 	case http.MethodGet:
 		return s.get(w, r, t)
 	case http.MethodPut:
-		warn := warningsTo(w)
-		obj, opts, err := readObject(w, r, t, warn)
-		if err != nil {
-			return err
-		}
-		if err := isNamed(t, obj); err != nil {
-			return err
-		}
-		current, err := s.find(t)
-		if err != nil {
-			return err
-		}
-		stored, err := s.writeStatus(r.Context(), t, current, obj, opts, warn)
-		if err != nil {
-			return err
-		}
-		return s.respond(w, r, http.StatusOK, t.kind, stored)
+		return s.update(w, r, t, s.writeStatus)
 	case http.MethodPatch:
 		return s.patchStatus(w, r, t)
 	}
@@ -58,33 +42,7 @@ func (s *Server) patchStatus(w http.ResponseWriter, r *http.Request, t *target) 
 	if err != nil {
 		return err
 	}
-	for try := 1; ; try++ {
-		current, err := s.find(t)
-		if err != nil {
-			return err
-		}
-		warn := warningsTo(w)
-		original := current.WithVersion()
-		patched, err := p.apply(original)
-		if err != nil {
-			return err
-		}
-		obj, err := typedOf(t.kind, patched, "patched", opts, warn)
-		if err != nil {
-			return err
-		}
-		stored, err := s.writeStatus(r.Context(), t, current, obj, opts, warn)
-		fresh := cache.MetaString(patched, "resourceVersion") == cache.MetaString(original, "resourceVersion")
-		if apierrors.IsConflict(err) && fresh && try < patchTries {
-			w.Header().Del("Warning")
-			s.awaitShown(r.Context(), t.key(), func(o cache.Object, there bool) bool { return !there || o.Token != current.Token })
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		return s.respond(w, r, http.StatusOK, t.kind, stored)
-	}
+	return s.patchWith(w, r, t, p, opts, s.writeStatus)
 }
 
 // statusPatcherOf reads a patch of any form. Nobody owns fields of a status here, so what is

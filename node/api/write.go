@@ -291,7 +291,10 @@ func clientMetadata(value, old map[string]any) map[string]any {
 	return out
 }
 
-func (s *Server) update(w http.ResponseWriter, r *http.Request, t *target) error {
+// writeFunc writes obj over current: all of it (replace), or its status (writeStatus).
+type writeFunc func(ctx context.Context, t *target, current cache.Object, obj runtime.Object, opts writeOptions, warn *warnings) (cache.Object, error)
+
+func (s *Server) update(w http.ResponseWriter, r *http.Request, t *target, write writeFunc) error {
 	warn := warningsTo(w)
 	obj, opts, err := readObject(w, r, t, warn)
 	if err != nil {
@@ -304,7 +307,7 @@ func (s *Server) update(w http.ResponseWriter, r *http.Request, t *target) error
 	if err != nil {
 		return err
 	}
-	stored, err := s.replace(r.Context(), t, current, obj, opts, warn)
+	stored, err := write(r.Context(), t, current, obj, opts, warn)
 	if err != nil {
 		return err
 	}
