@@ -36,7 +36,7 @@ func (s *Server) serverSideApply(w http.ResponseWriter, r *http.Request, t *targ
 	exact := cache.MetaString(config, "resourceVersion") != ""
 	for try := 1; ; try++ {
 		code, present := http.StatusOK, (*cache.Object)(nil)
-		current, err := s.find(t)
+		current, err := t.find(s.config.Cache)
 		switch {
 		case err == nil:
 			present = &current
@@ -51,7 +51,7 @@ func (s *Server) serverSideApply(w http.ResponseWriter, r *http.Request, t *targ
 		stored, err := s.applyOnce(r, t, present, config, force, opts, warningsTo(w))
 		if isRace(err) && !exact && try < patchTries {
 			w.Header().Del("Warning")
-			s.awaitShown(r.Context(), t.key(), func(o cache.Object, there bool) bool {
+			awaitShown(r.Context(), s.config.Cache, t.key(), func(o cache.Object, there bool) bool {
 				return there != (present != nil) || o.Token != current.Token
 			})
 			continue

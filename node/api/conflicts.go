@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"net/http"
 	"sync"
 	"time"
@@ -32,12 +33,20 @@ type Settler interface {
 	Compact(ctx context.Context, k cache.Key, recreate bool) (uid string, err error)
 }
 
+// conflictHandlers mirror conflicts into the cache, settle them, and compact objects.
+type conflictHandlers struct {
+	backend Settler
+	cache   *cache.Cache
+	log     *slog.Logger
+	mu      sync.Mutex // held while the mirror is refreshed
+}
+
 // mirrorConflicts brings what is in conflict now into the cache, from which it is listed and
 // watched like everything else.
-func (s *Server) mirrorConflicts(ctx context.Context) error {
-	s.conflicts.Lock() // or an older answer could undo a newer one
-	defer s.conflicts.Unlock()
-	found, err := s.config.Backend.Conflicts(ctx)
+func (h *conflictHandlers) mirrorConflicts(ctx context.Context) error {
+	h.mu.Lock() // or an older answer could undo a newer one
+	defer h.mu.Unlock()
+	found, err := h.backend.Conflicts(ctx)
 	if err != nil {
 		return ofBackend(err, holonResource("conflicts"), "")
 	}
@@ -52,26 +61,26 @@ func (s *Server) mirrorConflicts(ctx context.Context) error {
 		there[objects[i].Key] = true
 	}
 	var settled []cache.Key
-	shown, _ := s.config.Cache.List(kinds.ConflictKind.Key(), "")
+	shown, _ := h.cache.List(kinds.ConflictKind.Key(), "")
 	for _, o := range shown {
 		if !there[o.Key] {
 			settled = append(settled, o.Key)
 		}
 	}
-	return s.config.Cache.Apply(objects, settled)
+	return h.cache.Apply(objects, settled)
 }
 
 // keepConflicts has the mirror follow what is stored, until release is called.
-func (s *Server) keepConflicts(ctx context.Context) (release func()) {
+func (h *conflictHandlers) keepConflicts(ctx context.Context) (release func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var own sync.WaitGroup
 	own.Go(func() {
 		tick := time.NewTicker(conflictsEvery)
 		defer tick.Stop()
 		for {
-			changed := s.config.Cache.Changed()
-			if err := s.mirrorConflicts(ctx); err != nil && ctx.Err() == nil {
-				s.log.Debug("conflicts could not be listed", "err", err)
+			changed := h.cache.Changed()
+			if err := h.mirrorConflicts(ctx); err != nil && ctx.Err() == nil {
+				h.log.Debug("conflicts could not be listed", "err", err)
 			}
 			select {
 			case <-changed:
@@ -121,7 +130,7 @@ func objectOf(r *http.Request) (cache.Key, *kinds.Kind) {
 	return key, k
 }
 
-func (s *Server) settleConflict(w http.ResponseWriter, r *http.Request) error {
+func (h *conflictHandlers) settleConflict(w http.ResponseWriter, r *http.Request) error {
 	key, k := objectOf(r)
 	if k == nil {
 		return notServed()
@@ -136,7 +145,7 @@ func (s *Server) settleConflict(w http.ResponseWriter, r *http.Request) error {
 			return apierrors.NewBadRequest("loser must be 0 or greater")
 		}
 	}
-	err := s.config.Backend.Settle(r.Context(), key, ask.Field, loser)
+	err := h.backend.Settle(r.Context(), key, ask.Field, loser)
 	if errors.Is(err, ErrNotFound) { // the field, not the object
 		return statusError(http.StatusNotFound, metav1.StatusReasonNotFound, "%v", err)
 	}
@@ -147,7 +156,7 @@ func (s *Server) settleConflict(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Server) compact(w http.ResponseWriter, r *http.Request) error {
+func (h *conflictHandlers) compact(w http.ResponseWriter, r *http.Request) error {
 	key, k := objectOf(r)
 	if k == nil {
 		return notServed()
@@ -156,7 +165,7 @@ func (s *Server) compact(w http.ResponseWriter, r *http.Request) error {
 	if err := readAsk(w, r, &ask); err != nil {
 		return err
 	}
-	uid, err := s.config.Backend.Compact(r.Context(), key, ask.Recreate)
+	uid, err := h.backend.Compact(r.Context(), key, ask.Recreate)
 	if err != nil {
 		return ofBackend(err, k.GroupResource(), key.Name)
 	}

@@ -25,7 +25,7 @@ func (s *Server) delete(w http.ResponseWriter, r *http.Request, t *target) error
 	if err != nil {
 		return err
 	}
-	o, err := s.find(t)
+	o, err := t.find(s.config.Cache)
 	if err != nil {
 		return err
 	}

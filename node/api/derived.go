@@ -6,6 +6,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
@@ -47,7 +48,7 @@ func (s *Server) refuseDerived(t *target, o cache.Object, verb string) error {
 // whyBehind says from what Endpoints or an EndpointSlice are derived.
 func (s *Server) whyBehind(o cache.Object) string {
 	switch service := kinds.ServiceOf(o); {
-	case s.hasSelector(o.Namespace, service):
+	case hasSelector(s.config.Cache, o.Namespace, service):
 		return fmt.Sprintf("the Service %s has a selector, so holon derives this from the pods that match; only a Service without a selector uses "+
 			"Endpoints and EndpointSlices that you write", service)
 	case service == state.APIService && o.Namespace == metav1.NamespaceDefault:
@@ -58,11 +59,13 @@ func (s *Server) whyBehind(o cache.Object) string {
 }
 
 // hasSelector reports whether there is a Service that sends connections to pods.
-func (s *Server) hasSelector(namespace, name string) bool {
-	o, there := s.config.Cache.Get(cache.Key{Resource: state.Services, Namespace: namespace, Name: name})
-	if !there {
-		return false
-	}
+func hasSelector(c *cache.Cache, namespace, name string) bool {
+	o, _ := c.Get(cache.Key{Resource: state.Services, Namespace: namespace, Name: name})
 	selector, _, _ := unstructured.NestedMap(o.Value(), "spec", "selector")
 	return len(selector) > 0
+}
+
+// adviseSlice warns about an EndpointSlice whose Service has a selector, and so does not use it.
+func adviseSlice(c *cache.Cache, obj runtime.Object) []string {
+	return kinds.AdviseSlice(obj, func(namespace, name string) bool { return hasSelector(c, namespace, name) })
 }

@@ -59,7 +59,7 @@ func (s *ClusterStatus) NotUpdated(ledger access.Ledger, but string) (names []st
 }
 
 // evictMember takes another node out of the cluster, and revokes the kubeconfig in its data directory.
-func (s *Server) evictMember(w http.ResponseWriter, r *http.Request) error {
+func (h *credentialHandlers) evictMember(w http.ResponseWriter, r *http.Request) error {
 	body, err := readBody(w, r)
 	if err != nil {
 		return err
@@ -71,9 +71,9 @@ func (s *Server) evictMember(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	name := r.PathValue("name")
-	status, err := s.config.Backend.Status(r.Context())
+	status, err := h.backend.Status(r.Context())
 	if err == nil {
-		err = s.config.Backend.EvictMember(r.Context(), name, e)
+		err = h.backend.EvictMember(r.Context(), name, e)
 	}
 	if err != nil {
 		return ofBackend(err, holonResource("members"), name)
@@ -81,7 +81,7 @@ func (s *Server) evictMember(w http.ResponseWriter, r *http.Request) error {
 	// A client that hangs up now must not leave the job half done.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), answerTimeout)
 	defer cancel()
-	ended, err := s.endCredentials(ctx, &status, status.Member(name))
+	ended, err := h.endCredentials(ctx, &status, status.Member(name))
 	if err != nil {
 		return apierrors.NewServiceUnavailable(fmt.Sprintf("%s is evicted, but its kubeconfig could not be revoked: %v; evict it again", name, err))
 	}
@@ -89,26 +89,26 @@ func (s *Server) evictMember(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Server) endCredentials(ctx context.Context, status *ClusterStatus, m MemberInfo) (*EvictedCredentials, error) {
-	ledger := s.access.Ledger()
+func (h *credentialHandlers) endCredentials(ctx context.Context, status *ClusterStatus, m MemberInfo) (*EvictedCredentials, error) {
+	ledger := h.access.Ledger()
 	ended := &EvictedCredentials{Unknown: !ledger.Knows(m.Peer), NotUpdated: status.NotUpdated(ledger, m.Peer)}
-	revocations := s.access.OwnerRevocations(m.Peer, fmt.Sprintf("its node %s was evicted; get a new one with 'holon kubeconfig' on another node", m.Name))
+	revocations := h.access.OwnerRevocations(m.Peer, fmt.Sprintf("its node %s was evicted; get a new one with 'holon kubeconfig' on another node", m.Name))
 	if ended.Unknown && len(ended.NotUpdated) == 0 {
 		revocations = append(revocations, ledger.Unlisted())
 	}
 	for _, r := range revocations {
-		if err := s.ensure(ctx, cache.Key{Resource: state.Revocations, Name: r.Name}, r); err != nil {
+		if err := h.ensure(ctx, cache.Key{Resource: state.Revocations, Name: r.Name}, r); err != nil {
 			return nil, err
 		}
 	}
-	_, ended.Unlisted = s.config.Cache.Get(cache.Key{Resource: state.Revocations, Name: access.UnlistedName})
-	ended.Own, ended.Earlier = s.access.RevokedNow(access.UserOf(ctx)), ended.Unknown
+	_, ended.Unlisted = h.cache.Get(cache.Key{Resource: state.Revocations, Name: access.UnlistedName})
+	ended.Own, ended.Earlier = h.access.RevokedNow(access.UserOf(ctx)), ended.Unknown
 	for _, c := range ledger {
 		switch {
 		case c.Spec.Peer != m.Peer:
 		case c.Spec.Owner:
 			ended.Earlier = ended.Earlier || access.IsEarlier(c.Name)
-		case !s.access.Revoked(&c) && !s.access.Expired(&c):
+		case !h.access.Revoked(&c) && !h.access.Expired(&c):
 			ended.Issued = append(ended.Issued, c)
 		}
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -23,13 +24,16 @@ const (
 // eventMirror brings the Events of all nodes into the cache when somebody looks,
 // so that they are listed, selected and watched like everything else.
 type eventMirror struct {
+	backend  Reports
+	cache    *cache.Cache
+	log      *slog.Logger
 	mu       sync.Mutex // one asks at a time
 	watchers atomic.Int32
 }
 
 // askEvents refreshes the mirror and warns about nodes that did not answer.
-func (s *Server) askEvents(w http.ResponseWriter, r *http.Request) {
-	missing, err := s.mirrorEvents(r.Context())
+func (m *eventMirror) askEvents(w http.ResponseWriter, r *http.Request) {
+	missing, err := m.mirrorEvents(r.Context())
 	warn := warningsTo(w)
 	if err != nil {
 		warn.add("Events could not be gathered: %v", err)
@@ -40,27 +44,27 @@ func (s *Server) askEvents(w http.ResponseWriter, r *http.Request) {
 }
 
 // meetEvent asks for Events that somebody is about to change and that this node does not know.
-func (s *Server) meetEvent(w http.ResponseWriter, r *http.Request, t *target, verb string) {
-	_, known := s.config.Cache.Get(t.key())
+func (m *eventMirror) meetEvent(w http.ResponseWriter, r *http.Request, t *target, verb string) {
+	_, known := m.cache.Get(t.key())
 	if verb == "deletecollection" || !known && slices.Contains([]string{"update", "patch", "delete"}, verb) {
-		s.askEvents(w, r)
+		m.askEvents(w, r)
 	}
 }
 
-func (s *Server) mirrorEvents(ctx context.Context) (missing []string, err error) {
+func (m *eventMirror) mirrorEvents(ctx context.Context) (missing []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, eventsTimeout)
 	defer cancel()
-	since := s.config.Cache.RV()
-	events, missing, err := s.config.Backend.Events(ctx, "")
+	since := m.cache.RV()
+	events, missing, err := m.backend.Events(ctx, "")
 	if err != nil {
 		return missing, err
 	}
 	newer := func(k cache.Key) bool { // somebody wrote it while the nodes were asked
-		o, there := s.config.Cache.Get(k)
+		o, there := m.cache.Get(k)
 		return there && o.RV > since
 	}
-	s.events.mu.Lock()
-	defer s.events.mu.Unlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	var objects []cache.Object
 	current := map[cache.Key]bool{}
 	for _, e := range events {
@@ -72,24 +76,24 @@ func (s *Server) mirrorEvents(ctx context.Context) (missing []string, err error)
 	}
 	var gone []cache.Key
 	if len(missing) == 0 {
-		old, _ := s.config.Cache.List(state.Events, "")
+		old, _ := m.cache.List(state.Events, "")
 		for _, o := range old {
 			if !current[o.Key] && o.RV <= since {
 				gone = append(gone, o.Key)
 			}
 		}
 	}
-	return missing, s.config.Cache.Apply(objects, gone)
+	return missing, m.cache.Apply(objects, gone)
 }
 
 // keepAskingEvents has the mirror refreshed until release is called.
-func (s *Server) keepAskingEvents() (release func()) {
-	s.events.watchers.Add(1)
-	return func() { s.events.watchers.Add(-1) }
+func (m *eventMirror) keepAskingEvents() (release func()) {
+	m.watchers.Add(1)
+	return func() { m.watchers.Add(-1) }
 }
 
 // followEvents refreshes the mirror while Events are watched; it ends with ctx.
-func (s *Server) followEvents(ctx context.Context) {
+func (m *eventMirror) followEvents(ctx context.Context) {
 	tick := time.NewTicker(eventsEvery)
 	defer tick.Stop()
 	for {
@@ -98,11 +102,11 @@ func (s *Server) followEvents(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		if s.events.watchers.Load() == 0 {
+		if m.watchers.Load() == 0 {
 			continue
 		}
-		if _, err := s.mirrorEvents(ctx); err != nil && ctx.Err() == nil {
-			s.log.Debug("Events could not be gathered", "err", err)
+		if _, err := m.mirrorEvents(ctx); err != nil && ctx.Err() == nil {
+			m.log.Debug("Events could not be gathered", "err", err)
 		}
 	}
 }

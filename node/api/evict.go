@@ -54,7 +54,7 @@ func (s *Server) evict(w http.ResponseWriter, r *http.Request, t *target) error 
 	if _, err := dryRunOf(opts.DryRun); err != nil {
 		return err
 	}
-	o, err := s.find(t)
+	o, err := t.find(s.config.Cache)
 	if err != nil {
 		return err
 	}

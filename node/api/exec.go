@@ -77,12 +77,12 @@ type session struct {
 }
 
 // exec serves exec and attach, which differ in whose streams they carry.
-func (s *Server) exec(w http.ResponseWriter, r *http.Request, t *target) error {
+func (h *streamHandlers) exec(w http.ResponseWriter, r *http.Request, t *target) error {
 	opts, err := execOptionsOf(r, t.sub)
 	if err != nil {
 		return err
 	}
-	pod, err := s.findPod(t)
+	pod, err := h.findPod(t)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (s *Server) exec(w http.ResponseWriter, r *http.Request, t *target) error {
 	if err != nil {
 		return err
 	}
-	if pod, err = s.awaitPod(r.Context(), t, func(pod *corev1.Pod) error { return canEnter(pod, container, t.sub) }); err != nil {
+	if pod, err = h.awaitPod(r.Context(), t, func(pod *corev1.Pod) error { return canEnter(pod, container, t.sub) }); err != nil {
 		return err
 	}
 	if t.sub == "attach" && opts.stdin && !takesInput(pod, container) {
@@ -106,17 +106,17 @@ func (s *Server) exec(w http.ResponseWriter, r *http.Request, t *target) error {
 	sess, err := open(w, r, opts)
 	if err != nil {
 		// The library has answered, or there is no longer a connection to answer on.
-		s.log.Debug(t.sub+" could not be set up", "pod", t.name, "err", err)
+		h.log.Debug(t.sub+" could not be set up", "pod", t.name, "err", err)
 		return nil
 	}
 	defer sess.close()
 	defer access.Farewell(r.Context(), sess.close)()
-	code, err := s.execIn(r.Context(), sess, t, container, opts)
+	code, err := h.execIn(r.Context(), sess, t, container, opts)
 	if why := access.Over(r.Context()); why != nil {
 		err = why
 	}
 	if err != nil {
-		err = s.ofOwner(err, t, pod)
+		err = h.ofOwner(err, t, pod)
 	}
 	status, _ := json.Marshal(execStatus(code, err)) // a Status always has a JSON form
 	_, _ = sess.outcome.Write(status)                // nobody is there to read it, or it arrives
@@ -124,7 +124,7 @@ func (s *Server) exec(w http.ResponseWriter, r *http.Request, t *target) error {
 }
 
 // execIn runs the command, or attaches, and ends that when the client goes away.
-func (s *Server) execIn(ctx context.Context, sess *session, t *target, container string, opts execOptions) (int, error) {
+func (h *streamHandlers) execIn(ctx context.Context, sess *session, t *target, container string, opts execOptions) (int, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var own sync.WaitGroup
 	defer func() {
@@ -156,9 +156,9 @@ func (s *Server) execIn(ctx context.Context, sess *session, t *target, container
 		Actor: access.ActorOf(ctx),
 	}
 	if t.sub == "attach" {
-		return 0, s.config.Backend.Attach(ctx, t.namespace, t.name, container, streams)
+		return 0, h.backend.Attach(ctx, t.namespace, t.name, container, streams)
 	}
-	return s.config.Backend.Exec(ctx, t.namespace, t.name, container, opts.command, streams)
+	return h.backend.Exec(ctx, t.namespace, t.name, container, opts.command, streams)
 }
 
 // closeResize frees whoever reads the sizes.

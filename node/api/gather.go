@@ -27,7 +27,7 @@ func (s *Server) listGathered(w http.ResponseWriter, r *http.Request, t *target)
 	if err != nil {
 		return err
 	}
-	objects, err := s.measure(w, r, t)
+	objects, err := s.usage.measure(w, r, t)
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (s *Server) listGathered(w http.ResponseWriter, r *http.Request, t *target)
 
 // gatherOne finds one object among those gathered.
 func (s *Server) gatherOne(w http.ResponseWriter, r *http.Request, t *target) (cache.Object, error) {
-	objects, err := s.measure(w, r, t)
+	objects, err := s.usage.measure(w, r, t)
 	if err != nil {
 		return cache.Object{}, err
 	}

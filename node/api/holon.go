@@ -97,40 +97,43 @@ type Progress struct {
 //	POST   sync/confirm                    likewise
 func (s *Server) holonRoutes(mux *http.ServeMux) {
 	handle := func(pattern string, f func(http.ResponseWriter, *http.Request) error) {
-		mux.Handle(pattern, s.answer(f))
+		mux.Handle(pattern, answerWith(f))
 	}
-	handle("GET "+holonPath+"status", s.clusterStatus)
-	handle("GET "+holonPath+"why/{resource}/{namespace}/{name}", s.why)
-	handle("POST "+holonPath+"conflicts/{resource}/{namespace}/{name}", s.settleConflict)
-	handle("POST "+holonPath+"compact/{resource}/{namespace}/{name}", s.compact)
-	handle("GET "+holonPath+"tokens", s.tokens)
-	handle("POST "+holonPath+"tokens", s.createToken)
-	handle("DELETE "+holonPath+"tokens/{id}", s.revokeToken)
-	handle("POST "+holonPath+"rebalance", s.rebalance)
-	handle("GET "+holonPath+"whatif", s.whatIf)
-	handle("GET "+holonPath+"snapshot", s.snapshot)
-	handle("GET "+holonPath+"images", s.images)
-	handle("POST "+holonPath+"images", s.loadImage)
-	handle("POST "+holonPath+"images/copy", s.copyImage)
-	handle("GET "+holonPath+"volumes", s.volumes)
-	handle("POST "+holonPath+"volumes/persistentvolumeclaims/{namespace}/{name}", s.abandonVolume)
-	handle("DELETE "+holonPath+"volumes/{node}/{volume}", s.removeVolume)
-	handle("GET "+holonPath+"datakeys", s.dataKeys)
-	handle("POST "+holonPath+"datakeys", s.rotateDataKey)
-	handle("POST "+holonPath+"credentials", s.createCredential)
-	handle("POST "+holonPath+"drain", s.withProgress(s.config.Backend.Drain))
-	handle("POST "+holonPath+"sync/confirm", s.withProgress(s.config.Backend.ConfirmSync))
-	handle("POST "+holonPath+"leave", s.withProgress(s.config.Backend.Leave))
-	handle("POST "+holonPath+"evict/{name}", s.evictMember)
-	handle("POST "+holonPath+"links", s.createLink)
-	if finder, ok := s.config.Backend.(ImageFinder); ok {
+	b := s.config.Backend
+	images, volumes, plans, tokens, keys := imageHandlers{b}, volumeHandlers{b}, planHandlers{b}, tokenHandlers{b}, keyHandlers{b}
+	views := viewHandlers{b, s.config.Viewer, s.access}
+	handle("GET "+holonPath+"status", views.clusterStatus)
+	handle("GET "+holonPath+"why/{resource}/{namespace}/{name}", plans.why)
+	handle("POST "+holonPath+"conflicts/{resource}/{namespace}/{name}", s.conflicts.settleConflict)
+	handle("POST "+holonPath+"compact/{resource}/{namespace}/{name}", s.conflicts.compact)
+	handle("GET "+holonPath+"tokens", tokens.tokens)
+	handle("POST "+holonPath+"tokens", tokens.createToken)
+	handle("DELETE "+holonPath+"tokens/{id}", tokens.revokeToken)
+	handle("POST "+holonPath+"rebalance", plans.rebalance)
+	handle("GET "+holonPath+"whatif", plans.whatIf)
+	handle("GET "+holonPath+"snapshot", s.snapshots.snapshot)
+	handle("GET "+holonPath+"images", images.images)
+	handle("POST "+holonPath+"images", images.loadImage)
+	handle("POST "+holonPath+"images/copy", images.copyImage)
+	handle("GET "+holonPath+"volumes", volumes.volumes)
+	handle("POST "+holonPath+"volumes/persistentvolumeclaims/{namespace}/{name}", volumes.abandonVolume)
+	handle("DELETE "+holonPath+"volumes/{node}/{volume}", volumes.removeVolume)
+	handle("GET "+holonPath+"datakeys", keys.dataKeys)
+	handle("POST "+holonPath+"datakeys", keys.rotateDataKey)
+	handle("POST "+holonPath+"credentials", s.credentials.createCredential)
+	handle("POST "+holonPath+"drain", withProgress(b.Drain))
+	handle("POST "+holonPath+"sync/confirm", withProgress(b.ConfirmSync))
+	handle("POST "+holonPath+"leave", withProgress(b.Leave))
+	handle("POST "+holonPath+"evict/{name}", s.credentials.evictMember)
+	handle("POST "+holonPath+"links", s.credentials.createLink)
+	if finder, ok := b.(ImageFinder); ok {
 		handle("GET "+holonPath+"images/find", findImage(finder))
-		handle("POST "+holonPath+"images/pull", s.pullImage(finder))
+		handle("POST "+holonPath+"images/pull", pullImage(finder))
 	}
 	if s.config.Viewer != nil {
-		handle("GET "+holonPath+"view", s.serveView)
-		handle("GET "+holonPath+"status/all", s.statusOfAll)
-		handle("GET "+holonPath+"why", s.whyAll)
+		handle("GET "+holonPath+"view", views.serveView)
+		handle("GET "+holonPath+"status/all", views.statusOfAll)
+		handle("GET "+holonPath+"why", views.whyAll)
 	}
 }
 
@@ -149,34 +152,11 @@ func holonResource(name string) schema.GroupResource {
 	return schema.GroupResource{Group: kinds.HolonGroup, Resource: name}
 }
 
-func (s *Server) clusterStatus(w http.ResponseWriter, r *http.Request) error {
-	if isTrue(r, "watch") && s.config.Viewer != nil {
-		s.watchStatus(w, r)
-		return nil
-	}
-	status, err := s.config.Backend.Status(r.Context())
-	if err != nil {
-		return ofBackend(err, holonResource("status"), "")
-	}
-	writeJSON(w, r, http.StatusOK, status)
-	return nil
-}
+// tokenHandlers manage join tokens.
+type tokenHandlers struct{ backend Members }
 
-func (s *Server) why(w http.ResponseWriter, r *http.Request) error {
-	key, k := objectOf(r)
-	if k == nil {
-		return notServed()
-	}
-	why, err := s.config.Backend.Why(r.Context(), key)
-	if err != nil {
-		return ofBackend(err, k.GroupResource(), key.Name)
-	}
-	writeJSON(w, r, http.StatusOK, why)
-	return nil
-}
-
-func (s *Server) tokens(w http.ResponseWriter, r *http.Request) error {
-	tokens, err := s.config.Backend.Tokens(r.Context())
+func (h tokenHandlers) tokens(w http.ResponseWriter, r *http.Request) error {
+	tokens, err := h.backend.Tokens(r.Context())
 	if err != nil {
 		return ofBackend(err, holonResource("tokens"), "")
 	}
@@ -187,7 +167,7 @@ func (s *Server) tokens(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Server) createToken(w http.ResponseWriter, r *http.Request) error {
+func (h tokenHandlers) createToken(w http.ResponseWriter, r *http.Request) error {
 	body, err := readBody(w, r)
 	if err != nil {
 		return err
@@ -201,7 +181,7 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) error {
 	if ask.Uses <= 0 || ask.TTLSeconds <= 0 {
 		return apierrors.NewBadRequest(fmt.Sprintf("uses (%d) and ttlSeconds (%d) must be greater than 0", ask.Uses, ask.TTLSeconds))
 	}
-	token, info, err := s.config.Backend.CreateToken(r.Context(), ask.Uses, time.Duration(ask.TTLSeconds)*time.Second)
+	token, info, err := h.backend.CreateToken(r.Context(), ask.Uses, time.Duration(ask.TTLSeconds)*time.Second)
 	if err != nil {
 		return ofBackend(err, holonResource("tokens"), "")
 	}
@@ -209,9 +189,9 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Server) revokeToken(w http.ResponseWriter, r *http.Request) error {
+func (h tokenHandlers) revokeToken(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("id")
-	if err := s.config.Backend.RevokeToken(r.Context(), id); err != nil {
+	if err := h.backend.RevokeToken(r.Context(), id); err != nil {
 		return ofBackend(err, holonResource("tokens"), id)
 	}
 	writeJSON(w, r, http.StatusOK, successStatus())
@@ -223,8 +203,11 @@ type DataKeyList struct {
 	Items []DataKeyInfo `json:"items"`
 }
 
-func (s *Server) dataKeys(w http.ResponseWriter, r *http.Request) error {
-	keys, err := s.config.Backend.DataKeys(r.Context())
+// keyHandlers list and rotate the keys that encrypt Secrets.
+type keyHandlers struct{ backend Keys }
+
+func (h keyHandlers) dataKeys(w http.ResponseWriter, r *http.Request) error {
+	keys, err := h.backend.DataKeys(r.Context())
 	if err != nil {
 		return ofBackend(err, holonResource("datakeys"), "")
 	}
@@ -235,8 +218,8 @@ func (s *Server) dataKeys(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Server) rotateDataKey(w http.ResponseWriter, r *http.Request) error {
-	id, err := s.config.Backend.RotateDataKey(r.Context())
+func (h keyHandlers) rotateDataKey(w http.ResponseWriter, r *http.Request) error {
+	id, err := h.backend.RotateDataKey(r.Context())
 	if err != nil {
 		return ofBackend(err, holonResource("datakeys"), id)
 	}
@@ -245,7 +228,7 @@ func (s *Server) rotateDataKey(w http.ResponseWriter, r *http.Request) error {
 }
 
 // withProgress runs something long and tells how it goes, line by line.
-func (s *Server) withProgress(run func(context.Context, func(string)) error) func(http.ResponseWriter, *http.Request) error {
+func withProgress(run func(context.Context, func(string)) error) func(http.ResponseWriter, *http.Request) error {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Content-Type", typeJSON)
 		w.WriteHeader(http.StatusOK)

@@ -68,9 +68,12 @@ type ImageProgress struct {
 	Error    string      `json:"error,omitempty"`
 }
 
-func (s *Server) images(w http.ResponseWriter, r *http.Request) error {
+// imageHandlers serve `holon image`.
+type imageHandlers struct{ backend Images }
+
+func (h imageHandlers) images(w http.ResponseWriter, r *http.Request) error {
 	node := r.URL.Query().Get("node")
-	list, err := s.config.Backend.Images(r.Context(), node)
+	list, err := h.backend.Images(r.Context(), node)
 	switch {
 	case errors.Is(err, ErrNotFound):
 		return ofBackend(err, schema.GroupResource{Resource: state.Nodes}, node)
@@ -85,7 +88,7 @@ func (s *Server) images(w http.ResponseWriter, r *http.Request) error {
 
 // loadImage takes an archive. An error before its end is answered in words; while it
 // is unpacked, lines say that it is.
-func (s *Server) loadImage(w http.ResponseWriter, r *http.Request) error {
+func (h imageHandlers) loadImage(w http.ResponseWriter, r *http.Request) error {
 	control := http.NewResponseController(w)
 	defer func() { _ = control.SetReadDeadline(time.Time{}) }()
 	var mu sync.Mutex
@@ -101,7 +104,7 @@ func (s *Server) loadImage(w http.ResponseWriter, r *http.Request) error {
 			_ = control.Flush()
 		}
 	}
-	images, err := s.config.Backend.LoadImage(r.Context(), &uploadBody{r.Body, control},
+	images, err := h.backend.LoadImage(r.Context(), &uploadBody{r.Body, control},
 		func() string { return r.Trailer.Get(ImageSum) }, func(text string) { line(ImageProgress{Progress: text}) })
 	words := strings.TrimPrefix(fmt.Sprint(err), ErrInvalid.Error()+": ")
 	switch {
@@ -128,7 +131,7 @@ func (b *uploadBody) Read(p []byte) (int, error) {
 	return b.Reader.Read(p)
 }
 
-func (s *Server) copyImage(w http.ResponseWriter, r *http.Request) error {
+func (h imageHandlers) copyImage(w http.ResponseWriter, r *http.Request) error {
 	body, err := readBody(w, r)
 	if err != nil {
 		return err
@@ -137,7 +140,7 @@ func (s *Server) copyImage(w http.ResponseWriter, r *http.Request) error {
 	if err := json.Unmarshal(body, &ask); err != nil || ask.Name == "" {
 		return apierrors.NewBadRequest("the body does not name an image to copy")
 	}
-	return s.withProgress(func(ctx context.Context, progress func(string)) error {
-		return s.config.Backend.CopyImage(ctx, ask, progress)
+	return withProgress(func(ctx context.Context, progress func(string)) error {
+		return h.backend.CopyImage(ctx, ask, progress)
 	})(w, r)
 }

@@ -59,7 +59,7 @@ func findImage(finder ImageFinder) func(http.ResponseWriter, *http.Request) erro
 	}
 }
 
-func (s *Server) pullImage(finder ImageFinder) func(http.ResponseWriter, *http.Request) error {
+func pullImage(finder ImageFinder) func(http.ResponseWriter, *http.Request) error {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		body, err := readBody(w, r)
 		if err != nil {
@@ -69,7 +69,7 @@ func (s *Server) pullImage(finder ImageFinder) func(http.ResponseWriter, *http.R
 		if err := json.Unmarshal(body, &pull); err != nil || pull.Name == "" {
 			return apierrors.NewBadRequest("the body does not name an image to pull")
 		}
-		return s.withProgress(func(ctx context.Context, progress func(string)) error {
+		return withProgress(func(ctx context.Context, progress func(string)) error {
 			return finder.PullImage(ctx, pull, progress)
 		})(w, r)
 	}

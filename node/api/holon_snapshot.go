@@ -3,10 +3,13 @@ package api
 import (
 	"context"
 	"io"
+	"log/slog"
 	"net/http"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"holon/node/api/cache"
 )
 
 const (
@@ -26,21 +29,28 @@ type Copies interface {
 	SnapshotData(ctx context.Context, q SnapshotQuery, w io.Writer) error
 }
 
+// snapshotHandlers stream a new snapshot, or the copy that a node keeps for a Snapshot object.
+type snapshotHandlers struct {
+	backend Copies
+	cache   *cache.Cache
+	log     *slog.Logger
+}
+
 // snapshot streams the state of the cluster.
-func (s *Server) snapshot(w http.ResponseWriter, r *http.Request) error {
-	return s.stream(w, holonResource("snapshot"), "", func(out io.Writer) error { return s.config.Backend.Snapshot(r.Context(), out) })
+func (h *snapshotHandlers) snapshot(w http.ResponseWriter, r *http.Request) error {
+	return h.stream(w, holonResource("snapshot"), "", func(out io.Writer) error { return h.backend.Snapshot(r.Context(), out) })
 }
 
 // stream answers with what write writes. An error before the first byte is answered in words;
 // after that the connection breaks, and the format tells the client that the end is missing.
-func (s *Server) stream(w http.ResponseWriter, gr schema.GroupResource, name string, write func(io.Writer) error) error {
+func (h *snapshotHandlers) stream(w http.ResponseWriter, gr schema.GroupResource, name string, write func(io.Writer) error) error {
 	out := &snapshotBody{w: w, out: timed(w, snapshotStall)}
 	err := write(out)
 	switch {
 	case err != nil && !out.began:
 		return ofBackend(err, gr, name)
 	case err != nil:
-		s.log.Warn("a snapshot was not finished", "error", err)
+		h.log.Warn("a snapshot was not finished", "error", err)
 		panic(http.ErrAbortHandler)
 	}
 	return nil

@@ -53,8 +53,11 @@ type VolumeAbandonment struct {
 	Force bool `json:"force,omitempty"`
 }
 
-func (s *Server) volumes(w http.ResponseWriter, r *http.Request) error {
-	list, err := s.config.Backend.Volumes(r.Context())
+// volumeHandlers serve `holon volume`.
+type volumeHandlers struct{ backend VolumeKeeper }
+
+func (h volumeHandlers) volumes(w http.ResponseWriter, r *http.Request) error {
+	list, err := h.backend.Volumes(r.Context())
 	if err != nil {
 		return ofVolumes(err, "")
 	}
@@ -65,7 +68,7 @@ func (s *Server) volumes(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Server) abandonVolume(w http.ResponseWriter, r *http.Request) error {
+func (h volumeHandlers) abandonVolume(w http.ResponseWriter, r *http.Request) error {
 	body, err := readBody(w, r)
 	if err != nil {
 		return err
@@ -77,7 +80,7 @@ func (s *Server) abandonVolume(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	namespace, name := r.PathValue("namespace"), r.PathValue("name")
-	if err := s.config.Backend.AbandonVolume(r.Context(), namespace, name, a.Force); err != nil {
+	if err := h.backend.AbandonVolume(r.Context(), namespace, name, a.Force); err != nil {
 		if errors.Is(err, ErrNotFound) {
 			return ofBackend(err, schema.GroupResource{Resource: state.Claims}, name)
 		}
@@ -87,9 +90,9 @@ func (s *Server) abandonVolume(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Server) removeVolume(w http.ResponseWriter, r *http.Request) error {
+func (h volumeHandlers) removeVolume(w http.ResponseWriter, r *http.Request) error {
 	node, volume := r.PathValue("node"), r.PathValue("volume")
-	if err := s.config.Backend.RemoveVolume(r.Context(), node, volume); err != nil {
+	if err := h.backend.RemoveVolume(r.Context(), node, volume); err != nil {
 		return ofVolumes(err, node+"/"+volume)
 	}
 	writeJSON(w, r, http.StatusOK, successStatus())

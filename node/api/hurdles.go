@@ -38,27 +38,27 @@ func hurdleOf(wait time.Duration, format string, args ...any) error {
 
 // awaitPod finds the pod that a request is about and waits until check lets it pass, at most
 // as long as the hurdle is worth.
-func (s *Server) awaitPod(ctx context.Context, t *target, check func(*corev1.Pod) error) (*corev1.Pod, error) {
+func (h *streamHandlers) awaitPod(ctx context.Context, t *target, check func(*corev1.Pod) error) (*corev1.Pod, error) {
 	began := time.Now()
 	for {
-		changed := s.config.Cache.Changed()
-		pod, err := s.findPod(t)
+		changed := h.cache.Changed()
+		pod, err := h.findPod(t)
 		if err == nil {
 			err = check(pod)
 		}
-		h, is := err.(*hurdle) //nolint:errorlint // nobody wraps it on the way here
+		obstacle, is := err.(*hurdle) //nolint:errorlint // nobody wraps it on the way here
 		if !is {
 			return pod, err
 		}
-		left := time.NewTimer(h.wait - time.Since(began))
+		left := time.NewTimer(obstacle.wait - time.Since(began))
 		select {
 		case <-changed:
 			left.Stop()
 		case <-left.C:
-			return nil, h.error
+			return nil, obstacle.error
 		case <-ctx.Done():
 			left.Stop()
-			return nil, h.error
+			return nil, obstacle.error
 		}
 	}
 }

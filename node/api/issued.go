@@ -22,17 +22,17 @@ func (s *Server) OwnerCredential(peer string, former []byte) (c access.Credentia
 	c, earlier, err := s.config.CA.OwnerCredential(s.access.OwnerSerial(peer), former)
 	return c, func(ctx context.Context) error {
 		if earlier != "" { // first: a member that has listed anything counts as having listed this
-			if err := s.listIssued(ctx, access.Credential{User: c.User, Groups: c.Groups, Serial: earlier}, true); err != nil {
+			if err := s.credentials.listIssued(ctx, access.Credential{User: c.User, Groups: c.Groups, Serial: earlier}, true); err != nil {
 				return err
 			}
 		}
-		return s.listIssued(ctx, c, true)
+		return s.credentials.listIssued(ctx, c, true)
 	}, err
 }
 
 // listIssued notes that this node has issued a credential.
-func (s *Server) listIssued(ctx context.Context, c access.Credential, owner bool) error {
-	status, err := s.config.Backend.Status(ctx)
+func (h *credentialHandlers) listIssued(ctx context.Context, c access.Credential, owner bool) error {
+	status, err := h.backend.Status(ctx)
 	if err != nil {
 		return err
 	}
@@ -42,34 +42,34 @@ func (s *Server) listIssued(ctx context.Context, c access.Credential, owner bool
 	entry.Name = c.Serial
 	kind := state.Builtin().Look(state.IssuedCredentials)
 	entry.APIVersion, entry.Kind = kind.APIVersion, kind.Kind
-	return s.ensure(ctx, cache.Key{Resource: state.IssuedCredentials, Name: entry.Name}, entry)
+	return h.ensure(ctx, cache.Key{Resource: state.IssuedCredentials, Name: entry.Name}, entry)
 }
 
 // forgetExpired takes some expired credentials off the list. What fails is tried again with the next one.
-func (s *Server) forgetExpired(ctx context.Context) {
+func (h *credentialHandlers) forgetExpired(ctx context.Context) {
 	left := forgetMax
-	for _, c := range s.access.Ledger() {
-		if left > 0 && s.access.Expired(&c) {
+	for _, c := range h.access.Ledger() {
+		if left > 0 && h.access.Expired(&c) {
 			left--
 			m := Mutation{Key: cache.Key{Resource: state.IssuedCredentials, Name: c.Name}, UID: string(c.UID), Actor: access.NameOf(ctx)}
-			if _, err := s.config.Backend.Mutate(ctx, m); err != nil {
-				s.log.Debug("an expired credential stays on the list", "serial", c.Name, "error", err)
+			if _, err := h.backend.Mutate(ctx, m); err != nil {
+				h.log.Debug("an expired credential stays on the list", "serial", c.Name, "error", err)
 			}
 		}
 	}
 }
 
 // ensure stores an object of the server's own making, unless there is one of its name.
-func (s *Server) ensure(ctx context.Context, key cache.Key, obj runtime.Object) error {
+func (h *credentialHandlers) ensure(ctx context.Context, key cache.Key, obj runtime.Object) error {
 	value, err := kinds.ToMap(obj)
 	if err != nil {
 		return err
 	}
 	value["metadata"] = clientMetadata(value, nil)
-	_, err = s.config.Backend.Mutate(ctx, Mutation{Key: key, New: value, Actor: access.NameOf(ctx)})
+	_, err = h.backend.Mutate(ctx, Mutation{Key: key, New: value, Actor: access.NameOf(ctx)})
 	if err != nil && !errors.Is(err, ErrExists) {
 		return err
 	}
-	s.awaitShown(ctx, key, func(_ cache.Object, there bool) bool { return there })
+	awaitShown(ctx, h.cache, key, func(_ cache.Object, there bool) bool { return there })
 	return nil
 }

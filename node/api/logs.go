@@ -3,6 +3,7 @@ package api
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"net/http"
 	"slices"
@@ -15,14 +16,22 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/access"
+	"holon/node/api/cache"
 	"holon/node/api/kinds"
 )
 
 // errEnough ends a log that has reached limitBytes.
 var errEnough = errors.New("enough")
 
-func (s *Server) logs(w http.ResponseWriter, r *http.Request, t *target) error {
-	pod, err := s.findPod(t)
+// streamHandlers serve the subresources that connect a client to a pod: log, exec, attach, portforward and proxy.
+type streamHandlers struct {
+	backend Streams
+	cache   *cache.Cache
+	log     *slog.Logger
+}
+
+func (h *streamHandlers) logs(w http.ResponseWriter, r *http.Request, t *target) error {
+	pod, err := h.findPod(t)
 	if err != nil {
 		return err
 	}
@@ -34,7 +43,7 @@ func (s *Server) logs(w http.ResponseWriter, r *http.Request, t *target) error {
 		return err
 	}
 	previous := opts.Previous
-	if pod, err = s.awaitPod(r.Context(), t, func(pod *corev1.Pod) (err error) {
+	if pod, err = h.awaitPod(r.Context(), t, func(pod *corev1.Pod) (err error) {
 		opts.Previous, err = canLog(pod, opts.Container, previous, opts.Follow)
 		return err
 	}); err != nil {
@@ -42,7 +51,7 @@ func (s *Server) logs(w http.ResponseWriter, r *http.Request, t *target) error {
 	}
 	opts.Actor = access.ActorOf(r.Context())
 	out := &logWriter{w: w, out: timed(w, frameTimeout), left: limit}
-	err = s.config.Backend.Logs(r.Context(), t.namespace, t.name, opts, out)
+	err = h.backend.Logs(r.Context(), t.namespace, t.name, opts, out)
 	if r.Context().Err() != nil {
 		err = access.Over(r.Context()) // else nobody reads on
 	}
@@ -51,9 +60,9 @@ func (s *Server) logs(w http.ResponseWriter, r *http.Request, t *target) error {
 		out.start()
 		return nil
 	case !out.started:
-		return s.ofOwner(err, t, pod)
+		return h.ofOwner(err, t, pod)
 	}
-	s.log.Debug("log ended early", "pod", t.name, "err", err)
+	h.log.Debug("log ended early", "pod", t.name, "err", err)
 	panic(http.ErrAbortHandler) // half a log must not look like a whole one
 }
 
@@ -140,8 +149,8 @@ func (l *logWriter) Write(p []byte) (int, error) {
 }
 
 // findPod returns the pod that a subresource belongs to.
-func (s *Server) findPod(t *target) (*corev1.Pod, error) {
-	o, err := s.find(t)
+func (h *streamHandlers) findPod(t *target) (*corev1.Pod, error) {
+	o, err := t.find(h.cache)
 	if err != nil {
 		return nil, err
 	}
@@ -185,11 +194,11 @@ func takesInput(pod *corev1.Pod, container string) bool {
 
 // ofOwner gives an error of the node that runs a pod its meaning; one that is out
 // of reach is named.
-func (s *Server) ofOwner(err error, t *target, pod *corev1.Pod) error {
+func (h *streamHandlers) ofOwner(err error, t *target, pod *corev1.Pod) error {
 	if errors.Is(err, ErrUnreachable) {
 		return apierrors.NewServiceUnavailable(fmt.Sprintf("pod %s/%s is on node %s: %v", t.namespace, t.name, pod.Spec.NodeName, err))
 	}
-	if _, there := s.config.Cache.Get(t.key()); errors.Is(err, ErrInvalid) || there && errors.Is(err, ErrNotFound) {
+	if _, there := h.cache.Get(t.key()); errors.Is(err, ErrInvalid) || there && errors.Is(err, ErrNotFound) {
 		return apierrors.NewBadRequest(strings.TrimPrefix(err.Error(), ErrNotFound.Error()+": ")) // it is a part that is not there
 	}
 	return ofBackend(err, t.kind.GroupResource(), t.name)

@@ -20,13 +20,19 @@ import (
 // runAnnotation names the run that a Pod is the face of.
 const runAnnotation = "holon.dev/run"
 
+// usageReader turns what the nodes report of their usage into objects of metrics.k8s.io.
+type usageReader struct {
+	backend Reports
+	cache   *cache.Cache
+}
+
 // measure asks the nodes that a target is about, and warns about those that did not
 // answer.
-func (s *Server) measure(w http.ResponseWriter, r *http.Request, t *target) ([]cache.Object, error) {
+func (m *usageReader) measure(w http.ResponseWriter, r *http.Request, t *target) ([]cache.Object, error) {
 	ofPods := t.kind.Namespaced
 	query := UsageQuery{Pods: ofPods}
 	if t.name != "" {
-		about, ok := s.config.Cache.Get(cache.Key{Resource: t.kind.Plural, Namespace: t.namespace, Name: t.name})
+		about, ok := m.cache.Get(cache.Key{Resource: t.kind.Plural, Namespace: t.namespace, Name: t.name})
 		query.Node = t.name
 		if ok && ofPods {
 			query.Node = nodeOfPod(about)
@@ -35,16 +41,16 @@ func (s *Server) measure(w http.ResponseWriter, r *http.Request, t *target) ([]c
 			return nil, nil
 		}
 	}
-	usage, missing, err := s.config.Backend.Usage(r.Context(), query)
+	usage, missing, err := m.backend.Usage(r.Context(), query)
 	if err != nil {
 		return nil, err
 	}
 	if len(missing) > 0 {
 		warningsTo(w).add("no answer from %s: their usage is unknown", strings.Join(missing, ", "))
 	}
-	find := s.nodeMetrics(t.kind)
+	find := m.nodeMetrics(t.kind)
 	if ofPods {
-		find = s.podMetrics(t.kind, t.namespace)
+		find = m.podMetrics(t.kind, t.namespace)
 	}
 	var objects []cache.Object
 	for _, u := range usage {
@@ -66,9 +72,9 @@ func nodeOfPod(pod cache.Object) string {
 	return node
 }
 
-func (s *Server) nodeMetrics(k *kinds.Kind) func(NodeUsage) ([]cache.Object, error) {
+func (m *usageReader) nodeMetrics(k *kinds.Kind) func(NodeUsage) ([]cache.Object, error) {
 	return func(u NodeUsage) ([]cache.Object, error) {
-		node, ok := s.config.Cache.Get(cache.Key{Resource: state.Nodes, Name: u.Node})
+		node, ok := m.cache.Get(cache.Key{Resource: state.Nodes, Name: u.Node})
 		if !ok {
 			return nil, nil // it has just left
 		}
@@ -81,9 +87,9 @@ func (s *Server) nodeMetrics(k *kinds.Kind) func(NodeUsage) ([]cache.Object, err
 
 // podMetrics finds the pods of a namespace, or of all, by their runs. A run whose pod
 // is not here (yet) is left out.
-func (s *Server) podMetrics(k *kinds.Kind, namespace string) func(NodeUsage) ([]cache.Object, error) {
+func (m *usageReader) podMetrics(k *kinds.Kind, namespace string) func(NodeUsage) ([]cache.Object, error) {
 	pods := map[string]cache.Object{}
-	all, _ := s.config.Cache.List(state.Pods, namespace)
+	all, _ := m.cache.List(state.Pods, namespace)
 	for _, p := range all {
 		if run, ok := cache.MetaMap(p.Value(), "annotations")[runAnnotation].(string); ok {
 			pods[run] = p

@@ -103,7 +103,7 @@ func (s *Server) deleteNamespace(ctx context.Context, t *target, o cache.Object)
 		if err != nil {
 			return held, err
 		}
-		s.awaitShown(ctx, t.key(), func(cache.Object, bool) bool { return len(NamespaceContent(s.config.Cache, o.Name)) == 0 })
+		awaitShown(ctx, s.config.Cache, t.key(), func(cache.Object, bool) bool { return len(NamespaceContent(s.config.Cache, o.Name)) == 0 })
 	}
 	return held, apierrors.NewConflict(t.kind.GroupResource(), o.Name, errors.New(
 		"objects keep appearing in this namespace: delete it again once nothing creates them"))

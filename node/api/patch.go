@@ -51,7 +51,7 @@ func (s *Server) patch(w http.ResponseWriter, r *http.Request, t *target) error 
 // patchWith applies a patch to the present object, and starts again if that changes meanwhile.
 func (s *Server) patchWith(w http.ResponseWriter, r *http.Request, t *target, p *patcher, opts writeOptions, write writeFunc) error {
 	for try := 1; ; try++ {
-		current, err := s.find(t)
+		current, err := t.find(s.config.Cache)
 		if err != nil {
 			return err
 		}
@@ -59,7 +59,7 @@ func (s *Server) patchWith(w http.ResponseWriter, r *http.Request, t *target, p 
 		stored, fresh, err := s.patchOnce(r, t, current, p, opts, warn, write)
 		if apierrors.IsConflict(err) && fresh && try < patchTries {
 			w.Header().Del("Warning")
-			s.awaitShown(r.Context(), t.key(), func(o cache.Object, there bool) bool { return !there || o.Token != current.Token })
+			awaitShown(r.Context(), s.config.Cache, t.key(), func(o cache.Object, there bool) bool { return !there || o.Token != current.Token })
 			continue
 		}
 		if err != nil {

@@ -34,7 +34,23 @@ type RebalanceRequest struct {
 	DryRun   bool `json:"dryRun,omitempty"`
 }
 
-func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) error {
+// planHandlers serve `holon why`, `holon rebalance` and `holon what-if`.
+type planHandlers struct{ backend Planner }
+
+func (h planHandlers) why(w http.ResponseWriter, r *http.Request) error {
+	key, k := objectOf(r)
+	if k == nil {
+		return notServed()
+	}
+	why, err := h.backend.Why(r.Context(), key)
+	if err != nil {
+		return ofBackend(err, k.GroupResource(), key.Name)
+	}
+	writeJSON(w, r, http.StatusOK, why)
+	return nil
+}
+
+func (h planHandlers) rebalance(w http.ResponseWriter, r *http.Request) error {
 	body, err := readBody(w, r)
 	if err != nil {
 		return err
@@ -43,7 +59,7 @@ func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) error {
 	if err := json.Unmarshal(body, &req); err != nil || req.MaxMoves < 1 || req.MaxMoves > RebalanceMovesMax {
 		return apierrors.NewBadRequest(fmt.Sprintf("the body is to be a RebalanceRequest with maxMoves of 1 to %d", RebalanceMovesMax))
 	}
-	answer, err := s.config.Backend.Rebalance(r.Context(), req.MaxMoves, req.DryRun)
+	answer, err := h.backend.Rebalance(r.Context(), req.MaxMoves, req.DryRun)
 	if err != nil {
 		return ofPlanning(err, "rebalance")
 	}
@@ -51,12 +67,12 @@ func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Server) whatIf(w http.ResponseWriter, r *http.Request) error {
+func (h planHandlers) whatIf(w http.ResponseWriter, r *http.Request) error {
 	lose := r.URL.Query()["lose"]
 	if len(lose) == 0 {
 		return apierrors.NewBadRequest("specify the nodes to lose: ?lose=NODE&lose=NODE")
 	}
-	answer, err := s.config.Backend.WhatIf(r.Context(), lose)
+	answer, err := h.backend.WhatIf(r.Context(), lose)
 	if err != nil {
 		return ofPlanning(err, "whatif")
 	}

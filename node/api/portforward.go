@@ -37,13 +37,13 @@ var tunnelled = []string{portforward.WebsocketsSPDYTunnelingPortForwardV1, "v2."
 // portForward carries connections to ports of a pod: by SPDY/3.1, by itself or inside a
 // WebSocket (KEP-4006), as many as the client opens, or by the channels of a WebSocket, one to
 // each port that it names.
-func (s *Server) portForward(w http.ResponseWriter, r *http.Request, t *target) error {
-	pod, err := s.awaitPod(r.Context(), t, canConnect)
+func (h *streamHandlers) portForward(w http.ResponseWriter, r *http.Request, t *target) error {
+	pod, err := h.awaitPod(r.Context(), t, canConnect)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(r.Context())
-	f := &forwarding{server: s, target: t, pod: pod, ctx: ctx, halves: map[string]*forward{}}
+	f := &forwarding{streams: h, target: t, pod: pod, ctx: ctx, halves: map[string]*forward{}}
 	defer f.all.Wait()
 	defer cancel()
 	open := f.openSPDY
@@ -57,7 +57,7 @@ func (s *Server) portForward(w http.ResponseWriter, r *http.Request, t *target) 
 	}
 	conn, err := open(w, r)
 	if err != nil {
-		s.log.Debug("port-forward could not be set up", "pod", t.name, "err", err)
+		h.log.Debug("port-forward could not be set up", "pod", t.name, "err", err)
 		return nil // the library has answered, or there is no longer a connection to answer on
 	}
 	defer conn.Close()
@@ -74,11 +74,11 @@ func (s *Server) portForward(w http.ResponseWriter, r *http.Request, t *target) 
 
 // forwarding is one client's connections to a pod.
 type forwarding struct {
-	server *Server
-	target *target
-	pod    *corev1.Pod
-	ctx    context.Context
-	all    sync.WaitGroup
+	streams *streamHandlers
+	target  *target
+	pod     *corev1.Pod
+	ctx     context.Context
+	all     sync.WaitGroup
 
 	mu     sync.Mutex
 	conn   httpstream.Connection // nil: not opened yet, or channels
@@ -199,12 +199,12 @@ func (f *forwarding) carry(c *forward) {
 
 // connect carries what is said to and by a port, and says in words why that fails.
 func (f *forwarding) connect(ctx context.Context, port int, data io.ReadWriter, words io.Writer) {
-	s, t := f.server, f.target
-	err := s.config.Backend.PortForward(ctx, t.namespace, t.name, port, Stream{Stdin: data, Stdout: data, Actor: access.ActorOf(ctx)})
+	h, t := f.streams, f.target
+	err := h.backend.PortForward(ctx, t.namespace, t.name, port, Stream{Stdin: data, Stdout: data, Actor: access.ActorOf(ctx)})
 	if err == nil || ctx.Err() != nil {
 		return
 	}
-	told := s.ofOwner(err, t, f.pod)
+	told := h.ofOwner(err, t, f.pod)
 	if apierrors.IsInternalError(told) {
 		told = err // that nobody listens is no failure of this server
 	}

@@ -44,7 +44,7 @@ func (f *forwarding) serveChannels(w http.ResponseWriter, r *http.Request) error
 	conn.SetIdleTimeout(execIdleMax)
 	_, streams, err := conn.Open(w, r)
 	if err != nil {
-		f.server.log.Debug("port-forward could not be set up", "pod", f.target.name, "err", err)
+		f.streams.log.Debug("port-forward could not be set up", "pod", f.target.name, "err", err)
 		return nil // the library has answered
 	}
 	defer conn.Close()

@@ -31,16 +31,16 @@ const proxySub = "proxy"
 //	[SCHEME:]NAME[:PORT]/proxy/PATH
 //
 // It goes the way of a forwarded port, so it needs that right on the pod as well.
-func (s *Server) proxyTo(w http.ResponseWriter, r *http.Request, t *target) error {
+func (h *streamHandlers) proxyTo(w http.ResponseWriter, r *http.Request, t *target) error {
 	scheme, name, port, ok := utilnet.SplitSchemeNamePort(t.name)
 	if !ok {
 		return apierrors.NewBadRequest(fmt.Sprintf("invalid request %q: use NAME, NAME:PORT or https:NAME:PORT", t.name))
 	}
 	pod := *t
 	pod.name = name
-	find := s.portOfPod
+	find := h.portOfPod
 	if t.kind.Key() == state.Services {
-		find = s.portBehind
+		find = h.portBehind
 	}
 	number, err := find(r.Context(), &pod, port)
 	if err != nil {
@@ -53,7 +53,7 @@ func (s *Server) proxyTo(w http.ResponseWriter, r *http.Request, t *target) erro
 	transport := &http.Transport{
 		DisableKeepAlives: true,
 		DialContext: func(context.Context, string, string) (net.Conn, error) {
-			return s.dialPod(ctx, &open, &pod, number), nil
+			return h.dialPod(ctx, &open, &pod, number), nil
 		},
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // no name is known that a pod's certificate could be for; the way there is encrypted
 	}
@@ -79,8 +79,8 @@ func (a answerProxied) Error(err error) {
 }
 
 // portOfPod finds the port that is meant: by its number or name, or the first one.
-func (s *Server) portOfPod(ctx context.Context, t *target, port string) (int, error) {
-	pod, err := s.awaitPod(ctx, t, canConnect)
+func (h *streamHandlers) portOfPod(ctx context.Context, t *target, port string) (int, error) {
+	pod, err := h.awaitPod(ctx, t, canConnect)
 	if err != nil {
 		return 0, err
 	}
@@ -98,8 +98,8 @@ func (s *Server) portOfPod(ctx context.Context, t *target, port string) (int, er
 }
 
 // portBehind finds a ready pod behind a Service, whose name t has afterwards, and its port.
-func (s *Server) portBehind(_ context.Context, t *target, port string) (int, error) {
-	o, err := s.find(t)
+func (h *streamHandlers) portBehind(_ context.Context, t *target, port string) (int, error) {
+	o, err := t.find(h.cache)
 	if err != nil {
 		return 0, err
 	}
@@ -123,13 +123,13 @@ func (s *Server) portBehind(_ context.Context, t *target, port string) (int, err
 	}
 	var ready []end
 	outside := false
-	slices, _ := s.config.Cache.List(state.EndpointSlices, t.namespace)
+	slices, _ := h.cache.List(state.EndpointSlices, t.namespace)
 	for _, o := range slices {
 		var slice discoveryv1.EndpointSlice
 		if err := kinds.IntoGo(o.Value(), &slice); err != nil {
 			return 0, apierrors.NewInternalError(err)
 		}
-		if slice.Labels[discoveryv1.LabelServiceName] != t.name || kinds.ServiceOf(o) == "" && len(kinds.AdviseSlice(&slice, s.hasSelector)) > 0 {
+		if slice.Labels[discoveryv1.LabelServiceName] != t.name || kinds.ServiceOf(o) == "" && len(adviseSlice(h.cache, &slice)) > 0 {
 			continue // the Service does not use it, either
 		}
 		for _, p := range slice.Ports {
@@ -157,12 +157,12 @@ func (s *Server) portBehind(_ context.Context, t *target, port string) (int, err
 }
 
 // dialPod is a connection to a port of a pod. Until it has ended, open counts it.
-func (s *Server) dialPod(ctx context.Context, open *sync.WaitGroup, t *target, port int) net.Conn {
+func (h *streamHandlers) dialPod(ctx context.Context, open *sync.WaitGroup, t *target, port int) net.Conn {
 	client, server := net.Pipe()
 	c := &podConn{Conn: client, ended: make(chan struct{})}
 	open.Go(func() {
 		defer server.Close()
-		c.err = s.config.Backend.PortForward(ctx, t.namespace, t.name, port, Stream{Stdin: server, Stdout: server, Actor: access.ActorOf(ctx)})
+		c.err = h.backend.PortForward(ctx, t.namespace, t.name, port, Stream{Stdin: server, Stdout: server, Actor: access.ActorOf(ctx)})
 		close(c.ended)
 	})
 	context.AfterFunc(ctx, func() { _ = client.Close() })

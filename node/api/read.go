@@ -16,8 +16,8 @@ import (
 )
 
 // find returns an object from the cache or a 404.
-func (s *Server) find(t *target) (cache.Object, error) {
-	o, ok := s.config.Cache.Get(t.key())
+func (t *target) find(c *cache.Cache) (cache.Object, error) {
+	o, ok := c.Get(t.key())
 	if !ok {
 		return cache.Object{}, apierrors.NewNotFound(t.kind.GroupResource(), t.name)
 	}
@@ -35,18 +35,17 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request, t *target) error {
 // look finds one object wherever those of its kind are.
 func (s *Server) look(w http.ResponseWriter, r *http.Request, t *target) (cache.Object, error) {
 	if t.kind.Asked {
-		s.askEvents(w, r)
+		s.events.askEvents(w, r)
 	}
 	if t.kind.Mirrored {
-		if err := s.mirrorConflicts(r.Context()); err != nil {
+		if err := s.conflicts.mirrorConflicts(r.Context()); err != nil {
 			return cache.Object{}, err
 		}
 	}
-	find := s.find
 	if t.kind.Measured {
-		find = func(t *target) (cache.Object, error) { return s.gatherOne(w, r, t) }
+		return s.gatherOne(w, r, t)
 	}
-	o, err := find(t)
+	o, err := t.find(s.config.Cache)
 	if lease, ok := s.nodeLease(t.key()); ok && apierrors.IsNotFound(err) {
 		o, err = lease, nil
 	}
@@ -58,10 +57,10 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request, t *target) error {
 		return s.listGathered(w, r, t)
 	}
 	if t.kind.Asked && r.URL.Query().Get("continue") == "" {
-		s.askEvents(w, r)
+		s.events.askEvents(w, r)
 	}
 	if t.kind.Mirrored {
-		if err := s.mirrorConflicts(r.Context()); err != nil {
+		if err := s.conflicts.mirrorConflicts(r.Context()); err != nil {
 			return err
 		}
 	}

@@ -147,7 +147,7 @@ func (s *Server) serveObjects(w http.ResponseWriter, r *http.Request) error {
 		return notAllowed(t, cmp.Or(verb, r.Method), t.kind.Refuses[strings.TrimSuffix(verb, "collection")])
 	}
 	if t.kind.Asked {
-		s.meetEvent(w, r, t, verb)
+		s.events.meetEvent(w, r, t, verb)
 	}
 	switch verb {
 	case "get":
@@ -204,26 +204,26 @@ func (s *Server) serveSubresource(w http.ResponseWriter, r *http.Request, t *tar
 		if r.Method != http.MethodGet {
 			return notAllowed(t, r.Method, "")
 		}
-		return s.logs(w, r, t)
+		return s.streams.logs(w, r, t)
 	case state.Pods + "/exec", state.Pods + "/attach":
 		if r.Method != http.MethodGet && r.Method != http.MethodPost {
 			return notAllowed(t, r.Method, "")
 		}
-		return s.exec(w, r, t)
+		return s.streams.exec(w, r, t)
 	case state.Pods + "/portforward":
 		if r.Method != http.MethodGet && r.Method != http.MethodPost {
 			return notAllowed(t, r.Method, "")
 		}
-		return s.portForward(w, r, t)
+		return s.streams.portForward(w, r, t)
 	case state.Pods + "/" + proxySub, state.Services + "/" + proxySub:
-		return s.proxyTo(w, r, t)
+		return s.streams.proxyTo(w, r, t)
 	case state.Pods + "/eviction":
 		return s.evict(w, r, t)
 	case state.Snapshots + "/data":
 		if r.Method != http.MethodGet {
 			return notAllowed(t, r.Method, "")
 		}
-		return s.snapshotData(w, r, t)
+		return s.snapshots.snapshotData(w, r, t)
 	case state.ServiceAccounts + "/token":
 		return s.createAccountToken(w, r, t)
 	case state.Deployments + "/scale", state.StatefulSets + "/scale", state.ReplicaSets + "/scale", state.ReplicationControllers + "/scale":

@@ -22,7 +22,7 @@ import (
 func (s *Server) scale(w http.ResponseWriter, r *http.Request, t *target) error {
 	switch r.Method {
 	case http.MethodGet:
-		o, err := s.find(t)
+		o, err := t.find(s.config.Cache)
 		if err != nil {
 			return err
 		}
@@ -43,7 +43,7 @@ func (s *Server) setScale(w http.ResponseWriter, r *http.Request, t *target) err
 		return err
 	}
 	for try := 1; ; try++ {
-		current, err := s.find(t)
+		current, err := t.find(s.config.Cache)
 		if err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ func (s *Server) setScale(w http.ResponseWriter, r *http.Request, t *target) err
 		}
 		stored, err := s.replace(r.Context(), t, current, scaled, opts, warningsTo(w))
 		if apierrors.IsConflict(err) && !exact && try < patchTries {
-			s.awaitShown(r.Context(), t.key(), func(o cache.Object, there bool) bool { return !there || o.Token != current.Token })
+			awaitShown(r.Context(), s.config.Cache, t.key(), func(o cache.Object, there bool) bool { return !there || o.Token != current.Token })
 			continue
 		}
 		if err != nil {

@@ -84,11 +84,17 @@ type Server struct {
 	seats        *slots // of the former
 	pace         pace
 	terminating  terminating
-	events       eventMirror
-	conflicts    sync.Mutex // one mirrors them at a time
 	reserving    sync.Mutex // see reserve
 	access       *access.Access
 	issuer       *access.Issuer
+
+	// Each of these has only the part of the Backend that it needs, and no way back to the Server.
+	streams     *streamHandlers
+	events      *eventMirror
+	conflicts   *conflictHandlers
+	usage       *usageReader
+	snapshots   *snapshotHandlers
+	credentials *credentialHandlers
 }
 
 // New opens the listeners, so that a taken address is known at once. Nothing is
@@ -104,6 +110,13 @@ func New(config Config) (*Server, error) {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
+	b, c := config.Backend, config.Cache
+	s.streams = &streamHandlers{backend: b, cache: c, log: s.log}
+	s.events = &eventMirror{backend: b, cache: c, log: s.log}
+	s.conflicts = &conflictHandlers{backend: b, cache: c, log: s.log}
+	s.usage = &usageReader{backend: b, cache: c}
+	s.snapshots = &snapshotHandlers{backend: b, cache: c, log: s.log}
+	s.credentials = &credentialHandlers{backend: b, cache: c, log: s.log, ca: config.CA, access: s.access, issuer: s.issuer}
 	libraryLogs.Do(func() { klog.SetSlogLogger(slog.New(demoted{s.log.Handler()})) })
 	s.http = &http.Server{
 		Handler: http.HandlerFunc(s.serveHTTP), ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: headerBytesMax,
@@ -207,7 +220,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer cancel()
 	s.http.BaseContext = func(net.Listener) context.Context { return ctx }
 	var own sync.WaitGroup
-	own.Go(func() { s.followEvents(ctx) })
+	own.Go(func() { s.events.followEvents(ctx) })
 	own.Go(func() { s.access.Follow(ctx) })
 	own.Go(func() { s.config.Cache.PackHistory(ctx) })
 	failed := make(chan error, len(s.listeners))
@@ -276,7 +289,7 @@ func (s *Server) routerFor(set *kinds.Registry) *router {
 	discoveryRoutes(mux, set)
 	openAPIRoutes(mux, set)
 	s.holonRoutes(mux)
-	mux.Handle("/", s.answer(s.serveObjects))
+	mux.Handle("/", answerWith(s.serveObjects))
 	if s.config.TestControl != nil {
 		mux.Handle("/testnet/", http.StripPrefix("/testnet", s.config.TestControl))
 	}
@@ -285,8 +298,8 @@ func (s *Server) routerFor(set *kinds.Registry) *router {
 	return r
 }
 
-// answer turns a function that may fail into a handler.
-func (s *Server) answer(f func(http.ResponseWriter, *http.Request) error) http.Handler {
+// answerWith turns a function that may fail into a handler.
+func answerWith(f func(http.ResponseWriter, *http.Request) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := f(w, r); err != nil {
 			writeError(w, r, err)

@@ -24,8 +24,8 @@ type SnapshotQuery struct {
 
 // snapshotData streams a copy from whichever node keeps it, or from the one that is named; or one
 // for a Snapshot that lost the name to this one, by its UID.
-func (s *Server) snapshotData(w http.ResponseWriter, r *http.Request, t *target) error {
-	o, err := s.find(t)
+func (h *snapshotHandlers) snapshotData(w http.ResponseWriter, r *http.Request, t *target) error {
+	o, err := t.find(h.cache)
 	if err != nil {
 		return err
 	}
@@ -56,5 +56,5 @@ func (s *Server) snapshotData(w http.ResponseWriter, r *http.Request, t *target)
 	case len(q.Nodes) == 0:
 		return statusError(http.StatusNotFound, metav1.StatusReasonNotFound, "%s keeps no copy for %s %q%s", node, t.kind.GroupResource(), t.name, why)
 	}
-	return s.stream(w, t.kind.GroupResource(), t.name, func(out io.Writer) error { return s.config.Backend.SnapshotData(r.Context(), q, out) })
+	return h.stream(w, t.kind.GroupResource(), t.name, func(out io.Writer) error { return h.backend.SnapshotData(r.Context(), q, out) })
 }

@@ -79,14 +79,14 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, t *target) error 
 		return err
 	}
 	if t.kind.Asked {
-		s.askEvents(w, r)
-		defer s.keepAskingEvents()()
+		s.events.askEvents(w, r)
+		defer s.events.keepAskingEvents()()
 	}
 	if t.kind.Mirrored {
-		if err := s.mirrorConflicts(r.Context()); err != nil {
+		if err := s.conflicts.mirrorConflicts(r.Context()); err != nil {
 			return err
 		}
-		defer s.keepConflicts(r.Context())()
+		defer s.conflicts.keepConflicts(r.Context())()
 	}
 	watcher, err := s.config.Cache.Watch(r.Context(), t.kind.Key(), t.namespace, opts.from)
 	if err != nil {

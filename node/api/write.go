@@ -206,7 +206,7 @@ func (s *Server) prepare(
 			advice.add("%s", text)
 		}
 	}
-	for _, text := range slices.Concat(kinds.AdvisePriority(obj, s.hasPriorityClass), kinds.AdviseSlice(obj, s.hasSelector), kinds.AdvisePodSpec(obj), valid.Warnings(obj)) {
+	for _, text := range slices.Concat(kinds.AdvisePriority(obj, s.hasPriorityClass), adviseSlice(s.config.Cache, obj), kinds.AdvisePodSpec(obj), valid.Warnings(obj)) {
 		advice.add("%s", text)
 	}
 	if s.config.Review != nil {
@@ -303,7 +303,7 @@ func (s *Server) update(w http.ResponseWriter, r *http.Request, t *target, write
 	if err := isNamed(t, obj); err != nil {
 		return err
 	}
-	current, err := s.find(t)
+	current, err := t.find(s.config.Cache)
 	if err != nil {
 		return err
 	}
@@ -457,7 +457,7 @@ func (s *Server) mutate(ctx context.Context, t *target, m Mutation) (cache.Objec
 	if err != nil {
 		return cache.Object{}, ofBackend(err, t.kind.GroupResource(), m.Name)
 	}
-	shown, ok := s.awaitShown(ctx, m.Key, func(o cache.Object, there bool) bool {
+	shown, ok := awaitShown(ctx, s.config.Cache, m.Key, func(o cache.Object, there bool) bool {
 		if m.New == nil {
 			return !there || cache.UIDOf(o.Value()) != m.UID || cache.MetaString(o.Value(), "deletionTimestamp") != ""
 		}
@@ -470,12 +470,12 @@ func (s *Server) mutate(ctx context.Context, t *target, m Mutation) (cache.Objec
 }
 
 // awaitShown waits, at most showWait, until the cache shows what is looked for.
-func (s *Server) awaitShown(ctx context.Context, k cache.Key, shown func(cache.Object, bool) bool) (cache.Object, bool) {
+func awaitShown(ctx context.Context, c *cache.Cache, k cache.Key, shown func(cache.Object, bool) bool) (cache.Object, bool) {
 	timeout := time.NewTimer(showWait)
 	defer timeout.Stop()
 	for {
-		changed := s.config.Cache.Changed()
-		o, there := s.config.Cache.Get(k)
+		changed := c.Changed()
+		o, there := c.Get(k)
 		if shown(o, there) {
 			return o, true
 		}
