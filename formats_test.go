@@ -66,8 +66,8 @@ var decoders = map[string]string{
 	"node Node.serveSession":                "session",
 	"node Node.feedSession":                 "session",
 	"node receiveOutput":                    "session",
-	"node answerPeers":                      "session",
-	"node askPeer":                          "session",
+	"node/internal/peers Answer":            "session",
+	"node/internal/peers Ask":               "session",
 	"node/image decodeRequest":              "image",
 	"node/image decodeImages":               "image",
 	"node/image Store.ask":                  "image",
@@ -160,7 +160,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/replica", "node/internal/datadir", "node/image", "node/image/auth", "node/internal/transfer", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
+var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/image", "node/image/auth", "node/internal/transfer", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {

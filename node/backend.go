@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"holon/crdt"
 	"holon/crdt/state"
@@ -16,7 +15,6 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/internal/object"
-	"holon/p2p"
 	"holon/runtime"
 )
 
@@ -30,7 +28,7 @@ var _ api.Backend = (*Node)(nil)
 // Mutate performs one write of the API.
 func (n *Node) Mutate(ctx context.Context, m api.Mutation) (cache.Object, error) {
 	if m.Resource == state.Events {
-		return n.mutateEvent(ctx, m)
+		return n.events.Write(ctx, m)
 	}
 	op, err := n.mutation(m)
 	if errors.Is(err, api.ErrSealed) {
@@ -259,24 +257,4 @@ func (n *Node) PortForward(ctx context.Context, namespace, pod string, port int,
 	req.Port, req.Stdin = port, true
 	_, err = n.session(ctx, p.Node, req, s)
 	return err
-}
-
-// peerOf finds the peer that bears a name, and how long it has been in its state.
-func (n *Node) peerOf(name string) (p2p.PeerID, time.Duration) {
-	for _, m := range n.view.Load().Members {
-		if m.Name == name {
-			return m.Peer, (n.now() - m.Since).Round(time.Second)
-		}
-	}
-	return "", 0
-}
-
-// nameOf is the name that a peer bears.
-func (n *Node) nameOf(peer p2p.PeerID) string {
-	for _, m := range n.view.Load().Members {
-		if m.Peer == peer {
-			return m.Name
-		}
-	}
-	return string(peer)
 }

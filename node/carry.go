@@ -101,7 +101,7 @@ func (n *Node) carryServices(ctx context.Context) {
 		return
 	}
 	said := map[network.Problem]bool{}
-	peers := locator{secret: datadir.TunnelSecret(&n.cfg.Identity), meets: n.meets, exposed: n.exposed}
+	far := locator{secret: datadir.TunnelSecret(&n.cfg.Identity), meets: n.peers.RemoteAddr, exposed: n.exposed}
 	for {
 		select {
 		case <-ctx.Done():
@@ -110,17 +110,14 @@ func (n *Node) carryServices(ctx context.Context) {
 		case <-time.After(carryEvery):
 		}
 		u := n.carrier.take()
-		u.Overlay = peers.locate(u.Overlay)
-		n.host.mu.Lock()
-		u.Place = n.host.current.Network
-		n.host.mu.Unlock()
+		u.Overlay = far.locate(u.Overlay)
+		u.Place = n.host.Current().Network
 		problems, err := n.applyWithPolicy(ctx, u)
 		if err != nil {
 			problems = []network.Problem{{Text: err.Error()}}
 		}
-		n.noteUnheard(problems)
 		if ctx.Err() == nil {
-			n.noteNetwork(err)
+			n.report(problems, err)
 		}
 		problems = append(problems, n.cfg.NetworkProblems...)
 		n.carrier.mu.Lock()
@@ -132,25 +129,27 @@ func (n *Node) carryServices(ctx context.Context) {
 		now := map[network.Problem]bool{}
 		for _, p := range problems {
 			if now[p] = true; !said[p] && ctx.Err() == nil {
-				n.journal(problemFact(n.cfg.Identity.Name, p))
+				n.events.Record(problemFact(n.cfg.Identity.Name, p))
 			}
 		}
 		said = now
 	}
 }
 
-// noteNetwork has the core tell others whether the data path has taken its last update.
-func (n *Node) noteNetwork(err error) {
-	why := ""
+// report has the core tell other nodes whether the data path took its last update, and to which of them it has no
+// tunnel, so that both ends can find a relay.
+func (n *Node) report(problems []network.Problem, err error) {
+	why, unheard := "", []string(nil)
 	if err != nil {
 		why = err.Error()
 	}
-	n.host.mu.Lock()
-	same := why == n.host.current.NetworkError
-	n.host.current.NetworkError = why
-	n.host.mu.Unlock()
-	if !same {
-		n.host.poke()
+	for _, p := range problems {
+		if p.Unheard != "" {
+			unheard = append(unheard, p.Unheard)
+		}
+	}
+	if before := n.host.Current(); why != before.NetworkError || !slices.Equal(unheard, before.Unheard) {
+		n.host.Update(func(h *core.Host) { h.NetworkError, h.Unheard = why, unheard })
 	}
 }
 

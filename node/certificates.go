@@ -18,6 +18,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/host"
 	"holon/node/internal/object"
 	"holon/node/network"
 )
@@ -46,7 +47,7 @@ func (n *Node) orderCertificates(ctx context.Context) {
 		if marks := ingressMarksOf(now); marks != seen {
 			all, _, err := n.ingressesIn(now)
 			if err != nil { // followIngresses says so
-				sleep(ctx, carryEvery)
+				host.Sleep(ctx, carryEvery)
 				continue
 			}
 			seen, wishes = marks, certificateWishes(now, all, n.Open)
@@ -60,7 +61,7 @@ func (n *Node) orderCertificates(ctx context.Context) {
 				planner.Advised(n.certifyMoment(), &task.Wish, advice)
 			}
 			cancel()
-		case sleep(ctx, certifyEvery) && len(wishes) == 0:
+		case host.Sleep(ctx, certifyEvery) && len(wishes) == 0:
 			select {
 			case <-ctx.Done():
 			case <-changed:
@@ -133,7 +134,7 @@ func (n *Node) order(ctx context.Context, task *acme.Task) {
 	default:
 		fact.Message = fmt.Sprintf("Secret %s has a certificate for %v (ordered because %s)", task.Secret, task.Hosts, task.Order)
 	}
-	n.journal(fact)
+	n.events.Record(fact)
 }
 
 var errOvertaken = errors.New("somebody else has written the Secret meanwhile")
@@ -194,7 +195,7 @@ func (n *Node) accountOf(ctx context.Context, namespace string) ([]byte, error) 
 		if _, err := n.Mutate(ctx, api.Mutation{Key: at, New: made}); err != nil && !errors.Is(err, api.ErrExists) {
 			return nil, err
 		}
-		if !sleep(ctx, heardIn) {
+		if !host.Sleep(ctx, heardIn) {
 			return nil, ctx.Err()
 		}
 	}

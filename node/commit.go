@@ -70,6 +70,14 @@ type diskState struct {
 	failing atomic.Pointer[string]
 }
 
+// failure says why the store takes no writes; empty if it does.
+func (d *diskState) failure() string {
+	if why := d.failing.Load(); why != nil {
+		return *why
+	}
+	return ""
+}
+
 // admits reports whether an event may be stepped now.
 func (d *diskState) admits(ev core.Event, pending *batch) bool {
 	if d.failing.Load() == nil {
@@ -121,14 +129,14 @@ func (n *Node) persist(ctx context.Context, b batch) bool {
 			reshow()
 			if n.disk.failing.Swap(nil) != nil {
 				n.log.Info("the disk accepts writes again")
-				n.host.poke()
+				n.host.Poke()
 			}
 			return true
 		}
 		text := err.Error()
 		if n.disk.failing.Swap(&text) == nil {
 			n.log.Error("this node cannot store anything and accepts no writes", "error", err)
-			n.host.poke()
+			n.host.Poke()
 			reshow = n.showDiskFailure(text)
 		}
 		n.asks.failAll(b.acks, fmt.Errorf("%w: %v", errNotDurable, err))
@@ -194,7 +202,7 @@ func (n *Node) release(ctx context.Context, b batch) {
 		n.toKeep <- o // the core has one under way at most
 	}
 	for _, f := range b.facts {
-		n.journal(f)
+		n.events.Record(f)
 	}
 }
 

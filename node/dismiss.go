@@ -6,6 +6,7 @@ import (
 
 	"holon/node/api"
 	"holon/node/core"
+	"holon/node/internal/host"
 	"holon/node/internal/object"
 )
 
@@ -37,7 +38,7 @@ func (n *Node) watchEviction(ctx context.Context) {
 	if _, err := n.ask(ctx, core.Leave{}); err != nil {
 		n.log.Warn("cannot tell the other nodes that this node has left", "error", err)
 	}
-	pause(ctx, goodbye)
+	host.Sleep(ctx, goodbye)
 	if n.cfg.Left != nil && ctx.Err() == nil {
 		n.cfg.Left()
 	}

@@ -108,7 +108,8 @@ func must(t *testing.T, err error) {
 
 func (m *member) wantEvent(reason, says string) {
 	m.c.t.Helper()
-	for _, e := range m.ring.list(m.now(), "") {
+	own, _ := m.holds()
+	for _, e := range own {
 		if e["reason"] == reason && strings.Contains(fmt.Sprint(e["message"]), says) {
 			return
 		}

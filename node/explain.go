@@ -131,10 +131,8 @@ func (n *Node) Status(context.Context) (api.ClusterStatus, error) {
 	v := n.view.Load()
 	id := n.cfg.Identity
 	s := api.ClusterStatus{Cluster: id.Cluster, Node: id.Name, Peer: string(id.Peer()), Majority: v.Majority, Counted: v.Counted, Reached: v.CountedThere, Awaited: v.Awaited, Records: v.Records, Members: []api.MemberInfo{}}
-	n.host.mu.Lock()
-	s.Runtime = strings.TrimSpace(n.host.current.Runtime.Name + " " + n.host.current.Runtime.Version)
-	notes := slices.Clone(n.host.current.Runtime.Notes)
-	n.host.mu.Unlock()
+	rt := n.host.Current().Runtime
+	s.Runtime = strings.TrimSpace(rt.Name + " " + rt.Version)
 	s.ServicePath = n.carrier.servicePath()
 	if r := n.cfg.Core.PodRange; r.IsValid() {
 		s.PodRange = r.String()
@@ -154,7 +152,7 @@ func (n *Node) Status(context.Context) (api.ClusterStatus, error) {
 		s.Members = append(s.Members, info)
 	}
 	s.Sentences = slices.Concat(sentences(v, lost, n.disk.failing.Load()), unsteady(v, n.now()), pressed(v), awaiting(v), clockOff(v), otherProfiles(v, id.Name), otherRanges(v), strayCopies(v), lackedData(v), doubles(v), n.carrier.troubles(),
-		n.unprotected(), notes, n.adviser.Advice(n.cfg.Cache.Now()))
+		n.unprotected(), rt.Notes, n.adviser.Advice(n.cfg.Cache.Now()))
 	return s, nil
 }
 

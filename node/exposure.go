@@ -15,6 +15,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/host"
 	"holon/node/internal/object"
 	"holon/node/network"
 )
@@ -41,7 +42,7 @@ func (e *exposure) follow(ctx context.Context, objects *cache.Cache, node string
 		select {
 		case <-ctx.Done():
 		case <-next:
-			pause(ctx, exposePause)
+			host.Sleep(ctx, exposePause)
 		}
 	}
 }
@@ -147,9 +148,7 @@ func portsIn(addrs []string, use network.PortUse) (ports []network.OpenPort) {
 // exposed adds the node's own ports to those of its workloads.
 func (n *Node) exposed() network.Exposure {
 	ports, _ := n.exposure.read(n.cfg.Cache, n.cfg.Identity.Name)
-	n.host.mu.Lock()
-	address, _ := netip.ParseAddr(n.host.current.HostIP)
-	n.host.mu.Unlock()
+	address, _ := netip.ParseAddr(n.host.Current().HostIP)
 	return network.Exposure{
 		Address: address,
 		Ports:   slices.Concat(portsIn(n.mesh.Addrs(), network.ForNodes), portsIn(n.mesh.DoorAddrs(), network.ForJoins), ports),

@@ -19,11 +19,11 @@ const serviceProtocol = "/holon/service/1"
 
 // openTrunk opens a stream to a node, for all connections to its pods.
 func (n *Node) openTrunk(ctx context.Context, node string) (trunk.Stream, error) {
-	m, err := n.reach(node)
+	m, err := n.peers.Reach(node)
 	if err != nil {
 		return nil, err
 	}
-	s, err := n.mesh.Open(ctx, m.Peer, serviceProtocol)
+	s, err := n.peers.Open(ctx, m.Peer, serviceProtocol)
 	if err != nil {
 		return nil, err // and no stream: a nil one in an interface would not be nil
 	}

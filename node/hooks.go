@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holon/node/core"
+	"holon/node/internal/host"
 )
 
 // Bounds of hooks.
@@ -27,7 +28,7 @@ func (n *Node) tellStarted(ctx context.Context, h core.Hook) {
 		limited, cancel := context.WithTimeout(ctx, hookMax)
 		defer cancel()
 		err := n.performHook(limited, h)
-		for errors.Is(err, errNotAsked) && sleep(limited, hookAgain) {
+		for errors.Is(err, errNotAsked) && host.Sleep(limited, hookAgain) {
 			err = n.performHook(limited, h)
 		}
 		n.tell(ctx, core.Hooked{Hook: h, OK: err == nil, Output: saidBy(err)})
@@ -47,22 +48,12 @@ func (n *Node) performHook(ctx context.Context, h core.Hook) error {
 		_, err = io.Copy(io.Discard, io.LimitReader(answer.Body, probeOutputMax))
 		return err // any answer will do, as with kubelet
 	case do.Sleep != nil:
-		if !sleep(ctx, time.Duration(do.Sleep.Seconds)*time.Second) {
+		if !host.Sleep(ctx, time.Duration(do.Sleep.Seconds)*time.Second) {
 			return ctx.Err()
 		}
 		return nil
 	}
 	return errors.New("this version of holon does not know the hook's handler")
-}
-
-// sleep reports whether it came to its end.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
 
 // saidBy is what an Event quotes of an error.
@@ -88,7 +79,7 @@ func (n *Node) end(ctx context.Context, o core.Order) error {
 				for before := range ended[:turn] {
 					ended[before].Wait()
 				}
-				sleep(ctx, time.Until(noticed))
+				host.Sleep(ctx, time.Until(noticed))
 				// What fails here is seen to by the whole, or by the order that follows.
 				_ = n.cfg.Runtime.StopContainer(ctx, o.Run, e.Container, e.Attempt, left())
 			})
@@ -97,7 +88,7 @@ func (n *Node) end(ctx context.Context, o core.Order) error {
 	for turn := range ended {
 		ended[turn].Wait()
 	}
-	sleep(ctx, time.Until(noticed))
+	host.Sleep(ctx, time.Until(noticed))
 	if o.Kind == core.Kill {
 		return n.cfg.Runtime.StopContainer(ctx, o.Run, o.Container, o.Attempt, left())
 	}
@@ -113,7 +104,7 @@ func (n *Node) tellEnding(ctx context.Context, h *core.Hook, deadline time.Time)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	if err := n.performHook(ctx, *h); err != nil {
-		n.journal(core.Fact{
+		n.events.Record(core.Fact{
 			Warning: true, Reason: "FailedPreStopHook", About: h.About,
 			Message: "preStop hook of container " + h.Container + " failed: " + saidBy(err),
 		})

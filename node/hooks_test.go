@@ -20,6 +20,8 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/events"
+	"holon/node/internal/peers"
 	"holon/runtime"
 )
 
@@ -96,6 +98,7 @@ func TestEndInTurn(t *testing.T) {
 			rt := &endingRuntime{exec: c.exec, began: time.Now(), takes: map[string]time.Duration{"a": time.Second, "b": 3 * time.Second, "t": time.Second, "s": 2 * time.Second}}
 			log := &journalText{}
 			n := &Node{cfg: Config{Runtime: rt, Cache: cache.New(1, 1, nil), Clock: func() core.Instant { return 1 }}, log: slog.New(slog.NewTextHandler(log, nil))}
+			n.events = events.New(events.Config{Log: n.log, Now: n.now, Cache: n.cfg.Cache, Peers: peers.New(peers.Config{})})
 			if err := n.end(t.Context(), c.order); err != nil {
 				t.Errorf("%s: %v", c.name, err)
 			}

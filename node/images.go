@@ -43,7 +43,7 @@ func (n *Node) serveImages(ctx context.Context) {
 	}
 	n.images = image.Start(ctx, image.Config{
 		Images: images, Dir: filepath.Join(n.cfg.DataDir, datadir.ImagesDir), Self: n.cfg.Identity.Name, Arch: n.cfg.Host.Arch,
-		Peers: n.imagePeers, Open: n.mesh.Open, Log: n.log, Free: n.cfg.DiskFree,
+		Peers: n.imagePeers, Open: n.peers.Open, Log: n.log, Free: n.cfg.DiskFree,
 	})
 	n.startPulls(ctx, images)
 	n.mesh.Handle(image.Protocol, n.images.Serve)
@@ -234,7 +234,7 @@ func (n *Node) tellTransfer(spec runtime.Spec, ref string, t *image.Transfer) {
 
 // podFact tells something of a pod.
 func (n *Node) podFact(spec runtime.Spec, warning bool, reason, format string, args ...any) {
-	n.journal(core.Fact{Warning: warning, Reason: reason, About: state.MakeKey(state.Pods, spec.Namespace, spec.Name), Message: fmt.Sprintf(format, args...)})
+	n.events.Record(core.Fact{Warning: warning, Reason: reason, About: state.MakeKey(state.Pods, spec.Namespace, spec.Name), Message: fmt.Sprintf(format, args...)})
 }
 
 // fullName is the one name of all spellings of an image's: see runtime.ImageName. What is

@@ -167,7 +167,7 @@ func (n *Node) isFirst() bool {
 func (n *Node) sayOfIngresses(problems []ingress.Problem) {
 	for _, p := range problems {
 		if n.isFirst() {
-			n.journal(core.Fact{Warning: true, Reason: p.Reason, About: state.MakeKey(state.Ingresses, p.Namespace, p.Name), Message: p.Text})
+			n.events.Record(core.Fact{Warning: true, Reason: p.Reason, About: state.MakeKey(state.Ingresses, p.Namespace, p.Name), Message: p.Text})
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/core"
+	"holon/node/internal/host"
 	"holon/node/internal/object"
 	"holon/p2p"
 )
@@ -37,7 +38,7 @@ func (n *Node) Introduce(ctx context.Context, founder bool, labels map[string]st
 	// A node that is new here, or lost its database, first hears what the cluster
 	// knows of it: a Node object made too early would undo labels and taints.
 	for !n.admitted() {
-		if pause(ctx, pollEvery/4); ctx.Err() != nil {
+		if host.Sleep(ctx, pollEvery/4); ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
@@ -66,14 +67,7 @@ func (n *Node) SayRestarting(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	if _, err := n.ask(ctx, core.Restarting{For: restartHold}); err == nil {
-		pause(ctx, goodbye)
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+		host.Sleep(ctx, goodbye)
 	}
 }
 
@@ -150,7 +144,7 @@ func (n *Node) await(ctx context.Context, patience time.Duration, what string, p
 			said = state
 			progress(state)
 		}
-		pause(ctx, pollEvery)
+		host.Sleep(ctx, pollEvery)
 	}
 }
 
@@ -172,7 +166,7 @@ func (n *Node) Leave(ctx context.Context, progress func(string)) error {
 		return err
 	}
 	progress(n.cfg.Identity.Name + " has left the cluster")
-	pause(ctx, goodbye)
+	host.Sleep(ctx, goodbye)
 	if n.cfg.Left != nil {
 		n.cfg.Left()
 	}
@@ -197,5 +191,5 @@ func (n *Node) hides(names []string) func(p2p.PeerID) bool {
 		return nil
 	}
 	names = slices.Clone(names)
-	return func(peer p2p.PeerID) bool { return slices.Contains(names, n.nameOf(peer)) }
+	return func(peer p2p.PeerID) bool { return slices.Contains(names, n.peers.NameOf(peer)) }
 }

@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"holon/crdt/state"
 	"holon/node/api/access"
 	"holon/node/api/cache"
@@ -19,6 +17,10 @@ import (
 	"holon/node/image"
 	"holon/node/internal/adoption"
 	"holon/node/internal/datadir"
+	"holon/node/internal/events"
+	"holon/node/internal/host"
+	"holon/node/internal/peers"
+	"holon/node/internal/volumes"
 	"holon/node/network"
 	"holon/p2p"
 	"holon/p2p/cert"
@@ -57,6 +59,8 @@ type Config struct {
 	// Machine is where this node runs; nil: ThisMachine.
 	Machine Machine
 	Runtime runtime.Runtime
+	// Volumes holds the volumes that outlive pods; nil: runtime.VolumesOf(Runtime).
+	Volumes runtime.VolumeStore
 	// Network carries connections to Services, where Host.Network says; nil: nothing does.
 	Network network.Network
 	// NetworkProblems are shown beside those that it reports: what it was not asked for, as it cannot.
@@ -102,8 +106,6 @@ type Node struct {
 	// reasons holds the newest core.Explanation of each workload, by state.Key.
 	reasons   sync.Map
 	conflicts sync.Map // state.Key -> []state.Conflict: what nobody has settled
-	ring      ring
-	notes     notes
 	tokens    tokenBook
 	keys      *keyring
 	orders    orders
@@ -112,7 +114,6 @@ type Node struct {
 	looks     *looks
 	group     sync.WaitGroup
 	stop      context.CancelCauseFunc
-	host      hostWatch
 	sessions  sessions
 	copies    chan struct{} // snapshots being written
 	toKeep    chan core.CopyOrder
@@ -122,12 +123,18 @@ type Node struct {
 	images    *image.Store   // nil: the runtime has none. Set before ready is closed
 	silent    silence        // registries that did not answer
 	pulls     pulls          // images on their way from registries
-	meter     *meter
 	carrier   carrier
 	policies  policies
 	views     views
 	exposure  exposure
 	adviser   adoption.Adviser
+
+	// The parts, see makeParts.
+	peers   *peers.Peers
+	events  *events.Journal
+	host    *host.Monitor
+	meter   *host.Meter
+	volumes *volumes.Service
 
 	evictedOnce sync.Once
 
@@ -135,15 +142,6 @@ type Node struct {
 	wake    core.Instant  // owned by the loop
 	idle    chan struct{} // the committer waits for a batch
 	commits chan batch    // from the loop to the committer
-}
-
-// BootTime reads CLOCK_BOOTTIME, which counts while the machine sleeps.
-func BootTime() core.Instant {
-	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
-		panic(fmt.Sprintf("node: CLOCK_BOOTTIME cannot be read: %v", err)) // Linux 2.6.39 has it
-	}
-	return core.Instant(ts.Nano())
 }
 
 // New loads a node from its store. It fails if what is stored does not decode.
@@ -160,6 +158,12 @@ func New(cfg Config) (*Node, error) {
 	if cfg.HostSpare == nil {
 		cfg.HostSpare = ThisHostSpare
 	}
+	if cfg.HostUsage == nil {
+		cfg.HostUsage = ThisHostUsage
+	}
+	if cfg.Volumes == nil {
+		cfg.Volumes = runtime.VolumesOf(cfg.Runtime)
+	}
 	given := cfg.Store
 	c, err := cfg.load(given)
 	if datadir.Damaged(err) { // again, without what was in the damaged records
@@ -175,7 +179,6 @@ func New(cfg Config) (*Node, error) {
 		copies: make(chan struct{}, copiesMax), toKeep: make(chan core.CopyOrder, 1), evicted: make(chan struct{}),
 	}
 	n.access = access.New(cfg.Cache, n.ClusterTime)
-	n.meter = newMeter(&n.cfg)
 	n.carrier.news, n.carrier.begun = make(chan struct{}, 1), make(chan struct{})
 	n.asks.waiting = map[uint64]chan core.Ack{}
 	n.orders = orders{starts: make(chan struct{}, ordersMax), stops: make(chan struct{}, ordersMax)}
@@ -186,7 +189,9 @@ func New(cfg Config) (*Node, error) {
 	if n.issuer, err = n.issuerOf(&cfg.Identity); err != nil {
 		return nil, err
 	}
-	n.host.current = cfg.Host
+	if err := n.makeParts(); err != nil {
+		return nil, err
+	}
 	n.sayDoubt()
 	n.views.feed.Node, n.views.feed.Sections = cfg.Identity.Name, n.sections()
 	n.projectAll(c.Snapshot())
@@ -222,7 +227,7 @@ func (n *Node) sayDoubt() {
 	if cc.Doubt == "" {
 		return
 	}
-	n.journal(core.Fact{
+	n.events.Record(core.Fact{
 		Warning: true, Reason: "ReplicaReplaced", About: state.MakeKey(state.Nodes, "", cc.Node),
 		Message: fmt.Sprintf("the database of this node is in doubt: %s. So the node continues as a new replica (%s, formerly %s) and gets "+
 			"missing data from its peers. You only need to act if the data directory is in use on two machines: then stop one of them and let "+
@@ -244,13 +249,13 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { _ = n.mesh.Close() }()
-	n.serveStreams()
+	n.peers.Connect(n.mesh)
 	n.serveTrunks()
 	n.serveImages(ctx)
 	close(n.ready)
 	n.spawn(func() { n.loop(ctx) })
 	n.spawn(func() { n.commit(ctx) })
-	n.spawn(func() { n.watchHost(ctx) })
+	n.spawn(func() { n.host.Run(ctx) })
 	n.spawn(func() { n.watchPods(ctx) })
 	n.spawn(func() { n.watchTokens(ctx) })
 	n.spawn(func() { n.watchKeys(ctx) })
@@ -395,10 +400,10 @@ func (n *Node) step(ctx context.Context, ev core.Event) {
 	}
 	if ready.Measure != nil {
 		m := *ready.Measure
-		n.spawn(func() { n.weigh(ctx, m) })
+		n.spawn(func() { n.meter.Measure(ctx, m) })
 	}
 	if ready.Survey != nil {
-		n.spawn(func() { n.survey(ctx) })
+		n.spawn(func() { n.meter.Survey(ctx) })
 	}
 	n.pending.add(ready)
 	n.wake = ready.Wake

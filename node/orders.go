@@ -54,12 +54,9 @@ func (n *Node) carryOut(ctx context.Context, o core.Order) error {
 	defer cancel()
 	switch {
 	case o.Kind == core.Discard:
-		return n.cfg.Runtime.RemoveVolume(ctx, o.Volume)
+		return n.cfg.Volumes.Remove(ctx, o.Volume)
 	case o.Kind == core.Provision:
-		if maker, ok := n.cfg.Runtime.(runtime.VolumeMaker); ok {
-			return maker.MakeVolume(ctx, o.Volume)
-		}
-		return nil // the pod's own order makes it
+		return n.cfg.Volumes.Create(ctx, o.Volume)
 	case o.Kind.Ends():
 		return n.end(ctx, o)
 	}
@@ -123,17 +120,17 @@ func (n *Node) lookAtPods(ctx context.Context) (told bool) {
 	defer cancel()
 	pods, err := n.listPods(list)
 	if err != nil {
-		n.host.poke() // Info says why, and the node's conditions with it
+		n.host.Poke() // Info says why, and the node's conditions with it
 		return false
 	}
-	volumes, err := n.cfg.Runtime.Volumes(list)
+	volumes, err := n.cfg.Volumes.List(list)
 	if err != nil {
 		n.log.Warn("cannot list the volumes of this node", "error", err)
 		volumes = nil // not asked, as it were
 	} else if volumes == nil {
 		volumes = []string{}
 	}
-	n.meter.notice(pods)
+	n.meter.Notice(pods)
 	return n.tell(ctx, core.Observed{Pods: pods, Volumes: volumes})
 }
 

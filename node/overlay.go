@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"holon/node/network"
-	"holon/p2p"
 )
 
 // locator adds to what the core says of the pod network where the mesh meets each peer: behind NAT, or with several
@@ -52,30 +51,4 @@ func (l *locator) locate(said *network.Overlay) *network.Overlay {
 	}
 	l.told = &next
 	return l.told
-}
-
-// meets is the address at the other end of the mesh's connection to a node.
-func (n *Node) meets(node string) (at netip.Addr) {
-	mesh, knows := n.mesh.(interface{ RemoteAddr(p2p.PeerID) netip.Addr })
-	if m, err := n.reach(node); knows && err == nil {
-		at = mesh.RemoteAddr(m.Peer)
-	}
-	return at
-}
-
-// noteUnheard has the core tell others to whom this node has no tunnel, so that both ends find a relay.
-func (n *Node) noteUnheard(problems []network.Problem) {
-	var unheard []string
-	for _, p := range problems {
-		if p.Unheard != "" {
-			unheard = append(unheard, p.Unheard)
-		}
-	}
-	n.host.mu.Lock()
-	same := slices.Equal(unheard, n.host.current.Unheard)
-	n.host.current.Unheard = unheard
-	n.host.mu.Unlock()
-	if !same {
-		n.host.poke()
-	}
 }

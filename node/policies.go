@@ -60,25 +60,6 @@ type policySources struct {
 	sandboxes uint64
 }
 
-// enforcement says whether this node can enforce NetworkPolicies.
-func (n *Node) enforcement(info *runtime.Info) state.Enforcement {
-	kernel, carried := n.cfg.Network.(interface{ CanEnforce() error })
-	switch {
-	case info.Name == "":
-		return state.Enforcement{Reason: "its runtime has not answered yet"}
-	case info.Name == "process":
-		return state.Enforcement{Reason: "its pods are processes in the host's network"}
-	case !info.Routable:
-		return state.Enforcement{Reason: "its Podman is rootless, or on another host"}
-	case !carried:
-		return state.Enforcement{Reason: "it has no network process, which needs root"}
-	}
-	if err := kernel.CanEnforce(); err != nil {
-		return state.Enforcement{Reason: err.Error()}
-	}
-	return state.Enforcement{Able: true}
-}
-
 // sources is called with p.mu held.
 func (p *policies) sources(now *cache.State) (from policySources) {
 	if len(now.List(state.NetworkPolicies, "")) == 0 {
@@ -99,9 +80,7 @@ func (n *Node) policy() *compiledPolicy {
 	default:
 		return nil
 	}
-	n.host.mu.Lock()
-	host := n.host.current
-	n.host.mu.Unlock()
+	host := n.host.Current()
 	p := &n.policies
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -207,9 +186,7 @@ func (n *Node) listPods(ctx context.Context) ([]runtime.Status, error) {
 // protect returns when the data path enforces the policies of a pod at its address; its containers start only then. A pod
 // that none selects waits, too, or its first connections to those that expect it would be denied.
 func (n *Node) protect(ctx context.Context, spec *runtime.Spec, ip string) error {
-	n.host.mu.Lock()
-	able := n.host.current.Enforcement.Able
-	n.host.mu.Unlock()
+	able := n.host.Current().Enforcement.Able
 	if !able || spec.HostNetwork || len(n.cfg.Cache.Now().List(state.NetworkPolicies, "")) == 0 {
 		return nil
 	}

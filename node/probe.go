@@ -92,9 +92,8 @@ func portOf(port intstr.IntOrString, ports []corev1.ContainerPort) (int, error) 
 
 // dialPod connects to a port of a pod, or of the host that the asker names.
 func (n *Node) dialPod(ctx context.Context, p core.Target, host string, port int) (net.Conn, error) {
-	n.host.mu.Lock()
-	secluded := n.host.current.Runtime.Secluded && p.IP != n.host.current.HostIP
-	n.host.mu.Unlock()
+	here := n.host.Current()
+	secluded := here.Runtime.Secluded && p.IP != here.HostIP
 	if host == "" && (p.IP == "" || secluded) {
 		return n.cfg.Runtime.Dial(ctx, p.Run, port)
 	}

@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"holon/node/core"
+	"holon/node/internal/host"
 	"holon/runtime"
 )
 
@@ -37,7 +38,9 @@ func (r patientRuntime) Dial(ctx context.Context, _ runtime.RunID, port int) (ne
 	return r.dial(ctx, port)
 }
 
-func probing(rt runtime.Runtime) *Node { return &Node{cfg: Config{Runtime: rt}} }
+func probing(rt runtime.Runtime) *Node {
+	return &Node{cfg: Config{Runtime: rt}, host: host.NewMonitor(host.MonitorConfig{})}
+}
 
 // wantProbed compares the outcome of an attempt; said: a part of what it says, if it failed.
 func wantProbed(t *testing.T, name string, got core.Probed, ok bool, said string) {
@@ -207,4 +210,19 @@ func TestProbeExec(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A rootless Podman may give a pod an address that the host cannot reach.
+func TestSecludedPodsAreProbedThroughTheRuntime(t *testing.T) {
+	dialled := errors.New("the runtime was asked")
+	n := probing(patientRuntime{dial: func(context.Context, int) (net.Conn, error) { return nil, dialled }})
+	n.host.Update(func(h *core.Host) { h.Runtime.Secluded = true })
+	for name, h := range map[string]corev1.ProbeHandler{
+		"HTTP": {HTTPGet: &corev1.HTTPGetAction{Port: intstr.FromInt32(9)}},
+		"TCP":  {TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(9)}},
+		"gRPC": {GRPC: &corev1.GRPCAction{Port: 9}},
+	} {
+		p := core.Probe{Target: core.Target{IP: "127.0.0.1"}, Spec: &corev1.Probe{ProbeHandler: h, TimeoutSeconds: 60}}
+		wantProbed(t, name, n.examine(t.Context(), p), false, dialled.Error())
+	}
 }

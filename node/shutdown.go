@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holon/node/core"
+	"holon/node/internal/host"
 )
 
 // standInsNamed is how long the others get to hear that this node shuts down, and to name stand-ins.
@@ -19,7 +20,7 @@ func (n *Node) ShutDown(ctx context.Context, progress func(string)) error {
 		return err
 	}
 	if ack.Remaining.Running > 0 && n.hasCompany() {
-		pause(ctx, standInsNamed)
+		host.Sleep(ctx, standInsNamed)
 		// What is not taken over in time is stopped anyway.
 		_ = n.await(ctx, drainPatience, "waiting for stand-ins on other nodes", progress, func() (int, bool, error) {
 			ack, err := n.ask(ctx, core.ShutDown{})
@@ -33,7 +34,7 @@ func (n *Node) ShutDown(ctx context.Context, progress func(string)) error {
 	if err != nil {
 		return fmt.Errorf("shut down: %w", err)
 	}
-	pause(ctx, goodbye)
+	host.Sleep(ctx, goodbye)
 	return nil
 }
 

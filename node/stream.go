@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
@@ -18,21 +17,14 @@ import (
 	"holon/runtime"
 )
 
-// Protocols of byte streams between nodes. A session carries logs, an exec,
+// sessionProtocol carries sessions. One carries logs, an exec,
 // the streams of a container or a connection to a port:
 //
 //	client -> owner   request (one JSON line), then frames: stdin, end of stdin, resize
 //	owner  -> client  frames: stdout, stderr, and last of all the result
 //
 // A frame is a part, see p2p.WritePart.
-const (
-	sessionProtocol   = "/holon/session/1"
-	eventsProtocol    = "/holon/events/2"
-	ownEventsProtocol = "/holon/events/1" // of earlier versions: a namespace, and the node's own Events
-	usageProtocol     = "/holon/usage/1"
-	volumesProtocol   = "/holon/volumes/1"
-	reachProtocol     = "/holon/reach/1"
-)
+const sessionProtocol = "/holon/session/1"
 
 const (
 	frameStdin byte = iota + 1
@@ -165,22 +157,8 @@ func readFrame(r io.Reader) (kind byte, payload []byte, err error) {
 	return p2p.ReadPart(r, sessionFrameMax, nil)
 }
 
-// serveStreams answers other nodes.
-func (n *Node) serveStreams() {
-	n.mesh.Handle(sessionProtocol, func(ctx context.Context, from p2p.PeerID, s p2p.Stream) {
-		defer s.Close()
-		n.serveSession(ctx, from, s)
-	})
-	answerPeers(n, eventsProtocol, n.answerEvents)
-	answerPeers(n, ownEventsProtocol, func(_ context.Context, namespace string) ([]map[string]any, error) {
-		return n.ring.list(n.now(), namespace), nil
-	})
-	answerPeers(n, usageProtocol, n.ownUsage)
-	answerPeers(n, volumesProtocol, n.answerVolumes)
-	answerPeers(n, reachProtocol, n.ownReach)
-}
-
 func (n *Node) serveSession(ctx context.Context, from p2p.PeerID, s p2p.Stream) {
+	defer s.Close()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	in := bufio.NewReaderSize(s, requestMax)
@@ -197,7 +175,7 @@ func (n *Node) serveSession(ctx context.Context, from p2p.PeerID, s p2p.Stream) 
 	use, over, denied := n.mayUse(ctx, &req)
 	defer over()
 	defer access.Farewell(use, s.Reset)()
-	log := n.log.With("container", req.Container, "port", req.Port, "run", req.Run, "entry", n.nameOf(from), "user", req.User)
+	log := n.log.With("container", req.Container, "port", req.Port, "run", req.Run, "entry", n.peers.NameOf(from), "user", req.User)
 	what := req.what()
 	switch {
 	case denied != nil:
@@ -365,7 +343,7 @@ func (n *Node) session(ctx context.Context, owner string, req sessionRequest, s 
 		result := n.runSession(ctx, req, s.Stdin, orDiscard(s.Stdout), orDiscard(s.Stderr), sizes(ctx, s.Resize))
 		return result.ExitCode, result.err()
 	}
-	m, err := n.reach(owner)
+	m, err := n.peers.Reach(owner)
 	if err != nil {
 		return 0, err
 	}
@@ -398,23 +376,10 @@ func (n *Node) session(ctx context.Context, owner string, req sessionRequest, s 
 // openTimeout is how long a node that is believed to be there may take to open a session.
 const openTimeout = 5 * time.Second
 
-// reach finds a member that answers, or says why there is none of the name.
-func (n *Node) reach(name string) (*core.MemberView, error) {
-	members := n.view.Load().Members
-	at := slices.IndexFunc(members, func(m core.MemberView) bool { return m.Name == name })
-	if at < 0 {
-		return nil, fmt.Errorf("%w: %s is no longer a member", api.ErrUnreachable, name)
-	}
-	if m := &members[at]; !m.InReach() {
-		return nil, fmt.Errorf("%w: %s has been unreachable for %s", api.ErrUnreachable, name, (n.now() - m.Since).Round(time.Second))
-	}
-	return &members[at], nil
-}
-
 func (n *Node) openSession(ctx context.Context, m *core.MemberView) (p2p.Stream, error) {
 	opening, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
-	stream, err := n.mesh.Open(opening, m.Peer, sessionProtocol)
+	stream, err := n.peers.Open(opening, m.Peer, sessionProtocol)
 	switch {
 	case err == nil:
 		return stream, nil

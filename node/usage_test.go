@@ -4,11 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"holon/crdt/state"
 	"holon/node/api"
+	"holon/node/api/cache"
+	"holon/node/core"
 	"holon/runtime"
 	"holon/runtime/runtimetest"
 )
@@ -68,7 +72,7 @@ func TestEveryNodeTellsWhatAllUse(t *testing.T) {
 		// Who is gone, or cannot say, is left out and named.
 		c.nodes[2].down()
 		c.nodes[1].host.Do(func(h *runtimetest.Host, _ time.Duration) { h.SetDown(true) })
-		time.Sleep(usageFresh)
+		time.Sleep(10 * time.Second) // for so long an answer is given again
 		usage, missing, err := c.nodes[0].Usage(t.Context(), api.UsageQuery{Pods: true})
 		if got := told(usage); err != nil || strings.Join(missing, " ") != "n2 n3" || len(got) != 1 || !strings.HasPrefix(got[0], "n1") {
 			t.Errorf("with n2's runtime and n3 gone: %q, missing %v, error %v", got, missing, err)
@@ -126,47 +130,53 @@ func TestUsageOverARestart(t *testing.T) {
 	})
 }
 
-// Windows go from one question to the next, but for those that come too soon or too late.
-func TestWindowsOfUsage(t *testing.T) {
+// TestAShellEvicts: what the shell samples and measures ends a pod that uses more than it
+// asks for, and later one that writes more than it may. Both have failed for good.
+func TestAShellEvicts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOf(t, 1, withUsage(2))
+		var free atomic.Int64
+		free.Store(1 << 30)
+		c := newClusterOf(t, 1, func(m *member) {
+			withUsage(1)(m)
+			m.spare = func(...string) core.Spare { return core.Spare{Memory: core.Gauge{Free: free.Load(), Total: 1 << 31}} }
+		})
 		defer c.close()
 		n := c.nodes[0]
-		for _, ask := range []struct{ after, takes, window time.Duration }{
-			{0, usageWindowMin, usageWindowMin},                    // the first one
-			{usageFresh - 1, 0, usageWindowMin},                    // the same answer again
-			{30 * time.Second, 0, 30*time.Second + usageFresh - 1}, // since then
-			{usageWindowMax + 1, usageWindowMin, usageWindowMin},
-		} {
-			time.Sleep(ask.after)
-			begin := time.Now()
-			usage, _, err := n.Usage(t.Context(), api.UsageQuery{})
-			if err != nil || len(usage) != 1 {
-				t.Fatalf("%+v, error %v", usage, err)
+		put := func(name string, volumes []any) (status func() map[string]any) {
+			spec := map[string]any{"volumes": volumes, "containers": []any{map[string]any{"name": "app", "image": "app"}}}
+			if err := n.create(state.Pods, name, map[string]any{"spec": spec}); err != nil {
+				t.Fatal(err)
 			}
-			if took := time.Since(begin); took != ask.takes || usage[0].Took != ask.window || usage[0].CPU != 2e9 {
-				t.Errorf("asked after %v: answered in %v, window %v, %d billionths of a core; want %v, %v and two cores",
-					ask.after, took, usage[0].Took, usage[0].CPU, ask.takes, ask.window)
+			status = func() map[string]any {
+				pod, ok := n.cfg.Cache.Get(cache.Key{Resource: state.Pods, Namespace: "default", Name: name})
+				if !ok {
+					return nil
+				}
+				s, _ := pod.Value()["status"].(map[string]any)
+				return s
 			}
+			c.await(name+" runs", func() bool { return status()["phase"] == string(state.Running) })
+			return status
 		}
+		status := put("greedy", []any{})
+		free.Store(1 << 20)
+		c.await("it is evicted", func() bool { return status()["reason"] == state.Evicted && status()["phase"] == string(state.Failed) })
+		c.await("nothing is left of it", func() (gone bool) {
+			n.host.Do(func(h *runtimetest.Host, now time.Duration) { gone = len(h.Statuses(now)) == 0 })
+			return gone
+		})
+		free.Store(1 << 30)
+		time.Sleep(40 * time.Second)
+		status = put("writer", []any{map[string]any{"name": "x", "emptyDir": map[string]any{"sizeLimit": "1Mi"}}})
+		time.Sleep(time.Minute)
+		if got := status()["phase"]; got != string(state.Running) {
+			t.Errorf("it is %v before it has written anything", got)
+		}
+		n.host.Do(func(h *runtimetest.Host, now time.Duration) {
+			for _, p := range h.Statuses(now) {
+				h.Write(p.ID, "x", 1<<20+1)
+			}
+		})
+		c.await("it is evicted, too", func() bool { return status()["message"] == `Usage of EmptyDir volume "x" exceeds the limit "1Mi".` })
 	})
-}
-
-func TestUsageOfThisHost(t *testing.T) {
-	const (
-		stat   = "cpu  100 20 30 9999 8888 4 6 7777 50 0\ncpu0 1 1 1 1 1 1 1 1 1 1\n"
-		memory = "MemTotal:        1000 kB\nMemFree:          100 kB\nMemAvailable:     600 kB\n"
-	)
-	got, err := hostUsageOf(stat, memory)
-	if want := (HostUsage{CPU: 1600 * time.Millisecond, Memory: 400 << 10}); err != nil || got != want {
-		t.Errorf("%+v, error %v, want %+v", got, err, want)
-	}
-	for _, bad := range [][2]string{{"", memory}, {"intr 1", memory}, {"cpu a b c d e f g h i", memory}, {stat, "MemTotal: 5 kB"}} {
-		if got, err := hostUsageOf(bad[0], bad[1]); err == nil {
-			t.Errorf("%q: %+v", bad, got)
-		}
-	}
-	if here, err := ThisHostUsage(); err != nil || here.CPU <= 0 || here.Memory <= 0 {
-		t.Errorf("this machine: %+v, error %v", here, err)
-	}
 }

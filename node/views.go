@@ -14,7 +14,11 @@ import (
 	"holon/node/api/view"
 	"holon/node/core"
 	"holon/node/internal/object"
+	"holon/node/internal/peers"
 )
+
+// reachProtocol asks a node which members it reaches.
+const reachProtocol = "/holon/reach/1"
 
 var _ api.Viewer = (*Node)(nil)
 
@@ -200,14 +204,13 @@ func (n *Node) ownReach(context.Context, struct{}) (view.Reach, error) {
 
 // Reach asks every member whom it reaches.
 func (n *Node) Reach(ctx context.Context) view.ReachList {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, peers.AnswerTimeout)
 	defer cancel()
 	own, _ := n.ownReach(ctx, struct{}{}) // never fails
-	items := []view.Reach{own}
-	missing := n.askOthers(func(m core.MemberView) (func(), error) {
-		reach, err := askPeer[view.Reach](ctx, n, m.Peer, reachProtocol, struct{}{})
-		return func() { items = append(items, reach) }, err
+	items, missing := peers.Gather(n.peers, func(m core.MemberView) (view.Reach, error) {
+		return peers.Ask[view.Reach](ctx, n.peers, m.Peer, reachProtocol, struct{}{})
 	})
+	items = append(items, own)
 	slices.SortFunc(items, func(a, b view.Reach) int { return strings.Compare(a.Node, b.Node) })
 	return view.ReachList{Items: items, Missing: missing}
 }

@@ -56,9 +56,7 @@ func (n *Node) whyIn(k cache.Key, reasons ...string) api.Why {
 }
 
 func (n *Node) web() network.Web {
-	n.host.mu.Lock()
-	defer n.host.mu.Unlock()
-	return n.host.current.Network.Web
+	return n.host.Current().Network.Web
 }
 
 func (n *Node) whereIngressesAreServed(now *cache.State) (say []string) {

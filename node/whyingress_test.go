@@ -11,6 +11,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/ingress"
+	"holon/node/internal/host"
 	"holon/node/network"
 	"holon/runtime"
 )
@@ -19,7 +20,7 @@ type somePath struct{ network.Network }
 
 // nodeWith knows some objects of the namespace shop, and does not run.
 func nodeWith(t *testing.T, specs map[[2]string]map[string]any) *Node {
-	n := &Node{cfg: Config{Cache: cache.New(1, 1, nil), Identity: Identity{Name: "n1"}, Network: somePath{}}}
+	n := &Node{cfg: Config{Cache: cache.New(1, 1, nil), Identity: Identity{Name: "n1"}, Network: somePath{}}, host: host.NewMonitor(host.MonitorConfig{})}
 	n.view.Store(&core.View{})
 	for key, spec := range specs {
 		value := map[string]any{"metadata": map[string]any{"name": key[1], "namespace": "shop"}, "spec": spec}
@@ -101,7 +102,7 @@ func TestAPodHearsThatTheIngressHasItsPort(t *testing.T) {
 	if !blamed(n, 443) || blamed(n, 8080) || blamed(nodeWith(t, nil), 443) {
 		t.Error("the Ingress is blamed for the wrong ports")
 	}
-	if n.host.current.Network.Web.Off = true; blamed(n, 443) {
+	if n.host.Update(func(h *core.Host) { h.Network.Web.Off = true }); blamed(n, 443) {
 		t.Error("an Ingress without ports is blamed")
 	}
 }

@@ -17,9 +17,6 @@ func (r *Runtime) VolumeStore() runtime.VolumeStore {
 	return runtime.DirStore{Dir: r.cfg.kept(), InUse: inUse, Explain: failed, ShowPaths: true}
 }
 
-// VolumePath is the directory of a volume.
-func (r *Runtime) VolumePath(name string) string { return r.VolumeStore().Path(name) }
-
 // DirSize implements runtime.Runtime.
 func (r *Runtime) DirSize(ctx context.Context, id runtime.RunID, volume string) (int64, error) {
 	return runtime.DirSize(ctx, id, r.cfg.volumeDir(id, volume))

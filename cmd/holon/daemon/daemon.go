@@ -46,7 +46,7 @@ type daemon struct {
 	identity  node.Identity
 	founder   bool
 	left      atomic.Bool // the cluster, for good
-	runtime   runtime.Runtime
+	runtime   containerRuntime
 	network   *agent.Client // nil: nothing carries connections to Services
 	place     network.Place // where it listens
 	node      *node.Node
@@ -58,6 +58,12 @@ type daemon struct {
 
 	serviceRange    netip.Prefix      // a node without a network gives addresses, too
 	networkProblems []network.Problem // found at the start
+}
+
+// containerRuntime is a runtime that also has a store for volumes.
+type containerRuntime interface {
+	runtime.Runtime
+	VolumeStore() runtime.VolumeStore
 }
 
 // printf tells the person at the terminal what is going on.
@@ -158,7 +164,8 @@ func (d *daemon) run(ctx context.Context) error {
 		return err
 	}
 	d.node, err = node.New(node.Config{
-		Identity: d.identity, Store: d.store, DataDir: d.options.dataDir, Runtime: d.runtime, Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
+		Identity: d.identity, Store: d.store, DataDir: d.options.dataDir, Runtime: d.runtime, Volumes: d.runtime.VolumeStore(),
+		Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
 		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.serviceRange, PodRange: d.place.Pods, Tunnel: tunnel, Carried: carried},
 		Host: d.hostFacts(), NetworkProblems: d.networkProblems,
 		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked,

@@ -1,10 +1,12 @@
-package node
+// Package volumes lists and removes the volumes of all nodes for `holon volume`. The core decides which are in use.
+package volumes
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +15,30 @@ import (
 	"holon/node/api"
 	"holon/node/core"
 	"holon/node/internal/object"
+	"holon/node/internal/peers"
+	"holon/runtime"
 )
+
+const protocol = "/holon/volumes/1"
+
+// Config is what a Service needs of its node.
+type Config struct {
+	Node  string
+	Log   *slog.Logger
+	Store runtime.VolumeStore
+	Peers *peers.Peers
+	Ask   func(context.Context, core.Op) (core.Ack, error)
+}
+
+// Service implements api.VolumeKeeper.
+type Service struct{ cfg Config }
+
+// New returns a Service that answers other nodes.
+func New(cfg Config) *Service {
+	s := &Service{cfg}
+	peers.Answer(cfg.Peers, protocol, s.answerVolumes)
+	return s
+}
 
 // volumesTimeout is how long the nodes may take to look at their volumes' files.
 const volumesTimeout = 5 * time.Second
@@ -32,22 +57,22 @@ type volumeAnswer struct {
 
 // Volumes lists what all nodes keep beyond pods, and what those have that did not answer,
 // as far as claims tell.
-func (n *Node) Volumes(ctx context.Context) (api.VolumeList, error) {
+func (s *Service) Volumes(ctx context.Context) (api.VolumeList, error) {
 	others, cancel := context.WithTimeout(ctx, volumesTimeout)
 	defer cancel()
-	var list api.VolumeList
-	list.Missing = n.askOthers(func(m core.MemberView) (func(), error) {
-		theirs, err := askPeer[volumeAnswer](others, n, m.Peer, volumesProtocol, volumeQuestion{})
-		return func() { list.Items = append(list.Items, theirs.Volumes...) }, err
+	theirs, missing := peers.Gather(s.cfg.Peers, func(m core.MemberView) ([]api.VolumeInfo, error) {
+		a, err := peers.Ask[volumeAnswer](others, s.cfg.Peers, m.Peer, protocol, volumeQuestion{})
+		return a.Volumes, err
 	})
-	ack, err := n.ask(ctx, core.ListVolumes{})
+	list := api.VolumeList{Items: slices.Concat(theirs...), Missing: missing}
+	ack, err := s.cfg.Ask(ctx, core.ListVolumes{})
 	if err != nil {
 		return list, object.APIError(err)
 	}
 	for _, v := range ack.Volumes {
-		switch away := v.Node != n.cfg.Identity.Name; {
+		switch away := v.Node != s.cfg.Node; {
 		case !away:
-			list.Items = append(list.Items, n.sized(ctx, v))
+			list.Items = append(list.Items, s.sized(ctx, v))
 		case v.State == core.VolumeLost || slices.Contains(list.Missing, v.Node):
 			list.Items = append(list.Items, volumeInfo(v))
 		}
@@ -64,17 +89,15 @@ func volumeInfo(v core.KeptVolume) api.VolumeInfo {
 }
 
 // sized is a volume of this node, with the size of its files.
-func (n *Node) sized(ctx context.Context, v core.KeptVolume) api.VolumeInfo {
+func (s *Service) sized(ctx context.Context, v core.KeptVolume) api.VolumeInfo {
 	info := volumeInfo(v)
 	if v.State == core.VolumeGone {
 		return info
 	}
-	if r, ok := n.cfg.Runtime.(interface{ VolumePath(name string) string }); ok {
-		info.Path = r.VolumePath(v.Name)
-	}
-	bytes, err := n.cfg.Runtime.VolumeSize(ctx, v.Name)
+	info.Path = s.cfg.Store.Path(v.Name)
+	bytes, err := s.cfg.Store.Size(ctx, v.Name)
 	if err != nil {
-		n.log.Warn("cannot measure a volume", "volume", v.Name, "error", err)
+		s.cfg.Log.Warn("cannot measure a volume", "volume", v.Name, "error", err)
 		return info
 	}
 	info.Bytes = bytes
@@ -82,9 +105,9 @@ func (n *Node) sized(ctx context.Context, v core.KeptVolume) api.VolumeInfo {
 }
 
 // answerVolumes is what this node says to another one.
-func (n *Node) answerVolumes(ctx context.Context, q volumeQuestion) (a volumeAnswer, err error) {
+func (s *Service) answerVolumes(ctx context.Context, q volumeQuestion) (a volumeAnswer, err error) {
 	if q.Remove != "" {
-		err := n.removeOwn(ctx, q.Remove)
+		err := s.removeOwn(ctx, q.Remove)
 		switch {
 		case errors.Is(err, api.ErrStays):
 			return volumeAnswer{Stays: strings.TrimPrefix(err.Error(), api.ErrStays.Error()+": ")}, nil
@@ -93,33 +116,33 @@ func (n *Node) answerVolumes(ctx context.Context, q volumeQuestion) (a volumeAns
 		}
 		return volumeAnswer{}, err
 	}
-	ack, err := n.ask(ctx, core.ListVolumes{})
+	ack, err := s.cfg.Ask(ctx, core.ListVolumes{})
 	for _, v := range ack.Volumes {
-		if v.Node == n.cfg.Identity.Name {
-			a.Volumes = append(a.Volumes, n.sized(ctx, v))
+		if v.Node == s.cfg.Node {
+			a.Volumes = append(a.Volumes, s.sized(ctx, v))
 		}
 	}
 	return a, err
 }
 
-func (n *Node) removeOwn(ctx context.Context, volume string) error {
-	_, err := n.ask(ctx, core.RemoveVolume{Name: volume})
+func (s *Service) removeOwn(ctx context.Context, volume string) error {
+	_, err := s.cfg.Ask(ctx, core.RemoveVolume{Name: volume})
 	return object.EvictionError(err)
 }
 
 // RemoveVolume removes an unused volume of a node.
-func (n *Node) RemoveVolume(ctx context.Context, node, volume string) error {
-	n.log.Info("removal of a volume requested", "node", node, "volume", volume)
-	if node == n.cfg.Identity.Name {
-		return n.removeOwn(ctx, volume)
+func (s *Service) RemoveVolume(ctx context.Context, node, volume string) error {
+	s.cfg.Log.Info("removal of a volume requested", "node", node, "volume", volume)
+	if node == s.cfg.Node {
+		return s.removeOwn(ctx, volume)
 	}
-	peer, _ := n.peerOf(node)
+	peer := s.cfg.Peers.PeerOf(node)
 	if peer == "" {
 		return fmt.Errorf("%w: there is no member named %s", api.ErrNotFound, node)
 	}
 	ctx, cancel := context.WithTimeout(ctx, volumesTimeout)
 	defer cancel()
-	a, err := askPeer[volumeAnswer](ctx, n, peer, volumesProtocol, volumeQuestion{Remove: volume})
+	a, err := peers.Ask[volumeAnswer](ctx, s.cfg.Peers, peer, protocol, volumeQuestion{Remove: volume})
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %s: %v", api.ErrUnreachable, node, err)
@@ -132,7 +155,7 @@ func (n *Node) RemoveVolume(ctx context.Context, node, volume string) error {
 }
 
 // AbandonVolume gives the data of a claim up.
-func (n *Node) AbandonVolume(ctx context.Context, namespace, name string, force bool) error {
-	_, err := n.ask(ctx, core.AbandonVolume{Claim: state.MakeKey(state.Claims, namespace, name), Force: force})
+func (s *Service) AbandonVolume(ctx context.Context, namespace, name string, force bool) error {
+	_, err := s.cfg.Ask(ctx, core.AbandonVolume{Claim: state.MakeKey(state.Claims, namespace, name), Force: force})
 	return object.EvictionError(err)
 }

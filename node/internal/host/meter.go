@@ -1,13 +1,15 @@
-package node
+package host
 
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"holon/node/api"
 	"holon/node/core"
+	"holon/node/internal/peers"
 	"holon/runtime"
 )
 
@@ -19,15 +21,23 @@ const (
 	usageFresh     = 10 * time.Second // how long an answer is given again
 )
 
-// meter tells what this node uses. CPU is a rate: a window goes from one sample to the
-// next, which is usually the next time that somebody asks.
-type meter struct {
-	node  string
-	clock func() core.Instant
-	host  func() (HostUsage, error)
-	pods  func(context.Context) ([]runtime.PodUsage, error)
+// MeterConfig is what a Meter needs of its node.
+type MeterConfig struct {
+	Node    string
+	Log     *slog.Logger
+	Now     func() core.Instant
+	Host    func() (HostUsage, error)
+	Runtime runtime.Runtime
+	Peers   *peers.Peers
+	Tell    func(context.Context, core.Event) bool
+}
 
-	running  map[container]bool // only notice uses it
+// Meter tells what this node uses. CPU is a rate: a window goes from one sample to the
+// next, which is usually the next time that somebody asks.
+type Meter struct {
+	cfg MeterConfig
+
+	running  map[container]bool // only Notice uses it
 	outdated atomic.Bool        // a container has started since the last sample
 
 	turn   chan struct{} // holds one token; whoever has it may use the fields below
@@ -55,17 +65,16 @@ type usageWindow struct {
 	err error // why its Runs are not known
 }
 
-func newMeter(cfg *Config) *meter {
-	m := &meter{node: cfg.Identity.Name, clock: cfg.Clock, host: cfg.HostUsage, pods: cfg.Runtime.Usage, turn: make(chan struct{}, 1)}
-	if m.host == nil {
-		m.host = ThisHostUsage
-	}
+// NewMeter returns a Meter that answers other nodes.
+func NewMeter(cfg MeterConfig) *Meter {
+	m := &Meter{cfg: cfg, turn: make(chan struct{}, 1)}
 	m.turn <- struct{}{}
+	peers.Answer(cfg.Peers, usageProtocol, m.ownUsage)
 	return m
 }
 
-// notice keeps an answer from being given again once it lacks a container that runs. Calls must not overlap.
-func (m *meter) notice(pods []runtime.Status) {
+// Notice keeps an answer from being given again once it lacks a container that runs. Calls must not overlap.
+func (m *Meter) Notice(pods []runtime.Status) {
 	running := make(map[container]bool, len(m.running))
 	for _, p := range pods {
 		for _, c := range p.Containers {
@@ -83,17 +92,17 @@ func (m *meter) notice(pods []runtime.Status) {
 }
 
 // measure returns the usage in a window that has just ended, or that did a moment ago.
-func (m *meter) measure(ctx context.Context) (usageWindow, error) {
+func (m *Meter) measure(ctx context.Context) (usageWindow, error) {
 	select {
 	case <-m.turn:
 	case <-ctx.Done():
 		return usageWindow{}, ctx.Err()
 	}
 	defer func() { m.turn <- struct{}{} }()
-	if m.last != nil && m.clock()-m.last.at > usageWindowMax {
+	if m.last != nil && m.cfg.Now()-m.last.at > usageWindowMax {
 		m.last, m.answer = nil, nil
 	}
-	if m.answer != nil && m.clock()-m.last.at < usageFresh && !m.outdated.Load() {
+	if m.answer != nil && m.cfg.Now()-m.last.at < usageFresh && !m.outdated.Load() {
 		return *m.answer, nil
 	}
 	if m.last == nil {
@@ -101,7 +110,7 @@ func (m *meter) measure(ctx context.Context) (usageWindow, error) {
 			return usageWindow{}, err
 		}
 	}
-	if pause(ctx, m.last.at+usageWindowMin-m.clock()); ctx.Err() != nil {
+	if Sleep(ctx, m.last.at+usageWindowMin-m.cfg.Now()); ctx.Err() != nil {
 		return usageWindow{}, ctx.Err()
 	}
 	before := m.last
@@ -109,22 +118,22 @@ func (m *meter) measure(ctx context.Context) (usageWindow, error) {
 		return usageWindow{}, err
 	}
 	m.answer = &usageWindow{usageBetween(before, m.last), errors.Join(before.err, m.last.err)}
-	m.answer.Node = m.node
+	m.answer.Node = m.cfg.Node
 	return *m.answer, nil
 }
 
-func (m *meter) sample(ctx context.Context) error {
-	host, err := m.host()
+func (m *Meter) sample(ctx context.Context) error {
+	host, err := m.cfg.Host()
 	if err != nil {
 		return err
 	}
 	m.answer = nil
 	m.outdated.Store(false)
-	pods, err := m.pods(ctx)
+	pods, err := m.cfg.Runtime.Usage(ctx)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	m.last = &usageSample{at: m.clock(), wall: time.Now(), host: host, pods: pods, err: err}
+	m.last = &usageSample{at: m.cfg.Now(), wall: time.Now(), host: host, pods: pods, err: err}
 	return nil
 }
 

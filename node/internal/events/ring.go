@@ -1,4 +1,4 @@
-package node
+package events
 
 import (
 	"cmp"
@@ -41,25 +41,25 @@ type event struct {
 // reference names an object of the API. It has no uid while this node does not show the object.
 type reference struct{ apiVersion, kind, namespace, name, uid string }
 
-// journal makes a log line and an Event of a fact.
-func (n *Node) journal(f core.Fact) {
-	log := n.log.Info
+// Record makes a log line and an Event of a fact.
+func (j *Journal) Record(f core.Fact) {
+	log := j.cfg.Log.Info
 	if f.Warning {
-		log = n.log.Warn
+		log = j.cfg.Log.Warn
 	}
 	log(f.Message, "reason", f.Reason, "about", string(f.About))
-	n.ring.add(n.now(), n.cfg.Identity.Name, f, n.involved(f.About))
+	j.ring.add(j.cfg.Now(), j.cfg.Node, f, j.involved(f.About))
 }
 
 // involved refers to what a fact is about: an object of the API, or this node.
-func (n *Node) involved(about state.Key) reference {
+func (j *Journal) involved(about state.Key) reference {
 	resource, namespace, name := about.Split()
 	apiVersion, kind := state.KindOf(resource)
 	if kind == "" {
 		apiVersion, kind = state.KindOf(state.Nodes)
-		resource, namespace, name = state.Nodes, "", n.cfg.Identity.Name
+		resource, namespace, name = state.Nodes, "", j.cfg.Node
 	}
-	o, _ := n.cfg.Cache.Get(cache.Key{Resource: resource, Namespace: namespace, Name: name})
+	o, _ := j.cfg.Cache.Get(cache.Key{Resource: resource, Namespace: namespace, Name: name})
 	return reference{apiVersion, kind, namespace, name, cache.UIDOf(o.Value())}
 }
 

@@ -1,7 +1,6 @@
-package node
+package host
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -10,7 +9,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/node/core"
-	"holon/runtime"
 )
 
 // ThisHostSpare reads what is left of the memory of the machine that this process runs on,
@@ -67,30 +65,4 @@ func groupNumber(dir, file, key string) int64 {
 		}
 	}
 	return -1
-}
-
-// weigh measures what pods of this node use, as the core has asked. What the runtime does
-// not tell in time is asked again with a later sample.
-func (n *Node) weigh(ctx context.Context, m core.Measure) {
-	measure, cancel := context.WithTimeout(ctx, usageTimeout)
-	defer cancel()
-	ev := core.Measured{Dirs: map[runtime.RunID]map[string]int64{}}
-	if m.Memory {
-		var err error
-		if ev.Pods, err = n.cfg.Runtime.Usage(measure); err != nil {
-			n.log.Warn("memory is low, and the usage of pods cannot be measured", "error", err)
-		}
-	}
-	for _, of := range m.Dirs {
-		sizes := map[string]int64{}
-		for _, volume := range of.Volumes {
-			if bytes, err := n.cfg.Runtime.DirSize(measure, of.Run, volume); err == nil {
-				sizes[volume] = bytes
-			} else {
-				n.log.Debug("cannot measure a volume", "error", err)
-			}
-		}
-		ev.Dirs[of.Run] = sizes
-	}
-	n.tell(ctx, ev)
 }

@@ -1,18 +1,18 @@
-package node
+package host
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"reflect"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"holon/crdt/state"
-	"holon/node/api/cache"
+	"holon/node/api"
 	"holon/node/core"
-	"holon/runtime/runtimetest"
+	"holon/node/internal/peers"
+	"holon/runtime"
 )
 
 // TestSpareOfAHost: the memory of the machine, or of the container that it is.
@@ -54,53 +54,55 @@ func TestSpareOfAHost(t *testing.T) {
 	}
 }
 
-// TestAShellEvicts: what the shell samples and measures ends a pod that uses more than it
-// asks for, and later one that writes more than it may. Both have failed for good.
-func TestAShellEvicts(t *testing.T) {
+func TestUsageOfThisHost(t *testing.T) {
+	const (
+		stat   = "cpu  100 20 30 9999 8888 4 6 7777 50 0\ncpu0 1 1 1 1 1 1 1 1 1 1\n"
+		memory = "MemTotal:        1000 kB\nMemFree:          100 kB\nMemAvailable:     600 kB\n"
+	)
+	got, err := hostUsageOf(stat, memory)
+	if want := (HostUsage{CPU: 1600 * time.Millisecond, Memory: 400 << 10}); err != nil || got != want {
+		t.Errorf("%+v, error %v, want %+v", got, err, want)
+	}
+	for _, bad := range [][2]string{{"", memory}, {"intr 1", memory}, {"cpu a b c d e f g h i", memory}, {stat, "MemTotal: 5 kB"}} {
+		if got, err := hostUsageOf(bad[0], bad[1]); err == nil {
+			t.Errorf("%q: %+v", bad, got)
+		}
+	}
+	if here, err := ThisHostUsage(); err != nil || here.CPU <= 0 || here.Memory <= 0 {
+		t.Errorf("this machine: %+v, error %v", here, err)
+	}
+}
+
+// Windows go from one question to the next, but for those that come too soon or too late.
+func TestWindowsOfUsage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var free atomic.Int64
-		free.Store(1 << 30)
-		c := newClusterOf(t, 1, func(m *member) {
-			withUsage(1)(m)
-			m.spare = func(...string) core.Spare { return core.Spare{Memory: core.Gauge{Free: free.Load(), Total: 1 << 31}} }
+		start := time.Now()
+		n := NewMeter(MeterConfig{
+			Node: "n1", Now: func() core.Instant { return time.Since(start) }, Runtime: idle{},
+			Host:  func() (HostUsage, error) { return HostUsage{CPU: 2 * time.Since(start)}, nil },
+			Peers: peers.New(peers.Config{View: func() *core.View { return &core.View{} }}),
 		})
-		defer c.close()
-		n := c.nodes[0]
-		put := func(name string, volumes []any) (status func() map[string]any) {
-			spec := map[string]any{"volumes": volumes, "containers": []any{map[string]any{"name": "app", "image": "app"}}}
-			if err := n.create(state.Pods, name, map[string]any{"spec": spec}); err != nil {
-				t.Fatal(err)
+		for _, ask := range []struct{ after, takes, window time.Duration }{
+			{0, usageWindowMin, usageWindowMin},                    // the first one
+			{usageFresh - 1, 0, usageWindowMin},                    // the same answer again
+			{30 * time.Second, 0, 30*time.Second + usageFresh - 1}, // since then
+			{usageWindowMax + 1, usageWindowMin, usageWindowMin},
+		} {
+			time.Sleep(ask.after)
+			begin := time.Now()
+			usage, _, err := n.Usage(t.Context(), api.UsageQuery{})
+			if err != nil || len(usage) != 1 {
+				t.Fatalf("%+v, error %v", usage, err)
 			}
-			status = func() map[string]any {
-				pod, ok := n.cfg.Cache.Get(cache.Key{Resource: state.Pods, Namespace: "default", Name: name})
-				if !ok {
-					return nil
-				}
-				s, _ := pod.Value()["status"].(map[string]any)
-				return s
+			if took := time.Since(begin); took != ask.takes || usage[0].Took != ask.window || usage[0].CPU != 2e9 {
+				t.Errorf("asked after %v: answered in %v, window %v, %d billionths of a core; want %v, %v and two cores",
+					ask.after, took, usage[0].Took, usage[0].CPU, ask.takes, ask.window)
 			}
-			c.await(name+" runs", func() bool { return status()["phase"] == string(state.Running) })
-			return status
 		}
-		status := put("greedy", []any{})
-		free.Store(1 << 20)
-		c.await("it is evicted", func() bool { return status()["reason"] == state.Evicted && status()["phase"] == string(state.Failed) })
-		c.await("nothing is left of it", func() (gone bool) {
-			n.host.Do(func(h *runtimetest.Host, now time.Duration) { gone = len(h.Statuses(now)) == 0 })
-			return gone
-		})
-		free.Store(1 << 30)
-		time.Sleep(40 * time.Second)
-		status = put("writer", []any{map[string]any{"name": "x", "emptyDir": map[string]any{"sizeLimit": "1Mi"}}})
-		time.Sleep(time.Minute)
-		if got := status()["phase"]; got != string(state.Running) {
-			t.Errorf("it is %v before it has written anything", got)
-		}
-		n.host.Do(func(h *runtimetest.Host, now time.Duration) {
-			for _, p := range h.Statuses(now) {
-				h.Write(p.ID, "x", 1<<20+1)
-			}
-		})
-		c.await("it is evicted, too", func() bool { return status()["message"] == `Usage of EmptyDir volume "x" exceeds the limit "1Mi".` })
 	})
 }
+
+// idle is a runtime without pods.
+type idle struct{ runtime.Runtime }
+
+func (idle) Usage(context.Context) ([]runtime.PodUsage, error) { return nil, nil }

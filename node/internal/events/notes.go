@@ -1,4 +1,4 @@
-package node
+package events
 
 import (
 	"encoding/json"
@@ -16,7 +16,7 @@ import (
 // last as long, and push out only each other.
 const (
 	notesMax      = 1000
-	notesBytesMax = 1 << 20 // with the node's own below answerBytesMax
+	notesBytesMax = 1 << 20 // with the node's own below the limit of an answer
 	noteBytesMax  = 32 << 10
 )
 

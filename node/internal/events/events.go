@@ -1,9 +1,12 @@
-package node
+// Package events keeps a node's Events in memory, and merges those of all nodes when a client asks. Events are
+// never replicated.
+package events
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -13,8 +16,41 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/internal/object"
+	"holon/node/internal/peers"
 	"holon/p2p"
 )
+
+// The protocols by which nodes ask each other for Events.
+const (
+	protocol    = "/holon/events/2"
+	oldProtocol = "/holon/events/1" // of earlier versions: a namespace, and the node's own Events
+)
+
+// Config is what a Journal needs of its node.
+type Config struct {
+	Node  string
+	Log   *slog.Logger
+	Now   func() core.Instant
+	Cache *cache.Cache
+	Peers *peers.Peers
+}
+
+// Journal holds the Events of one node.
+type Journal struct {
+	cfg   Config
+	ring  ring  // what the node has recorded
+	notes notes // what clients have written
+}
+
+// New returns an empty Journal that answers other nodes.
+func New(cfg Config) *Journal {
+	j := &Journal{cfg: cfg}
+	peers.Answer(cfg.Peers, protocol, j.answerEvents)
+	peers.Answer(cfg.Peers, oldProtocol, func(_ context.Context, namespace string) ([]map[string]any, error) {
+		return j.ring.list(cfg.Now(), namespace), nil
+	})
+	return j
+}
 
 // eventsShownMax is how many Events of all nodes are shown at most, the newest: of the nodes'
 // own, and as many that clients wrote.
@@ -32,33 +68,35 @@ type eventsAnswer struct {
 	Clients []map[string]any `json:"clients,omitempty"`
 }
 
-func (n *Node) answerEvents(_ context.Context, q eventsQuestion) (eventsAnswer, error) {
+func (j *Journal) answerEvents(_ context.Context, q eventsQuestion) (eventsAnswer, error) {
 	if q.Forget != nil {
-		n.notes.forget(eventKey(q.Forget))
-		n.ring.forget(n.cfg.Identity.Name, q.Forget)
+		j.notes.forget(eventKey(q.Forget))
+		j.ring.forget(j.cfg.Node, q.Forget)
 		return eventsAnswer{}, nil
 	}
-	return eventsAnswer{Own: n.ring.list(n.now(), q.Namespace), Clients: n.notes.list(n.now(), q.Namespace)}, nil
+	return eventsAnswer{Own: j.ring.list(j.cfg.Now(), q.Namespace), Clients: j.notes.list(j.cfg.Now(), q.Namespace)}, nil
 }
 
 // askEvents puts a question to a node. An earlier version has no Events of clients.
-func (n *Node) askEvents(ctx context.Context, peer p2p.PeerID, q eventsQuestion) (eventsAnswer, error) {
-	a, err := askPeer[eventsAnswer](ctx, n, peer, eventsProtocol, q)
+func (j *Journal) askEvents(ctx context.Context, peer p2p.PeerID, q eventsQuestion) (eventsAnswer, error) {
+	a, err := peers.Ask[eventsAnswer](ctx, j.cfg.Peers, peer, protocol, q)
 	if errors.Is(err, p2p.ErrNoHandler) && q.Forget == nil {
-		a.Own, err = askPeer[[]map[string]any](ctx, n, peer, ownEventsProtocol, q.Namespace)
+		a.Own, err = peers.Ask[[]map[string]any](ctx, j.cfg.Peers, peer, oldProtocol, q.Namespace)
 	}
 	return a, err
 }
 
 // Events asks every reachable node for what it has.
-func (n *Node) Events(ctx context.Context, namespace string) (events []map[string]any, missing []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+func (j *Journal) Events(ctx context.Context, namespace string) (events []map[string]any, missing []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, peers.AnswerTimeout)
 	defer cancel()
-	all, _ := n.answerEvents(ctx, eventsQuestion{Namespace: namespace}) // never fails
-	missing = n.askOthers(func(m core.MemberView) (func(), error) {
-		a, err := n.askEvents(ctx, m.Peer, eventsQuestion{Namespace: namespace})
-		return func() { all.Own, all.Clients = append(all.Own, a.Own...), append(all.Clients, a.Clients...) }, err
+	all, _ := j.answerEvents(ctx, eventsQuestion{Namespace: namespace}) // never fails
+	theirs, missing := peers.Gather(j.cfg.Peers, func(m core.MemberView) (eventsAnswer, error) {
+		return j.askEvents(ctx, m.Peer, eventsQuestion{Namespace: namespace})
 	})
+	for _, a := range theirs {
+		all.Own, all.Clients = append(all.Own, a.Own...), append(all.Clients, a.Clients...)
+	}
 	slices.SortStableFunc(all.Own, func(a, b map[string]any) int {
 		return strings.Compare(fmt.Sprint(a["lastTimestamp"]), fmt.Sprint(b["lastTimestamp"]))
 	})
@@ -99,18 +137,18 @@ func lastSeen(e map[string]any) time.Time {
 	return time.Time{}
 }
 
-// mutateEvent performs a client's write of an Event: this node keeps it then, whoever had it
+// Write performs a client's write of an Event: this node keeps it then, whoever had it
 // before.
-func (n *Node) mutateEvent(ctx context.Context, m api.Mutation) (cache.Object, error) {
-	before, there := n.cfg.Cache.Get(m.Key)
+func (j *Journal) Write(ctx context.Context, m api.Mutation) (cache.Object, error) {
+	before, there := j.cfg.Cache.Get(m.Key)
 	switch {
 	case m.UID == "" && there:
 		return cache.Object{}, api.ErrExists
 	case m.UID != "" && !there:
 		return cache.Object{}, api.ErrNotFound
 	case m.New == nil:
-		n.forgetAll(ctx, before.Value())
-		return before, n.cfg.Cache.Apply(nil, []cache.Key{m.Key})
+		j.forgetAll(ctx, before.Value())
+		return before, j.cfg.Cache.Apply(nil, []cache.Key{m.Key})
 	}
 	value := m.New
 	if m.UID == "" {
@@ -121,34 +159,33 @@ func (n *Node) mutateEvent(ctx context.Context, m api.Mutation) (cache.Object, e
 		value = object.WithCreation(value)
 		value["metadata"].(map[string]any)["uid"] = uid.String()
 	}
-	known, gone, err := n.notes.keep(n.now(), m.Key, value)
+	known, gone, err := j.notes.keep(j.cfg.Now(), m.Key, value)
 	if err != nil {
 		return cache.Object{}, err
 	}
 	if there && !known {
-		n.forgetElsewhere(ctx, before.Value())
+		j.forgetElsewhere(ctx, before.Value())
 	}
-	o := cache.Object{Key: m.Key, Token: n.notes.token.Add(1), Source: cache.Decoded(value)}
-	return o, n.cfg.Cache.Apply([]cache.Object{o}, gone)
+	o := cache.Object{Key: m.Key, Token: j.notes.token.Add(1), Source: cache.Decoded(value)}
+	return o, j.cfg.Cache.Apply([]cache.Object{o}, gone)
 }
 
 // forgetAll has every node forget an Event.
-func (n *Node) forgetAll(ctx context.Context, event map[string]any) {
-	n.notes.forget(eventKey(event))
-	n.forgetElsewhere(ctx, event)
+func (j *Journal) forgetAll(ctx context.Context, event map[string]any) {
+	j.notes.forget(eventKey(event))
+	j.forgetElsewhere(ctx, event)
 }
 
 // forgetElsewhere is forgetAll but for what clients wrote here. Who is out of reach shows the
 // Event again when it is back, for the rest of its hour.
-func (n *Node) forgetElsewhere(ctx context.Context, event map[string]any) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+func (j *Journal) forgetElsewhere(ctx context.Context, event map[string]any) {
+	ctx, cancel := context.WithTimeout(ctx, peers.AnswerTimeout)
 	defer cancel()
-	n.ring.forget(n.cfg.Identity.Name, event)
-	missing := n.askOthers(func(m core.MemberView) (func(), error) {
-		_, err := n.askEvents(ctx, m.Peer, eventsQuestion{Forget: event})
-		return func() {}, err
+	j.ring.forget(j.cfg.Node, event)
+	_, missing := peers.Gather(j.cfg.Peers, func(m core.MemberView) (eventsAnswer, error) {
+		return j.askEvents(ctx, m.Peer, eventsQuestion{Forget: event})
 	})
 	if len(missing) > 0 {
-		n.log.Info("a deleted Event may reappear from nodes that did not answer", "event", eventKey(event).Name, "nodes", missing)
+		j.cfg.Log.Info("a deleted Event may reappear from nodes that did not answer", "event", eventKey(event).Name, "nodes", missing)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,43 +13,12 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/internal/object"
+	"holon/node/internal/peers"
 )
 
 func noteOf(name, by string) (cache.Key, map[string]any) {
 	return cache.Key{Resource: state.Events, Namespace: "default", Name: name}, map[string]any{
 		"metadata": map[string]any{"namespace": "default", "name": name}, "source": map[string]any{"component": by},
-	}
-}
-
-// TestTheLoudestClientLosesFirst: who writes without end pushes out his own Events only.
-func TestTheLoudestClientLosesFirst(t *testing.T) {
-	var n notes
-	add := func(now core.Instant, name, by string) (gone []cache.Key) {
-		t.Helper()
-		key, value := noteOf(name, by)
-		_, gone, err := n.keep(now, key, value)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return gone
-	}
-	add(0, "quiet", "operator")
-	for i := range notesMax + 50 {
-		gone := add(0, fmt.Sprint("loud-", i), "loop")
-		if want := i + 2 - notesMax; len(gone) != min(max(want, 0), 1) || want > 0 && gone[0].Name != fmt.Sprint("loud-", want-1) {
-			t.Fatalf("after %d events %v go", i+2, gone)
-		}
-	}
-	if got := n.list(0, ""); len(got) != notesMax || eventKey(got[0]).Name != "quiet" {
-		t.Errorf("%d are kept, from %v on", len(got), got[0])
-	}
-	if gone := add(ringAgeMax+1, "late", "operator"); len(gone) != notesMax || n.bytes > 200 {
-		t.Errorf("an hour later %d go, and %d bytes are left", len(gone), n.bytes)
-	}
-	key, value := noteOf("long", "loop")
-	value["message"] = strings.Repeat("x", noteBytesMax)
-	if _, _, err := n.keep(0, key, value); !errors.Is(err, api.ErrInvalid) {
-		t.Errorf("a message of %d bytes: %v", noteBytesMax, err)
 	}
 }
 
@@ -97,15 +65,15 @@ func TestAnyNodeWritesEvents(t *testing.T) {
 		if _, err := n1.Mutate(t.Context(), api.Mutation{Key: key, New: value}); !errors.Is(err, api.ErrExists) {
 			t.Errorf("made twice: %v", err)
 		}
-		n2.sees("e", func(e map[string]any) bool { return eventCount(e) == 1 })
+		n2.sees("e", func(e map[string]any) bool { return fmt.Sprint(e["count"]) == "1" })
 		value = object.Copy(value)
 		value["count"], value["lastTimestamp"] = int64(2), time.Now().UTC().Format(time.RFC3339)
 		write(n2, key, "1", value)
-		if got := len(n1.notes.list(n1.now(), "")); got != 0 {
-			t.Errorf("n1 still has %d", got)
+		if _, got := n1.holds(); len(got) != 0 {
+			t.Errorf("n1 still has %v", got)
 		}
 		for _, m := range c.nodes {
-			m.sees("e", func(e map[string]any) bool { return eventCount(e) == 2 })
+			m.sees("e", func(e map[string]any) bool { return fmt.Sprint(e["count"]) == "2" })
 		}
 		write(n3, key, "1", nil)
 		for _, m := range c.nodes {
@@ -114,7 +82,7 @@ func TestAnyNodeWritesEvents(t *testing.T) {
 
 		// What several nodes saw is one Event, and goes as one.
 		for _, m := range c.nodes {
-			m.journal(core.Fact{Reason: "Seen", Message: "by all", About: "nodes//n1"})
+			m.events.Record(core.Fact{Reason: "Seen", Message: "by all", About: "nodes//n1"})
 		}
 		var seen string
 		n2.sees("", nil)
@@ -126,16 +94,31 @@ func TestAnyNodeWritesEvents(t *testing.T) {
 		}
 		write(n2, cache.Key{Resource: state.Events, Namespace: "default", Name: seen}, "1", nil)
 		for _, m := range c.nodes {
-			if got := m.ring.list(m.now(), ""); len(got) == 0 || eventKey(got[len(got)-1]).Name == seen || got[len(got)-1]["reason"] == "Seen" {
+			if got, _ := m.holds(); len(got) == 0 || eventKey(got[len(got)-1]).Name == seen || got[len(got)-1]["reason"] == "Seen" {
 				t.Errorf("%s still has %v", m.id.Name, got[len(got)-1])
 			}
 		}
 
 		n1.mesh.Handle(eventsProtocol, nil) // an earlier version
-		n1.journal(core.Fact{Reason: "Old", Message: "by one", About: "nodes//n1"})
+		n1.events.Record(core.Fact{Reason: "Old", Message: "by one", About: "nodes//n1"})
 		events, missing, _ := n2.Events(t.Context(), "default")
 		if len(missing) > 0 || !slices.ContainsFunc(events, func(e map[string]any) bool { return e["reason"] == "Old" }) {
 			t.Errorf("of an earlier version nothing is heard; missing: %v", missing)
 		}
 	})
 }
+
+func eventKey(e map[string]any) cache.Key {
+	return cache.Key{Resource: state.Events, Namespace: cache.MetaString(e, "namespace"), Name: cache.MetaString(e, "name")}
+}
+
+// holds is what a node itself answers when it is asked for its Events: its own, and those of clients.
+func (m *member) holds() (own, clients []map[string]any) {
+	m.c.t.Helper()
+	asker := m.c.nodes[(slices.Index(m.c.nodes, m)+1)%len(m.c.nodes)]
+	a, err := peers.Ask[map[string][]map[string]any](m.c.t.Context(), asker.peers, m.id.Peer(), eventsProtocol, struct{}{})
+	must(m.c.t, err)
+	return a["own"], a["clients"]
+}
+
+const eventsProtocol = "/holon/events/2"

@@ -1,0 +1,81 @@
+package peers
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"holon/node/api"
+	"holon/node/core"
+	"holon/p2p"
+)
+
+// A question to a node is one JSON document each way on a stream of its own.
+const (
+	AnswerTimeout    = 2 * time.Second // for what a node has at hand
+	questionBytesMax = 64 << 10
+	answerBytesMax   = 4 << 20
+)
+
+// Ask puts a question to another node.
+func Ask[A any](ctx context.Context, p *Peers, peer p2p.PeerID, protocol string, question any) (answer A, err error) {
+	s, err := p.Open(ctx, peer, protocol)
+	if err != nil {
+		return answer, err
+	}
+	defer s.Close()
+	defer context.AfterFunc(ctx, s.Reset)()
+	if err := json.NewEncoder(s).Encode(question); err != nil {
+		return answer, err
+	}
+	_ = s.CloseWrite() // the other side reads no further than the question
+	err = json.NewDecoder(io.LimitReader(s, answerBytesMax)).Decode(&answer)
+	return answer, err
+}
+
+// Answer registers the function that answers the questions of a protocol.
+func Answer[Q, A any](p *Peers, protocol string, answer func(context.Context, Q) (A, error)) {
+	p.Handle(protocol, func(ctx context.Context, _ p2p.PeerID, s p2p.Stream) {
+		defer s.Close()
+		var q Q
+		if json.NewDecoder(io.LimitReader(s, questionBytesMax)).Decode(&q) != nil {
+			return
+		}
+		if a, err := answer(ctx, q); err == nil {
+			_ = json.NewEncoder(s).Encode(a)
+		} else {
+			s.Reset()
+		}
+	})
+}
+
+// Gather calls ask for all other members at once. It returns the answers, and the sorted names of the members
+// that are out of reach or for which ask failed.
+func Gather[A any](p *Peers, ask func(core.MemberView) (A, error)) (answers []A, missing []string) {
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	for _, m := range p.cfg.View().Members {
+		if m.Name == p.cfg.Node || m.State == "left" {
+			continue
+		}
+		all.Go(func() {
+			answer, err := *new(A), api.ErrUnreachable
+			if m.InReach() {
+				answer, err = ask(m)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				missing = append(missing, m.Name)
+			} else {
+				answers = append(answers, answer)
+			}
+		})
+	}
+	all.Wait()
+	slices.Sort(missing)
+	return answers, missing
+}
