@@ -4,18 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"slices"
 	"strings"
 
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/api"
-	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/internal/object"
-	"holon/runtime"
 )
 
 var (
@@ -86,7 +82,7 @@ func (n *Node) mutation(m api.Mutation) (core.Mutate, error) {
 	if op.New, err = written(m.Resource, m.New); err != nil {
 		return op, err
 	}
-	if err := n.sealMutation(&op); err != nil {
+	if err := n.keys.Seal(&op); err != nil {
 		return op, err
 	}
 	if m.Resource == state.Pods && m.UID != "" && n.derivedPod(m.Key) {
@@ -147,114 +143,4 @@ func (n *Node) DeletePod(ctx context.Context, namespace, name string) error {
 func (n *Node) DismissPod(ctx context.Context, namespace, name, uid string) error {
 	_, err := n.ask(ctx, core.Dismiss{Pod: state.MakeKey(state.Pods, namespace, name), UID: uid})
 	return object.APIError(err)
-}
-
-// placed is where a pod runs.
-type placed struct {
-	core.PodRef
-	namespace, name string
-	containers      []string
-	inits           []string // containers that only who names them means
-}
-
-// request begins that of a session with one of its containers.
-func (p placed) request(container string, who access.Actor) sessionRequest {
-	return sessionRequest{Run: runtime.RunID(p.Run), Namespace: p.namespace, Pod: p.name, Container: container, Actor: who}
-}
-
-func (n *Node) pod(namespace, name string) (placed, error) {
-	pod, err := object.FindPod(n.cfg.Cache, namespace, name)
-	if err != nil {
-		return placed{}, err
-	}
-	spec, _ := pod.Value()["spec"].(map[string]any)
-	p := placed{PodRef: object.PodRef(pod), namespace: namespace, name: name}
-	p.containers, p.inits = namesIn(spec["containers"]), namesIn(spec["initContainers"])
-	return p, nil
-}
-
-func namesIn(containers any) (names []string) {
-	for _, c := range object.List(containers) {
-		name, _ := c["name"].(string)
-		names = append(names, name)
-	}
-	return names
-}
-
-// container picks the container that a request means.
-func (p placed) container(name string) (string, error) {
-	switch {
-	case p.Node == "":
-		return "", fmt.Errorf("%w: the pod is not placed on a node yet", api.ErrInvalid)
-	case name == "" && len(p.containers) == 1:
-		return p.containers[0], nil
-	case name == "":
-		return "", fmt.Errorf("%w: a container name must be specified, choose one of: %v", api.ErrInvalid, p.containers)
-	case !slices.Contains(p.containers, name) && !slices.Contains(p.inits, name):
-		return "", fmt.Errorf("%w: container %s is not valid for this pod, choose one of: %v", api.ErrInvalid, name, append(slices.Clone(p.containers), p.inits...))
-	}
-	return name, nil
-}
-
-// Logs streams a container's log from the node that runs the pod.
-func (n *Node) Logs(ctx context.Context, namespace, pod string, opts api.LogOptions, w io.Writer) error {
-	p, err := n.pod(namespace, pod)
-	if err != nil {
-		return err
-	}
-	container, err := p.container(opts.Container)
-	if err != nil {
-		return err
-	}
-	req := p.request(container, opts.Actor)
-	req.Logs = &runtime.LogOptions{
-		Follow: opts.Follow, Previous: opts.Previous, Timestamps: opts.Timestamps, Tail: opts.Tail, Since: opts.Since,
-	}
-	_, err = n.session(ctx, p.Node, req, api.Stream{Stdout: w})
-	return err
-}
-
-// Exec runs a command in a container on the node that runs the pod. Both this
-// node and that one log who asked, but not the command: it may hold secrets.
-func (n *Node) Exec(ctx context.Context, namespace, pod, container string, command []string, s api.Stream) (int, error) {
-	p, err := n.pod(namespace, pod)
-	if err != nil {
-		return 0, err
-	}
-	if container, err = p.container(container); err != nil {
-		return 0, err
-	}
-	n.log.Info("exec requested", "pod", namespace+"/"+pod, "container", container, "run", p.Run, "owner", p.Node, "user", s.Actor.User)
-	req := p.request(container, s.Actor)
-	req.Command, req.TTY, req.Stdin = command, s.TTY, s.Stdin != nil
-	return n.session(ctx, p.Node, req, s)
-}
-
-// Attach connects to the streams of a container on the node that runs the pod.
-func (n *Node) Attach(ctx context.Context, namespace, pod, container string, s api.Stream) error {
-	p, err := n.pod(namespace, pod)
-	if err != nil {
-		return err
-	}
-	if container, err = p.container(container); err != nil {
-		return err
-	}
-	n.log.Info("attach requested", "pod", namespace+"/"+pod, "container", container, "run", p.Run, "owner", p.Node, "user", s.Actor.User)
-	req := p.request(container, s.Actor)
-	req.Attach, req.TTY, req.Stdin = true, s.TTY, s.Stdin != nil
-	_, err = n.session(ctx, p.Node, req, s)
-	return err
-}
-
-// PortForward carries a connection to a port of a pod, on the node that runs it.
-func (n *Node) PortForward(ctx context.Context, namespace, pod string, port int, s api.Stream) error {
-	p, err := n.pod(namespace, pod)
-	if err != nil {
-		return err
-	}
-	n.log.Info("port-forward requested", "pod", namespace+"/"+pod, "port", port, "run", p.Run, "owner", p.Node, "user", s.Actor.User)
-	req := p.request("", s.Actor)
-	req.Port, req.Stdin = port, true
-	_, err = n.session(ctx, p.Node, req, s)
-	return err
 }

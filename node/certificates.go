@@ -50,7 +50,7 @@ func (n *Node) orderCertificates(ctx context.Context) {
 				host.Sleep(ctx, carryEvery)
 				continue
 			}
-			seen, wishes = marks, certificateWishes(now, all, n.Open)
+			seen, wishes = marks, certificateWishes(now, all, n.keys.Open)
 		}
 		switch task, ok := planner.Next(n.certifyMoment(), wishes); {
 		case ok && task.Order != "":
@@ -161,7 +161,7 @@ func (n *Node) obtain(ctx context.Context, task *acme.Task) error {
 		if err != nil {
 			return err
 		}
-		opened, err := n.Open(*old)
+		opened, err := n.keys.Open(*old)
 		if err != nil {
 			return err
 		}
@@ -218,7 +218,7 @@ func (n *Node) accountIn(now *cache.State, namespace string) ([]byte, error) {
 
 // dataOf opens a Secret.
 func (n *Node) dataOf(sealed *cache.Object) (map[string][]byte, error) {
-	opened, err := n.Open(*sealed)
+	opened, err := n.keys.Open(*sealed)
 	if err != nil {
 		return nil, err
 	}

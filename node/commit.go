@@ -199,7 +199,7 @@ func (n *Node) release(ctx context.Context, b batch) {
 		n.tellStarted(ctx, h)
 	}
 	for _, o := range b.copies {
-		n.toKeep <- o // the core has one under way at most
+		n.backup.Order(o)
 	}
 	for _, f := range b.facts {
 		n.events.Record(f)

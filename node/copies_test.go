@@ -126,7 +126,7 @@ func TestEveryNodeKeepsACopy(t *testing.T) {
 // A node without room refuses in words, and writes the copy once it has some.
 func TestACopyNeedsRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOf(t, 1, func(m *member) { m.free.Store(copyReserve) })
+		c := newClusterOf(t, 1, func(m *member) { m.free.Store(64 << 20) })
 		defer c.close()
 		n := c.nodes[0]
 		n.askForCopies("s")

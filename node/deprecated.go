@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"io"
 
 	"holon/node/api"
+	"holon/node/api/cache"
 )
 
 // Deprecated: use Backend().Events.
@@ -29,4 +31,49 @@ func (n *Node) RemoveVolume(ctx context.Context, node, volume string) error {
 // Deprecated: use Backend().AbandonVolume.
 func (n *Node) AbandonVolume(ctx context.Context, namespace, name string, force bool) error {
 	return n.volumes.AbandonVolume(ctx, namespace, name, force)
+}
+
+// Deprecated: use Backend().Open.
+func (n *Node) Open(o cache.Object) (cache.Object, error) {
+	return n.keys.Open(o)
+}
+
+// Deprecated: use Backend().RotateDataKey.
+func (n *Node) RotateDataKey(ctx context.Context) (string, error) {
+	return n.keys.RotateDataKey(ctx)
+}
+
+// Deprecated: use Backend().DataKeys.
+func (n *Node) DataKeys(ctx context.Context) ([]api.DataKeyInfo, error) {
+	return n.keys.DataKeys(ctx)
+}
+
+// Deprecated: use Backend().SnapshotData.
+func (n *Node) SnapshotData(ctx context.Context, q api.SnapshotQuery, w io.Writer) error {
+	return n.sessions.SnapshotData(ctx, q, w)
+}
+
+// Deprecated: use Backend().Logs.
+func (n *Node) Logs(ctx context.Context, namespace, pod string, opts api.LogOptions, w io.Writer) error {
+	return n.sessions.Logs(ctx, namespace, pod, opts, w)
+}
+
+// Deprecated: use Backend().Exec.
+func (n *Node) Exec(ctx context.Context, namespace, pod, container string, command []string, s api.Stream) (int, error) {
+	return n.sessions.Exec(ctx, namespace, pod, container, command, s)
+}
+
+// Deprecated: use Backend().Attach.
+func (n *Node) Attach(ctx context.Context, namespace, pod, container string, s api.Stream) error {
+	return n.sessions.Attach(ctx, namespace, pod, container, s)
+}
+
+// Deprecated: use Backend().PortForward.
+func (n *Node) PortForward(ctx context.Context, namespace, pod string, port int, s api.Stream) error {
+	return n.sessions.PortForward(ctx, namespace, pod, port, s)
+}
+
+// Deprecated: use Backend().Snapshot.
+func (n *Node) Snapshot(ctx context.Context, w io.Writer) error {
+	return n.backup.Snapshot(ctx, w)
 }

@@ -13,6 +13,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/backup"
 	"holon/node/internal/object"
 )
 
@@ -320,7 +321,7 @@ func strayCopies(v *core.View) (say []string) {
 		}
 		say = append(say, fmt.Sprintf("%s has copies of unknown Snapshots: %d in %s/ of its data directory, such as %s%s. They are kept, "+
 			"because they may be all that is left. To delete them, stop the node and remove the files.",
-			first.Node, count, SnapshotsDir, first.UID, copySuffix))
+			first.Node, count, SnapshotsDir, first.UID, backup.CopySuffix))
 	}
 	return say
 }

@@ -80,7 +80,20 @@ func (m *memory) breakWith(err error) {
 // testMesh adds a door to the mesh in memory; nobody knocks here.
 type testMesh struct {
 	*p2ptest.Mesh
-	open *atomic.Bool
+	open     *atomic.Bool
+	sessions *atomic.Int64 // that the node serves for others
+}
+
+func (m testMesh) Handle(protocol string, h func(context.Context, p2p.PeerID, p2p.Stream)) {
+	if protocol != "/holon/session/1" {
+		m.Mesh.Handle(protocol, h)
+		return
+	}
+	m.Mesh.Handle(protocol, func(ctx context.Context, from p2p.PeerID, s p2p.Stream) {
+		m.sessions.Add(1)
+		defer m.sessions.Add(-1)
+		h(ctx, from, s)
+	})
 }
 
 func (m testMesh) OpenDoor(func(context.Context, cert.JoinRequest) (cert.JoinGrant, error)) error {
@@ -219,7 +232,7 @@ func (m *member) up() {
 			m.blocked = blocked
 			mesh := m.c.net.Join(m.id.Peer(), events)
 			mesh.SetMembers(members)
-			return tappedMesh{testMesh{mesh, new(atomic.Bool)}, m.c.tap}, nil
+			return tappedMesh{testMesh{mesh, new(atomic.Bool), new(atomic.Int64)}, m.c.tap}, nil
 		},
 	}
 	if cfg.HostSpare = m.spare; m.spare == nil {
@@ -455,12 +468,6 @@ var errBroken = errors.New("the disk is full")
 func startsOf(m *member) (starts map[runtimetest.Start]int) {
 	m.host.Do(func(h *runtimetest.Host, _ time.Duration) { starts = h.Starts() })
 	return starts
-}
-
-func nodeKey(n byte) ed25519.PrivateKey {
-	seed := make([]byte, 32)
-	seed[0] = n
-	return ed25519.NewKeyFromSeed(seed)
 }
 
 func (m *memory) value(key string) []byte {

@@ -12,20 +12,44 @@ import (
 	"holon/crdt/seal"
 	"holon/crdt/state"
 	"holon/node/api"
+	"holon/node/api/cache"
+	"holon/node/core"
+	"holon/node/internal/object"
 	"holon/p2p"
 )
 
-// newestOf is the data key that a node seals with now.
-func (m *member) newestOf() seal.ID {
-	key, _ := m.keys.newest()
-	return key.ID()
+func (m *member) newestOf() (id seal.ID) {
+	infos, _ := m.DataKeys(m.c.t.Context())
+	for _, info := range infos {
+		if info.Newest {
+			id, _ = seal.ParseID(info.ID)
+		}
+	}
+	return id
+}
+
+// keysIn are the data keys under which a Secret has values.
+func keysIn(o cache.Object) map[seal.ID]bool {
+	found := map[seal.ID]bool{}
+	registers, _ := object.Registers(o.Resource, o.Value())
+	for path, value := range registers {
+		if id, err := state.SealedWith(value); err == nil && state.SealedPath(o.Resource, path) {
+			found[id] = true
+		}
+	}
+	return found
+}
+
+// wrapped is what m has stored of a data key for another member; nil: nothing.
+func (m *member) wrapped(id seal.ID, other *member) []byte {
+	return m.document()[state.MakeKey(state.DataKeys, "", id.String())].Live().Registers["/wrapped/"+string(other.id.Peer())].Value
 }
 
 func (c *cluster) agreeOnKeys(n int) {
 	c.t.Helper()
 	c.await("every node has all data keys and agrees on the newest", func() bool {
 		return !slices.ContainsFunc(c.nodes, func(m *member) bool {
-			return len(m.keys.bytes()) != n || m.newestOf() != c.nodes[0].newestOf()
+			return len(m.keys.Held()) != n || m.newestOf() != c.nodes[0].newestOf()
 		})
 	})
 }
@@ -143,14 +167,14 @@ func TestAMemberThatLeavesKnowsNoLaterKey(t *testing.T) {
 		}
 		c.everyoneReads("s", "a", planted)
 		o, _ := c.nodes[0].cfg.Cache.Get(secretNamed("s"))
-		if _, err := state.OpenObject(state.MakeKey(o.Resource, o.Namespace, o.Name), uidOf(o), o.Value(), gone.keys.find); !isLocked(err) {
+		if _, err := gone.Open(o); !isLocked(err) {
 			t.Errorf("with the keys of the one that left: %v", err)
 		}
 		key := c.nodes[0].newestOf()
-		c.nodes[0].keys.mu.Lock()
-		_, wrapped := c.nodes[0].keys.known[key].wrapped[string(gone.id.Peer())]
-		c.nodes[0].keys.mu.Unlock()
-		if wrapped {
+		if c.nodes[0].wrapped(key, c.nodes[1]) == nil {
+			t.Error("the new key is not wrapped for one that stays")
+		}
+		if c.nodes[0].wrapped(key, gone) != nil {
 			t.Error("the new key is wrapped for the one that left")
 		}
 		time.Sleep(time.Minute)
@@ -186,8 +210,8 @@ func TestTheFirstKeyOfAnOlderCluster(t *testing.T) {
 		if err := c.nodes[0].create(state.Secrets, "s", secret(map[string]string{"a": planted})); !errors.Is(err, api.ErrSealed) {
 			t.Errorf("a secret without any key: %v", err)
 		}
-		c.await("a key is made", func() bool { return len(c.nodes[0].keys.bytes()) > 0 })
-		c.agreeOnKeys(len(c.nodes[0].keys.bytes()))
+		c.await("a key is made", func() bool { return len(c.nodes[0].keys.Held()) > 0 })
+		c.agreeOnKeys(len(c.nodes[0].keys.Held()))
 		if err := c.nodes[0].create(state.Secrets, "s", secret(map[string]string{"a": planted})); err != nil {
 			t.Fatal(err)
 		}
@@ -211,10 +235,20 @@ func TestAMissingKey(t *testing.T) {
 			return len(infos) == 1 && infos[0].Lacking == nil
 		})
 		time.Sleep(5 * time.Second)
-		n.keys.mu.Lock()
-		lost := n.keys.held
-		n.keys.held = map[seal.ID]seal.Key{}
-		n.keys.mu.Unlock()
+		// n1 loses the key twice: from its identity, and from the record that would bring it back.
+		key := n.newestOf()
+		lost := n.wrapped(key, n)
+		rewrap := func(value []byte) {
+			_, err := n.ask(t.Context(), core.Mutate{
+				Key: state.MakeKey(state.DataKeys, "", key.String()), Upsert: true, NewUID: state.DerivedUID("datakey", key.String()),
+				New: map[string][]byte{"/wrapped/" + string(n.id.Peer()): value},
+			})
+			must(t, err)
+		}
+		rewrap(state.EncodeRegister([]byte("damaged")))
+		n.down()
+		n.id.DataKeys = nil
+		n.up()
 		_, err := n.read("s", "password")
 		if !errors.Is(err, api.ErrSealed) || !isLocked(err) || !strings.Contains(err.Error(), other.newestOf().String()) || !strings.Contains(err.Error(), "identity.json") {
 			t.Errorf("reading without the key: %v", err)
@@ -229,9 +263,7 @@ func TestAMissingKey(t *testing.T) {
 		for _, spec := range n.ordered() {
 			t.Errorf("a pod started without its secret: %+v", spec)
 		}
-		n.keys.mu.Lock()
-		n.keys.held = lost
-		n.keys.mu.Unlock()
+		rewrap(lost)
 		c.await("the pods run once the key is back", func() bool { return len(n.readyPods()) == 2 })
 		c.everyoneReads("s", "password", planted)
 	})
@@ -240,10 +272,11 @@ func TestAMissingKey(t *testing.T) {
 // TestADatabaseLostKeepsTheKeys: identity.json has them.
 func TestADatabaseLostKeepsTheKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 2)
+		c := newClusterOf(t, 2, func(m *member) {
+			m.configure = func(cfg *Config) { cfg.SaveDataKeys = func(keys [][]byte) error { m.id.DataKeys = keys; return nil } }
+		})
 		defer c.close()
 		m := c.nodes[1]
-		m.cfg.SaveDataKeys = func(keys [][]byte) error { m.id.DataKeys = keys; return nil }
 		if _, err := c.nodes[0].RotateDataKey(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -255,8 +288,8 @@ func TestADatabaseLostKeepsTheKeys(t *testing.T) {
 		m.down()
 		m.disk.pairs = map[string][]byte{}
 		m.up()
-		if len(m.keys.bytes()) != 2 {
-			t.Errorf("%d keys are left of 2", len(m.keys.bytes()))
+		if len(m.keys.Held()) != 2 {
+			t.Errorf("%d keys are left of 2", len(m.keys.Held()))
 		}
 		c.everyoneReads("s", "a", planted)
 	})
@@ -282,42 +315,4 @@ func TestWritingTheSameAgain(t *testing.T) {
 			t.Error("writing a value again changed the record")
 		}
 	})
-}
-
-func TestKeyDuty(t *testing.T) {
-	k, err := newKeyring([][]byte{bytes.Repeat([]byte{1}, seal.KeySize)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	members := []p2p.PeerID{"a", "b"}
-	first := k.order[0]
-	if d := k.duty(members); d.rotate != "" || !slices.Equal(d.wrap[first], members) {
-		t.Errorf("a key that no record knows: %+v", d)
-	}
-	k.known[first] = knownKey{wrapped: map[string][]byte{"a": nil, "b": nil, "c": nil}}
-	if d := k.duty(members); !d.none() {
-		t.Errorf("all is done: %+v", d)
-	}
-	k.left["c"] = true
-	if d := k.duty(members); !strings.Contains(d.rotate, "has left") {
-		t.Errorf("one that has left knows the key: %+v", d)
-	}
-	second := seal.Key{2}
-	later := knownKey{wrapped: map[string][]byte{"a": nil}}
-	later.born.Time = 5
-	k.known[second.ID()] = later
-	if d := k.duty(members); !d.none() {
-		t.Errorf("a newer key without it, not at hand: %+v", d)
-	}
-	k.hold(second)
-	if d := k.duty(members); d.rotate != "" || !slices.Equal(d.wrap[second.ID()], members[1:]) {
-		t.Errorf("at hand, and one member lacks it: %+v", d)
-	}
-	none, err := newKeyring(nil)
-	if err != nil || none.duty(members).rotate == "" {
-		t.Errorf("no key at all: %+v, %v", none.duty(members), err)
-	}
-	if _, err := newKeyring([][]byte{{1, 2}}); err == nil {
-		t.Error("a key of two bytes is taken")
-	}
 }

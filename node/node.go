@@ -11,15 +11,17 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/image"
 	"holon/node/internal/adoption"
+	"holon/node/internal/backup"
 	"holon/node/internal/datadir"
 	"holon/node/internal/events"
 	"holon/node/internal/host"
+	"holon/node/internal/keys"
 	"holon/node/internal/peers"
+	"holon/node/internal/session"
 	"holon/node/internal/volumes"
 	"holon/node/network"
 	"holon/p2p"
@@ -35,7 +37,6 @@ const (
 	batchMax   = 256            // events per batch
 	asksMax    = 1024           // requests waiting for their Ack
 	ordersMax  = 16             // starts that the runtime works on at once, and as many stops
-	copiesMax  = 2              // snapshots being written at once: each holds on to records that change meanwhile
 
 	wakeMax = time.Second // the loop steps at least this often
 )
@@ -107,22 +108,16 @@ type Node struct {
 	reasons   sync.Map
 	conflicts sync.Map // state.Key -> []state.Conflict: what nobody has settled
 	tokens    tokenBook
-	keys      *keyring
 	orders    orders
 	door      sync.Mutex // held while the door is opened or closed
 	ready     chan struct{}
 	looks     *looks
 	group     sync.WaitGroup
 	stop      context.CancelCauseFunc
-	sessions  sessions
-	copies    chan struct{} // snapshots being written
-	toKeep    chan core.CopyOrder
-	evicted   chan struct{}  // closed when a view says so
-	access    *access.Access // judges who comes through other nodes
-	issuer    *access.Issuer // of tokens in pods' files; nil: this node has no key for them
-	images    *image.Store   // nil: the runtime has none. Set before ready is closed
-	silent    silence        // registries that did not answer
-	pulls     pulls          // images on their way from registries
+	evicted   chan struct{} // closed when a view says so
+	images    *image.Store  // nil: the runtime has none. Set before ready is closed
+	silent    silence       // registries that did not answer
+	pulls     pulls         // images on their way from registries
 	carrier   carrier
 	policies  policies
 	views     views
@@ -130,11 +125,14 @@ type Node struct {
 	adviser   adoption.Adviser
 
 	// The parts, see makeParts.
-	peers   *peers.Peers
-	events  *events.Journal
-	host    *host.Monitor
-	meter   *host.Meter
-	volumes *volumes.Service
+	peers    *peers.Peers
+	events   *events.Journal
+	host     *host.Monitor
+	meter    *host.Meter
+	volumes  *volumes.Service
+	keys     *keys.Keeper
+	backup   *backup.Archive
+	sessions *session.Broker
 
 	evictedOnce sync.Once
 
@@ -176,19 +174,12 @@ func New(cfg Config) (*Node, error) {
 		cfg: cfg, log: cfg.Logger, core: c,
 		inbox: make(chan core.Event, inboxMax), idle: make(chan struct{}), commits: make(chan batch),
 		heard: make(chan core.Event, inboxMax), ready: make(chan struct{}), looks: newLooks(),
-		copies: make(chan struct{}, copiesMax), toKeep: make(chan core.CopyOrder, 1), evicted: make(chan struct{}),
+		evicted: make(chan struct{}),
 	}
-	n.access = access.New(cfg.Cache, n.ClusterTime)
 	n.carrier.news, n.carrier.begun = make(chan struct{}, 1), make(chan struct{})
 	n.asks.waiting = map[uint64]chan core.Ack{}
 	n.orders = orders{starts: make(chan struct{}, ordersMax), stops: make(chan struct{}, ordersMax)}
 	n.tokens.load(cfg.Store)
-	if n.keys, err = newKeyring(cfg.Identity.DataKeys); err != nil {
-		return nil, err
-	}
-	if n.issuer, err = n.issuerOf(&cfg.Identity); err != nil {
-		return nil, err
-	}
 	if err := n.makeParts(); err != nil {
 		return nil, err
 	}
@@ -258,10 +249,10 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	n.spawn(func() { n.host.Run(ctx) })
 	n.spawn(func() { n.watchPods(ctx) })
 	n.spawn(func() { n.watchTokens(ctx) })
-	n.spawn(func() { n.watchKeys(ctx) })
+	n.spawn(func() { n.keys.Run(ctx) })
 	n.spawn(func() { n.watchEviction(ctx) })
-	n.spawn(func() { n.access.Follow(ctx) })
-	n.spawn(func() { n.keepCopies(ctx) })
+	n.spawn(func() { n.sessions.Run(ctx) })
+	n.spawn(func() { n.backup.Run(ctx) })
 	n.spawn(func() { n.carryServices(ctx) })
 	n.spawn(func() { n.reachFar(ctx) })
 	n.spawn(func() { n.followIngresses(ctx) })

@@ -16,6 +16,12 @@ import (
 	"holon/node/api/cache"
 )
 
+// Bounds of sessions that clients notice.
+const (
+	requestMax    = 64 << 10
+	firstSizeWait = time.Second
+)
+
 func TestThreeShellsRunAWorkload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)

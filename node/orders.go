@@ -60,7 +60,7 @@ func (n *Node) carryOut(ctx context.Context, o core.Order) error {
 	case o.Kind.Ends():
 		return n.end(ctx, o)
 	}
-	spec, err := n.withSecrets(o)
+	spec, err := n.keys.OpenSpec(o)
 	if err != nil {
 		return err
 	}

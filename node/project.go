@@ -60,7 +60,7 @@ func (n *Node) follow(c core.Change) (o cache.Object, shown bool) {
 	case resource == state.Tokens:
 		n.tokens.follow(n, c)
 	case resource == state.DataKeys || resource == state.Members:
-		n.followKeys(c)
+		n.keys.Follow(c)
 	case !kind.Shown():
 	case kind.Reader != state.Planners:
 		return cache.Object{Key: object.APIKey(c.Key), Token: c.Token, Source: n.plain(c)}, true

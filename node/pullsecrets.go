@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"holon/crdt/state"
 	"holon/node/core"
 	"holon/node/image/auth"
 	"holon/runtime"
@@ -30,7 +29,7 @@ func (n *Node) pullSecretsOf(o core.Order) *pullSecrets {
 				continue
 			}
 			_, _, name := use.Secret.Split()
-			plain, err := state.OpenRegister(use.Secret, use.UID, use.Path, use.Value, n.keys.find)
+			plain, err := n.keys.OpenValue(use)
 			if err == nil {
 				var found []auth.Credential
 				found, err = auth.Parse(plain)

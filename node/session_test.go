@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
-	"holon/p2p"
 )
 
 // podOn is a pod that m sees on another node.
@@ -103,12 +101,6 @@ func TestTheOwnerJudgesToo(t *testing.T) {
 		ann.By, ann.Groups = "", nil
 		if got := use(ann); got != 4 {
 			t.Errorf("without her group she is refused %d times of 4", got)
-		}
-
-		// Another run than the owner's, under the name of a pod that she may use.
-		run := sessionRequest{Run: "another", Namespace: "default", Pod: far, Container: "app", Actor: access.Owner, Command: []string{"id"}}
-		if _, err := entry.session(t.Context(), owner.id.Name, run, api.Stream{}); !errors.Is(err, api.ErrDenied) {
-			t.Errorf("a run that is not the pod's: %v", err)
 		}
 	})
 }
@@ -197,12 +189,12 @@ func TestTheOwnerEndsToo(t *testing.T) {
 				}
 				ends := entry.openAll(entry.podOn(owner), ann)
 				kept := entry.openAll(entry.podOn(owner), access.Owner)
-				c.await("open sessions", func() bool { return owner.sessions.open() == len(ends)+len(kept) })
+				c.await("open sessions", func() bool { return int(owner.mesh.(tappedMesh).sessions.Load()) == len(ends)+len(kept) })
 				c.tap.deafen(entry.id.Peer())
 				if err := x.news(n3); err != nil {
 					t.Fatal(err)
 				}
-				c.await("their end at the owner", func() bool { return owner.sessions.open() == len(kept) })
+				c.await("their end at the owner", func() bool { return int(owner.mesh.(tappedMesh).sessions.Load()) == len(kept) })
 				for what, end := range ends {
 					if err := <-end; !errors.Is(err, api.ErrDenied) || !strings.Contains(err.Error(), x.why) {
 						t.Errorf("%s ends with %v", what, err)
@@ -253,19 +245,5 @@ func TestSessionsHaveRoomAndSayWhenItIsFull(t *testing.T) {
 		if err := logs(t.Context(), false); err != nil {
 			t.Errorf("after all have ended: %v", err)
 		}
-
-		time.Sleep(time.Second)
-		for i := range sessionsMax {
-			if err := owner.sessions.begin(p2p.PeerID(fmt.Sprint("other", i))); err != nil {
-				t.Fatal(err)
-			}
-		}
-		refused("at most 1024")
 	})
-}
-
-func (s *sessions) open() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.total
 }

@@ -127,7 +127,7 @@ func (s stuck) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// TestSlowClientsHoldLittle: at most copiesMax snapshots at once, and none of them
+// TestSlowClientsHoldLittle: at most two snapshots at once, and none of them
 // keeps the node from working.
 func TestSlowClientsHoldLittle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestSlowClientsHoldLittle(t *testing.T) {
 		n := c.nodes[0]
 		until := make(chan struct{})
 		var clients sync.WaitGroup
-		for range copiesMax {
+		for range 2 {
 			clients.Go(func() {
 				if err := n.Snapshot(t.Context(), stuck{until}); err != nil {
 					t.Error(err)
@@ -442,11 +442,13 @@ func TestSecretsComeBackWithTheirKeys(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			ring, err := newKeyring(id.DataKeys)
+			dir := t.TempDir()
+			must(t, id.Save(dir))
+			own, err := ReadSecretKeys(filepath.Join(dir, datadir.IdentityFile))
 			if err != nil {
 				t.Fatal(err)
 			}
-			value, err := SecretKeys{ring}.Open(key, restored)
+			value, err := own.Open(key, restored)
 			data, _ := value["data"].(map[string]any)
 			if err != nil || data["password"] != base64.StdEncoding.EncodeToString([]byte(planted)) {
 				t.Errorf("restored: %v, %v", data, err)

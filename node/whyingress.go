@@ -43,7 +43,7 @@ func (n *Node) whyIngress(k cache.Key) (api.Why, error) {
 		say = append(say, whereARuleLeads(&all[at], &all[at].Rules[i], n.carrier.known))
 	}
 	n.carrier.mu.Unlock()
-	return n.whyIn(k, append(say, howCertificatesAre(&all[at], certificateWishes(now, all, n.Open))...)...), nil
+	return n.whyIn(k, append(say, howCertificatesAre(&all[at], certificateWishes(now, all, n.keys.Open))...)...), nil
 }
 
 // whyIn is the answer about an object that has no pods of its own.

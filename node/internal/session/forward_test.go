@@ -1,4 +1,4 @@
-package node
+package session
 
 import (
 	"bytes"
@@ -23,7 +23,7 @@ func (d dialled) Dial(context.Context, runtime.RunID, int) (net.Conn, error) { r
 
 func forwarded(t *testing.T, said string, dial func() (net.Conn, error)) (heard string, err error) {
 	t.Helper()
-	n := &Node{cfg: Config{Runtime: dialled{dial: dial}}}
+	n := &Broker{cfg: Config{Runtime: dialled{dial: dial}}}
 	var out bytes.Buffer
 	err = n.forward(t.Context(), sessionRequest{Port: 80}, strings.NewReader(said), &out)
 	return out.String(), err

@@ -1,4 +1,4 @@
-package node
+package keys
 
 import (
 	"context"
@@ -33,33 +33,33 @@ type resealer struct {
 // reseal writes some Secrets again that have values under an old key: each is
 // done by the first live node in its own rendezvous order. The write fails if the
 // record has changed meanwhile, and the next pass looks again.
-func (n *Node) reseal(ctx context.Context, r *resealer) {
-	if !n.everybodyIsHere() {
+func (k *Keeper) reseal(ctx context.Context, r *resealer) {
+	if !k.everybodyIsHere() {
 		r.since = 0
 		return
 	}
 	if r.since == 0 {
-		r.since = n.now()
+		r.since = k.cfg.Now()
 	}
-	newest, ok := n.keys.newest()
-	if !ok || n.now()-r.since < resealQuiet {
+	newest, ok := k.ring.newest()
+	if !ok || k.cfg.Now()-r.since < resealQuiet {
 		return
 	}
-	objects, rv := n.cfg.Cache.List(state.Secrets, "")
+	objects, rv := k.cfg.Cache.List(state.Secrets, "")
 	if r.done == rv && r.key == newest.ID() {
 		return
 	}
-	_, alive := n.keyMembers()
+	_, alive := k.keyMembers()
 	left := 0
 	for _, o := range objects {
 		if !staleUnder(o, newest.ID()) {
 			continue
 		}
-		if left++; left > resealBatch || scheduler.Rank(uidOf(o), alive, n.cfg.Identity.Name) != 0 {
+		if left++; left > resealBatch || scheduler.Rank(uidOf(o), alive, k.cfg.Identity.Name) != 0 {
 			continue
 		}
-		if err := n.resealOne(ctx, o, newest); err != nil && !errors.Is(err, core.ErrConflict) {
-			n.log.Warn("cannot encrypt a secret with the newest key", "secret", o.Key, "error", err)
+		if err := k.resealOne(ctx, o, newest); err != nil && !errors.Is(err, core.ErrConflict) {
+			k.cfg.Log.Warn("cannot encrypt a secret with the newest key", "secret", o.Key, "error", err)
 		}
 	}
 	if left == 0 {
@@ -67,8 +67,8 @@ func (n *Node) reseal(ctx context.Context, r *resealer) {
 	}
 }
 
-func (n *Node) everybodyIsHere() bool {
-	for _, m := range n.view.Load().Members {
+func (k *Keeper) everybodyIsHere() bool {
+	for _, m := range k.cfg.View().Members {
 		if m.State != "alive" && m.State != "left" {
 			return false
 		}
@@ -76,8 +76,8 @@ func (n *Node) everybodyIsHere() bool {
 	return true
 }
 
-func (n *Node) resealOne(ctx context.Context, o cache.Object, newest seal.Key) error {
-	opened, err := n.Open(o)
+func (k *Keeper) resealOne(ctx context.Context, o cache.Object, newest seal.Key) error {
+	opened, err := k.Open(o)
 	if err != nil {
 		return err
 	}
@@ -100,14 +100,12 @@ func (n *Node) resealOne(ctx context.Context, o cache.Object, newest seal.Key) e
 			sealed[path] = old[path]
 		}
 	}
-	_, err = n.ask(ctx, core.Mutate{Key: key, UID: uid, Token: o.Token, Old: old, New: sealed})
+	_, err = k.cfg.Ask(ctx, core.Mutate{Key: key, UID: uid, Token: o.Token, Old: old, New: sealed})
 	return err
 }
 
 func uidOf(o cache.Object) crdt.UID {
-	meta, _ := o.Value()["metadata"].(map[string]any)
-	text, _ := meta["uid"].(string)
-	uid, _ := crdt.ParseUID(text)
+	uid, _ := crdt.ParseUID(cache.UIDOf(o.Value()))
 	return uid
 }
 

@@ -1,8 +1,11 @@
-package node
+package backup
 
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
+	"strings"
 	"testing"
 
 	"holon/crdt"
@@ -11,11 +14,22 @@ import (
 	"holon/node/core"
 )
 
+type disk map[string][]byte
+
+func (d disk) Load(prefix string, f func(string, []byte) error) (err error) {
+	for _, key := range slices.Sorted(maps.Keys(d)) {
+		if err == nil && strings.HasPrefix(key, prefix) {
+			err = f(key, d[key])
+		}
+	}
+	return err
+}
+
 // benchObjects is how many ConfigMaps of 400 bytes a benchmark saves.
 const benchObjects = 100_000
 
-func benchDisk(b *testing.B) *memory {
-	disk := &memory{pairs: map[string][]byte{}}
+func benchDisk(b *testing.B) disk {
+	disk := disk{}
 	replica := crdt.ReplicaID{1}
 	text := fmt.Sprintf("%0400d", 0)
 	for i := range benchObjects {
@@ -26,13 +40,13 @@ func benchDisk(b *testing.B) *memory {
 		if err != nil {
 			b.Fatal(err)
 		}
-		disk.pairs["r/"+string(state.MakeKey(state.ConfigMaps, "default", fmt.Sprintf("c%06d", i)))] = rec.Encode()
+		disk["r/"+string(state.MakeKey(state.ConfigMaps, "default", fmt.Sprintf("c%06d", i)))] = rec.Encode()
 	}
 	return disk
 }
 
 func benchCore(b *testing.B) *core.Core {
-	c, err := core.New(core.Config{Node: "n1", Peer: "p1", Cluster: testCluster, Replica: crdt.ReplicaID{1}, Passive: true}, 1, benchDisk(b).Load)
+	c, err := core.New(core.Config{Node: "n1", Peer: "p1", Cluster: "c", Replica: crdt.ReplicaID{1}, Passive: true}, 1, benchDisk(b).Load)
 	if err != nil {
 		b.Fatal(err)
 	}

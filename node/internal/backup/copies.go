@@ -1,4 +1,4 @@
-package node
+package backup
 
 import (
 	"bufio"
@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,25 +23,25 @@ import (
 )
 
 const (
-	copySuffix   = ".snap"
+	CopySuffix   = ".snap"
 	copyReserve  = 64 << 20    // bytes that stay free, as the store wants them
 	copiesRetry  = time.Minute // after the directory could not be read
 	dataSumBytes = 32          // with which a snapshot ends
 )
 
-func (n *Node) copyPath(uid crdt.UID) string {
-	return filepath.Join(n.cfg.DataDir, SnapshotsDir, uid.String()+copySuffix)
+func (a *Archive) copyPath(uid crdt.UID) string {
+	return filepath.Join(a.cfg.DataDir, datadir.SnapshotsDir, uid.String()+CopySuffix)
 }
 
-// keepCopies carries out what the core wants of the files of Snapshots, one order at a time.
-func (n *Node) keepCopies(ctx context.Context) {
+// Run carries out what the core wants of the files of Snapshots, one order at a time.
+func (a *Archive) Run(ctx context.Context) {
 	for {
-		found, err := n.findCopies()
+		found, err := a.findCopies()
 		if err == nil {
-			n.tell(ctx, core.CopiesFound{Copies: found})
+			a.cfg.Tell(ctx, core.CopiesFound{Copies: found})
 			break
 		}
-		n.log.Error("cannot list the copies for Snapshots on this node; no new ones are written", "error", err)
+		a.cfg.Log.Error("cannot list the copies for Snapshots on this node; no new ones are written", "error", err)
 		select {
 		case <-ctx.Done():
 			return
@@ -53,26 +52,26 @@ func (n *Node) keepCopies(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case o := <-n.toKeep:
-			file := n.carryOutCopy(ctx, o)
+		case o := <-a.orders:
+			file := a.carryOutCopy(ctx, o)
 			if ctx.Err() != nil {
 				return // the next boot finds out by itself
 			}
-			n.tell(ctx, core.CopyEnded{Order: o, Copy: file})
+			a.cfg.Tell(ctx, core.CopyEnded{Order: o, Copy: file})
 		}
 	}
 }
 
 // findCopies lists the copies that are there, and removes what a crash has left of others.
-func (n *Node) findCopies() (found []state.SnapshotCopy, err error) {
-	dir := filepath.Join(n.cfg.DataDir, SnapshotsDir)
+func (a *Archive) findCopies() (found []state.SnapshotCopy, err error) {
+	dir := filepath.Join(a.cfg.DataDir, datadir.SnapshotsDir)
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
-		name, ours := strings.CutSuffix(e.Name(), copySuffix)
+		name, ours := strings.CutSuffix(e.Name(), CopySuffix)
 		uid, parsed := crdt.ParseUID(name)
 		switch {
 		case strings.HasPrefix(e.Name(), "."): // see replaceFile
@@ -80,7 +79,7 @@ func (n *Node) findCopies() (found []state.SnapshotCopy, err error) {
 		case ours && parsed == nil:
 			found = append(found, readCopy(path, uid))
 		default:
-			n.log.Warn("ignoring a file that is not a copy for a Snapshot", "file", path)
+			a.cfg.Log.Warn("ignoring a file that is not a copy for a Snapshot", "file", path)
 		}
 	}
 	return found, err
@@ -116,16 +115,16 @@ func readCopy(path string, uid crdt.UID) state.SnapshotCopy {
 }
 
 // carryOutCopy writes or removes a file and says what is there then.
-func (n *Node) carryOutCopy(ctx context.Context, o core.CopyOrder) state.SnapshotCopy {
+func (a *Archive) carryOutCopy(ctx context.Context, o core.CopyOrder) state.SnapshotCopy {
 	out := state.SnapshotCopy{UID: o.UID}
-	path := n.copyPath(o.UID)
+	path := a.copyPath(o.UID)
 	if o.Remove {
 		if err := datadir.RemoveSynced(path); err != nil {
 			out.State, out.Message = state.CopyKept, fmt.Sprintf("the copy cannot be removed: %v", err)
 		}
 		return out
 	}
-	err := n.writeCopy(ctx, path, o)
+	err := a.writeCopy(ctx, path, o)
 	switch {
 	case errors.Is(err, api.ErrNoRoom):
 		out.State, out.Message = state.CopyRefused, strings.TrimPrefix(err.Error(), api.ErrNoRoom.Error()+": ")
@@ -138,28 +137,28 @@ func (n *Node) carryOutCopy(ctx context.Context, o core.CopyOrder) state.Snapsho
 }
 
 // writeCopy has the state of the cluster, as this node has it now, on its disk when it returns.
-func (n *Node) writeCopy(ctx context.Context, path string, o core.CopyOrder) error {
+func (a *Archive) writeCopy(ctx context.Context, path string, o core.CopyOrder) error {
 	select {
-	case n.copies <- struct{}{}:
-		defer func() { <-n.copies }()
+	case a.copies <- struct{}{}:
+		defer func() { <-a.copies }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	ack, err := n.ask(ctx, core.Copy{})
+	ack, err := a.cfg.Ask(ctx, core.Copy{})
 	if err != nil {
 		return err
 	}
-	head := n.snapshotHeader()
+	head := a.snapshotHeader()
 	head.UID = o.UID.String()
 	need := uint64(len(ack.Copied.Context))
 	for _, r := range ack.Copied.Records {
 		need += uint64(len(r.Key) + len(r.Value))
 		head.Objects += usersObject(r)
 	}
-	room, err := n.cfg.DiskFree(filepath.Dir(path))
+	room, err := a.cfg.DiskFree(filepath.Dir(path))
 	if err != nil {
 		return err
 	}
@@ -187,54 +186,16 @@ func usersObject(r crdt.KV) int64 {
 	return 1
 }
 
-// SnapshotData streams the copy for a Snapshot from the first of some nodes that can be asked,
-// this one if it is among them.
-func (n *Node) SnapshotData(ctx context.Context, q api.SnapshotQuery, w io.Writer) error {
-	keepers := slices.Clone(q.Nodes)
-	slices.SortStableFunc(keepers, func(a, b string) int { return n.farther(a) - n.farther(b) })
-	out := &counted{w: w}
-	var last error
-	for _, node := range keepers {
-		req := sessionRequest{Actor: q.Actor, Snapshot: q.Name, SnapshotUID: q.UID}
-		_, err := n.session(ctx, node, req, api.Stream{Stdout: out})
-		if err == nil || out.bytes > 0 || ctx.Err() != nil {
-			return err
-		}
-		last = errors.Join(last, err)
-	}
-	return last
-}
-
-// farther is 0 for this node.
-func (n *Node) farther(node string) int {
-	if node == n.cfg.Identity.Name {
-		return 0
-	}
-	return 1
-}
-
-// counted knows whether anything was written.
-type counted struct {
-	w     io.Writer
-	bytes int64
-}
-
-func (c *counted) Write(p []byte) (int, error) {
-	written, err := c.w.Write(p)
-	c.bytes += int64(written)
-	return written, err
-}
-
-// sendCopy streams the file of a Snapshot.
-func (n *Node) sendCopy(req sessionRequest, w io.Writer) error {
-	uid, err := crdt.ParseUID(req.SnapshotUID)
+// SendCopy streams the file of a Snapshot.
+func (a *Archive) SendCopy(name, id string, w io.Writer) error {
+	uid, err := crdt.ParseUID(id)
 	if err != nil {
 		return err
 	}
-	f, err := os.Open(n.copyPath(uid))
+	f, err := os.Open(a.copyPath(uid))
 	if errors.Is(err, fs.ErrNotExist) {
 		return &runtime.Error{Kind: runtime.NotFound, Op: "snapshot", Err: fmt.Errorf("%s has no "+
-			"copy for Snapshot %s", n.cfg.Identity.Name, req.Snapshot)}
+			"copy for Snapshot %s", a.cfg.Node, name)}
 	}
 	if err != nil {
 		return err

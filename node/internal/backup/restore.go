@@ -1,4 +1,4 @@
-package node
+package backup
 
 import (
 	"bytes"
@@ -11,6 +11,8 @@ import (
 	"holon/crdt/state"
 	"holon/node/core"
 	"holon/node/internal/datadir"
+	"holon/node/internal/host"
+	"holon/node/internal/keys"
 	"holon/node/internal/object"
 )
 
@@ -20,15 +22,15 @@ import (
 // Nothing of what the old cluster wrote is taken over as it is, so nothing of it
 // can ever be joined with what its old nodes hold.
 type Restorer struct {
-	store Store
-	id    Identity
+	store datadir.Store
+	id    datadir.Identity
 	core  *core.Core
 	now   core.Instant
 	asked uint64
 	batch []core.Mutate
 	bytes int
 	// opens holds the data keys of the old cluster, seals the one of the new.
-	opens SecretKeys
+	opens keys.SecretKeys
 	seals seal.Key
 }
 
@@ -41,21 +43,20 @@ const (
 // NewRestorer begins to fill store for the node that id names; dir is its data
 // directory, where the mark of the database goes. opens is the old cluster's: a
 // Secret is sealed for its own UID, so it is opened and sealed anew.
-func NewRestorer(store Store, dir string, id Identity, opens SecretKeys) (*Restorer, error) {
-	own, err := newKeyring(id.DataKeys)
+func NewRestorer(store datadir.Store, dir string, id datadir.Identity, opens keys.SecretKeys) (*Restorer, error) {
+	seals, err := keys.Newest(id.DataKeys)
 	if err != nil {
 		return nil, err
 	}
-	guarded, boot, err := datadir.Boot(store, dir, ThisMachine())
+	guarded, boot, err := datadir.Boot(store, dir, datadir.ThisMachine())
 	if err != nil {
 		return nil, err
 	}
-	r := &Restorer{opens: opens, store: guarded, id: id, now: BootTime()}
+	r := &Restorer{opens: opens, seals: seals, store: guarded, id: id, now: host.BootTime()}
 	r.core, err = core.New(core.Config{
 		Node: id.Name, Peer: id.Peer(), Cluster: id.Cluster, ClusterKey: id.ClusterKey,
 		Epoch: boot.Epoch, Replica: boot.Replica, Seed: boot.Seed, Passive: true,
 	}, r.now, store.Load)
-	r.seals, _ = own.newest()
 	return r, err
 }
 

@@ -1,15 +1,17 @@
-package node
+package keys
 
 import (
 	"crypto/ed25519"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"holon/crdt"
 	"holon/crdt/seal"
 	"holon/crdt/state"
+	"holon/node/api"
 	"holon/node/core"
 	"holon/node/internal/datadir"
 	"holon/p2p"
@@ -218,4 +220,42 @@ func (k *keyring) duty(members []p2p.PeerID) keyDuty {
 		}
 	}
 	return d
+}
+
+func cutPrefix(path, prefix string) (string, bool) {
+	rest, ok := strings.CutPrefix(path, prefix)
+	return rest, ok && rest != "" && !strings.Contains(rest, "/")
+}
+
+func (k *keyring) describe(newest seal.ID, uses map[seal.ID]int, names map[p2p.PeerID]string) []api.DataKeyInfo {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	var ids []seal.ID
+	for id := range k.known {
+		ids = append(ids, id)
+	}
+	for _, id := range k.order {
+		if _, known := k.known[id]; !known {
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, func(a, b seal.ID) int {
+		if c := k.known[a].born.Compare(k.known[b].born); c != 0 {
+			return c
+		}
+		return slices.Compare(a[:], b[:])
+	})
+	infos := make([]api.DataKeyInfo, 0, len(ids))
+	for _, id := range ids {
+		_, here := k.held[id]
+		info := api.DataKeyInfo{ID: id.String(), Here: here, Newest: here && id == newest, Sealed: uses[id]}
+		for peer, name := range names {
+			if _, done := k.known[id].wrapped[string(peer)]; !done {
+				info.Lacking = append(info.Lacking, name)
+			}
+		}
+		slices.Sort(info.Lacking)
+		infos = append(infos, info)
+	}
+	return infos
 }

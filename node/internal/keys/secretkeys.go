@@ -1,4 +1,4 @@
-package node
+package keys
 
 import (
 	"errors"
@@ -43,4 +43,11 @@ func (k SecretKeys) Open(key state.Key, o state.Object) (map[string]any, error) 
 		return nil, fmt.Errorf("%s: %w", key, ErrLocked)
 	}
 	return opened, err
+}
+
+// Newest is the key that a node with these stored keys, and no records yet, seals with.
+func Newest(stored [][]byte) (seal.Key, error) {
+	ring, err := newKeyring(stored)
+	key, _ := ring.newest()
+	return key, err
 }
