@@ -113,10 +113,7 @@ field that somebody else owns is reported as a conflict and not overwritten.`,
 			if err := onServer.check(o.dryRun); err != nil {
 				return err
 			}
-			if onServer.on {
-				return a.applyFiles(cmd.Context(), &o, onServer.apply)
-			}
-			return a.applyFiles(cmd.Context(), &o, a.applyOne)
+			return a.applyFiles(cmd.Context(), &o, onServer.writer(a))
 		},
 	}
 	o.addFlags(c)
@@ -147,15 +144,7 @@ func (a *app) eachManifest(ctx context.Context, o *applyOptions, write writer) e
 }
 
 func (a *app) writeManifests(ctx context.Context, o *applyOptions, files []manifestFile, write writer) error {
-	docs, err := parseManifests(o.files, files)
-	if err != nil {
-		return err
-	}
-	c, err := a.Connect()
-	if err != nil {
-		return err
-	}
-	resources, err := resolve(ctx, c, docs)
+	c, docs, resources, err := a.prepare(ctx, o.files, files)
 	if err != nil {
 		return err
 	}
@@ -182,6 +171,20 @@ func (a *app) writeManifests(ctx context.Context, o *applyOptions, files []manif
 	return failed
 }
 
+// prepare parses the files, connects to a node, and looks up the resource of each document.
+func (a *app) prepare(ctx context.Context, sources []string, files []manifestFile) (*client.Client, []document, []client.Resource, error) {
+	docs, err := parseManifests(sources, files)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	c, err := a.Connect()
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	resources, err := resolve(ctx, c, docs)
+	return c, docs, resources, err
+}
+
 // resolve looks up the kinds of all documents and settles their namespaces.
 func resolve(ctx context.Context, c *client.Client, docs []document) ([]client.Resource, error) {
 	resources := make([]client.Resource, len(docs))
@@ -204,26 +207,28 @@ func resolve(ctx context.Context, c *client.Client, docs []document) ([]client.R
 	return resources, nil
 }
 
-// applyOne creates or changes one object by a three-way merge.
-func (a *app) applyOne(
-	ctx context.Context, c *client.Client, o *applyOptions, r client.Resource, obj *unstructured.Unstructured,
-) (*unstructured.Unstructured, string, error) {
-	if obj.GetName() == "" {
-		return nil, "", errors.New("apply needs metadata.name; generateName works with 'holon create' only")
-	}
-	modified, err := withLastApplied(obj)
-	if err != nil {
-		return nil, "", err
-	}
-	for retry := 0; ; retry++ {
-		result, verb, err := applyOnce(ctx, c, o, r, modified)
-		if (apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err)) && retry < client.MaxConflictRetries {
-			continue
+// clientSideApply creates or changes one object by a three-way merge.
+func clientSideApply(a *app) writer {
+	return func(
+		ctx context.Context, c *client.Client, o *applyOptions, r client.Resource, obj *unstructured.Unstructured,
+	) (*unstructured.Unstructured, string, error) {
+		if obj.GetName() == "" {
+			return nil, "", errors.New("apply needs metadata.name; generateName works with 'holon create' only")
 		}
-		if err == nil && verb != "created" && result.GetDeletionTimestamp() != nil {
-			a.Warn(fmt.Sprintf("%s %s is being deleted; apply it again once it is gone", r.Kind, result.GetName()))
+		modified, err := withLastApplied(obj)
+		if err != nil {
+			return nil, "", err
 		}
-		return result, verb, err
+		for retry := 0; ; retry++ {
+			result, verb, err := applyOnce(ctx, c, o, r, modified)
+			if (apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err)) && retry < client.MaxConflictRetries {
+				continue
+			}
+			if err == nil && verb != "created" && result.GetDeletionTimestamp() != nil {
+				a.Warn(fmt.Sprintf("%s %s is being deleted; apply it again once it is gone", r.Kind, result.GetName()))
+			}
+			return result, verb, err
+		}
 	}
 }
 

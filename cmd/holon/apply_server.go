@@ -40,7 +40,15 @@ func (o *serverSideOptions) check(dryRun string) error {
 	return nil
 }
 
-// applyServerSide lets the node merge one object.
+// writer picks the kind of apply that the flags ask for.
+func (o *serverSideOptions) writer(a *app) writer {
+	if o.on {
+		return o.apply
+	}
+	return clientSideApply(a)
+}
+
+// apply lets the node merge one object.
 func (o *serverSideOptions) apply(
 	ctx context.Context, c *client.Client, opts *applyOptions, r client.Resource, obj *unstructured.Unstructured,
 ) (*unstructured.Unstructured, string, error) {

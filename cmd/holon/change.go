@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -49,7 +48,7 @@ func newScaleCommand(a *app) *cobra.Command {
 					return err
 				}
 			}
-			return a.complainAbsent(getOptions{}, missing)
+			return a.complainAbsent(missing)
 		},
 	}
 	c.Flags().IntVar(&replicas, "replicas", 0, "number of replicas")
@@ -72,19 +71,6 @@ func (a *app) scaleOne(ctx context.Context, c *client.Client, p client.Item, rep
 		patch["metadata"] = map[string]any{"resourceVersion": p.Object.GetResourceVersion()}
 	}
 	return a.patchOne(ctx, c, p, types.MergePatchType, patch, output, "scaled")
-}
-
-// patchOne sends a patch and reports it.
-func (a *app) patchOne(ctx context.Context, c *client.Client, p client.Item, kind types.PatchType, patch any, output, verb string) error {
-	body, err := json.Marshal(patch)
-	if err != nil {
-		return err
-	}
-	changed, err := c.DoObject(ctx, client.Request{Method: http.MethodPatch, Path: p.Path(), ContentType: string(kind), Body: body})
-	if err != nil {
-		return err
-	}
-	return a.report(output, p.Resource, changed, verb)
 }
 
 func newLabelCommand(a *app) *cobra.Command {
@@ -158,7 +144,7 @@ func newMetadataCommand(a *app, k metadataKind) *cobra.Command {
 					failed = term.ErrPrinted
 				}
 			}
-			return errors.Join(failed, a.complainAbsent(getOptions{}, missing))
+			return errors.Join(failed, a.complainAbsent(missing))
 		},
 	}
 	s.addFlags(c)

@@ -15,7 +15,7 @@ import (
 )
 
 func newComposeCommand(a *app) *cobra.Command {
-	return compose.NewCommand(&a.App, a.composeVerbs(&applyOptions{dryRun: "none", validate: "strict"}, a.applyOne))
+	return compose.NewCommand(&a.App, a.composeVerbs(&applyOptions{dryRun: "none", validate: "strict"}, clientSideApply(a)))
 }
 
 func isCompose(f manifestFile) bool {

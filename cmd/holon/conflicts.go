@@ -95,7 +95,7 @@ func newConflictsShowCommand(a *app) *cobra.Command {
 		Use:     "show KIND/NAME",
 		Short:   "Show the conflicts of one object with their full values",
 		Example: `  holon conflicts show deploy/web`,
-		Args:    wantObject(1), ValidArgsFunction: a.completeConflicts,
+		Args:    wantObject(1), ValidArgsFunction: completeConflicts(a),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			found, c, err := a.conflicts(cmd.Context(), args)
 			if err != nil {
@@ -122,7 +122,7 @@ func newConflictsTakeCommand(a *app) *cobra.Command {
 		Short: "Use the value that lost",
 		Example: `  holon conflicts take deploy/web spec.replicas
   holon conflicts take deploy/web spec.replicas --value 2   # the second value that lost`,
-		Args: wantObject(2), ValidArgsFunction: a.completeConflicts,
+		Args: wantObject(2), ValidArgsFunction: completeConflicts(a),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if number < 1 {
 				return term.Usagef("--value starts at 1, as in 'holon conflicts show'")
@@ -141,7 +141,7 @@ func newConflictsDropCommand(a *app) *cobra.Command {
 		Short: "Keep the value that won, for one field or all of them",
 		Example: `  holon conflicts drop deploy/web spec.replicas
   holon conflicts drop deploy/web               # all of them`,
-		Args: wantObject(1, 2), ValidArgsFunction: a.completeConflicts,
+		Args: wantObject(1, 2), ValidArgsFunction: completeConflicts(a),
 		RunE: func(cmd *cobra.Command, args []string) error { return a.settle(cmd.Context(), args, nil, "dropped") },
 	}
 }
@@ -195,28 +195,30 @@ func wantObject(counts ...int) cobra.PositionalArgs {
 }
 
 // completeConflicts completes objects that have conflicts, then their fields.
-func (a *app) completeConflicts(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	ctx, cancel := context.WithTimeout(cmd.Context(), client.CompletionTimeout)
-	defer cancel()
-	var words []string
-	if len(args) > 0 {
-		found, _, err := a.conflicts(ctx, args)
-		if err != nil || cmd.Name() == "show" || len(args) > 1 {
+func completeConflicts(a *app) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+		ctx, cancel := context.WithTimeout(cmd.Context(), client.CompletionTimeout)
+		defer cancel()
+		var words []string
+		if len(args) > 0 {
+			found, _, err := a.conflicts(ctx, args)
+			if err != nil || cmd.Name() == "show" || len(args) > 1 {
+				return nil, cobra.ShellCompDirectiveNoFileComp
+			}
+			for _, c := range found {
+				words = append(words, c.Field)
+			}
+			return words, cobra.ShellCompDirectiveNoFileComp
+		}
+		found, _, err := a.conflicts(ctx, nil)
+		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		for _, c := range found {
-			words = append(words, c.Field)
+			words = append(words, strings.ToLower(c.Kind)+"/"+c.Name)
 		}
-		return words, cobra.ShellCompDirectiveNoFileComp
+		return slices.Compact(words), cobra.ShellCompDirectiveNoFileComp
 	}
-	found, _, err := a.conflicts(ctx, nil)
-	if err != nil {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	for _, c := range found {
-		words = append(words, strings.ToLower(c.Kind)+"/"+c.Name)
-	}
-	return slices.Compact(words), cobra.ShellCompDirectiveNoFileComp
 }
 
 func newCompactCommand(a *app) *cobra.Command {

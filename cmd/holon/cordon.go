@@ -74,7 +74,7 @@ func newNodeChangeCommand(a *app, k nodeChange) *cobra.Command {
 					return err
 				}
 			}
-			return a.complainAbsent(getOptions{}, missing)
+			return a.complainAbsent(missing)
 		},
 	}
 	term.AddOutputFlag(c, &output, "name", "json", "yaml")

@@ -3,10 +3,8 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -98,7 +96,10 @@ func (a *app) delete(ctx context.Context, o deleteOptions, args []string) error 
 			return err
 		}
 	}
-	return a.complainAbsent(getOptions{ignoreNotFound: o.ignoreNotFound || o.all || o.selector != ""}, missing)
+	if o.ignoreNotFound || o.all || o.selector != "" {
+		return nil
+	}
+	return a.complainAbsent(missing)
 }
 
 func (a *app) saidDeleted(o deleteOptions, p client.Item) error {
@@ -188,69 +189,4 @@ func waitGone(ctx context.Context, c *client.Client, p client.Item) error {
 	return waitObject(ctx, c, p.Resource, p.Object.GetNamespace(), p.Object.GetName(), func(event string, o *objectView) (bool, error) {
 		return o == nil || gone(event, o), nil
 	})
-}
-
-// waitObject watches one object until fn says that it is as wanted. fn gets the
-// object as it is first ("" as event, nil if there is none) and then each change.
-func waitObject(
-	ctx context.Context, c *client.Client, r client.Resource, namespace, name string, fn func(event string, o *objectView) (bool, error),
-) error {
-	q := url.Values{"fieldSelector": {"metadata.name=" + name}}
-	path := r.Path(namespace, "")
-	for {
-		data, err := c.Do(ctx, client.Request{Path: path, Query: q})
-		if err != nil {
-			return err
-		}
-		version, err := c.ListVersion(data)
-		if err != nil {
-			return err
-		}
-		objects, err := c.DecodeObjects(data)
-		if err != nil {
-			return err
-		}
-		var current *objectView
-		for _, o := range objects {
-			if o.GetName() == name {
-				current = &objectView{o}
-			}
-		}
-		if done, err := fn("", current); done || err != nil {
-			return err
-		}
-		err = watchObject(ctx, c, path, version, q, name, fn)
-		switch {
-		case errors.Is(err, client.ErrStopWatch):
-			return nil
-		case err != nil && !apierrors.IsResourceExpired(err) && !apierrors.IsGone(err):
-			return err
-		}
-	}
-}
-
-// watchObject returns client.ErrStopWatch when fn is content.
-func watchObject(
-	ctx context.Context, c *client.Client, path, version string, q url.Values, name string, fn func(string, *objectView) (bool, error),
-) error {
-	content := false
-	err := c.Watch(ctx, path, client.AcceptJSON, version, q, func(ev client.Event) error {
-		if ev.Type == "BOOKMARK" {
-			return nil
-		}
-		objects, err := c.DecodeObjects(ev.Object)
-		if err != nil || objects[0].GetName() != name {
-			return err
-		}
-		done, err := fn(ev.Type, &objectView{objects[0]})
-		if done && err == nil {
-			content = true
-			return client.ErrStopWatch
-		}
-		return err
-	})
-	if err == nil && content {
-		return client.ErrStopWatch
-	}
-	return err
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -74,7 +75,7 @@ func (a *app) describe(ctx context.Context, s selection, args []string, showEven
 			return err
 		}
 	}
-	return a.complainAbsent(getOptions{}, missing)
+	return a.complainAbsent(missing)
 }
 
 func describeOne(ctx context.Context, c *client.Client, p client.Item, showEvents bool, width int) (string, error) {
@@ -143,7 +144,7 @@ func (d *description) pairs(level int, title string, set map[string]string, sepa
 		d.line(level, "%s:\t<none>", title)
 		return
 	}
-	for i, key := range sortedKeys(set) {
+	for i, key := range slices.Sorted(maps.Keys(set)) {
 		if i > 0 {
 			title = ""
 		} else {
@@ -151,15 +152,6 @@ func (d *description) pairs(level int, title string, set map[string]string, sepa
 		}
 		d.line(level, "%s\t%s%s%s", title, key, separator, set[key])
 	}
-}
-
-func sortedKeys[V any](set map[string]V) []string {
-	var keys []string
-	for k := range set {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }
 
 // head writes what every object has.

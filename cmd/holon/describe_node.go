@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"sort"
@@ -64,7 +65,7 @@ func (d *description) quantities(title string, set corev1.ResourceList) {
 	for name, q := range set {
 		texts[string(name)] = q.String()
 	}
-	for _, name := range sortedKeys(texts) {
+	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		d.line(1, "%s:\t%s", name, texts[name])
 	}
 }

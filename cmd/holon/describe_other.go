@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -18,7 +20,7 @@ func describeConfigMap(_ context.Context, _ *client.Client, d *description, o ob
 	d.line(0, "")
 	d.line(0, "Data")
 	d.line(0, "====")
-	for _, key := range sortedKeys(cm.Data) {
+	for _, key := range slices.Sorted(maps.Keys(cm.Data)) {
 		d.line(0, "%s:", key)
 		d.line(0, "----")
 		d.line(0, "%s", cm.Data[key])
@@ -27,7 +29,7 @@ func describeConfigMap(_ context.Context, _ *client.Client, d *description, o ob
 	if len(cm.BinaryData) > 0 {
 		d.line(0, "BinaryData")
 		d.line(0, "====")
-		for _, key := range sortedKeys(cm.BinaryData) {
+		for _, key := range slices.Sorted(maps.Keys(cm.BinaryData)) {
 			d.line(0, "%s: %d bytes", key, len(cm.BinaryData[key]))
 		}
 		d.line(0, "")
@@ -47,7 +49,7 @@ func describeSecret(_ context.Context, _ *client.Client, d *description, o objec
 	d.line(0, "")
 	d.line(0, "Data")
 	d.line(0, "====")
-	for _, key := range sortedKeys(s.Data) {
+	for _, key := range slices.Sorted(maps.Keys(s.Data)) {
 		d.line(0, "%s:\t%d bytes", key, len(s.Data[key]))
 	}
 	d.line(0, "")

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -177,7 +179,7 @@ func (d *description) resources(title string, set corev1.ResourceList) {
 	for name, quantity := range set {
 		names[string(name)] = quantity.String()
 	}
-	for _, name := range sortedKeys(names) {
+	for _, name := range slices.Sorted(maps.Keys(names)) {
 		d.line(3, "%s:\t%s", name, names[name])
 	}
 }

@@ -69,13 +69,6 @@ func describeReplicaSets(ctx context.Context, c *client.Client, d *description, 
 	return nil
 }
 
-func wantedReplicas(n *int32) int32 {
-	if n == nil {
-		return 1
-	}
-	return *n
-}
-
 // sameTemplate compares what runs: the images and commands.
 func sameTemplate(r *appsv1.ReplicaSet, dep *appsv1.Deployment) bool {
 	return slices.EqualFunc(state.Containers(&r.Spec.Template.Spec), state.Containers(&dep.Spec.Template.Spec), func(x, y corev1.Container) bool {

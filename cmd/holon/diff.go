@@ -44,11 +44,7 @@ comparison failed.`,
 			return onServer.check(o.dryRun)
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			write := a.applyOne
-			if onServer.on {
-				write = onServer.apply
-			}
-			err := a.diff(cmd.Context(), &o, write)
+			err := a.diff(cmd.Context(), &o, onServer.writer(a))
 			if err == nil || errors.Is(err, exitDifferent) || cmd.Context().Err() != nil {
 				return err
 			}
@@ -62,15 +58,11 @@ comparison failed.`,
 }
 
 func (a *app) diff(ctx context.Context, o *applyOptions, write writer) (verdict error) {
-	docs, err := a.readManifests(ctx, o.files, o.recursive)
+	files, err := a.openSources(ctx, o.files, o.recursive)
 	if err != nil {
 		return err
 	}
-	c, err := a.Connect()
-	if err != nil {
-		return err
-	}
-	resources, err := resolve(ctx, c, docs)
+	c, docs, resources, err := a.prepare(ctx, o.files, files)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -94,7 +96,7 @@ func (a *app) drain(ctx context.Context, args []string, o drainOptions) error {
 		return err
 	}
 	if len(missing) > 0 {
-		return a.complainAbsent(getOptions{}, missing)
+		return a.complainAbsent(missing)
 	}
 	d := a.newDrain(found[0].Object.GetName(), o)
 	defer d.progress.Stop()
@@ -155,7 +157,7 @@ func (d *drain) empty(ctx context.Context, c *client.Client, node client.Item) (
 
 // finish says what is left and why, or that nothing is.
 func (d *drain) finish(ctx context.Context, c *client.Client, gaveUp string) error {
-	for _, key := range sortedKeys(d.left) {
+	for _, key := range slices.Sorted(maps.Keys(d.left)) {
 		p := d.left[key]
 		left := drainLeft{Namespace: p.namespace, Pod: p.name}
 		if d.dryRun {
@@ -226,7 +228,7 @@ func (d *drain) look(pods map[string]drainPod) bool {
 			left[key] = p
 		}
 	}
-	for _, key := range sortedKeys(d.left) {
+	for _, key := range slices.Sorted(maps.Keys(d.left)) {
 		if _, there := left[key]; !there {
 			to, _ := successor(pods, d.left[key])
 			d.moved(d.left[key], to)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -56,7 +57,7 @@ func ofDaemonSet(o *unstructured.Unstructured) bool {
 // successor is a pod of the same slot on another node, one that is ready if there is
 // one.
 func successor(pods map[string]drainPod, of drainPod) (found drainPod, ok bool) {
-	for _, key := range sortedKeys(pods) {
+	for _, key := range slices.Sorted(maps.Keys(pods)) {
 		if p := pods[key]; p.slot == of.slot && p.node != of.node && (!ok || p.ready && !found.ready) {
 			found, ok = p, true
 		}

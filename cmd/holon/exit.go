@@ -21,11 +21,6 @@ func (e runError) Error() string { return e.err.Error() }
 
 func (e runError) Unwrap() error { return e.err }
 
-// quietExit ends a command with an exit code after it has said everything.
-type quietExit int
-
-func (e quietExit) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
-
 func markRunErrors(cmd *cobra.Command) {
 	if run := cmd.RunE; run != nil {
 		cmd.RunE = func(c *cobra.Command, args []string) error {
@@ -92,23 +87,4 @@ func unknownRootCommand(root *cobra.Command, err error) string {
 		return err.Error()
 	}
 	return term.UnknownCommand(root, name).Error()
-}
-
-// flagError gives an unknown flag its nearest neighbour.
-func flagError(cmd *cobra.Command, err error) error {
-	var missing *pflag.NotExistError
-	if !errors.As(err, &missing) {
-		return term.Usagef("%v", err)
-	}
-	var names []string
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden {
-			names = append(names, "--"+f.Name)
-		}
-	})
-	hint := ""
-	if name := missing.GetSpecifiedName(); len(name) > 1 {
-		hint = term.Suggest("--"+name, names)
-	}
-	return term.Usagef("%v%s", err, hint)
 }

@@ -3,10 +3,8 @@ package main
 import (
 	"context"
 	"net/url"
-	"slices"
 
 	"github.com/spf13/cobra"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/cmd/holon/client"
@@ -108,32 +106,6 @@ func (o getOptions) query() url.Values {
 	return q
 }
 
-// fetch reads what a target names: each object, or the whole list. Objects
-// that are missing are reported through the error after the others were read.
-func fetch(
-	ctx context.Context, c *client.Client, t client.Target, q url.Values, accept string,
-) (answers [][]byte, missing []error, err error) {
-	if len(t.Names) == 0 {
-		data, err := c.Do(ctx, client.Request{Path: t.Path(c.NamespaceOf(t.Resource), ""), Query: q, Accept: accept})
-		if err != nil {
-			return nil, nil, err
-		}
-		return [][]byte{data}, nil, nil
-	}
-	for _, name := range t.Names {
-		data, err := c.Do(ctx, client.Request{Path: t.Path(c.NamespaceOf(t.Resource), name), Accept: accept})
-		switch {
-		case apierrors.IsNotFound(err):
-			missing = append(missing, err)
-		case err != nil:
-			return nil, nil, err
-		default:
-			answers = append(answers, data)
-		}
-	}
-	return answers, missing, nil
-}
-
 func (a *app) getObjects(ctx context.Context, c *client.Client, o getOptions, targets []client.Target) error {
 	var all []*unstructured.Unstructured
 	var absent []error
@@ -162,25 +134,12 @@ func (a *app) getObjects(ctx context.Context, c *client.Client, o getOptions, ta
 			return err
 		}
 	}
-	return a.complainAbsent(o, absent)
+	return o.checkAbsent(a, absent)
 }
 
-func (a *app) complainAbsent(o getOptions, absent []error) error {
-	if o.ignoreNotFound || len(absent) == 0 {
+func (o getOptions) checkAbsent(a *app, absent []error) error {
+	if o.ignoreNotFound {
 		return nil
 	}
-	for _, err := range absent {
-		a.PrintError(client.ErrorText(err))
-	}
-	return term.ErrPrinted
-}
-
-// saidNothingFound is kubectl's sentence for an empty answer.
-func (a *app) saidNothingFound(c *client.Client, targets []client.Target) {
-	namespaced := slices.ContainsFunc(targets, func(t client.Target) bool { return t.Namespaced })
-	if namespaced && c.Namespace != "" {
-		term.Fprintf(a.Err, "No resources found in %s namespace.\n", c.Namespace)
-		return
-	}
-	term.Fprintf(a.Err, "No resources found\n")
+	return a.complainAbsent(absent)
 }

@@ -149,7 +149,7 @@ func (a *app) getTables(ctx context.Context, c *client.Client, o getOptions, tar
 	if printed == 0 && len(absent) == 0 {
 		a.saidNothingFound(c, targets)
 	}
-	return a.complainAbsent(o, absent)
+	return o.checkAbsent(a, absent)
 }
 
 // mergeTables joins the Tables of several objects of one kind.

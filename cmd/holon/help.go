@@ -13,14 +13,6 @@ import (
 	"holon/cmd/holon/term"
 )
 
-// glossary explains the words of holon's output that Kubernetes does not have.
-const glossary = `  slot       one replica of a workload, whichever pod runs it
-  home       the node that a slot belongs to
-  stand-in   a node that runs a slot while its home cannot
-  majority   more than half of the nodes; needed to give a slot a new home
-  scheduler  the node that chooses homes and stand-ins for one workload
-  standby    a node that takes over if the scheduler stops answering`
-
 // newWordsTopic is 'holon help words'.
 func newWordsTopic() *cobra.Command {
 	return &cobra.Command{

@@ -103,23 +103,25 @@ func imageRows(images []api.ImageInfo) (rows [][]string) {
 }
 
 // completeImages completes what image load takes: a file, or the name of an image.
-func (a *app) completeImages(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
+func completeImages(a *app) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		ctx, cancel := context.WithTimeout(cmd.Context(), client.CompletionTimeout)
+		defer cancel()
+		c, err := a.Connect()
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveDefault
+		}
+		list, err := listImages(ctx, c, "")
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveDefault
+		}
+		var names []string
+		for _, i := range list.Items {
+			names = append(names, i.Names...)
+		}
+		return names, cobra.ShellCompDirectiveDefault
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), client.CompletionTimeout)
-	defer cancel()
-	c, err := a.Connect()
-	if err != nil {
-		return nil, cobra.ShellCompDirectiveDefault
-	}
-	list, err := listImages(ctx, c, "")
-	if err != nil {
-		return nil, cobra.ShellCompDirectiveDefault
-	}
-	var names []string
-	for _, i := range list.Items {
-		names = append(names, i.Names...)
-	}
-	return names, cobra.ShellCompDirectiveDefault
 }

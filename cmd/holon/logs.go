@@ -177,12 +177,6 @@ func podRank(p *corev1.Pod) int {
 
 func podPath(p *corev1.Pod) string { return client.MustResource("pods").Path(p.Namespace, p.Name) }
 
-func podsOf(ctx context.Context, c *client.Client, selector string) ([]corev1.Pod, error) {
-	var list corev1.PodList
-	err := c.Get(ctx, client.MustResource("pods").Path(c.Namespace, ""), url.Values{"labelSelector": {selector}}, &list)
-	return list.Items, err
-}
-
 // logContainers says which containers of a pod to print, and which one it chose
 // if the user did not.
 func (a *app) logContainers(pod *corev1.Pod, o logOptions) ([]string, error) {

@@ -18,6 +18,11 @@ import (
 	"holon/node/api/access"
 )
 
+const (
+	drainPath = client.GroupPath + "/drain"
+	leavePath = client.GroupPath + "/leave"
+)
+
 func newNodeCommand(a *app) *cobra.Command {
 	var yes bool
 	var where daemon.Where

@@ -1,11 +1,15 @@
 package main
 
 import (
+	"context"
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
@@ -59,4 +63,24 @@ func (a *app) report(output string, r client.Resource, o *unstructured.Unstructu
 		return err
 	}
 	return term.Print(a.Out, output, o.Object)
+}
+
+// patchOne sends a patch and reports it.
+func (a *app) patchOne(ctx context.Context, c *client.Client, p client.Item, kind types.PatchType, patch any, output, verb string) error {
+	body, err := json.Marshal(patch)
+	if err != nil {
+		return err
+	}
+	changed, err := c.DoObject(ctx, client.Request{Method: http.MethodPatch, Path: p.Path(), ContentType: string(kind), Body: body})
+	if err != nil {
+		return err
+	}
+	return a.report(output, p.Resource, changed, verb)
+}
+
+func wantedReplicas(n *int32) int32 {
+	if n == nil {
+		return 1
+	}
+	return *n
 }

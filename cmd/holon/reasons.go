@@ -12,6 +12,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
+	"holon/crdt/state"
 	"holon/node/api"
 )
 
@@ -106,4 +107,12 @@ func obstacles(why api.Why, pods []corev1.Pod) (found []string) {
 		}
 	}
 	return append(found, why.Reasons[min(1, len(why.Reasons)):]...) // the first only names the scheduler
+}
+
+// slotName names a slot; those of DaemonSets are told by their homes.
+func slotName(index state.SlotIndex) string {
+	if index >= state.ReplicasMax {
+		return "Slot of its node"
+	}
+	return fmt.Sprintf("Slot %d", index)
 }

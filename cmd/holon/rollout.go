@@ -9,9 +9,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
@@ -41,7 +38,7 @@ func (a *app) rolledOut(ctx context.Context, args []string) (*client.Client, []c
 			return nil, nil, term.Usagef("%s have no rollouts; only deployments, statefulsets and daemonsets do", p.Plural)
 		}
 	}
-	return c, found, a.complainAbsent(getOptions{}, missing)
+	return c, found, a.complainAbsent(missing)
 }
 
 func (a *app) eachRolledOut(ctx context.Context, args []string, do func(*client.Client, client.Item) error) error {
@@ -125,32 +122,6 @@ func (a *app) rolloutStatus(ctx context.Context, args []string, watch bool, time
 	return nil
 }
 
-// deploymentProgress says how far a rollout is, in kubectl's words.
-func deploymentProgress(d objectView) (text string, done bool, err error) {
-	name := d.GetName()
-	if d.GetGeneration() > d.number("status", "observedGeneration") {
-		return "Waiting for deployment spec update to be observed...", false, nil
-	}
-	conditions, _, _ := unstructured.NestedSlice(d.Object, "status", "conditions")
-	for _, c := range conditions {
-		if f, _ := c.(map[string]any); f["type"] == "Progressing" && f["reason"] == "ProgressDeadlineExceeded" {
-			return "", false, fmt.Errorf("deployment %q exceeded its progress deadline; see 'holon why deploy/%s'", name, name)
-		}
-	}
-	wanted := d.numberOr(1, "spec", "replicas")
-	updated, all, available := d.number("status", "updatedReplicas"), d.number("status", "replicas"), d.number("status", "availableReplicas")
-	waiting := fmt.Sprintf("Waiting for deployment %q rollout to finish: ", name)
-	switch {
-	case updated < wanted:
-		return waiting + fmt.Sprintf("%d out of %d new replicas have been updated...", updated, wanted), false, nil
-	case all > updated:
-		return waiting + fmt.Sprintf("%d old replicas are pending termination...", all-updated), false, nil
-	case available < updated:
-		return waiting + fmt.Sprintf("%d of %d updated replicas are available...", available, updated), false, nil
-	}
-	return fmt.Sprintf("deployment %q successfully rolled out", name), true, nil
-}
-
 func rolloutRestartCommand(a *app) *cobra.Command {
 	var output string
 	c := &cobra.Command{
@@ -205,28 +176,4 @@ func (a *app) workloadCalled(ctx context.Context, name string) (string, error) {
 		return "", term.Usagef("specify %s or %s", found[0].Name(name), found[1].Name(name))
 	}
 	return found[0].Name(name), nil
-}
-
-// labelSelector reads spec.selector, which is a LabelSelector or a plain map.
-func labelSelector(o *unstructured.Unstructured, r client.Resource) (string, error) {
-	raw, ok, _ := unstructured.NestedMap(o.Object, "spec", "selector")
-	if !ok {
-		return "", fmt.Errorf("%s has no pod selector; specify a pod", r.Name(o.GetName()))
-	}
-	var s metav1.LabelSelector
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(raw, &s); err != nil {
-		return "", err
-	}
-	if len(s.MatchLabels)+len(s.MatchExpressions) == 0 {
-		var pairs []string
-		for k, v := range raw {
-			pairs = append(pairs, fmt.Sprintf("%s=%v", k, v))
-		}
-		return strings.Join(pairs, ","), nil
-	}
-	selector, err := metav1.LabelSelectorAsSelector(&s)
-	if err != nil {
-		return "", err
-	}
-	return selector.String(), nil
 }

@@ -14,6 +14,8 @@ import (
 	"holon/node/api"
 )
 
+const keysPath = client.GroupPath + "/datakeys"
+
 func newSecretsCommand(a *app) *cobra.Command {
 	return term.GroupCommand("secrets", "Manage the keys that Secrets are encrypted with",
 		`Manage the keys that Secrets are encrypted with. Their values are encrypted on

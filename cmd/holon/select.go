@@ -2,9 +2,17 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
@@ -73,4 +81,81 @@ func (s *selection) check(t client.Target) error {
 		return term.Usagef("-A needs -l or --all")
 	}
 	return nil
+}
+
+// fetch reads what a target names: each object, or the whole list. Objects
+// that are missing are reported through the error after the others were read.
+func fetch(
+	ctx context.Context, c *client.Client, t client.Target, q url.Values, accept string,
+) (answers [][]byte, missing []error, err error) {
+	if len(t.Names) == 0 {
+		data, err := c.Do(ctx, client.Request{Path: t.Path(c.NamespaceOf(t.Resource), ""), Query: q, Accept: accept})
+		if err != nil {
+			return nil, nil, err
+		}
+		return [][]byte{data}, nil, nil
+	}
+	for _, name := range t.Names {
+		data, err := c.Do(ctx, client.Request{Path: t.Path(c.NamespaceOf(t.Resource), name), Accept: accept})
+		switch {
+		case apierrors.IsNotFound(err):
+			missing = append(missing, err)
+		case err != nil:
+			return nil, nil, err
+		default:
+			answers = append(answers, data)
+		}
+	}
+	return answers, missing, nil
+}
+
+// complainAbsent prints the errors for objects that were not found, and fails if there are any.
+func (a *app) complainAbsent(absent []error) error {
+	if len(absent) == 0 {
+		return nil
+	}
+	for _, err := range absent {
+		a.PrintError(client.ErrorText(err))
+	}
+	return term.ErrPrinted
+}
+
+// saidNothingFound is kubectl's sentence for an empty answer.
+func (a *app) saidNothingFound(c *client.Client, targets []client.Target) {
+	namespaced := slices.ContainsFunc(targets, func(t client.Target) bool { return t.Namespaced })
+	if namespaced && c.Namespace != "" {
+		term.Fprintf(a.Err, "No resources found in %s namespace.\n", c.Namespace)
+		return
+	}
+	term.Fprintf(a.Err, "No resources found\n")
+}
+
+func podsOf(ctx context.Context, c *client.Client, selector string) ([]corev1.Pod, error) {
+	var list corev1.PodList
+	err := c.Get(ctx, client.MustResource("pods").Path(c.Namespace, ""), url.Values{"labelSelector": {selector}}, &list)
+	return list.Items, err
+}
+
+// labelSelector reads spec.selector, which is a LabelSelector or a plain map.
+func labelSelector(o *unstructured.Unstructured, r client.Resource) (string, error) {
+	raw, ok, _ := unstructured.NestedMap(o.Object, "spec", "selector")
+	if !ok {
+		return "", fmt.Errorf("%s has no pod selector; specify a pod", r.Name(o.GetName()))
+	}
+	var s metav1.LabelSelector
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(raw, &s); err != nil {
+		return "", err
+	}
+	if len(s.MatchLabels)+len(s.MatchExpressions) == 0 {
+		var pairs []string
+		for k, v := range raw {
+			pairs = append(pairs, fmt.Sprintf("%s=%v", k, v))
+		}
+		return strings.Join(pairs, ","), nil
+	}
+	selector, err := metav1.LabelSelectorAsSelector(&s)
+	if err != nil {
+		return "", err
+	}
+	return selector.String(), nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -74,7 +75,7 @@ func (a *app) setImage(ctx context.Context, s selection, args []string, output s
 			return err
 		}
 	}
-	return a.complainAbsent(getOptions{}, missing)
+	return a.complainAbsent(missing)
 }
 
 // patchStep is one operation of a JSON patch.
@@ -109,7 +110,7 @@ func imagePatch(p client.Item, images map[string]string) (patch []patchStep, err
 	if len(names) == 0 {
 		return nil, term.Usagef("%s have no containers", p.Plural)
 	}
-	for _, name := range sortedKeys(images) {
+	for _, name := range slices.Sorted(maps.Keys(images)) {
 		if name != "*" && !slices.Contains(names, name) {
 			return nil, fmt.Errorf("%s has no container %q; it has %s", p.Name(p.Object.GetName()), name, strings.Join(names, ", "))
 		}

@@ -104,7 +104,7 @@ func (a *app) wait(ctx context.Context, s selection, args []string, met predicat
 	}
 	progress := a.StartProgress("waiting for %s", strings.Join(args, " "))
 	defer progress.Stop()
-	objects, err := s.waitList(ctx, c, args)
+	objects, err := waitList(ctx, c, s, args)
 	if err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ type awaited struct {
 
 // waitList finds what to wait for: names are taken as they are, because they
 // may come or go; selectors are looked up once.
-func (s *selection) waitList(ctx context.Context, c *client.Client, args []string) ([]awaited, error) {
+func waitList(ctx context.Context, c *client.Client, s selection, args []string) ([]awaited, error) {
 	targets, err := c.FindTargets(ctx, args)
 	if err != nil {
 		return nil, err

@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"strings"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api/view"
 )
 
 // show prints the document at a path, as text unless a format is asked for. With watch it prints each new one, too.
@@ -51,31 +49,4 @@ func show[T any](ctx context.Context, a *app, path, output string, watch bool, t
 			term.Fprintf(a.Out, "---\n")
 		}
 	}
-}
-
-func printReach(w io.Writer, list view.ReachList) {
-	var rows [][]string
-	for _, r := range list.Items {
-		rows = append(rows, []string{
-			r.Node, fmt.Sprintf("%d/%d", r.Reached, r.Counted), viewWords(r.Majority), fmt.Sprint(r.Records),
-			cmp.Or(strings.Join(r.Unreachable, ","), "-"),
-		})
-	}
-	for _, node := range list.Missing {
-		rows = append(rows, []string{node, "-", "no answer", "-", "-"})
-	}
-	term.PrintTable(w, []string{"NODE", "REACHES", "VIEW", "OBJECTS", "UNREACHABLE"}, rows)
-}
-
-func printWhyList(w io.Writer, list view.WhyList) {
-	var rows [][]string
-	for _, item := range list.Items {
-		for _, s := range item.Slots {
-			rows = append(rows, []string{
-				item.Namespace, strings.ToLower(item.Kind) + "/" + item.Name, item.Scheduler, slotName(s.Index),
-				cmp.Or(s.Home, "-"), cmp.Or(s.StandIn, "-"), strings.Join(s.Reasons, "; "),
-			})
-		}
-	}
-	term.PrintTable(w, []string{"NAMESPACE", "WORKLOAD", "SCHEDULER", "SLOT", "HOME", "STAND-IN", "REASON"}, rows)
 }

@@ -50,7 +50,7 @@ One node is enough: the others get the image from it when a pod needs it. With
   podman build -t localhost/shop:1 . && holon image load localhost/shop:1 --all
   holon image load localhost/shop:1 --node n2     # from a node that has it
   ssh build 'docker save shop | gzip' | holon image load -`,
-		Args: term.Args(1, 1, "an archive file, - for stdin, or the name of an image"), ValidArgsFunction: a.completeImages,
+		Args: term.Args(1, 1, "an archive file, - for stdin, or the name of an image"), ValidArgsFunction: completeImages(a),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.all && o.node != "" {
 				return term.Usagef("--all and --node cannot be used together")
