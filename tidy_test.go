@@ -293,7 +293,7 @@ var owners = []struct {
 	{
 		[]string{"k8s.io/client-go", "k8s.io/apimachinery/pkg/util/httpstream"},
 		// crdt/state/schema: its test compares with the schemas in there; testnet/kube and clients are clients like any other.
-		[]string{"node/api", "node/api/access", "cmd/holon", "cmd/holon/client", "cmd/holon/term", "cmd/holon/testnet", "crdt/state/schema", "testnet/kube", "testnet/clients"}, "only the API server and its clients speak HTTP streams and kubeconfig",
+		[]string{"node/api", "node/api/access", "cmd/holon", "cmd/holon/client", "cmd/holon/internal/pods", "cmd/holon/internal/workloads", "cmd/holon/term", "cmd/holon/testnet", "crdt/state/schema", "testnet/kube", "testnet/clients"}, "only the API server and its clients speak HTTP streams and kubeconfig",
 	},
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 )
 
@@ -41,7 +42,7 @@ func (a *app) exitCode(ctx context.Context, cmd *cobra.Command, err error) int {
 		remote term.CommandExit
 		usage  term.UsageError
 		lost   term.PermanentError
-		quiet  quietExit
+		quiet  cli.QuietExit
 		ran    runError
 	)
 	switch {

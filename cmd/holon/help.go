@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"holon/cmd/holon/internal/cluster"
 	"holon/cmd/holon/term"
 )
 
@@ -18,7 +19,7 @@ func newWordsTopic() *cobra.Command {
 	return &cobra.Command{
 		Use:     "words",
 		Short:   "Explain slot, home, stand-in and other terms",
-		Long:    "Words in holon's output that Kubernetes does not have:\n\n" + glossary,
+		Long:    "Words in holon's output that Kubernetes does not have:\n\n" + cluster.Glossary,
 		Example: "  holon why deploy/web   # shows all of them for one workload",
 	}
 }

@@ -12,6 +12,14 @@ import (
 	"holon/cmd/holon/explain"
 	"holon/cmd/holon/foreign"
 	"holon/cmd/holon/internal/adopt"
+	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/cluster"
+	"holon/cmd/holon/internal/images"
+	"holon/cmd/holon/internal/inspect"
+	"holon/cmd/holon/internal/manifests"
+	"holon/cmd/holon/internal/nodes"
+	"holon/cmd/holon/internal/pods"
+	"holon/cmd/holon/internal/workloads"
 	"holon/cmd/holon/snapshot"
 	"holon/cmd/holon/term"
 	"holon/cmd/holon/testnet"
@@ -99,20 +107,24 @@ func newRootCommand(a *app) *cobra.Command {
 		&cobra.Group{ID: groupTestnet, Title: "Test on one machine:"},
 	)
 	a.addGlobalFlags(root)
-	addGrouped(root, groupNode, daemon.NewUpCommand(a.Version), newJoinCommand(a), newTokenCommand(a), newKubeconfigCommand(a),
-		newCredentialCommand(a), newDownCommand(a), newNodeCommand(a), update.NewCommand(&a.App), newUninstallCommand(a))
-	addGrouped(root, groupWorkloads, newApplyCommand(a), newGetCommand(a), newDescribeCommand(a), newLogsCommand(a), newExecCommand(a),
-		newScaleCommand(a), newDeleteCommand(a), newCreateCommand(a), newLabelCommand(a), newAnnotateCommand(a), newPatchCommand(a),
-		newRolloutCommand(a), newWaitCommand(a), newComposeCommand(a))
-	addGrouped(root, groupWorkloads, newRunCommand(a), newEditCommand(a), newDiffCommand(a), newSetCommand(a), newRestartCommand(a),
-		newCopyCommand(a), newPortForwardCommand(a), explain.NewCommand(&a.App))
-	addGrouped(root, groupCluster, newStatusCommand(a), ui.NewCommand(&a.App), newWhyCommand(a), newEventsCommand(a), newTopCommand(a),
-		newCordonCommand(a), newDrainCommand(a), newUncordonCommand(a), newRebalanceCommand(a), newWhatIfCommand(a),
-		newImageCommand(a), newVolumeCommand(a), snapshot.NewCommand(&a.App), newSecretsCommand(a),
-		newConflictsCommand(a), newCompactCommand(a), newSyncCommand(a), adopt.NewCommand(&a.App))
-	addGrouped(root, groupTestnet, testnet.NewCommand(&a.App))
+	c := &a.App
+	addGrouped(root, groupNode,
+		daemon.NewUpCommand(a.Version), nodes.NewJoinCommand(c), nodes.NewTokenCommand(c), nodes.NewKubeconfigCommand(c),
+		nodes.NewCredentialCommand(c), nodes.NewDownCommand(c), nodes.NewNodeCommand(c), update.NewCommand(c), nodes.NewUninstallCommand(c))
+	addGrouped(root, groupWorkloads,
+		manifests.NewApplyCommand(c), inspect.NewGetCommand(c), inspect.NewDescribeCommand(c), pods.NewLogsCommand(c), pods.NewExecCommand(c),
+		workloads.NewScaleCommand(c), manifests.NewDeleteCommand(c), manifests.NewCreateCommand(c), workloads.NewLabelCommand(c),
+		workloads.NewAnnotateCommand(c), workloads.NewPatchCommand(c), workloads.NewRolloutCommand(c), workloads.NewWaitCommand(c),
+		manifests.NewComposeCommand(c), pods.NewRunCommand(c), manifests.NewEditCommand(c), manifests.NewDiffCommand(c),
+		workloads.NewSetCommand(c), workloads.NewRestartCommand(c), pods.NewCopyCommand(c), pods.NewPortForwardCommand(c), explain.NewCommand(c))
+	addGrouped(root, groupCluster,
+		cluster.NewStatusCommand(c), ui.NewCommand(c), cluster.NewWhyCommand(c), inspect.NewEventsCommand(c), inspect.NewTopCommand(c),
+		nodes.NewCordonCommand(c), nodes.NewDrainCommand(c), nodes.NewUncordonCommand(c), cluster.NewRebalanceCommand(c),
+		cluster.NewWhatIfCommand(c), images.NewCommand(c), nodes.NewVolumeCommand(c), snapshot.NewCommand(c), cluster.NewSecretsCommand(c),
+		cluster.NewConflictsCommand(c), cluster.NewCompactCommand(c), cluster.NewSyncCommand(c), adopt.NewCommand(c))
+	addGrouped(root, groupTestnet, testnet.NewCommand(c))
 	root.AddCommand(newVersionCommand(a), dist.NewCommand(a.Version))
-	root.SetFlagErrorFunc(flagError)
+	root.SetFlagErrorFunc(cli.FlagError)
 	markRunErrors(root)
 	root.SetHelpFunc(printHelp)
 	root.AddCommand(newWordsTopic())

@@ -1,0 +1,150 @@
+package cluster
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/term"
+	"holon/node/api"
+)
+
+const (
+	rebalancePath = client.GroupPath + "/rebalance"
+	whatIfPath    = client.GroupPath + "/whatif"
+)
+
+func NewRebalanceCommand(a *client.App) *cobra.Command {
+	var output string
+	req := api.RebalanceRequest{MaxMoves: 10}
+	c := &cobra.Command{
+		Use:   "rebalance",
+		Short: "Move pods from busy nodes to emptier ones",
+		Long: `Move replicas to nodes that suit them better: those with fewer pods of the same
+workload, or with as many but a fifth more of the node free. Each pod keeps
+running until its replacement is ready. PodDisruptionBudgets are respected. Pods
+that must not run twice do not move: bare Pods, StatefulSets, DaemonSets, and
+Deployments annotated holon.dev/stand-in: never.
+
+Nothing is rebalanced automatically. The node that you ask must be able to reach
+the majority.`,
+		Example: `  holon rebalance --dry-run
+  holon rebalance --max-moves 3`,
+		Args: term.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if req.MaxMoves < 1 || req.MaxMoves > api.RebalanceMovesMax {
+				return term.Usagef("--max-moves must be between 1 and %d", api.RebalanceMovesMax)
+			}
+			c, err := a.Connect()
+			if err != nil {
+				return err
+			}
+			body, err := json.Marshal(req)
+			if err != nil {
+				return err
+			}
+			data, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: rebalancePath, Body: body})
+			if err != nil {
+				return err
+			}
+			var answer api.Rebalanced
+			if err := json.Unmarshal(data, &answer); err != nil {
+				return fmt.Errorf("cannot read the answer: %w", err)
+			}
+			if output != "" {
+				return term.Print(a.Out, output, answer)
+			}
+			printRebalanced(a, answer)
+			return nil
+		},
+	}
+	c.Flags().IntVar(&req.MaxMoves, "max-moves", req.MaxMoves, "maximum number of replicas to move")
+	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "only show what would move")
+	term.AddTableFlag(c, &output, "json", "yaml")
+	return c
+}
+
+func printRebalanced(a *client.App, r api.Rebalanced) {
+	if len(r.Moves) == 0 {
+		term.Fprintf(a.Out, "nothing to rebalance\n")
+		return
+	}
+	var rows [][]string
+	for _, m := range r.Moves {
+		rows = append(rows, []string{m.Namespace, workloadName(m.Kind, m.Name), fmt.Sprint(m.Slot), m.From, m.To, m.Why})
+	}
+	term.PrintTable(a.Out, []string{"NAMESPACE", "WORKLOAD", "SLOT", "FROM", "TO", "WHY"}, rows)
+	if r.DryRun {
+		term.Fprintf(a.Out, "%s would move (dry run)\n", term.Plural(len(r.Moves), "slot"))
+	}
+}
+
+func workloadName(kind, name string) string { return strings.ToLower(kind) + "/" + name }
+
+func NewWhatIfCommand(a *client.App) *cobra.Command {
+	var output string
+	var lose []string
+	c := &cobra.Command{
+		Use:   "what-if --lose NODE[,NODE]",
+		Short: "Show what would happen to pods if nodes were lost",
+		Long: `Show where the pods of some nodes would run if those nodes were lost, and which
+pods would have to wait and why, once all delays of their workloads have passed.
+Nothing is changed. The node that you ask works this out from its own copy of
+the state.
+
+The exit code is 0 if every pod would run, and 3 if not.`,
+		Example: `  holon what-if --lose n3
+  holon what-if --lose n3,n4 -o json
+  holon what-if --lose n3 || echo "no room for what n3 runs"`,
+		Args: term.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if len(lose) == 0 {
+				return term.Usagef("specify the nodes to lose: --lose n3,n4")
+			}
+			c, err := a.Connect()
+			if err != nil {
+				return err
+			}
+			var answer api.WhatIf
+			if err := c.Get(cmd.Context(), whatIfPath, url.Values{"lose": lose}, &answer); err != nil {
+				return err
+			}
+			if output != "" {
+				err = term.Print(a.Out, output, answer)
+			} else {
+				printWhatIf(a, answer)
+			}
+			if err == nil && !answer.Fits {
+				return cli.QuietExit(term.ExitUnplaced)
+			}
+			return err
+		},
+	}
+	c.Flags().StringSliceVar(&lose, "lose", nil, "names of the nodes, separated by commas")
+	_ = c.RegisterFlagCompletionFunc("lose", a.CompleteNodes)
+	term.AddTableFlag(c, &output, "json", "yaml")
+	return c
+}
+
+func printWhatIf(a *client.App, w api.WhatIf) {
+	term.PrintWrapped(a.Out, "", fmt.Sprintf("Without %s, as seen by %s: %s", strings.Join(w.Lose, ", "), w.Node, map[bool]string{
+		true: "a majority is left, so replicas move for good", false: "no majority is left, so other nodes only run stand-ins",
+	}[w.Majority]))
+	if len(w.Slots) == 0 {
+		term.Fprintf(a.Out, "nothing would change: no replicas run there\n")
+		return
+	}
+	term.Fprintf(a.Out, "\n")
+	var rows [][]string
+	for _, f := range w.Slots {
+		rows = append(rows, []string{f.Namespace, workloadName(f.Kind, f.Name), fmt.Sprint(f.Slot), f.From, cmp.Or(f.To, "-"), f.State, f.Why})
+	}
+	term.PrintTable(a.Out, []string{"NAMESPACE", "WORKLOAD", "SLOT", "FROM", "TO", "STATE", "WHY"}, rows)
+}

@@ -1,0 +1,122 @@
+// Package cluster has the verbs about the cluster as a whole: status, why, what-if, rebalance,
+// conflicts, compact, sync and secrets.
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/term"
+	"holon/node/api"
+	"holon/node/api/view"
+)
+
+const syncPath = client.GroupPath + "/sync/confirm"
+
+func NewStatusCommand(a *client.App) *cobra.Command {
+	var output string
+	var watch, all, full bool
+	c := &cobra.Command{
+		Use: "status",
+		Example: `  holon status
+  holon --context n3 status   # as n3 sees the cluster`,
+		Short: "Show one node's view of the cluster",
+		Long: `Show the cluster as one node sees it: its members, whether it can reach more
+than half of them, and anything that needs your attention. Use --context to ask
+another node and compare.
+
+` + Glossary,
+		Args: term.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch {
+			case all && (watch || full):
+				return term.Usagef("--all-nodes cannot be used with --watch or --full")
+			case all:
+				return show(cmd.Context(), a, client.StatusPath+"/all", output, false, printReach)
+			case full:
+				return show[view.Frame](cmd.Context(), a, client.GroupPath+"/view", cmp.Or(output, "json"), watch, nil)
+			}
+			return show(cmd.Context(), a, client.StatusPath, output, watch, printClusterStatus)
+		},
+	}
+	c.Flags().BoolVarP(&watch, "watch", "w", false, "keep running and print each change")
+	c.Flags().BoolVar(&all, "all-nodes", false, "ask every node whom it reaches")
+	c.Flags().BoolVar(&full, "full", false, "print the whole view that the console shows, as JSON")
+	term.AddTableFlag(c, &output, "json", "yaml")
+	return c
+}
+
+// shortIDLength is how much of the cluster's ID a terminal shows.
+const shortIDLength = 8
+
+func printClusterStatus(w io.Writer, s api.ClusterStatus) {
+	if term.Width(w) > 0 {
+		s.Cluster = s.Cluster[:min(len(s.Cluster), shortIDLength)]
+	}
+	term.PrintWrapped(w, "", fmt.Sprintf("Cluster %s, as seen by %s: %s (%d of %d counted members)",
+		s.Cluster, s.Node, viewWords(s.Majority), s.Reached, s.Counted))
+	term.Fprintf(w, "%d objects; container runtime of this node: %s\n", s.Records, cmp.Or(s.Runtime, "none"))
+	if s.ServicePath != "" {
+		term.PrintWrapped(w, "Path to Services: ", s.ServicePath)
+	}
+	for _, line := range s.Sentences {
+		term.PrintWrapped(w, "- ", line)
+	}
+	term.Fprintf(w, "\n")
+	var rows [][]string
+	for _, m := range s.Members {
+		rows = append(rows, []string{m.Name, m.State, cmp.Or(m.Since, "-"), cmp.Or(m.Runtime, "-"), cmp.Or(m.Server, "-"), m.Peer})
+	}
+	term.PrintTable(w, []string{"NAME", "STATE", "SINCE", "RUNTIME", "SERVER", "PEER"}, rows)
+}
+
+// viewWords says whether a node sees more than half of the cluster.
+func viewWords(majority bool) string {
+	if majority {
+		return "majority reachable"
+	}
+	return "majority not reachable"
+}
+
+func NewSyncCommand(a *client.App) *cobra.Command {
+	confirm := &cobra.Command{
+		Use:   "confirm",
+		Short: "Let a node that was away drop the objects that the others have deleted",
+		Example: `  holon status            # lists what would be dropped
+  holon sync confirm`,
+		Args: term.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, err := a.Connect()
+			if err != nil {
+				return err
+			}
+			return cli.FollowProgress(cmd.Context(), a, c, syncPath)
+		},
+	}
+	return term.GroupCommand("sync", "Confirm that a returning node may drop deleted objects",
+		`Let a node that was away for a long time drop the objects that the others have
+deleted meanwhile. It does this by itself unless they are more than a tenth of
+all its objects. Then it keeps them, says so in 'holon status', and waits for
+you to confirm.`,
+		"  holon --context n3 status\n  holon --context n3 sync confirm", confirm)
+}
+
+func printReach(w io.Writer, list view.ReachList) {
+	var rows [][]string
+	for _, r := range list.Items {
+		rows = append(rows, []string{
+			r.Node, fmt.Sprintf("%d/%d", r.Reached, r.Counted), viewWords(r.Majority), fmt.Sprint(r.Records),
+			cmp.Or(strings.Join(r.Unreachable, ","), "-"),
+		})
+	}
+	for _, node := range list.Missing {
+		rows = append(rows, []string{node, "-", "no answer", "-", "-"})
+	}
+	term.PrintTable(w, []string{"NODE", "REACHES", "VIEW", "OBJECTS", "UNREACHABLE"}, rows)
+}

@@ -1,0 +1,128 @@
+// Package images is holon image: it lists the nodes' images and loads new ones.
+package images
+
+import (
+	"context"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/term"
+	"holon/node/api"
+	"holon/node/image"
+)
+
+const imagesPath = client.GroupPath + "/images"
+
+func NewCommand(a *client.App) *cobra.Command {
+	return term.GroupCommand("image", "Distribute container images without a registry",
+		`Load images into the cluster and list them. Nodes share their images, so no
+registry is needed. If the image of a pod is missing on its node, the node gets
+it from another live node before it asks a registry. It is enough to load an
+image on one node; a second node keeps a copy as soon as a pod uses it.
+
+With imagePullPolicy Always a registry is still asked first, as in Kubernetes,
+and the cluster's copy is used if no registry responds. With Never no registry
+is asked. A name without a registry means Docker Hub, or an image that was built
+or loaded under that name. You can also refer to loaded images by digest
+(NAME@sha256:...).`,
+		`  podman build -t localhost/shop:1 . && holon image load localhost/shop:1
+  holon image load shop.tar --all
+  holon image ls`,
+		imageLoadCommand(a), imageListCommand(a))
+}
+
+func imageListCommand(a *client.App) *cobra.Command {
+	var node, output string
+	c := &cobra.Command{
+		Use:   "ls",
+		Short: "List images and the nodes that have them",
+		Long: `List the images of all reachable nodes, or of one node. Nodes that do not
+respond are named in a warning. Nodes that run pods as host processes have no
+images.`,
+		Example: `  holon image ls
+  holon image ls --node n2
+  holon image ls -o json`,
+		Args: term.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return printImages(cmd.Context(), a, node, output) },
+	}
+	c.Flags().StringVar(&node, "node", "", "only the images of this node")
+	_ = c.RegisterFlagCompletionFunc("node", a.CompleteNodes)
+	term.AddTableFlag(c, &output, "json", "yaml")
+	return c
+}
+
+func printImages(ctx context.Context, a *client.App, node, output string) error {
+	c, err := a.Connect()
+	if err != nil {
+		return err
+	}
+	wait := a.StartProgress("listing the images of all nodes")
+	defer wait.Stop()
+	list, err := listImages(ctx, c, node)
+	if err != nil {
+		return err
+	}
+	wait.Stop()
+	if output != "" {
+		return term.Print(a.Out, output, list)
+	}
+	if len(list.Items) > 0 {
+		term.PrintTable(a.Out, []string{"NAME", "ID", "SIZE", "NODES"}, imageRows(list.Items))
+	} else {
+		term.Fprintf(a.Err, "no images\n")
+	}
+	if len(list.Silent) > 0 {
+		a.Warn("no answer from " + strings.Join(list.Silent, ", ") + "; their images are not listed")
+	}
+	return nil
+}
+
+func listImages(ctx context.Context, c *client.Client, node string) (list api.ImageList, err error) {
+	query := url.Values{}
+	if node != "" {
+		query.Set("node", node)
+	}
+	err = c.Get(ctx, imagesPath, query, &list)
+	return list, err
+}
+
+// imageRows has a row for each name: the name is what pods ask for.
+func imageRows(images []api.ImageInfo) (rows [][]string) {
+	for _, i := range images {
+		names := i.Names
+		if len(names) == 0 {
+			names = []string{"<none>"}
+		}
+		for _, name := range names {
+			rows = append(rows, []string{name, image.Short(i.ID), image.Bytes(i.Size), strings.Join(i.Nodes, ",")})
+		}
+	}
+	return rows
+}
+
+// completeImages completes what image load takes: a file, or the name of an image.
+func completeImages(a *client.App) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		ctx, cancel := context.WithTimeout(cmd.Context(), client.CompletionTimeout)
+		defer cancel()
+		c, err := a.Connect()
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveDefault
+		}
+		list, err := listImages(ctx, c, "")
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveDefault
+		}
+		var names []string
+		for _, i := range list.Items {
+			names = append(names, i.Names...)
+		}
+		return names, cobra.ShellCompDirectiveDefault
+	}
+}

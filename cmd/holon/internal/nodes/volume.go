@@ -1,0 +1,175 @@
+package nodes
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/term"
+	"holon/node/api"
+)
+
+const volumesPath = client.GroupPath + "/volumes"
+
+func NewVolumeCommand(a *client.App) *cobra.Command {
+	return term.GroupCommand("volume", "Manage the data of PersistentVolumeClaims",
+		`Manage the data of PersistentVolumeClaims. It is stored in a directory on one
+node, and pods that use the claim can only run there. For the claims themselves
+use 'holon get pvc'.`,
+		"  holon volume ls\n  holon volume abandon shop/store-db-0\n  holon volume rm n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
+		volumeListCommand(a), volumeAbandonCommand(a), volumeRemoveCommand(a))
+}
+
+func volumeListCommand(a *client.App) *cobra.Command {
+	var output string
+	c := &cobra.Command{
+		Use:     "ls",
+		Aliases: []string{"list"},
+		Short:   "List the volumes of all nodes",
+		Long: `List the volumes of all nodes and the disk space that they use. A volume is
+either bound to a claim or unused. It is unused if its data was given up, if the
+claim was bound to another volume when two sides of a partition merged, or if
+its claim is unknown. Unused volumes are only removed by you, with
+'holon volume rm'.`,
+		Example: "  holon volume ls\n  holon volume ls -o json",
+		Args:    term.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, err := a.Connect()
+			if err != nil {
+				return err
+			}
+			var list api.VolumeList
+			if err := c.Get(cmd.Context(), volumesPath, nil, &list); err != nil {
+				return err
+			}
+			if output != "" {
+				return term.Print(a.Out, output, list)
+			}
+			printVolumes(a, &list)
+			return nil
+		},
+	}
+	term.AddTableFlag(c, &output, "json", "yaml")
+	return c
+}
+
+func printVolumes(a *client.App, list *api.VolumeList) {
+	if len(list.Missing) > 0 {
+		term.Fprintf(a.Err, "no answer from %s\n", strings.Join(list.Missing, ", "))
+	}
+	if len(list.Items) == 0 {
+		term.Fprintf(a.Out, "no volumes\n")
+		return
+	}
+	var rows [][]string
+	for _, v := range list.Items {
+		claim, size := "-", "-"
+		if v.Claim != "" {
+			claim = v.Namespace + "/" + v.Claim
+		}
+		if v.Bytes >= 0 {
+			size = term.FormatBytes(v.Bytes)
+		}
+		rows = append(rows, []string{claim, v.Node, v.State, size, v.Volume})
+	}
+	term.PrintTable(a.Out, []string{"CLAIM", "NODE", "STATE", "USED", "VOLUME"}, rows)
+}
+
+func volumeAbandonCommand(a *client.App) *cobra.Command {
+	var force, yes bool
+	c := &cobra.Command{
+		Use:   "abandon NAMESPACE/CLAIM",
+		Short: "Give up the data of a claim, so that its pods can start elsewhere",
+		Long: `Unbind a claim from the node that has its data. Pods that use the claim then
+start on another node with an empty volume. Use this if the node will not come
+back. If the node is reachable, this is refused unless you pass --force.
+
+If the node does come back, its old volume stays there unused, until you remove
+it with 'holon volume rm'. The data is not copied to the new volume.`,
+		Example: "  holon volume abandon shop/store-db-0\n  holon volume abandon shop/store-db-0 --yes",
+		Args:    term.Args(1, 1, "a claim as NAMESPACE/CLAIM"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			namespace, claim, ok := strings.Cut(args[0], "/")
+			if !ok || namespace == "" || claim == "" {
+				return term.Usagef("%q is not NAMESPACE/CLAIM", args[0])
+			}
+			return abandonVolume(cmd.Context(), a, namespace, claim, force, yes)
+		},
+	}
+	c.Flags().BoolVar(&force, "force", false, "give up the data even if its node is reachable")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	return c
+}
+
+func abandonVolume(ctx context.Context, a *client.App, namespace, claim string, force, yes bool) error {
+	c, err := a.Connect()
+	if err != nil {
+		return err
+	}
+	var list api.VolumeList
+	if err := c.Get(ctx, volumesPath, nil, &list); err != nil {
+		return err
+	}
+	what := "the data of claim " + namespace + "/" + claim
+	for _, v := range list.Items {
+		if v.Namespace == namespace && v.Claim == claim && v.State != "unused" {
+			what += " on " + v.Node
+			if v.Bytes >= 0 {
+				what += " (" + term.FormatBytes(v.Bytes) + ")"
+			}
+			break
+		}
+	}
+	if !yes && term.IsTerminal(a.In) {
+		question := "This gives up " + what + "; its pods will start with an empty volume. Continue? [y/N] "
+		if err := term.Confirm(ctx, a.In, a.Err, question); err != nil {
+			return err
+		}
+	}
+	body, err := json.Marshal(api.VolumeAbandonment{Force: force})
+	if err != nil {
+		return err
+	}
+	if _, err := c.Do(ctx, client.Request{
+		Method: http.MethodPost, Path: volumesPath + "/persistentvolumeclaims/" + namespace + "/" + claim, Body: body,
+	}); err != nil {
+		return err
+	}
+	term.Fprintf(a.Out, "gave up %s; the next pod that uses the claim starts with an empty volume\n", what)
+	return nil
+}
+
+func volumeRemoveCommand(a *client.App) *cobra.Command {
+	return &cobra.Command{
+		Use:     "rm NODE/VOLUME...",
+		Aliases: []string{"remove"},
+		Short:   "Remove unused volumes and their data",
+		Long: `Remove volumes that 'holon volume ls' lists as unused, including their data. A
+bound volume is removed when you delete its claim.`,
+		Example: "  holon volume rm n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
+		Args:    term.Args(1, 100, "volumes as NODE/VOLUME, see 'holon volume ls'"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := a.Connect()
+			if err != nil {
+				return err
+			}
+			var failed []error
+			for _, arg := range args {
+				if node, volume, ok := strings.Cut(arg, "/"); !ok || node == "" || volume == "" {
+					failed = append(failed, term.Usagef("%q is not NODE/VOLUME", arg))
+				} else if _, err := c.Do(cmd.Context(), client.Request{Method: http.MethodDelete, Path: volumesPath + "/" + arg}); err != nil {
+					failed = append(failed, fmt.Errorf("%s: %w", arg, err))
+				} else {
+					term.Fprintf(a.Out, "volume %s removed\n", arg)
+				}
+			}
+			return errors.Join(failed...)
+		},
+	}
+}
