@@ -24,8 +24,8 @@ type Route struct {
 	Ingress *network.Ingress
 	Rule    *network.HTTPRule
 
-	pattern pattern // of a Regexp or Beginning
-	rewrite string  // empty: paths stay as they are
+	pattern *pattern // of a Regexp or Beginning; a pointer keeps Route comparable
+	rewrite string   // empty: paths stay as they are
 }
 
 // paths are the rules of one host.
@@ -135,7 +135,7 @@ func (p *paths) match(path string) *Route {
 		if best != nil && len(best.Rule.Path) >= len(r.Rule.Path) {
 			break
 		}
-		if groups, err := r.pattern(path); err != nil { // the next rule might open what this one guards
+		if groups, err := r.pattern.match(path); err != nil { // the next rule might open what this one guards
 			return &Route{Ingress: r.Ingress, Rule: &network.HTTPRule{Trouble: "the path takes too long to compare with a regular expression"}}
 		} else if groups != nil {
 			return r
@@ -164,7 +164,7 @@ func (r *Route) Rewrite(path string) string {
 // group is the value of a variable from $1 to $9.
 func (r *Route) group(name, path string) string {
 	if r.pattern != nil && isGroup(name) {
-		if groups, _ := r.pattern(clean(path)); int(name[0]-'0') < len(groups) {
+		if groups, _ := r.pattern.match(clean(path)); int(name[0]-'0') < len(groups) {
 			return groups[name[0]-'0']
 		}
 	}
