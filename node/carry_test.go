@@ -38,7 +38,8 @@ func TestPodsAvoidANodeWhoseNetworkFails(t *testing.T) {
 		})
 		defer c.close()
 		told := func() bool {
-			return slices.ContainsFunc(pressed(c.nodes[0].view.Load()), func(line string) bool {
+			status, _ := c.nodes[0].Status(t.Context())
+			return slices.ContainsFunc(status.Sentences, func(line string) bool {
 				return strings.HasPrefix(line, "n2 reports NetworkUnavailable") && strings.HasSuffix(line, "does not begin")
 			})
 		}

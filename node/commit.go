@@ -12,6 +12,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/internal/datadir"
+	"holon/node/internal/traffic"
 	"holon/node/network"
 	"holon/p2p"
 )
@@ -40,7 +41,7 @@ func (b *batch) add(r core.Ready) {
 	b.persist = append(b.persist, r.Persist...)
 	b.changed = append(b.changed, r.Changed...)
 	b.derived = append(b.derived, r.Derived...)
-	b.carry = later(b.carry, r.Services)
+	b.carry = traffic.Merge(b.carry, r.Services)
 	if r.View != nil {
 		b.view = r.View
 	}
@@ -179,24 +180,21 @@ func (n *Node) release(ctx context.Context, b batch) {
 	for _, e := range b.send {
 		n.send(e)
 	}
-	n.views.noteMembers(b.view)
+	n.explain.NoteMembers(b.view)
 	before := n.cfg.Cache.Now()
 	n.project(b.changed, b.derived)
-	n.carrier.tell(b.carry)
+	n.traffic.Tell(b.carry)
 	if b.view != nil {
 		n.view.Store(b.view)
 		n.noteEviction(b.view)
 	}
-	for _, e := range b.why {
-		n.reasons.Store(e.Key, e)
-	}
-	n.views.noteBatch(&b, before, n.cfg.Cache.Now())
+	n.explain.NoteBatch(b.why, b.changed, b.view != nil, before)
 	n.asks.answer(b.acks)
 	for _, o := range b.run {
-		n.execute(ctx, o)
+		n.worker.Execute(ctx, o)
 	}
 	for _, h := range b.hooks {
-		n.tellStarted(ctx, h)
+		n.worker.Hook(ctx, h)
 	}
 	for _, o := range b.copies {
 		n.backup.Order(o)

@@ -6,7 +6,12 @@ import (
 
 	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/kinds"
+	"holon/node/api/view"
 )
+
+// These methods have moved to the parts of a node. With them, a *Node is still an api.Backend and an api.Viewer.
+var _ Backend = (*Node)(nil)
 
 // Deprecated: use Backend().Events.
 func (n *Node) Events(ctx context.Context, namespace string) (events []map[string]any, missing []string, err error) {
@@ -76,4 +81,69 @@ func (n *Node) PortForward(ctx context.Context, namespace, pod string, port int,
 // Deprecated: use Backend().Snapshot.
 func (n *Node) Snapshot(ctx context.Context, w io.Writer) error {
 	return n.backup.Snapshot(ctx, w)
+}
+
+// Deprecated: use Backend().Images.
+func (n *Node) Images(ctx context.Context, node string) (api.ImageList, error) {
+	return n.images.Images(ctx, node)
+}
+
+// Deprecated: use Backend().FindImage.
+func (n *Node) FindImage(ctx context.Context, name string) (api.ImageHoldings, error) {
+	return n.images.FindImage(ctx, name)
+}
+
+// Deprecated: use Backend().PullImage.
+func (n *Node) PullImage(ctx context.Context, pull api.ImagePull, progress func(string)) error {
+	return n.images.PullImage(ctx, pull, progress)
+}
+
+// Deprecated: use Backend().LoadImage.
+func (n *Node) LoadImage(ctx context.Context, archive io.Reader, sum func() string, progress func(string)) (infos []api.ImageInfo, err error) {
+	return n.images.LoadImage(ctx, archive, sum, progress)
+}
+
+// Deprecated: use Backend().CopyImage.
+func (n *Node) CopyImage(ctx context.Context, c api.ImageCopy, progress func(string)) error {
+	return n.images.CopyImage(ctx, c, progress)
+}
+
+// Deprecated: use Backend().Why.
+func (n *Node) Why(ctx context.Context, k cache.Key) (api.Why, error) {
+	return n.explain.Why(ctx, k)
+}
+
+// Deprecated: use Backend().Status.
+func (n *Node) Status(ctx context.Context) (api.ClusterStatus, error) {
+	return n.explain.Status(ctx)
+}
+
+// Deprecated: use Backend().Unheard.
+func (n *Node) Unheard() (list []api.Unheard) {
+	return n.explain.Unheard()
+}
+
+// Deprecated: use Backend().Feed.
+func (n *Node) Feed() *view.Feed {
+	return n.explain.Feed()
+}
+
+// Deprecated: use Backend().ViewChanged.
+func (n *Node) ViewChanged() <-chan struct{} {
+	return n.explain.ViewChanged()
+}
+
+// Deprecated: use Backend().WhyAll.
+func (n *Node) WhyAll() view.WhyList {
+	return n.explain.WhyAll()
+}
+
+// Deprecated: use Backend().Reach.
+func (n *Node) Reach(ctx context.Context) view.ReachList {
+	return n.explain.Reach(ctx)
+}
+
+// Deprecated: use Backend().Conflicts.
+func (n *Node) Conflicts(ctx context.Context) ([]kinds.ConflictSpec, error) {
+	return n.explain.Conflicts(ctx)
 }

@@ -9,7 +9,6 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
-	"holon/node/core"
 	"holon/runtime/runtimetest"
 )
 
@@ -66,42 +65,4 @@ func TestStatusNamesWhoHasAnotherProfile(t *testing.T) {
 			return err == nil && !strings.Contains(strings.Join(s.Sentences, " "), "profile")
 		})
 	})
-}
-
-func TestClockThatIsOffIsSaid(t *testing.T) {
-	if said := clockOff(&core.View{}); said != nil {
-		t.Errorf("said %q of a clock that is right", said)
-	}
-	for off, want := range map[time.Duration]string{-56 * time.Hour: "56h0m0s behind those", 90 * time.Second: "1m30s ahead of those"} {
-		if said := strings.Join(clockOff(&core.View{ClockOff: off}), " "); !strings.Contains(said, want) {
-			t.Errorf("said %q, want %q", said, want)
-		}
-	}
-}
-
-func TestWhoLacksSomethingIsNamed(t *testing.T) {
-	status := func(pressure bool) *state.NodeStatus {
-		return &state.NodeStatus{Conditions: []state.Condition{{Type: "DiskPressure", True: pressure, Message: "it is full"}, {Type: "Ready", True: true}}}
-	}
-	v := &core.View{Members: []core.MemberView{
-		{Name: "n1", State: "alive", Status: status(false)}, {Name: "n2", State: "alive", Status: status(true)},
-		{Name: "n3", State: "unreachable", Status: status(true)}, {Name: "n4", State: "alive"},
-		{Name: "n5", State: "alive", Status: &state.NodeStatus{Conditions: []state.Condition{{Type: "Ready", Reason: state.RuntimeUnavailable, Message: "no socket"}}}},
-	}}
-	if said := pressed(v); !slices.Equal(said, []string{"n2 reports DiskPressure: it is full", "n5 is waiting for its container runtime: no socket"}) {
-		t.Errorf("said %q", said)
-	}
-}
-
-func TestWhoComesAndGoesIsNamedUntilTheEnd(t *testing.T) {
-	v := &core.View{Members: []core.MemberView{
-		{Name: "n1", State: "alive"},
-		{Name: "n2", State: "alive", Unsteady: 5 * time.Minute},
-		{Name: "n3", State: "unreachable", Unsteady: 3 * time.Minute},
-		{Name: "n4", State: "left", Unsteady: 5 * time.Minute},
-	}}
-	want := []string{"n2 keeps disconnecting and is the last choice for new pods for 2m0s"}
-	if said := unsteady(v, 3*time.Minute); !slices.Equal(said, want) {
-		t.Errorf("said %q, want %q", said, want)
-	}
 }

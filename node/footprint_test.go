@@ -17,6 +17,8 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/explain"
+	"holon/node/internal/peers"
 	"holon/p2p"
 )
 
@@ -37,7 +39,7 @@ func newBare(t rapid.TB, name string, load func(string, func(string, []byte) err
 		t.Fatal(err)
 	}
 	n := &Node{cfg: Config{Cache: cache.New(1, 1, nil), Logger: slog.New(slog.DiscardHandler)}}
-	n.log = n.cfg.Logger
+	n.log, n.explain = n.cfg.Logger, explain.New(explain.Config{Cache: n.cfg.Cache, Peers: peers.New(peers.Config{})})
 	return &bare{Node: n, core: c}
 }
 

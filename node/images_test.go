@@ -23,6 +23,9 @@ import (
 	"holon/runtime/runtimetest"
 )
 
+// keepTurn is how long a node waits for the one before it to keep a copy of an image.
+const keepTurn = 30 * time.Second
+
 // imageCluster runs f with nodes that have images, in virtual time.
 func imageCluster(t *testing.T, n int, f func(t *testing.T, c *cluster)) {
 	t.Helper()
@@ -247,8 +250,8 @@ func TestAnImageThatVanishes(t *testing.T) {
 				return &runtime.Error{Kind: runtime.ImageMissing, Err: e}
 			}
 			spec := runtime.Spec{ID: runtime.RunID(policy), Containers: []runtime.Container{{Image: "app:1", PullPolicy: policy}}}
-			err := c.nodes[1].withImages(t.Context(), spec, c.nodes[1].pullSecretsOf(core.Order{}), lack)
-			if err == nil || !strings.Contains(err.Error(), errVanished.Error()) {
+			err := c.nodes[1].images.Provide(t.Context(), core.Order{}, spec, lack)
+			if err == nil || !strings.Contains(err.Error(), "copied from there but is still missing") {
 				t.Errorf("%s: %v after %d runs", policy, err, runs)
 			}
 		}

@@ -14,15 +14,19 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/image"
-	"holon/node/internal/adoption"
 	"holon/node/internal/backup"
 	"holon/node/internal/datadir"
 	"holon/node/internal/events"
+	"holon/node/internal/explain"
 	"holon/node/internal/host"
+	"holon/node/internal/images"
+	"holon/node/internal/ingresses"
 	"holon/node/internal/keys"
 	"holon/node/internal/peers"
 	"holon/node/internal/session"
+	"holon/node/internal/traffic"
 	"holon/node/internal/volumes"
+	"holon/node/internal/worker"
 	"holon/node/network"
 	"holon/p2p"
 	"holon/p2p/cert"
@@ -36,7 +40,6 @@ const (
 	backlogMax = 128            // events of the mesh in one step
 	batchMax   = 256            // events per batch
 	asksMax    = 1024           // requests waiting for their Ack
-	ordersMax  = 16             // starts that the runtime works on at once, and as many stops
 
 	wakeMax = time.Second // the loop steps at least this often
 )
@@ -95,46 +98,38 @@ type Config struct {
 
 // Node is a running node. Make it with New, run it with Run.
 type Node struct {
-	cfg   Config
-	log   *slog.Logger
-	core  *core.Core
-	mesh  Mesh
-	inbox chan core.Event
-	heard chan core.Event // the mesh's own inbox, so that a flood of frames holds up no request
-	asks  asks
-	disk  diskState
-	view  atomic.Pointer[core.View]
-	// reasons holds the newest core.Explanation of each workload, by state.Key.
-	reasons   sync.Map
-	conflicts sync.Map // state.Key -> []state.Conflict: what nobody has settled
-	tokens    tokenBook
-	orders    orders
-	door      sync.Mutex // held while the door is opened or closed
-	ready     chan struct{}
-	looks     *looks
-	group     sync.WaitGroup
-	stop      context.CancelCauseFunc
-	evicted   chan struct{} // closed when a view says so
-	images    *image.Store  // nil: the runtime has none. Set before ready is closed
-	silent    silence       // registries that did not answer
-	pulls     pulls         // images on their way from registries
-	carrier   carrier
-	policies  policies
-	views     views
-	exposure  exposure
-	adviser   adoption.Adviser
+	cfg    Config
+	log    *slog.Logger
+	core   *core.Core
+	mesh   Mesh
+	inbox  chan core.Event
+	heard  chan core.Event // the mesh's own inbox, so that a flood of frames holds up no request
+	asks   asks
+	disk   diskState
+	view   atomic.Pointer[core.View]
+	tokens tokenBook
+	door   sync.Mutex // held while the door is opened or closed
+	ready  chan struct{}
+	group  sync.WaitGroup
+	stop   context.CancelCauseFunc
+
+	evicted     chan struct{} // closed when a view says so
+	evictedOnce sync.Once
 
 	// The parts, see makeParts.
-	peers    *peers.Peers
-	events   *events.Journal
-	host     *host.Monitor
-	meter    *host.Meter
-	volumes  *volumes.Service
-	keys     *keys.Keeper
-	backup   *backup.Archive
-	sessions *session.Broker
-
-	evictedOnce sync.Once
+	peers     *peers.Peers
+	events    *events.Journal
+	host      *host.Monitor
+	meter     *host.Meter
+	volumes   *volumes.Service
+	keys      *keys.Keeper
+	backup    *backup.Archive
+	sessions  *session.Broker
+	images    *images.Fetcher
+	traffic   *traffic.Carrier
+	ingresses *ingresses.Controller
+	worker    *worker.Worker
+	explain   *explain.Explainer
 
 	pending batch         // owned by the loop
 	wake    core.Instant  // owned by the loop
@@ -173,18 +168,14 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, log: cfg.Logger, core: c,
 		inbox: make(chan core.Event, inboxMax), idle: make(chan struct{}), commits: make(chan batch),
-		heard: make(chan core.Event, inboxMax), ready: make(chan struct{}), looks: newLooks(),
-		evicted: make(chan struct{}),
+		heard: make(chan core.Event, inboxMax), ready: make(chan struct{}), evicted: make(chan struct{}),
 	}
-	n.carrier.news, n.carrier.begun = make(chan struct{}, 1), make(chan struct{})
 	n.asks.waiting = map[uint64]chan core.Ack{}
-	n.orders = orders{starts: make(chan struct{}, ordersMax), stops: make(chan struct{}, ordersMax)}
 	n.tokens.load(cfg.Store)
 	if err := n.makeParts(); err != nil {
 		return nil, err
 	}
 	n.sayDoubt()
-	n.views.feed.Node, n.views.feed.Sections = cfg.Identity.Name, n.sections()
 	n.projectAll(c.Snapshot())
 	n.view.Store(c.View()) // Blocked is by name, and the mesh starts before the first step
 	return n, nil
@@ -241,28 +232,13 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	}
 	defer func() { _ = n.mesh.Close() }()
 	n.peers.Connect(n.mesh)
-	n.serveTrunks()
-	n.serveImages(ctx)
 	close(n.ready)
-	n.spawn(func() { n.loop(ctx) })
-	n.spawn(func() { n.commit(ctx) })
-	n.spawn(func() { n.host.Run(ctx) })
-	n.spawn(func() { n.watchPods(ctx) })
-	n.spawn(func() { n.watchTokens(ctx) })
-	n.spawn(func() { n.keys.Run(ctx) })
-	n.spawn(func() { n.watchEviction(ctx) })
-	n.spawn(func() { n.sessions.Run(ctx) })
-	n.spawn(func() { n.backup.Run(ctx) })
-	n.spawn(func() { n.carryServices(ctx) })
-	n.spawn(func() { n.reachFar(ctx) })
-	n.spawn(func() { n.followIngresses(ctx) })
-	n.spawn(func() { n.followPolicies(ctx) })
-	if n.cfg.Network != nil && n.cfg.Core.PodRange.IsValid() {
-		n.spawn(func() {
-			n.exposure.follow(ctx, n.cfg.Cache, n.cfg.Identity.Name, func() { n.carrier.tell(&network.Update{}) })
-		})
+	for _, run := range []func(context.Context){
+		n.loop, n.commit, n.watchTokens, n.watchEviction,
+		n.host.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run,
+	} {
+		n.group.Go(func() { run(ctx) })
 	}
-	n.spawn(func() { n.orderCertificates(ctx) })
 	<-ctx.Done()
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
 		return cause
@@ -270,10 +246,10 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	return nil
 }
 
-func (n *Node) now() core.Instant { return n.cfg.Clock() }
+// ClusterTime is what most clocks in reach say.
+func (n *Node) ClusterTime() (time.Time, bool) { return n.view.Load().ClusterTime(n.now()) }
 
-// spawn runs f in a goroutine that Run waits for.
-func (n *Node) spawn(f func()) { n.group.Go(f) }
+func (n *Node) now() core.Instant { return n.cfg.Clock() }
 
 // Mesh is the node's network, once Run has connected it.
 func (n *Node) Mesh(ctx context.Context) (Mesh, error) {
@@ -387,14 +363,14 @@ func (n *Node) step(ctx context.Context, ev core.Event) {
 		}
 	}
 	for _, p := range ready.Probe {
-		n.attempt(ctx, p)
+		n.worker.Probe(ctx, p)
 	}
 	if ready.Measure != nil {
 		m := *ready.Measure
-		n.spawn(func() { n.meter.Measure(ctx, m) })
+		n.group.Go(func() { n.meter.Measure(ctx, m) })
 	}
 	if ready.Survey != nil {
-		n.spawn(func() { n.meter.Survey(ctx) })
+		n.group.Go(func() { n.meter.Survey(ctx) })
 	}
 	n.pending.add(ready)
 	n.wake = ready.Wake

@@ -1,22 +1,33 @@
 package node
 
 import (
+	"context"
+	"time"
+
+	"holon/node/api"
 	"holon/node/api/access"
+	"holon/node/api/cache"
 	"holon/node/internal/backup"
+	"holon/node/internal/datadir"
 	"holon/node/internal/events"
+	"holon/node/internal/explain"
 	"holon/node/internal/host"
+	"holon/node/internal/images"
+	"holon/node/internal/ingresses"
 	"holon/node/internal/keys"
 	"holon/node/internal/peers"
 	"holon/node/internal/session"
+	"holon/node/internal/traffic"
 	"holon/node/internal/volumes"
+	"holon/node/internal/worker"
+	"holon/runtime"
 )
 
-// makeParts builds the parts of the shell. Each gets only what it needs, and uses only parts made before it.
+// makeParts builds the parts of the shell. Each gets only what it needs, and imports only parts made before it.
 // Their streams are served and their goroutines started by Run.
 func (n *Node) makeParts() (err error) {
 	cfg, name, view := &n.cfg, n.cfg.Identity.Name, n.view.Load
 	n.peers = peers.New(peers.Config{Node: name, Now: cfg.Clock, View: view})
-	peers.Answer(n.peers, reachProtocol, n.ownReach)
 	n.events = events.New(events.Config{Node: name, Log: n.log, Now: cfg.Clock, Cache: cfg.Cache, Peers: n.peers})
 	n.host = host.NewMonitor(host.MonitorConfig{
 		Facts: cfg.Host, DataDir: cfg.DataDir, Runtime: cfg.Runtime, Network: cfg.Network, Spare: cfg.HostSpare, DiskError: n.disk.failure, Tell: n.tell,
@@ -33,5 +44,69 @@ func (n *Node) makeParts() (err error) {
 	n.sessions = session.New(session.Config{
 		Node: name, Log: n.log, Cache: cfg.Cache, Access: access.New(cfg.Cache, n.ClusterTime), Runtime: cfg.Runtime, Peers: n.peers, SendCopy: n.backup.SendCopy,
 	})
+	held, _ := cfg.Runtime.(runtime.Images)
+	n.images = images.New(images.Config{
+		Node: name, Arch: cfg.Host.Arch, DataDir: cfg.DataDir, DiskFree: cfg.DiskFree, Images: held, Log: n.log, View: view, Cache: cfg.Cache,
+		Peers: n.peers, OpenValue: n.keys.OpenValue, Record: n.events.Record, Offer: (*meshEvents)(n).offer, Go: n.group.Go,
+	})
+	n.traffic = traffic.New(traffic.Config{
+		Node: name, DataDir: cfg.DataDir, Network: cfg.Network, Problems: cfg.NetworkProblems, PodNetwork: cfg.Core.PodRange.IsValid(),
+		Secret: datadir.TunnelSecret(&cfg.Identity), Runtime: cfg.Runtime, Log: n.log, Cache: cfg.Cache, Peers: n.peers, Host: n.host,
+		MeshAddrs: func() (nodes, joins []string) { return n.mesh.Addrs(), n.mesh.DoorAddrs() }, Record: n.events.Record,
+	})
+	n.ingresses = ingresses.New(ingresses.Config{
+		Node: name, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Host: n.host, Traffic: n.traffic,
+		Open: n.keys.Open, Mutate: n.Mutate, Record: n.events.Record,
+	})
+	n.worker = worker.New(worker.Config{
+		Runtime: cfg.Runtime, Volumes: cfg.Volumes, Log: n.log, Host: n.host, Meter: n.meter, Keys: n.keys, Images: n.images,
+		Traffic: n.traffic, Ingresses: n.ingresses, Tell: n.tell, Record: n.events.Record, Go: n.group.Go,
+	})
+	n.explain = explain.New(explain.Config{
+		Node: name, Cluster: cfg.Identity.Cluster, Peer: cfg.Identity.Peer(), PodRange: cfg.Core.PodRange, Now: cfg.Clock, View: view,
+		Cache: cfg.Cache, DiskError: n.disk.failure, Peers: n.peers, Host: n.host, Traffic: n.traffic, Ingresses: n.ingresses,
+	})
 	return nil
+}
+
+// Backend is all that an API server needs of a node: pass it as both api.Config.Backend and api.Config.Viewer.
+type Backend interface {
+	api.Backend
+	api.Viewer
+}
+
+// Backend hands each request of the API to the part that serves it.
+func (n *Node) Backend() Backend {
+	return backend{n, n.events, n.meter, n.volumes, n.keys, n.backup, n.sessions, n.images, n.explain}
+}
+
+type backend struct {
+	requests
+	*events.Journal
+	*host.Meter
+	*volumes.Service
+	*keys.Keeper
+	*backup.Archive
+	*session.Broker
+	*images.Fetcher
+	*explain.Explainer
+}
+
+var _ api.ImageFinder = backend{} // the server asks for it at run time
+
+// requests are those that the Node serves itself: writes, admission and leaving.
+type requests interface {
+	api.Writer
+	Settle(ctx context.Context, k cache.Key, field string, loser int) error
+	Compact(ctx context.Context, k cache.Key, recreate bool) (string, error)
+	Rebalance(ctx context.Context, most int, dryRun bool) (api.Rebalanced, error)
+	WhatIf(ctx context.Context, lose []string) (api.WhatIf, error)
+	CreateToken(ctx context.Context, uses int, ttl time.Duration) (string, api.TokenInfo, error)
+	Tokens(ctx context.Context) ([]api.TokenInfo, error)
+	RevokeToken(ctx context.Context, id string) error
+	EvictMember(ctx context.Context, member string, e api.MemberEviction) error
+	Drain(ctx context.Context, progress func(string)) error
+	Leave(ctx context.Context, progress func(string)) error
+	ConfirmSync(ctx context.Context, progress func(string)) error
+	ClusterTime() (time.Time, bool)
 }

@@ -53,7 +53,7 @@ func (n *Node) projectAll(records iter.Seq[core.Change]) {
 // follow takes note of a change. If readers see the record itself, or nothing any
 // more, it says what to show.
 func (n *Node) follow(c core.Change) (o cache.Object, shown bool) {
-	n.noteConflicts(c)
+	n.explain.NoteConflicts(c)
 	resource := c.Key.Resource()
 	kind := state.Look(resource)
 	switch {
@@ -65,7 +65,7 @@ func (n *Node) follow(c core.Change) (o cache.Object, shown bool) {
 	case kind.Reader != state.Planners:
 		return cache.Object{Key: object.APIKey(c.Key), Token: c.Token, Source: n.plain(c)}, true
 	case c.Record.Live() == nil:
-		n.reasons.Delete(c.Key)
+		n.explain.Forget(c.Key)
 		// A pod is shown until its program has ended, see core.Core.
 		return cache.Object{Key: object.APIKey(c.Key)}, resource != state.Pods
 	}

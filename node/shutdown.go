@@ -7,6 +7,7 @@ import (
 
 	"holon/node/core"
 	"holon/node/internal/host"
+	"holon/node/internal/worker"
 )
 
 // standInsNamed is how long the others get to hear that this node shuts down, and to name stand-ins.
@@ -38,7 +39,7 @@ func (n *Node) ShutDown(ctx context.Context, progress func(string)) error {
 	return nil
 }
 
-// stopTime is how long so many pods may take to end. Only ordersMax of them are stopped at once.
+// stopTime is how long so many pods may take to end. Only worker.OrdersMax of them are stopped at once.
 func stopTime(pods int, grace time.Duration) time.Duration {
-	return stopPatience + time.Duration((pods+ordersMax-1)/ordersMax)*grace
+	return stopPatience + time.Duration((pods+worker.OrdersMax-1)/worker.OrdersMax)*grace
 }

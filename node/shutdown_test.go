@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/internal/worker"
 	"holon/runtime"
 	"holon/runtime/runtimetest"
 )
@@ -171,9 +172,9 @@ func TestADrainWaitsForLongGracePeriods(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		defer c.close()
-		app := deploymentOf("stubborn", ordersMax+1)
+		app := deploymentOf("stubborn", worker.OrdersMax+1)
 		podSpecOf(app)["terminationGracePeriodSeconds"] = int64(120)
-		c.runAll(state.Deployments, app, ordersMax+1)
+		c.runAll(state.Deployments, app, worker.OrdersMax+1)
 		if err := c.nodes[0].Drain(t.Context(), func(string) {}); err != nil {
 			t.Error(err)
 		}

@@ -1,0 +1,89 @@
+// Package traffic feeds a node's data path: the Services and the pod network that the core decides on, the
+// NetworkPolicies, and the ports to keep open. It also carries connections between the data path and other nodes.
+package traffic
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+
+	"holon/node/api/cache"
+	"holon/node/core"
+	"holon/node/internal/host"
+	"holon/node/internal/peers"
+	"holon/node/network"
+	"holon/runtime"
+)
+
+// Config is what a Carrier needs of its node.
+type Config struct {
+	Node       string
+	DataDir    string
+	Network    network.Network   // nil: this node has no data path
+	Problems   []network.Problem // shown beside those that Network reports
+	PodNetwork bool              // the cluster has a range for pods
+	Secret     network.Keys      // of the tunnels
+	Runtime    runtime.Runtime
+	Log        *slog.Logger
+	Cache      *cache.Cache
+	Peers      *peers.Peers
+	Host       *host.Monitor
+	MeshAddrs  func() (nodes, joins []string) // where the mesh listens for members and for newcomers
+	Record     func(core.Fact)
+}
+
+// Carrier feeds the data path of one node.
+type Carrier struct {
+	cfg      Config
+	policies policies
+	exposure exposure
+	news     chan struct{} // wakes carryServices
+	begun    chan struct{} // closed once the first Services are known
+	start    sync.Once
+
+	mu       sync.Mutex
+	next     *network.Update // what the data path has not heard yet
+	known    network.Services
+	problems []network.Problem
+	path     string
+}
+
+// New returns a Carrier that connects other nodes with this node's pods.
+func New(cfg Config) *Carrier {
+	c := &Carrier{cfg: cfg, problems: cfg.Problems, news: make(chan struct{}, 1), begun: make(chan struct{})}
+	cfg.Peers.Handle(serviceProtocol, c.serveTrunk)
+	return c
+}
+
+// Run keeps the data path up to date until ctx ends.
+func (c *Carrier) Run(ctx context.Context) {
+	if !c.HasDataPath() {
+		return
+	}
+	var all sync.WaitGroup
+	all.Go(func() { c.carryServices(ctx) })
+	all.Go(func() { c.reachFar(ctx) })
+	all.Go(func() { c.followPolicies(ctx) })
+	if c.cfg.PodNetwork {
+		all.Go(func() { c.exposure.follow(ctx, c.cfg.Cache, c.cfg.Node, func() { c.Tell(&network.Update{}) }) })
+	}
+	all.Wait()
+}
+
+// HasDataPath reports whether anything carries connections on this node.
+func (c *Carrier) HasDataPath() bool { return c.cfg.Network != nil }
+
+// Service is a Service as the core last described it; nil if there is none.
+func (c *Carrier) Service(namespace, name string) *network.Service {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.known[[2]string{namespace, name}]
+}
+
+// Policy is the NetworkPolicies as compiled for this node; nil while it knows too little after its start.
+func (c *Carrier) Policy() *network.Policy {
+	if p := c.policy(); p != nil {
+		return p.Policy
+	}
+	return nil
+}

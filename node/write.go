@@ -1,0 +1,166 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"holon/crdt"
+	"holon/crdt/state"
+	"holon/node/api"
+	"holon/node/api/cache"
+	"holon/node/core"
+	"holon/node/internal/object"
+)
+
+var (
+	errNotDurable = api.ErrNotDurable
+	errBusy       = errors.New("this node has too many requests waiting for its disk; try again, or ask another node")
+)
+
+// Mutate performs one write of the API.
+func (n *Node) Mutate(ctx context.Context, m api.Mutation) (cache.Object, error) {
+	if m.Resource == state.Events {
+		return n.events.Write(ctx, m)
+	}
+	op, err := n.mutation(m)
+	if errors.Is(err, api.ErrSealed) {
+		return cache.Object{}, err
+	}
+	if err != nil {
+		return cache.Object{}, fmt.Errorf("%w: %v", api.ErrInvalid, err)
+	}
+	before, _ := n.cfg.Cache.Get(m.Key)
+	ack, err := n.ask(ctx, op)
+	if err != nil {
+		return cache.Object{}, object.APIError(err)
+	}
+	if m.New == nil {
+		return before, nil
+	}
+	after, ok := n.cfg.Cache.Get(m.Key)
+	if !ok { // deleted again meanwhile
+		after = cache.Object{Key: m.Key, Source: cache.Decoded(m.New)}
+		if m.Resource == state.Secrets { // whose readers expect it sealed
+			value, err := state.Build(op.New)
+			if err != nil {
+				return cache.Object{}, err
+			}
+			after.Source = cache.Decoded(state.WithMeta(op.Key, ack.UID.String(), value))
+		}
+	}
+	return after, nil
+}
+
+// mutation translates a write of the API into registers.
+func (n *Node) mutation(m api.Mutation) (core.Mutate, error) {
+	op := core.Mutate{Key: state.MakeKey(m.Resource, m.Namespace, m.Name), Create: m.Old == nil && m.UID == "", Delete: m.New == nil, Cascade: m.Cascade, Token: m.Token}
+	var err error
+	if m.UID != "" {
+		if op.UID, err = crdt.ParseUID(m.UID); err != nil {
+			return op, err
+		}
+	}
+	if op.Create {
+		if op.NewUID, err = object.NewUID(); err != nil {
+			return op, err
+		}
+	}
+	if op.Create {
+		m.New = object.WithCreation(m.New)
+	}
+	written := object.Registers
+	if m.Status {
+		written = state.KeptStatus
+	}
+	if op.Old, err = written(m.Resource, m.Old); err != nil {
+		return op, err
+	}
+	if op.New, err = written(m.Resource, m.New); err != nil {
+		return op, err
+	}
+	if err := n.keys.Seal(&op); err != nil {
+		return op, err
+	}
+	if m.Resource == state.Pods && m.UID != "" && n.derivedPod(m.Key) {
+		return podMetaMutation(op, m)
+	}
+	return op, nil
+}
+
+func (n *Node) derivedPod(k cache.Key) bool {
+	pod, ok := n.cfg.Cache.Get(k)
+	if !ok {
+		return false
+	}
+	meta, _ := pod.Value()["metadata"].(map[string]any)
+	_, owned := meta["ownerReferences"]
+	return owned
+}
+
+// podMetaMutation keeps labels and annotations written on a derived pod in a
+// small record of their own.
+func podMetaMutation(op core.Mutate, m api.Mutation) (core.Mutate, error) {
+	if m.New == nil {
+		return op, errors.New("a derived pod is deleted by DeletePod")
+	}
+	uid := op.UID
+	op.Key = state.MakeKey(state.PodMeta, m.Namespace, m.UID)
+	op.Token = 0
+	op.UID, op.NewUID = crdt.UID{}, state.DerivedUID("podmeta", uid.String())
+	op.Upsert = true
+	if m.Status {
+		return op, nil
+	}
+	for _, side := range []*map[string][]byte{&op.Old, &op.New} {
+		kept := map[string][]byte{}
+		for path, value := range *side {
+			for _, field := range []string{"labels", "annotations"} {
+				if rest, ok := strings.CutPrefix(path, "/metadata/"+field); ok {
+					kept["/"+field+rest] = value
+				}
+			}
+		}
+		*side = kept
+	}
+	return op, nil
+}
+
+// DeletePod gives the slot behind a derived pod a new run.
+func (n *Node) DeletePod(ctx context.Context, namespace, name string) error {
+	pod, err := object.FindPod(n.cfg.Cache, namespace, name)
+	if err != nil {
+		return err
+	}
+	_, err = n.ask(ctx, core.DeletePod{Slot: object.PodRef(pod).Slot})
+	return object.APIError(err)
+}
+
+// DismissPod has a pod not shown any more that is on its way out.
+func (n *Node) DismissPod(ctx context.Context, namespace, name, uid string) error {
+	_, err := n.ask(ctx, core.Dismiss{Pod: state.MakeKey(state.Pods, namespace, name), UID: uid})
+	return object.APIError(err)
+}
+
+// Settle answers one conflict.
+func (n *Node) Settle(ctx context.Context, k cache.Key, field string, loser int) error {
+	key := state.MakeKey(k.Resource, k.Namespace, k.Name)
+	for _, c := range n.explain.ConflictsOf(key) {
+		if c.Field == field || c.Path == field {
+			_, err := n.ask(ctx, core.Settle{Key: key, Path: c.Path, Loser: loser})
+			return object.APIError(err)
+		}
+	}
+	return fmt.Errorf("%w: no conflict of %s at %q", api.ErrNotFound, key, field)
+}
+
+// Compact frees what removed fields hold of an object.
+func (n *Node) Compact(ctx context.Context, k cache.Key, recreate bool) (string, error) {
+	uid, err := object.NewUID()
+	if err != nil {
+		return "", err
+	}
+	_, err = n.ask(ctx, core.Compact{Key: state.MakeKey(k.Resource, k.Namespace, k.Name), Recreate: recreate, NewUID: uid})
+	return uid.String(), object.APIError(err)
+}
