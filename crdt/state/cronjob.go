@@ -43,6 +43,7 @@ type CronJob struct {
 // Scheduled is how far a CronJob has come, in minutes since 1970. It is the last
 // writer's word: if that had a wrong clock, what is due is looked for again, and a
 // Job that was made is not made again, as its name is taken.
+// If it were ranked by time, a node whose clock once read 2099 would win forever.
 type Scheduled struct {
 	Since int64 `json:"since"`          // what was due until then has been seen to
 	Last  int64 `json:"last,omitempty"` // for which a Job was made last

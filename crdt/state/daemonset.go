@@ -18,6 +18,8 @@ const daemonBits = 48
 
 // DaemonIndex is the index of the slots of DaemonSets on a node, above those that are
 // counted.
+// It is a hash, so both sides of a partition create the same slot. Sequential indexes
+// would need agreement.
 func DaemonIndex(node string) SlotIndex {
 	sum := hash("daemon", node)
 	var index SlotIndex

@@ -190,6 +190,8 @@ func content(value []byte) bool { return len(value) > 2 && (value[0] == '{' || v
 
 // seeded reports whether a path is below a list that is one register, as all
 // lists were once.
+// Such lists are not rewritten at startup, so that nothing is written that a
+// user did not ask for.
 func seeded(have map[string]crdt.Register, path string) bool {
 	return below(path, func(p string) bool { v := have[p].Value; return len(v) > 2 && v[0] == '[' })
 }

@@ -89,6 +89,8 @@ func DerivedUID(parts ...string) crdt.UID {
 }
 
 // RevisionHash names a pod template: 10 hex digits over its canonical JSON.
+// Each template is a record under that name: a node must be able to restart an old pod after the workload has
+// changed, and both sides of a partition write the same content.
 func RevisionHash(template any) string {
 	text, err := json.Marshal(template)
 	if err != nil {

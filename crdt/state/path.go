@@ -99,6 +99,7 @@ func parseElement(segment string) (element, error) {
 }
 
 // nth reports whether text tells elements of equal keys apart: #2 and so on.
+// Numbering keeps such a list merging per element. As one register, every edit to it would conflict.
 func nth(text string) bool {
 	n, err := strconv.Atoi(strings.TrimPrefix(text, "#"))
 	return err == nil && n >= 2 && text == fmt.Sprint("#", n)

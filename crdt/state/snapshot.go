@@ -10,6 +10,8 @@ import (
 
 // Snapshot asks nodes to keep a copy of what they hold, each on its own disk. Which of them
 // do is said by themselves, in their statuses; the object only asks, and never changes.
+// A status is bounded, has one writer and disappears with its node. Registers would cost a
+// write per node and Snapshot, and outlive the disk.
 type Snapshot struct {
 	Key       Key
 	UID       crdt.UID

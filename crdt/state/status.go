@@ -274,6 +274,7 @@ func (r *StatusReader) Read(data []byte) (*NodeStatus, error) {
 }
 
 // pressureTaints are how a condition keeps new pods away, as in Kubernetes.
+// Only the scheduler checks them. If admission did too, a reboot under pressure would drive every pod away.
 var pressureTaints = map[string]string{
 	string(corev1.NodeMemoryPressure): corev1.TaintNodeMemoryPressure, string(corev1.NodeDiskPressure): corev1.TaintNodeDiskPressure,
 	string(corev1.NodeNetworkUnavailable): corev1.TaintNodeNetworkUnavailable,

@@ -64,6 +64,7 @@ func (o *Object) IsGiven() bool { return o.Token == 0 && givenOf(o.Key) != nil }
 
 // in is the object of a namespace, alike on every node. One that was deleted comes back
 // as another: round, if not 0, tells it from those before.
+// With the same UID, a client that waits for the deletion would wait forever.
 func (g *given) in(namespace Object, from *gifts, round uint64) Object {
 	value := g.value(from)
 	meta := value["metadata"].(map[string]any)

@@ -23,6 +23,8 @@ type User struct {
 }
 
 // MastersGroup may do everything; no object can take that away.
+// Only its members may issue credentials or impersonate it, whatever the roles say: either lets a user become
+// anyone.
 const MastersGroup = "system:masters"
 
 // Request is what somebody asks for: an object, or a path that is none.

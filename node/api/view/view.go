@@ -2,6 +2,8 @@
 // and then keep up to date in one stream. It also remembers the recent past: absences, stand-ins and edits.
 //
 // All times are by the wall clock of the node that answers.
+//
+// A watch per kind would send full objects, and browsers allow only six connections per address.
 package view
 
 import (

@@ -137,7 +137,7 @@ func hideValues(before, after map[string]any) {
 	}
 }
 
-// printDiff runs diff(1), as kubectl does.
+// printDiff runs diff(1), as kubectl does. kubectl's own code is too large to link.
 func printDiff(ctx context.Context, a *client.App, name, before, after string) error {
 	f, err := os.CreateTemp("", "holon-diff-*")
 	if err != nil {
