@@ -42,6 +42,7 @@ type mark struct {
 
 	// seq is the least number that the database's n/seq has; it is in the head,
 	// and not synced: a power cut may leave an older one, which proves less.
+	// Syncing it with every commit would double the cost of a write.
 	seq uint64
 }
 

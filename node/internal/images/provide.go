@@ -36,6 +36,8 @@ const (
 // to be asked, but for those of policy Always: there it is the first, and what is
 // here or at another node serves where no registry answers. Never means that no
 // registry is asked; other nodes are.
+// People use Never for images that they loaded by hand, and here loading applies
+// to the cluster.
 func (f *Fetcher) Provide(ctx context.Context, o core.Order, spec runtime.Spec, run func(runtime.Spec) error) error {
 	if f.cfg.Images == nil {
 		return run(spec)
