@@ -19,6 +19,7 @@ import (
 	"holon/node/core"
 	"holon/node/image"
 	"holon/node/internal/datadir"
+	"holon/node/internal/host"
 	"holon/runtime"
 )
 
@@ -42,10 +43,8 @@ func (a *Archive) Run(ctx context.Context) {
 			break
 		}
 		a.cfg.Log.Error("cannot list the copies for Snapshots on this node; no new ones are written", "error", err)
-		select {
-		case <-ctx.Done():
+		if !host.Sleep(ctx, copiesRetry) {
 			return
-		case <-time.After(copiesRetry):
 		}
 	}
 	for {
@@ -74,7 +73,7 @@ func (a *Archive) findCopies() (found []state.SnapshotCopy, err error) {
 		name, ours := strings.CutSuffix(e.Name(), CopySuffix)
 		uid, parsed := crdt.ParseUID(name)
 		switch {
-		case strings.HasPrefix(e.Name(), "."): // see replaceFile
+		case strings.HasPrefix(e.Name(), "."): // see datadir.ReplaceFile
 			err = errors.Join(err, os.Remove(path))
 		case ours && parsed == nil:
 			found = append(found, readCopy(path, uid))

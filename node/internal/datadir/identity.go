@@ -98,6 +98,7 @@ func loadIdentity(path string) (Identity, error) {
 	return id, id.check(path)
 }
 
+// DecodeIdentity parses an identity file. Unlike LoadIdentity, it does not check the membership.
 func DecodeIdentity(text []byte) (Identity, error) {
 	var id Identity
 	err := errors.Join(json.Unmarshal(text, &id), json.Unmarshal(text, &id.later))

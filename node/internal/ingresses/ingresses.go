@@ -114,10 +114,8 @@ func (ic *Controller) followIngresses(ctx context.Context) {
 		case <-changed:
 		case <-time.After(pause):
 		}
-		select {
-		case <-ctx.Done():
+		if !host.Sleep(ctx, ingressPause) {
 			return
-		case <-time.After(ingressPause):
 		}
 	}
 }

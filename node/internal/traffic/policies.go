@@ -14,6 +14,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/internal/host"
 	"holon/node/network"
 	"holon/node/network/policy"
 	"holon/runtime"
@@ -134,10 +135,8 @@ func (c *Carrier) followPolicies(ctx context.Context) {
 			return
 		case <-changed:
 		}
-		select {
-		case <-ctx.Done():
+		if !host.Sleep(ctx, policyPause) {
 			return
-		case <-time.After(policyPause):
 		}
 	}
 }

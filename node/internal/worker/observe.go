@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holon/node/core"
+	"holon/node/internal/host"
 )
 
 // looks takes observations one at a time, so that a later one is never older. All who wait meanwhile
@@ -67,10 +68,8 @@ func (w *Worker) Run(ctx context.Context) {
 		case <-tick.C:
 		case <-w.cfg.Runtime.Changes():
 		}
-		select {
-		case <-ctx.Done():
+		if !host.Sleep(ctx, podsSettle) { // several changes come together
 			return
-		case <-time.After(podsSettle): // several changes come together
 		}
 	}
 }
