@@ -534,9 +534,12 @@ func ignoredByGo(name string) bool {
 
 // treeFiles lists what is committed or about to be; build products are not.
 func treeFiles() ([]string, error) {
+	if _, err := os.Stat(".git"); errors.Is(err, fs.ErrNotExist) {
+		return unignoredFiles(os.DirFS("."))
+	}
 	out, err := exec.Command("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").Output()
 	if err != nil {
-		return nil, fmt.Errorf("git ls-files: %w (the test reads the tree as git sees it: run it in a checkout, with git installed)", err)
+		return nil, fmt.Errorf("git ls-files: %w (the test reads the tree as git sees it: install git)", err)
 	}
 	// git's reads are hidden from go test, which would replay a cached pass
 	// after a file was added; walking the directories shows them to it.
