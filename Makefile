@@ -28,12 +28,6 @@ LIVE       := ./testnet/live/...
 # The live tests make mounts, network namespaces and containers, so they run as
 # root; what runs as root is only the test binary, not the compiler.
 LIVE_FLAGS := -count=1 -p 1 -timeout 40m $(if $(SUDO),-exec "$(SUDO) --preserve-env env PATH=$(PATH)")
-# They have a home of their own, where the released version would be built from nothing. Under sudo it is: root
-# must leave no files in a user's caches.
-ifeq ($(SUDO),)
-export GOCACHE    := $(shell go env GOCACHE)
-export GOMODCACHE := $(shell go env GOMODCACHE)
-endif
 
 # What `make bench` measures: BENCH_FLAGS="-rows P1,P3 -quick" for a part of it.
 BENCH_FLAGS :=
@@ -75,6 +69,15 @@ build: ## write bin/holon: static, stripped, no C
 .PHONY: web
 web: ## write bin/web: the server of examples/web.yaml
 	@go build -ldflags "-s -w" -o bin/web ./examples/web
+
+# $(call in-history,COMMIT) is COMMIT, or nothing in a shallow clone or a source archive that lacks it.
+in-history = $(shell git cat-file -e '$(1)^{commit}' 2>/dev/null && echo $(1))
+
+# The live tests run nodes of the first release beside new ones.
+FIRST_RELEASE := 2738428
+.PHONY: released
+released: $(addprefix bin/released/,$(call in-history,$(FIRST_RELEASE)))
+	@[ -e bin/released/$(FIRST_RELEASE) ] || echo "released: commit $(FIRST_RELEASE) is not here, so the tests with nodes of that release are skipped; a full clone has it"
 
 # Clients to prove holon with, unchanged; built once.
 bin/kubectl bin/helm: testnet/kube/go.mod
@@ -166,7 +169,7 @@ needs:
 .PHONY: test
 test: DEBIAN += python3-kubernetes $(if $(shell command -v npm),,npm)
 test: COMMANDS += npm
-test: needs deps build web clients bin/_real ## everything: vet, unit, properties, simulation, scripts, live testnet
+test: needs deps build web clients released bin/_real ## everything: vet, unit, properties, simulation, scripts, live testnet
 	go vet $(GOTAGS) ./...
 	go test $(GOTAGS) $(PURE)
 	$(RACE) go test $(GOTAGS) $(TEST_FLAGS) $(CONCURRENT)
@@ -187,14 +190,14 @@ test-real:
 
 .PHONY: quick
 quick: ## a minute's check while you work: format, vet, the pure packages, a few histories; needs no root
-	@unformatted=$$(git ls-files -com --exclude-standard '*.go' | sort -u | xargs -r ls 2>/dev/null | xargs -r gofmt -l); \
+	@unformatted=$$(find . \( -path ./bin -o -name node_modules \) -prune -o -name '*.go' -exec gofmt -l {} +); \
 	  [ -z "$$unformatted" ] || { echo "gofmt -w these:"; echo "$$unformatted"; exit 1; }
 	go vet $(GOTAGS) $(PURE) ./testnet
 	go test $(GOTAGS) $(PURE)
 	go test ./testnet -run '^TestHistories$$' -histories=20
 
 .PHONY: test-long
-test-long: needs deps build web bin/_real ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
+test-long: needs deps build web released bin/_real ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
 	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
 	go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
@@ -203,7 +206,7 @@ test-long: needs deps build web bin/_real ## the same with far more seeds, histo
 NODES := 100
 SOAK  := 60m
 .PHONY: test-scale test-soak
-test-scale: needs deps build web ## NODES=100 real nodes, split and healed, and an update of twenty; needs the whole machine
+test-scale: needs deps build web released ## NODES=100 real nodes, split and healed, and an update of twenty; needs the whole machine
 	HOLON_TEST_LONG=1 HOLON_TEST_NODES=$(NODES) go test $(GOTAGS) $(LIVE_FLAGS) -v -run 'TestManyNodes|TestALargeCluster' ./testnet/live
 
 test-soak: needs deps build web ## SOAK=60m of faults, rollouts and clients on five nodes

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -11,26 +12,29 @@ import (
 // released is the first version whose formats are kept.
 const released = "2738428"
 
-// releasedProgram is that version's holon, built from the history of this clone.
-func releasedProgram(t *testing.T) string {
+// releasedProgram is that version's holon, which make builds from the history of this clone, and
+// what its nodes show as their kubeletVersion. Without that history the test is skipped.
+func releasedProgram(t *testing.T) (program, version string) {
 	t.Helper()
-	dir := t.TempDir()
-	for _, script := range []string{
-		`git -C "$(git rev-parse --show-toplevel)" archive ` + released + ` | tar -x -C "$0"`,
-		`cd "$0" && CGO_ENABLED=0 go build -tags "remote exclude_graphdriver_btrfs containers_image_openpgp grpcnotrace" \
-			-trimpath -ldflags "-s -w -X main.version=released" -o holon ./cmd/holon`,
-	} {
-		if out, err := exec.Command("bash", "-euo", "pipefail", "-c", script, dir).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", script, err, out)
+	program = filepath.Join(filepath.Dir(holonProgram), "released", released)
+	if _, err := os.Stat(program); err != nil {
+		if exec.Command("git", "cat-file", "-e", released+"^{commit}").Run() != nil {
+			t.Skipf("needs commit %s, which a shallow clone or a source archive does not have", released)
 		}
+		t.Fatalf("%v; build it with 'make released'", err)
 	}
-	return filepath.Join(dir, "holon")
+	r := execute(t, "", program, "version")
+	words := strings.Fields(r.out)
+	if len(words) < 2 {
+		t.Fatalf("%s version: %v", program, r)
+	}
+	return program, "holon-" + words[1]
 }
 
 // A node of the released version and newer ones share a cluster. What the older one would
 // misread waits, and what it replaces runs on; once that node is updated, from its own disk, all runs.
 func TestNodesOfTwoVersions(t *testing.T) {
-	old := releasedProgram(t)
+	old, version := releasedProgram(t)
 	n := up(t, 3, "process")
 	const template = `apiVersion: apps/v1
 kind: Deployment
@@ -46,7 +50,7 @@ spec:
 	if r := execute(t, "", old, "testnet", "start", "n3", "--dir", n.at("net")); r.code != 0 {
 		t.Fatalf("the released version does not start on what this one stored: %v", r)
 	}
-	n.awaitOutput("n1", "holon-released True", "get", "node", "n3", "-o", `jsonpath={.status.nodeInfo.kubeletVersion} {.status.conditions[?(@.type=="Ready")].status}`)
+	n.awaitOutput("n1", version+" True", "get", "node", "n3", "-o", `jsonpath={.status.nodeInfo.kubeletVersion} {.status.conditions[?(@.type=="Ready")].status}`)
 	n.apply("n3", strings.Replace(template, "HOST ", "", 1))
 	n.on("n1", "rollout", "status", "deploy/web", "--timeout", "60s")
 	n.apply("n1", strings.Replace(template, "HOST", "hostNetwork: true,", 1))
@@ -74,7 +78,8 @@ func TestALargeClusterIsUpdated(t *testing.T) {
 		t.Skip("takes minutes: run 'make test-scale'")
 	}
 	const size = 20
-	f := upFleet(t, releasedProgram(t), size)
+	old, version := releasedProgram(t)
+	f := upFleet(t, old, size)
 	all := side{f.nodes, sleepers{replicas: 2 * size}}
 	update := func(nodes []string) {
 		for _, node := range nodes {
@@ -85,7 +90,7 @@ func TestALargeClusterIsUpdated(t *testing.T) {
 	}
 	stillReleased := func(want int) {
 		versions := f.on("n1", "get", "nodes", "-o", "jsonpath={.items[*].status.nodeInfo.kubeletVersion}")
-		if strings.Count(versions, "released") != want {
+		if strings.Count(versions, version) != want {
 			t.Fatalf("want %d nodes of the released version: %s", want, versions)
 		}
 	}
@@ -113,7 +118,8 @@ func TestALargeClusterIsUpdated(t *testing.T) {
 // An update changes no default: a cluster that the released version founded is told once what there is to adopt.
 func TestAnUpdatedClusterKeepsItsDefaults(t *testing.T) {
 	const advice = "There are new defaults for this cluster"
-	f := upFleet(t, releasedProgram(t), 1)
+	old, _ := releasedProgram(t)
+	f := upFleet(t, old, 1)
 	f.do("kill", "n1", "--daemon-only")
 	f.do("start", "n1")
 	if said := f.on("n1", "status"); strings.Count(said, advice) != 1 {
