@@ -20,6 +20,7 @@ import (
 const (
 	patience    = time.Minute // until a wait counts as failed
 	lookEvery   = 50 * time.Millisecond
+	pauseMax    = time.Second
 	commandTime = 2 * time.Minute  // until a command counts as hanging
 	upTime      = 90 * time.Second // until a small testnet has to be Ready
 	timePerNode = 3 * time.Second  // a large one takes longer over everything
@@ -450,6 +451,7 @@ func eventually(t testing.TB, what string, look func() error) {
 	t.Helper()
 	deadline := time.Now().Add(patience)
 	for {
+		looked := time.Now()
 		err := look()
 		if err == nil {
 			return
@@ -457,8 +459,14 @@ func eventually(t testing.TB, what string, look func() error) {
 		if time.Now().After(deadline) {
 			t.Fatalf("not within %v: %s: %v", patience, what, err)
 		}
-		time.Sleep(lookEvery)
+		pauseAfter(looked)
 	}
+}
+
+// pauseAfter waits between two looks, for twice as long as the last one took. Most looks start
+// programs, and looking without a break would take a core from the nodes that are waited for.
+func pauseAfter(looked time.Time) {
+	time.Sleep(min(max(2*time.Since(looked), lookEvery), pauseMax))
 }
 
 // others returns the names without some.

@@ -153,6 +153,7 @@ func (p *performer) each(names []string, do func(h *hosts.Host) error) error {
 func (p *performer) Until(limit time.Duration, what string, look func() error) error {
 	began := time.Now()
 	for {
+		looked := time.Now()
 		err := look()
 		took := time.Since(began)
 		switch {
@@ -162,7 +163,7 @@ func (p *performer) Until(limit time.Duration, what string, look func() error) e
 		case took > limit+patience:
 			return fmt.Errorf("not within %v: %w", limit+patience, err)
 		}
-		time.Sleep(lookEvery)
+		pauseAfter(looked)
 	}
 }
 

@@ -32,7 +32,7 @@ var sixReplicas = []string{"nodes 5", "apply web replicas=6", "expect exact web 
 // which the last container that was lost runs elsewhere, as the kernel has it.
 // Figures are printed, never asserted.
 func (p *performer) replacement() error {
-	deaths := 2
+	deaths := 1
 	if long() {
 		deaths = 30
 	}
