@@ -84,7 +84,7 @@ func serveAPI(ctx context.Context, job string) error {
 		if err != nil {
 			return err
 		}
-		server, err := api.New(api.Config{Backend: p.nodes[0].Node, Cache: p.nodes[0].cache, CA: ca, Listen: "127.0.0.1:0"})
+		server, err := api.New(api.Config{Backend: p.nodes[0].Backend(), Cache: p.nodes[0].cache, CA: ca, Listen: "127.0.0.1:0"})
 		if err != nil {
 			return err
 		}

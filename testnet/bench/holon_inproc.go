@@ -154,7 +154,7 @@ func (p *parts) ready(ctx context.Context) error {
 			if nodes, _ := n.cache.List(state.Nodes, ""); len(nodes) != len(p.nodes) {
 				return fmt.Errorf("a node shows %d of %d nodes", len(nodes), len(p.nodes))
 			}
-			status, err := n.Status(ctx)
+			status, err := n.Backend().Status(ctx)
 			if err != nil {
 				return err
 			}
