@@ -7,7 +7,6 @@ SHELL       := /bin/bash
 
 TAGS    := remote exclude_graphdriver_btrfs containers_image_openpgp grpcnotrace
 GOTAGS  := -tags "$(TAGS)"
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 SUDO    := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 
 # Program, vet, tests and linter are compiled alike, so that each library is compiled once. Only the race detector needs C,
@@ -23,6 +22,8 @@ TEST_FLAGS := -race -p 2 -timeout 40m
 PURE := . ./crdt ./crdt/seal ./crdt/snapshot ./crdt/state/... ./scheduler/... ./p2p/cert ./p2p/swim ./node/core/... ./node/api/rbac
 # These start no goroutine (tidy_test.go), nor does a history of the seeded world: the race detector would only make them slow.
 CONCURRENT  := $$(go list $(GOTAGS) ./... | grep -v /testnet/live | grep -vxF "$$(go list $(PURE) ./testnet)")
+# This one compresses for a few seconds on one goroutine, and for over a minute under the detector.
+NO_RACE     := TestOldHistoryIsBoundedInBytes
 WORLD_FLAGS := -count=1 -timeout 12h
 LIVE       := ./testnet/live/...
 # The live tests make mounts, network namespaces and containers, so they run as
@@ -70,14 +71,14 @@ build: ## write bin/holon: static, stripped, no C
 web: ## write bin/web: the server of examples/web.yaml
 	@go build -ldflags "-s -w" -o bin/web ./examples/web
 
-# $(call in-history,COMMIT) is COMMIT, or nothing in a shallow clone or a source archive that lacks it.
-in-history = $(shell git cat-file -e '$(1)^{commit}' 2>/dev/null && echo $(1))
-
-# The live tests run nodes of the first release beside new ones.
-FIRST_RELEASE := 2738428
+# The live tests run nodes of these releases, which are built from the history. A shallow clone or a source archive lacks it.
+LIVE_RELEASES := 2738428 921c3eb
+IN_HISTORY    := $(foreach c,$(LIVE_RELEASES),$(shell git cat-file -e '$(c)^{commit}' 2>/dev/null && echo $(c)))
 .PHONY: released
-released: $(addprefix bin/released/,$(call in-history,$(FIRST_RELEASE)))
-	@[ -e bin/released/$(FIRST_RELEASE) ] || echo "released: commit $(FIRST_RELEASE) is not here, so the tests with nodes of that release are skipped; a full clone has it"
+released: $(addprefix bin/released/,$(IN_HISTORY))
+	@for c in $(LIVE_RELEASES); do \
+	  [ -e bin/released/$$c ] || echo "released: commit $$c is not here, so the tests with nodes of that release are skipped; a full clone has it"; \
+	done
 
 # Clients to prove holon with, unchanged; built once.
 bin/kubectl bin/helm: testnet/kube/go.mod
@@ -130,7 +131,8 @@ lint-console: $(CONSOLE)/node_modules $(CONSOLE_TESTS)/node_modules
 	cd $(CONSOLE) && npm run --silent lint
 	cd $(CONSOLE_TESTS) && npm run --silent lint
 
-test-console: DEBIAN := chromium fonts-dejavu-core
+CONSOLE_DEBIAN := chromium fonts-dejavu-core
+test-console: DEBIAN := $(CONSOLE_DEBIAN)
 test-console: COMMANDS := chromium npm
 test-console: deps build $(CONSOLE)/node_modules $(CONSOLE_TESTS)/dist ## the console: unit tests, and Chromium on a testnet
 	cd $(CONSOLE) && npm run --silent test
@@ -166,27 +168,63 @@ needs:
 	  command -v sudo >/dev/null || { echo "needs: there is no sudo here; run make as root"; exit 1; }; \
 	fi
 
-.PHONY: test
-test: DEBIAN += python3-kubernetes $(if $(shell command -v npm),,npm)
-test: COMMANDS += npm
-test: needs deps build web clients released bin/_real ## everything: vet, unit, properties, simulation, scripts, live testnet
-	go vet $(GOTAGS) ./...
-	go test $(GOTAGS) $(PURE)
-	$(RACE) go test $(GOTAGS) $(TEST_FLAGS) $(CONCURRENT)
-	@$(MAKE) --no-print-directory --jobs=2 --keep-going --output-sync=line test-real test-world
+# How many of the suites below run at once. Each waits for much of its time. JOBS=1 runs them in turn.
+JOBS := 4
+SIDE_BY_SIDE = --no-print-directory --jobs=$(JOBS) --keep-going --output-sync=line --assume-old=build
 
-# Tests on real processes mostly wait, and the seeded world only computes: it gets the time that they leave.
-.PHONY: test-real test-world
+# The console's tests come before the suites that make network interfaces: Chromium aborts its requests when the host's network changes.
+# The longest suites are named first.
+.PHONY: test
+test: DEBIAN += python3-kubernetes $(CONSOLE_DEBIAN) $(if $(shell command -v npm),,npm)
+test: COMMANDS += chromium npm
+test: needs deps build web ## every kind of test: vet, unit, properties, simulation, scripts, live testnet, kubectl, console
+	@$(MAKE) $(SIDE_BY_SIDE) bin/_real test-console clients released test-pure
+	@$(MAKE) $(SIDE_BY_SIDE) test-world test-live test-race test-hosts test-kube test-real test-modules
+
+# The parts of `make test`, which builds what they need. They leave vet to test-pure and test-modules.
+.PHONY: test-pure test-world test-race test-live test-hosts test-real test-kube test-modules
+test-pure:
+	go vet $(GOTAGS) ./...
+	go test $(GOTAGS) -vet=off $(PURE)
+	go test $(GOTAGS) -vet=off -run $(NO_RACE) ./node/api/cache
+
+# The seeded world only computes, so it gets the time that the others leave.
 test-world:
-	nice -n 19 go test ./testnet $(WORLD_FLAGS) -histories=500
+	nice -n 19 go test -vet=off $(WORLD_FLAGS) ./testnet
+
+test-race:
+	$(RACE) go test $(GOTAGS) -vet=off $(TEST_FLAGS) -skip $(NO_RACE) $(CONCURRENT)
+
+# These two take as long as the rest of their package, and have hosts of their own.
+ON_HOSTS := '^(TestHosts|TestBadDaysOfAHost)$$'
+test-live:
+	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -skip $(ON_HOSTS) ./testnet/live
+
+test-hosts:
+	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -run $(ON_HOSTS) ./testnet/live
 
 test-real:
-	go test $(GOTAGS) $(LIVE_FLAGS) $(LIVE)
-	cd testnet/kube && go vet ./... && go test -count=1 -timeout 30m ./...
-	cd testnet/clients && go vet ./... && go test -count=1 -timeout 30m -v ./...
-	cd testnet/bench && go vet ./... && go test ./...
-	cd testnet/upstream && go vet ./... && go test ./...
-	@$(MAKE) --no-print-directory --assume-old=build test-console
+	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) $$(go list $(GOTAGS) $(LIVE) | grep /live/)
+
+test-kube:
+	cd testnet/kube && go test -vet=off -count=1 -timeout 40m ./...
+
+test-modules:
+	for m in $(MODULES); do (cd $$m && go vet ./...); done
+	cd testnet/clients && go test -vet=off -count=1 -timeout 30m -v ./...
+	cd testnet/bench && go test -vet=off ./...
+	cd testnet/upstream && go test -vet=off ./...
+
+# Below testnet/ the race detector has nothing to find: the nodes are simulated, or programs of their own.
+COUNT := 10
+RUN   := .
+stress-race = $(if $(filter testnet%,$(PKG:./%=%)),,-race)
+stress-sudo = $(if $(and $(SUDO),$(filter testnet/live%,$(PKG:./%=%))),$(SUDO) --preserve-env env PATH=$(PATH))
+.PHONY: stress
+stress: ## repeat the tests in the directory PKG=./node beside busy cores, until one fails; COUNT=10 RUN=TestName
+	@[ -n "$(PKG)" ] || { echo "stress: name a package's directory, as in: make stress PKG=./node"; exit 1; }
+	cd $(PKG) && $(if $(stress-race),$(RACE)) go test $(GOTAGS) $(stress-race) -vet=off -failfast -count=$(COUNT) -timeout 3h \
+	  -run '$(value RUN)' -exec "$(stress-sudo) $(CURDIR)/testnet/stress.sh" .
 
 .PHONY: quick
 quick: ## a minute's check while you work: format, vet, the pure packages, a few histories; needs no root
@@ -197,10 +235,11 @@ quick: ## a minute's check while you work: format, vet, the pure packages, a few
 	go test ./testnet -run '^TestHistories$$' -histories=20
 
 .PHONY: test-long
-test-long: needs deps build web released bin/_real ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
+test-long: needs deps build web clients released bin/_real ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
 	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
-	go test ./testnet $(WORLD_FLAGS) -histories=10000
+	HOLON_TEST_LONG=1 go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
+	HOLON_TEST_LONG=1 $(MAKE) --no-print-directory test-kube
 	@$(MAKE) --no-print-directory test-soak test-podman5 test-install test-arm
 
 NODES := 100

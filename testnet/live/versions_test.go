@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// released is the first version whose formats are kept.
-const released = "2738428"
+// The commits of the first version whose formats are kept, and of the latest.
+const firstRelease, lastRelease = "2738428", "921c3eb"
 
-// releasedProgram is that version's holon, which make builds from the history of this clone, and
+// releasedProgram is the holon of a release, which make builds from the history of this clone, and
 // what its nodes show as their kubeletVersion. Without that history the test is skipped.
-func releasedProgram(t *testing.T) (program, version string) {
+func releasedProgram(t *testing.T, commit string) (program, version string) {
 	t.Helper()
-	program = filepath.Join(filepath.Dir(holonProgram), "released", released)
+	program = filepath.Join(filepath.Dir(holonProgram), "released", commit)
 	if _, err := os.Stat(program); err != nil {
-		if exec.Command("git", "cat-file", "-e", released+"^{commit}").Run() != nil {
-			t.Skipf("needs commit %s, which a shallow clone or a source archive does not have", released)
+		if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
+			t.Skipf("needs commit %s, which a shallow clone or a source archive does not have", commit)
 		}
 		t.Fatalf("%v; build it with 'make released'", err)
 	}
@@ -34,7 +34,7 @@ func releasedProgram(t *testing.T) (program, version string) {
 // A node of the released version and newer ones share a cluster. What the older one would
 // misread waits, and what it replaces runs on; once that node is updated, from its own disk, all runs.
 func TestNodesOfTwoVersions(t *testing.T) {
-	old, version := releasedProgram(t)
+	old, version := releasedProgram(t, firstRelease)
 	n := up(t, 3, "process")
 	const template = `apiVersion: apps/v1
 kind: Deployment
@@ -78,7 +78,7 @@ func TestALargeClusterIsUpdated(t *testing.T) {
 		t.Skip("takes minutes: run 'make test-scale'")
 	}
 	const size = 20
-	old, version := releasedProgram(t)
+	old, version := releasedProgram(t, firstRelease)
 	f := upFleet(t, old, size)
 	all := side{f.nodes, sleepers{replicas: 2 * size}}
 	update := func(nodes []string) {
@@ -118,7 +118,7 @@ func TestALargeClusterIsUpdated(t *testing.T) {
 // An update changes no default: a cluster that the released version founded is told once what there is to adopt.
 func TestAnUpdatedClusterKeepsItsDefaults(t *testing.T) {
 	const advice = "There are new defaults for this cluster"
-	old, _ := releasedProgram(t)
+	old, _ := releasedProgram(t, firstRelease)
 	f := upFleet(t, old, 1)
 	f.do("kill", "n1", "--daemon-only")
 	f.do("start", "n1")
