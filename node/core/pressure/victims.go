@@ -16,7 +16,10 @@ import (
 // what it asks for. Every node of a machine feels the same, and nobody agrees with
 // anybody; so whoever keeps to what it asks for goes only for somebody more urgent here,
 // and never if nobody else in reach serves in its place: then the kernel has the last
-// word. See docs/decisions.md#node-pressure.
+// word.
+//
+// A full disk evicts nothing. Disks fill with images, logs and volumes, which an eviction
+// does not free, and the pod would fetch its image onto the next disk.
 
 // Burden is what a pod weighs on its node.
 type Burden struct {
