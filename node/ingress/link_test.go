@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -126,4 +127,20 @@ func TestIdleConnectionsAreBounded(t *testing.T) {
 		expect("were opened", &dials, 2)
 		expect("are open", &open, 1)
 	})
+}
+
+// The check for stray bytes interrupts a read, which must not break a connection with TLS.
+func TestConnectionsWithTLSAreReused(t *testing.T) {
+	w := newWorld(t, object("x", 0, with("backend-protocol: HTTPS"), "shop.example Prefix / web:443"))
+	w.pod("web:443", echo)
+	w.ask("GET http://shop.example/", nil) // drops idle ones
+	w.dials.Store(0)
+	for range 20 {
+		if status, text, _ := w.ask("POST http://shop.example/", strings.NewReader("x")); status != 200 {
+			t.Fatal(status, text)
+		}
+	}
+	if n := w.dials.Load(); n > 1 {
+		t.Errorf("%d connections for 20 requests", n)
+	}
 }
