@@ -249,6 +249,7 @@ func TestAMissingKey(t *testing.T) {
 		n.down()
 		n.id.DataKeys = nil
 		n.up()
+		c.await("n1 takes pods again", func() bool { return n.readyNodes() == 2 && other.readyNodes() == 2 })
 		_, err := n.read("s", "password")
 		if !errors.Is(err, api.ErrSealed) || !isLocked(err) || !strings.Contains(err.Error(), other.newestOf().String()) || !strings.Contains(err.Error(), "identity.json") {
 			t.Errorf("reading without the key: %v", err)
@@ -265,6 +266,9 @@ func TestAMissingKey(t *testing.T) {
 		}
 		rewrap(lost)
 		c.await("the pods run once the key is back", func() bool { return len(n.readyPods()) == 2 })
+		if len(n.ordered()) == 0 {
+			t.Error("no pod has waited on n1")
+		}
 		c.everyoneReads("s", "password", planted)
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"testing"
 
 	"holon/crdt"
 )
@@ -68,13 +67,6 @@ func (m *memory) Commit(batch []crdt.KV) error {
 func (m *memory) Close() error { return nil }
 
 const testCluster = "0123456789abcdef0123456789abcdef"
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 type publicKey = ed25519.PublicKey
 
