@@ -182,7 +182,7 @@ func (n *Node) release(ctx context.Context, b batch) {
 	}
 	n.explain.NoteMembers(b.view)
 	before := n.cfg.Cache.Now()
-	n.project(b.changed, b.derived)
+	n.projection.Apply(b.changed, b.derived)
 	n.traffic.Tell(b.carry)
 	if b.view != nil {
 		n.view.Store(b.view)

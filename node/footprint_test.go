@@ -19,6 +19,7 @@ import (
 	"holon/node/core"
 	"holon/node/internal/explain"
 	"holon/node/internal/peers"
+	"holon/node/internal/projection"
 	"holon/p2p"
 )
 
@@ -40,6 +41,7 @@ func newBare(t rapid.TB, name string, load func(string, func(string, []byte) err
 	}
 	n := &Node{cfg: Config{Cache: cache.New(1, 1, nil), Logger: slog.New(slog.DiscardHandler)}}
 	n.log, n.explain = n.cfg.Logger, explain.New(explain.Config{Cache: n.cfg.Cache, Peers: peers.New(peers.Config{})})
+	n.projection = projection.New(n.cfg.Cache, n.log, n.follow)
 	return &bare{Node: n, core: c}
 }
 
@@ -50,7 +52,7 @@ func empty(string, func(string, []byte) error) error { return nil }
 func (b *bare) step(ev core.Event) core.Ready {
 	b.now += 10 * time.Millisecond
 	ready := b.core.Step(b.now, ev)
-	b.project(ready.Changed, ready.Derived)
+	b.projection.Apply(ready.Changed, ready.Derived)
 	return ready
 }
 
@@ -188,5 +190,5 @@ func BenchmarkBoot(b *testing.B) {
 	b.ResetTimer()
 	defer reportCPU(b)()
 	again := newBare(b, "n1", load)
-	again.projectAll(again.core.Snapshot())
+	again.projection.Load(again.core.Snapshot())
 }

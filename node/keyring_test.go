@@ -31,7 +31,7 @@ func (m *member) newestOf() (id seal.ID) {
 // keysIn are the data keys under which a Secret has values.
 func keysIn(o cache.Object) map[seal.ID]bool {
 	found := map[seal.ID]bool{}
-	registers, _ := object.Registers(o.Resource, o.Value())
+	registers, _ := object.Registers(state.Builtin().Look(o.Resource), o.Value())
 	for path, value := range registers {
 		if id, err := state.SealedWith(value); err == nil && state.SealedPath(o.Resource, path) {
 			found[id] = true

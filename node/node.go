@@ -23,6 +23,7 @@ import (
 	"holon/node/internal/ingresses"
 	"holon/node/internal/keys"
 	"holon/node/internal/peers"
+	"holon/node/internal/projection"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
 	"holon/node/internal/volumes"
@@ -117,19 +118,20 @@ type Node struct {
 	evictedOnce sync.Once
 
 	// The parts, see makeParts.
-	peers     *peers.Peers
-	events    *events.Journal
-	host      *host.Monitor
-	meter     *host.Meter
-	volumes   *volumes.Service
-	keys      *keys.Keeper
-	backup    *backup.Archive
-	sessions  *session.Broker
-	images    *images.Fetcher
-	traffic   *traffic.Carrier
-	ingresses *ingresses.Controller
-	worker    *worker.Worker
-	explain   *explain.Explainer
+	peers      *peers.Peers
+	events     *events.Journal
+	host       *host.Monitor
+	meter      *host.Meter
+	volumes    *volumes.Service
+	keys       *keys.Keeper
+	backup     *backup.Archive
+	sessions   *session.Broker
+	images     *images.Fetcher
+	traffic    *traffic.Carrier
+	ingresses  *ingresses.Controller
+	worker     *worker.Worker
+	explain    *explain.Explainer
+	projection *projection.Projection
 
 	pending batch         // owned by the loop
 	wake    core.Instant  // owned by the loop
@@ -176,7 +178,8 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n.sayDoubt()
-	n.projectAll(c.Snapshot())
+	n.projection = projection.New(cfg.Cache, n.log, n.follow)
+	n.projection.Load(c.Snapshot())
 	n.view.Store(c.View()) // Blocked is by name, and the mesh starts before the first step
 	return n, nil
 }

@@ -26,7 +26,7 @@ func (n *Node) Rebalance(ctx context.Context, most int, dryRun bool) (api.Rebala
 	answer := api.Rebalanced{Node: n.cfg.Identity.Name, DryRun: dryRun, Moves: []api.Move{}}
 	for _, m := range ack.Moves {
 		resource, namespace, name := m.Key.Split()
-		_, kind := state.KindOf(resource)
+		kind := state.Builtin().Look(resource).Kind
 		answer.Moves = append(answer.Moves, api.Move{Kind: kind, Namespace: namespace, Name: name, Slot: m.Slot, From: m.From, To: m.To, Why: m.Why})
 	}
 	return answer, object.EvictionError(err)
@@ -41,7 +41,7 @@ func (n *Node) WhatIf(ctx context.Context, lose []string) (api.WhatIf, error) {
 	answer := api.WhatIf{Node: n.cfg.Identity.Name, Lose: lose, Majority: ack.Fates.Majority, Fits: true, Slots: []api.Fate{}}
 	for _, f := range ack.Fates.Slots {
 		resource, namespace, name := f.Key.Split()
-		_, kind := state.KindOf(resource)
+		kind := state.Builtin().Look(resource).Kind
 		answer.Fits = answer.Fits && f.To != ""
 		answer.Slots = append(answer.Slots, api.Fate{
 			Kind: kind, Namespace: namespace, Name: name, Slot: f.Slot, From: f.From, To: f.To, StandIn: f.To != "" && !f.Home, State: f.State, Why: f.Why,

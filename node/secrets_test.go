@@ -281,7 +281,7 @@ func TestAnUnsealedSecretIsCaught(t *testing.T) {
 		c := newCluster(t, 2)
 		defer c.close()
 		n := c.nodes[0]
-		plain, err := object.Registers(state.Secrets, secret(map[string]string{"password": planted}))
+		plain, err := object.Registers(state.Builtin().Look(state.Secrets), secret(map[string]string{"password": planted}))
 		if err != nil {
 			t.Fatal(err)
 		}

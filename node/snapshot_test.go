@@ -261,8 +261,7 @@ func TestRestoredObjectsAreNew(t *testing.T) {
 }
 
 func kindKnown(key state.Key) bool {
-	_, kind := state.KindOf(key.Resource())
-	return kind != ""
+	return state.Builtin().Of(key).Shown()
 }
 
 // plainValues are the live values of a record, but for those that a new life has
@@ -278,7 +277,7 @@ func plainValues(t rapid.TB, key state.Key, rec *crdt.Record) map[string]string 
 		if err != nil {
 			t.Fatal(err)
 		}
-		if values, err = object.Registers(key.Resource(), decoded.Value); err != nil {
+		if values, err = object.Registers(state.Builtin().Of(key), decoded.Value); err != nil {
 			t.Fatal(err)
 		}
 	}

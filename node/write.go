@@ -24,6 +24,9 @@ func (n *Node) Mutate(ctx context.Context, m api.Mutation) (cache.Object, error)
 	if m.Resource == state.Events {
 		return n.events.Write(ctx, m)
 	}
+	if m.Kind == nil {
+		m.Kind = n.cfg.Cache.Now().Kinds().Look(m.Resource)
+	}
 	op, err := n.mutation(m)
 	if errors.Is(err, api.ErrSealed) {
 		return cache.Object{}, err
@@ -47,7 +50,7 @@ func (n *Node) Mutate(ctx context.Context, m api.Mutation) (cache.Object, error)
 			if err != nil {
 				return cache.Object{}, err
 			}
-			after.Source = cache.Decoded(state.WithMeta(op.Key, ack.UID.String(), value))
+			after.Source = cache.Decoded(m.Kind.WithMeta(op.Key, ack.UID.String(), value))
 		}
 	}
 	return after, nil
@@ -72,12 +75,12 @@ func (n *Node) mutation(m api.Mutation) (core.Mutate, error) {
 	}
 	written := object.Registers
 	if m.Status {
-		written = state.KeptStatus
+		written = (*state.Kind).KeptStatus
 	}
-	if op.Old, err = written(m.Resource, m.Old); err != nil {
+	if op.Old, err = written(m.Kind, m.Old); err != nil {
 		return op, err
 	}
-	if op.New, err = written(m.Resource, m.New); err != nil {
+	if op.New, err = written(m.Kind, m.New); err != nil {
 		return op, err
 	}
 	if err := n.keys.Seal(&op); err != nil {

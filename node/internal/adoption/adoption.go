@@ -27,7 +27,7 @@ func Founding() map[string][]byte {
 	for key, choice := range defaults.New(defaults.Cluster) {
 		annotations[key] = choice
 	}
-	registers, err := state.FlattenAs(state.Namespaces, map[string]any{"metadata": map[string]any{"annotations": annotations}})
+	registers, err := state.Builtin().Look(state.Namespaces).Flatten(map[string]any{"metadata": map[string]any{"annotations": annotations}})
 	if err != nil {
 		panic(fmt.Sprintf("adoption: the table of defaults does not encode: %v", err))
 	}

@@ -88,7 +88,8 @@ func (r *Restorer) recreate(key state.Key, rec *crdt.Record) (*core.Mutate, erro
 		return nil, err
 	}
 	create := &core.Mutate{Key: key, Create: true, NewUID: uid}
-	if _, kind := state.KindOf(key.Resource()); kind == "" {
+	kind := state.Builtin().Of(key)
+	if !kind.Shown() {
 		create.New = liveRegisters(live)
 		return create, nil
 	}
@@ -100,7 +101,7 @@ func (r *Restorer) recreate(key state.Key, rec *crdt.Record) (*core.Mutate, erro
 	if err != nil {
 		return nil, err
 	}
-	create.New, err = object.Registers(key.Resource(), object.WithCreation(unowned(opened)))
+	create.New, err = object.Registers(kind, object.WithCreation(unowned(opened)))
 	if err == nil && key.Resource() == state.Secrets {
 		create.New, err = state.SealRegisters(r.seals, key, uid, create.New)
 	}

@@ -54,13 +54,13 @@ func (j *Journal) Record(f core.Fact) {
 // involved refers to what a fact is about: an object of the API, or this node.
 func (j *Journal) involved(about state.Key) reference {
 	resource, namespace, name := about.Split()
-	apiVersion, kind := state.KindOf(resource)
-	if kind == "" {
-		apiVersion, kind = state.KindOf(state.Nodes)
+	kind := j.cfg.Cache.Now().Kinds().Look(resource)
+	if !kind.Shown() {
+		kind = state.Builtin().Look(state.Nodes)
 		resource, namespace, name = state.Nodes, "", j.cfg.Node
 	}
 	o, _ := j.cfg.Cache.Get(cache.Key{Resource: resource, Namespace: namespace, Name: name})
-	return reference{apiVersion, kind, namespace, name, cache.UIDOf(o.Value())}
+	return reference{kind.APIVersion, kind.Kind, namespace, name, cache.UIDOf(o.Value())}
 }
 
 func (r *ring) add(now core.Instant, node string, f core.Fact, about reference) {

@@ -14,8 +14,8 @@ import (
 )
 
 // NoteConflicts remembers what is in conflict in a record that has changed.
-func (x *Explainer) NoteConflicts(c core.Change) {
-	if found := state.Conflicts(c.Key, c.Record); len(found) > 0 {
+func (x *Explainer) NoteConflicts(kind *state.Kind, c core.Change) {
+	if found := kind.Conflicts(c.Record); len(found) > 0 {
 		x.conflicts.Store(c.Key, found)
 	} else if _, had := x.conflicts.LoadAndDelete(c.Key); !had {
 		return
@@ -47,7 +47,7 @@ func (x *Explainer) Conflicts(context.Context) ([]kinds.ConflictSpec, error) {
 	list := []kinds.ConflictSpec{}
 	x.conflicts.Range(func(k, v any) bool {
 		key := object.APIKey(k.(state.Key))
-		_, kind := state.KindOf(key.Resource)
+		kind := x.cfg.Cache.Now().Kinds().Look(key.Resource).Kind
 		for _, c := range v.([]state.Conflict) {
 			item := kinds.ConflictSpec{
 				Kind: kind, Resource: key.Resource, Namespace: key.Namespace, Name: key.Name, Field: c.Field,

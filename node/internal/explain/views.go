@@ -37,7 +37,7 @@ func (x *Explainer) NoteBatch(why []core.Explanation, changed []core.Change, new
 	}
 	noted := map[state.Key]bool{}
 	for _, c := range slices.Backward(changed) {
-		kind := state.Look(c.Key.Resource())
+		kind := after.Kinds().Look(c.Key.Resource())
 		if !kind.Shown() || kind.LastWins || noted[c.Key] {
 			continue
 		}
@@ -48,7 +48,7 @@ func (x *Explainer) NoteBatch(why []core.Explanation, changed []core.Change, new
 		}
 		if c.Stored != nil && len(noted) < view.ChangesMax {
 			noted[c.Key] = true
-			x.edits.Note(view.Change{Key: key, Before: before.Find(key), After: after.Find(key), Stored: c.Stored, Seen: now})
+			x.edits.Note(view.Change{Key: key, Kind: kind, Before: before.Find(key), After: after.Find(key), Stored: c.Stored, Seen: now})
 		}
 	}
 	if before != after || newView || len(why)+len(changed) > 0 {

@@ -35,7 +35,7 @@ func (x *Explainer) Why(_ context.Context, k cache.Key) (api.Why, error) {
 		return api.Why{}, fmt.Errorf("%w: no workload %s %s/%s", api.ErrNotFound, k.Resource, k.Namespace, k.Name)
 	}
 	e := said.(core.Explanation)
-	_, kind := state.KindOf(owner.Resource)
+	kind := x.cfg.Cache.Now().Kinds().Look(owner.Resource).Kind
 	order := e.Order()
 	why := api.Why{
 		Kind: kind, Namespace: owner.Namespace, Name: owner.Name, Node: x.cfg.Node,
@@ -57,7 +57,7 @@ func (x *Explainer) Why(_ context.Context, k cache.Key) (api.Why, error) {
 
 // whyIn is the answer about an object that has no pods of its own.
 func (x *Explainer) whyIn(k cache.Key, reasons ...string) api.Why {
-	_, kind := state.KindOf(k.Resource)
+	kind := x.cfg.Cache.Now().Kinds().Look(k.Resource).Kind
 	return api.Why{
 		Kind: kind, Namespace: k.Namespace, Name: k.Name, Node: x.cfg.Node, Majority: x.cfg.View().Majority,
 		Reasons: reasons, Standbys: []string{}, Slots: []api.WhySlot{},

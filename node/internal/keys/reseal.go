@@ -82,11 +82,11 @@ func (k *Keeper) resealOne(ctx context.Context, o cache.Object, newest seal.Key)
 		return err
 	}
 	key, uid := state.MakeKey(o.Resource, o.Namespace, o.Name), uidOf(o)
-	old, err := object.Registers(o.Resource, o.Value())
+	old, err := object.Registers(state.Builtin().Look(o.Resource), o.Value())
 	if err != nil {
 		return err
 	}
-	plain, err := object.Registers(o.Resource, opened.Value())
+	plain, err := object.Registers(state.Builtin().Look(o.Resource), opened.Value())
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func staleUnder(o cache.Object, newest seal.ID) bool {
 // keysIn are the data keys under which an object of the cache has values.
 func keysIn(o cache.Object) map[seal.ID]bool {
 	found := map[seal.ID]bool{}
-	flat, err := object.Registers(o.Resource, o.Value())
+	flat, err := object.Registers(state.Builtin().Look(o.Resource), o.Value())
 	if err != nil {
 		return found
 	}

@@ -19,7 +19,7 @@ import (
 func TestRegistersLeaveOutWhatIsNotStored(t *testing.T) {
 	meta := map[string]any{"name": "c", "uid": "1", "resourceVersion": "7"}
 	value := map[string]any{"kind": "ConfigMap", "metadata": meta, "data": map[string]any{"k": "v"}, "status": map[string]any{"a": "b"}}
-	got, err := Registers(state.ConfigMaps, value)
+	got, err := Registers(state.Builtin().Look(state.ConfigMaps), value)
 	if paths := slices.Collect(maps.Keys(got)); err != nil || !slices.Equal(paths, []string{"/data/k"}) {
 		t.Errorf("registers %q, error %v", paths, err)
 	}

@@ -16,7 +16,7 @@ import (
 
 // Registers strips an object of what is not stored: what its key and record say,
 // and what is derived.
-func Registers(resource string, object map[string]any) (map[string][]byte, error) {
+func Registers(kind *state.Kind, object map[string]any) (map[string][]byte, error) {
 	if object == nil {
 		return nil, nil
 	}
@@ -37,7 +37,7 @@ func Registers(resource string, object map[string]any) (map[string][]byte, error
 	if len(stored) == 0 {
 		return map[string][]byte{}, nil
 	}
-	return state.FlattenAs(resource, stored)
+	return kind.Flatten(stored)
 }
 
 // WithCreation stamps a new object with this node's wall clock, for display.
@@ -84,7 +84,7 @@ func Created(labels map[string]string) map[string][]byte {
 	}
 	registers := map[string][]byte{"/metadata/creationTimestamp": text}
 	for key, value := range labels {
-		flat, err := state.FlattenAs(state.Nodes, map[string]any{"metadata": map[string]any{"labels": map[string]any{key: value}}})
+		flat, err := state.Builtin().Look(state.Nodes).Flatten(map[string]any{"metadata": map[string]any{"labels": map[string]any{key: value}}})
 		if err == nil {
 			for path, v := range flat {
 				registers[path] = v
