@@ -26,9 +26,9 @@ func TestEndpointsAreWrittenWhereNobodyDerivesThem(t *testing.T) {
 
 	f.do("POST", core+"services", `{"apiVersion":"v1","kind":"Service","metadata":{"name":"web"},"spec":{"ports":[{"port":80}],"selector":{"app":"web"}}}`).want(t, 201)
 	derived := func(resource, name, service string) cache.Object {
-		apiVersion, kind := state.KindOf(resource)
+		row := state.Builtin().Look(resource)
 		return cache.Object{Key: cache.Key{Resource: resource, Namespace: "default", Name: name}, Source: cache.Decoded{
-			"apiVersion": apiVersion, "kind": kind,
+			"apiVersion": row.APIVersion, "kind": row.Kind,
 			"metadata": map[string]any{"name": name, "namespace": "default", "labels": map[string]any{"kubernetes.io/service-name": service}},
 		}}
 	}

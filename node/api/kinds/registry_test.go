@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"holon/crdt/state"
 )
 
@@ -70,5 +72,18 @@ func TestOnlyDefinedKindsCanBeRemoved(t *testing.T) {
 	r, err := builtin.Without(state.Leases)
 	if err != nil || r.Named("lease") != nil || r.Look(state.Leases).Shown() {
 		t.Errorf("Leases are in a static table: %v", err)
+	}
+}
+
+// A write edits the map, and then reads the object's resourceVersion as its precondition.
+func TestTheMapOfAnUnstructuredObjectIsACopy(t *testing.T) {
+	obj := &unstructured.Unstructured{}
+	obj.SetResourceVersion("7")
+	value, err := ToMap(obj)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if clear(value["metadata"].(map[string]any)); obj.GetResourceVersion() != "7" {
+		t.Errorf("the object has become %v", obj)
 	}
 }
