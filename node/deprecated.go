@@ -88,16 +88,6 @@ func (n *Node) Images(ctx context.Context, node string) (api.ImageList, error) {
 	return n.images.Images(ctx, node)
 }
 
-// Deprecated: use Backend().FindImage.
-func (n *Node) FindImage(ctx context.Context, name string) (api.ImageHoldings, error) {
-	return n.images.FindImage(ctx, name)
-}
-
-// Deprecated: use Backend().PullImage.
-func (n *Node) PullImage(ctx context.Context, pull api.ImagePull, progress func(string)) error {
-	return n.images.PullImage(ctx, pull, progress)
-}
-
 // Deprecated: use Backend().LoadImage.
 func (n *Node) LoadImage(ctx context.Context, archive io.Reader, sum func() string, progress func(string)) (infos []api.ImageInfo, err error) {
 	return n.images.LoadImage(ctx, archive, sum, progress)

@@ -28,7 +28,7 @@ type Resource struct {
 
 // builtin are the kinds that this holon knows. Others are asked of the server.
 var builtin = func() (list []Resource) {
-	for _, k := range state.Kinds() {
+	for k := range state.Builtin().All() {
 		if !k.Shown() {
 			continue
 		}
@@ -47,7 +47,7 @@ var builtin = func() (list []Resource) {
 
 // allKinds is what `get all` means, as it does to kubectl.
 var allKinds = func() (plurals []string) {
-	for _, k := range state.Kinds() {
+	for k := range state.Builtin().All() {
 		if k.All {
 			plurals = append(plurals, k.Plural())
 		}

@@ -48,7 +48,7 @@ func (d *daemon) apiOf(ctx context.Context, node string, transport http.RoundTri
 	if node == web.Home || node == d.identity.Name {
 		return d.api.Handler(), nil
 	}
-	status, err := d.node.Status(ctx)
+	status, err := d.node.Backend().Status(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -211,9 +211,9 @@ func (d *daemon) newAPI(cache *cache.Cache) error {
 		return err
 	}
 	config := api.Config{
-		Backend: d.node, Cache: cache, Logger: d.log, CA: ca, Hosts: d.certificateHosts(*d.addresses.Load()), ServiceAddress: d.place.API(),
+		Backend: d.node.Backend(), Cache: cache, Logger: d.log, CA: ca, Hosts: d.certificateHosts(*d.addresses.Load()), ServiceAddress: d.place.API(),
 		Listen: d.options.apiListen, SocketPath: filepath.Join(d.options.dataDir, local.SocketName),
-		ServiceRange: d.serviceRange, Viewer: d.node, Console: d.newConsole(ca),
+		ServiceRange: d.serviceRange, Viewer: d.node.Backend(), Console: d.newConsole(ca),
 	}
 	if d.options.runtime == "process" {
 		config.Review = reviewForProcesses

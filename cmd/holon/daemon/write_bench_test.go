@@ -156,7 +156,7 @@ func BenchmarkUpdates(b *testing.B) {
 	const clients = 64
 	n, cache := loneNode(b)
 	socket := filepath.Join(b.TempDir(), "s")
-	server, err := api.New(api.Config{Backend: n, Cache: cache, SocketPath: socket})
+	server, err := api.New(api.Config{Backend: n.Backend(), Cache: cache, SocketPath: socket})
 	if err != nil {
 		b.Fatal(err)
 	}
