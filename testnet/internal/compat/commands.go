@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -15,7 +16,7 @@ import (
 //go:embed print_commands.go.txt
 var printCommands string
 
-// loadCommands describes the commands of the tree in dir, as lines of the form "KEY: VALUE".
+// loadCommands describes the commands of the tree in dir, as sorted lines of the form "KEY: VALUE".
 func loadCommands(dir string) (string, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -45,7 +46,7 @@ func loadCommands(dir string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("printing the commands of %s: %w", dir, err)
 	}
-	return string(out), nil
+	return strings.Join(slices.Sorted(strings.Lines(string(out))), ""), nil // some commands are added in the order of a map
 }
 
 // compareCommands returns the commands, aliases, flags and shorthands that are gone or mean something else.
