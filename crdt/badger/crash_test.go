@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	dgraph "github.com/dgraph-io/badger/v4"
+
 	"holon/crdt"
 )
 
@@ -100,7 +102,7 @@ func TestCommitLeavesNoDirtyPage(t *testing.T) {
 func TestCollectorLeavesNoDirtyPage(t *testing.T) {
 	dir := diskDir(t)
 	for round := range 6 { // two of three values become garbage; each Close makes a table
-		s := open(t, dir)
+		s := openWithoutCompactors(t, dir)
 		for n := range 30 {
 			if round == 0 || n%3 != 0 {
 				commit(t, s, crdt.KV{Key: fmt.Sprint("k", n), Value: bytes.Repeat([]byte{1}, 500<<10)})
@@ -108,7 +110,7 @@ func TestCollectorLeavesNoDirtyPage(t *testing.T) {
 		}
 		closeStore(t, s)
 	}
-	s := open(t, dir)
+	s := openWithoutCompactors(t, dir)
 	before := len(filesOf(t, dir, ".vlog"))
 	_, sealed, err := logPages(dir) // where Badger cut a synced log off, at the last Close
 	if err != nil {
@@ -143,6 +145,18 @@ func TestCollectorLeavesNoDirtyPage(t *testing.T) {
 	if _, dirty, err := logPages(dir); err != nil || dirty > sealed {
 		t.Errorf("%d KiB dirty after the collector, %d before, %v", dirty, sealed, err)
 	}
+}
+
+// openWithoutCompactors leaves all merging to the collector. Badger starts its compactors before it knows which
+// versions are garbage. If Open is slow they merge the tables and keep everything, and the collector finds nothing.
+func openWithoutCompactors(t *testing.T, dir string) *Store {
+	t.Helper()
+	s, err := Open(dir, Options{Log: testLog(t), tune: func(o dgraph.Options) dgraph.Options { return o.WithNumCompactors(0) }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = s.Close() })
+	return s
 }
 
 // If this fails, Badger has changed: commits are right, and slow.
