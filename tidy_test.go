@@ -52,8 +52,8 @@ var imports = map[string][]string{
 	"runtime/podman":        {"runtime"},
 	"runtime/termlog":       {},
 	"runtime/unmount":       {},
-	"node/core/replica":     {"crdt", "crdt/state", "p2p"}, // of p2p the names of peers, and how much a frame carries
-	"node/core/pod":         {"crdt/state", "runtime"},     // of runtime the data types
+	"node/core/replica":     {"crdt", "crdt/state", "node/core/internal/frame", "p2p"}, // of p2p the names of peers, and how much a frame carries
+	"node/core/pod":         {"crdt/state", "runtime"},                                 // of runtime the data types
 	"node/core/clone":       {"crdt/state"},
 	"node/core/clock":       {},
 	"node/core/rollout":     {"crdt/state"},
@@ -65,11 +65,37 @@ var imports = map[string][]string{
 	"node/core/pressure":    {"crdt/state", "runtime"},                                                                                  // of runtime a data type
 	"node/core/podspec":     {"crdt", "crdt/state", "crdt/state/valid", "node/names", "node/network", "runtime", "crdt/state/defaults"}, // of the last two the data types
 	"node/core/autoscale":   {"crdt/state", "crdt/state/valid"},                                                                         // of state what is said of a look
-	"node/core": { // of runtime, p2p and node/network the data types
-		"node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/core/rollout", "node/core/steady", "node/network",
-		"node/core/clone", "node/core/subnets", "crdt", "crdt/seal", "crdt/state", "scheduler", "p2p", "p2p/cert", "p2p/swim", "runtime",
-		"crdt/state/defaults",
+	"node/core": {
+		"crdt", "crdt/state", "node/core/clock", "node/core/clone", "node/core/edits", "node/core/pod", "node/core/podspec",
+		"node/core/pressure", "node/core/replica", "node/core/steady", "node/network", "p2p", "p2p/cert", "p2p/swim", "runtime", "scheduler",
 	},
+	"node/core/internal/catalog": {"crdt", "crdt/state", "p2p/swim", "scheduler"},
+	"node/core/internal/frame":   {},
+	"node/core/internal/gc":      {"crdt", "crdt/state"},
+	"node/core/internal/move":    {"crdt/state", "scheduler"},
+	"node/core/internal/parttest": {
+		"crdt", "crdt/state", "node/core/clock", "node/core/edits", "node/core/internal/catalog", "node/core/internal/roster",
+		"node/core/internal/step", "node/core/internal/workload", "node/core/replica", "p2p/swim",
+	},
+	"node/core/internal/plan":   {"crdt", "crdt/state", "node/core/rollout", "runtime", "scheduler"},
+	"node/core/internal/report": {"crdt/state", "node/core/clock", "node/core/replica", "p2p", "p2p/swim"},
+	"node/core/internal/roster": {
+		"crdt", "crdt/state", "node/core/clock", "node/core/clone", "node/core/replica", "node/core/steady", "node/core/subnets",
+		"node/network", "p2p", "p2p/cert", "p2p/swim", "runtime",
+	},
+	"node/core/internal/run": {
+		"crdt", "crdt/state", "node/core/clock", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/network", "runtime",
+		"scheduler",
+	},
+	"node/core/internal/scale":     {"crdt", "crdt/state", "node/core/autoscale", "runtime", "scheduler"},
+	"node/core/internal/services":  {"crdt", "crdt/state", "node/core/allot", "node/core/carried", "node/network"},
+	"node/core/internal/show":      {"crdt", "crdt/state", "node/core/rollout", "p2p", "p2p/swim", "scheduler"},
+	"node/core/internal/snapshots": {"crdt", "crdt/state"},
+	"node/core/internal/step": {
+		"crdt", "crdt/state", "node/core/clock", "node/core/edits", "node/core/pressure", "node/core/replica", "node/network", "p2p", "runtime",
+	},
+	"node/core/internal/storage":  {"crdt", "crdt/state", "node/core/pod", "runtime", "scheduler"},
+	"node/core/internal/workload": {"crdt", "crdt/state", "node/core/clock", "node/core/rollout", "scheduler"},
 
 	"runtime/process": {"runtime", "runtime/process/crilog", "runtime/process/proc", "runtime/process/shim", "runtime/process/statefile"},
 	"runtime/process/shim": { // not runtime, which would make every shim larger
@@ -131,15 +157,56 @@ var imports = map[string][]string{
 	"runtime/join":                      {},
 	"cmd/holon/compose/internal/source": {},
 	"node/internal/adoption":            {"crdt/state", "crdt/state/defaults", "node/api/cache"},
-	"cmd/holon/internal/adopt":          {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
+	"node/internal/backup":              {"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "node/api", "node/core", "node/image", "runtime"},
+	"node/internal/datadir":             {"crdt", "crdt/seal", "crdt/state", "node/core", "node/network", "p2p", "p2p/cert"},
+	"node/internal/events":              {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p"},
+	"node/internal/explain": {
+		"crdt", "crdt/state", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "node/network",
+		"node/network/policy", "p2p", "runtime",
+	},
+	"node/internal/host": {"crdt/state", "node/api", "node/core", "node/names", "node/network", "runtime"},
+	"node/internal/images": {
+		"crdt", "crdt/state", "node/api", "node/api/cache", "node/core", "node/image", "node/image/auth", "p2p", "runtime", "scheduler",
+	},
+	"node/internal/ingresses": {
+		"crdt/state", "crdt/state/defaults", "node/acme", "node/api", "node/api/cache", "node/api/kinds", "node/core", "node/ingress",
+		"node/network", "runtime",
+	},
+	"node/internal/keys": {
+		"crdt", "crdt/seal", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "p2p/cert", "runtime",
+		"scheduler",
+	},
+	"node/internal/object":     {"crdt", "crdt/state", "crdt/state/defaults", "node/api", "node/api/cache", "node/api/kinds", "node/core"},
+	"node/internal/peers":      {"node/api", "node/core", "p2p"},
+	"node/internal/projection": {"crdt", "crdt/state", "node/api/cache", "node/api/kinds", "node/core"},
+	"node/internal/session":    {"crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
+	"node/internal/traffic": {
+		"crdt/state", "node/api/cache", "node/api/kinds", "node/core", "node/network", "node/network/agent", "node/network/policy",
+		"node/network/trunk", "p2p", "runtime",
+	},
+	"node/internal/transfer":     {"p2p"},
+	"node/internal/volumes":      {"crdt/state", "node/api", "node/core", "runtime"},
+	"node/internal/worker":       {"node/core", "runtime"},
+	"cmd/holon/internal/adopt":   {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
+	"cmd/holon/internal/cli":     {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
+	"cmd/holon/internal/cluster": {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/api/kinds", "node/api/view"},
+	"cmd/holon/internal/images":  {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/image", "runtime"},
+	"cmd/holon/internal/inspect": {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "crdt/state"},
+	"cmd/holon/internal/manifests": {
+		"cmd/holon/client", "cmd/holon/compose", "cmd/holon/internal/cli", "cmd/holon/internal/images", "cmd/holon/term", "crdt/state/schema",
+	},
+	"cmd/holon/internal/nodes": {
+		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/internal/cli", "cmd/holon/local", "cmd/holon/term", "crdt/state", "node/api",
+		"node/api/access", "node/core", "p2p/cert", "p2p/libp2p", "p2p/pairing",
+	},
+	"cmd/holon/internal/pods":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/manifests", "cmd/holon/local", "cmd/holon/term"},
+	"cmd/holon/internal/workloads": {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/manifests", "cmd/holon/term", "crdt/state"},
 
-	"node/image":      {"p2p", "runtime"},
+	"node/image":      {"node/internal/transfer", "p2p", "runtime"},
 	"node/image/auth": {"runtime"}, // of it a data type
 	"node": {
-		"crdt", "crdt/seal", "crdt/state", "crdt/snapshot", "scheduler", "node/core", "node/api", "node/api/cache", "node/api/access", "node/api/kinds",
-		"node/network/policy", "node/api/view", "crdt/state/defaults", "node/internal/adoption",
-		"node/acme", "node/image", "node/image/auth", "node/ingress", "node/network", "node/network/agent", "node/network/datagram", "node/network/proxy", "node/network/trunk", "p2p", "p2p/cert", "runtime",
-		"node/names",
+		"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/state/schema", "node/api", "node/api/access", "node/api/cache",
+		"node/api/kinds", "node/api/view", "node/core", "node/image", "node/network", "node/network/agent", "p2p", "p2p/cert", "runtime",
 	},
 	"cmd/holon/term":   {},                                                                                // streams and flags
 	"cmd/holon/local":  {},                                                                                // files and processes
@@ -162,13 +229,11 @@ var imports = map[string][]string{
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/term", "crdt", "crdt/badger", "crdt/snapshot", "crdt/state", "node", "node/api", "node/api/kinds",
 	},
 	"cmd/holon": {
-		"cmd/holon/client", "cmd/holon/compose", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/snapshot", "cmd/holon/term", "cmd/holon/testnet",
-		"crdt/state", "crdt/state/schema", "node/api", "node/api/cache", "node/api/access", "node/api/kinds", "node/core", "node/image", "p2p/cert", "runtime", "runtime/process",
-		"p2p/libp2p", "p2p/pairing", // to find a machine that wants to join
-		"cmd/holon/explain", "cmd/holon/foreign",
-		"crdt", "crdt/snapshot", // for the node of its tests
-		"cmd/holon/dist", "cmd/holon/update", "cmd/holon/internal/adopt",
-		"cmd/holon/ui", "node/api/view",
+		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/dist", "cmd/holon/explain", "cmd/holon/foreign", "cmd/holon/internal/adopt",
+		"cmd/holon/internal/cli", "cmd/holon/internal/cluster", "cmd/holon/internal/images", "cmd/holon/internal/inspect",
+		"cmd/holon/internal/manifests", "cmd/holon/internal/nodes", "cmd/holon/internal/pods", "cmd/holon/internal/workloads",
+		"cmd/holon/local", "cmd/holon/snapshot", "cmd/holon/term", "cmd/holon/testnet", "cmd/holon/ui", "cmd/holon/update", "crdt",
+		"crdt/snapshot", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/api/kinds", "p2p/cert", "runtime/process",
 	},
 
 	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/term", "crdt/state/defaults", "node/api", "runtime", "crdt/state", "crdt/state/valid", "cmd/holon/compose/internal/source"},
@@ -179,33 +244,51 @@ var imports = map[string][]string{
 		"crdt", "crdt/state", "crdt/state/valid", "scheduler", "node/core", "node/network", "p2p", "p2p/cert", "p2p/swim",
 		"runtime", "runtime/runtimetest", "testnet/check", "testnet/story",
 	},
-	"testnet/check":        {"crdt", "crdt/state", "scheduler", "node/core", "runtime"},
-	"examples/web":         {}, // the server of examples/web.yaml
-	"testnet/golden":       {},
-	"testnet/manual":       {},
-	"testnet/registry":     {},
-	"testnet/live":         {"testnet/live/hosts", "testnet/story", "runtime"},
-	"testnet/live/hosts":   {},
-	"testnet/install":      {},
-	"testnet/story":        {},
-	"testnet/kube":         {}, // modules of its own: what clients of Kubernetes need
-	"testnet/kube/kubectl": {},
-	"testnet/clients":      {},
+	"testnet/internal/compat": {},
+	"testnet/check":           {"crdt", "crdt/state", "scheduler", "node/core", "runtime"},
+	"examples/web":            {}, // the server of examples/web.yaml
+	"testnet/golden":          {},
+	"testnet/manual":          {},
+	"testnet/registry":        {},
+	"testnet/live":            {"testnet/live/hosts", "testnet/story", "runtime"},
+	"testnet/live/hosts":      {},
+	"testnet/install":         {},
+	"testnet/story":           {},
+	"testnet/kube":            {}, // modules of its own: what clients of Kubernetes need
+	"testnet/kube/kubectl":    {},
+	"testnet/clients":         {},
 	"testnet/bench": { // a module of its own, for the sake of what holon is compared with
 		"crdt", "crdt/badger", "crdt/state", "node", "node/api", "node/api/cache", "node/api/access", "node/core", "node/network", "node/network/agent", "p2p", "p2p/cert", "p2p/libp2p", "p2p/swim", "runtime",
 		"scheduler/schedulertest",
 	},
 }
 
+// parts lists the packages of an internal folder in the order in which they build on each other. A part
+// may import those before it and none after it, and the package above the folder may import all. For the
+// core, this is also the order in which settle runs them. Other imports need a row in the table above.
+var parts = map[string][]string{
+	"node/core/internal": {
+		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "show", "services", "scale", "snapshots", "report",
+	},
+	"node/internal": {
+		"adoption", "object", "projection", "transfer", "datadir", "peers", "events", "host", "volumes", "keys", "backup", "session", "images", "traffic", "ingresses", "worker", "explain",
+	},
+}
+
+// partOf finds the folder of a part and its place in the order there; -1 if the package is no part.
+func partOf(pkg string) (folder string, place int) {
+	return path.Dir(pkg), slices.Index(parts[path.Dir(pkg)], path.Base(pkg))
+}
+
 // testPackages hold property tests and conformance suites. Test files of any
 // package may import them; only they may import "testing" outside a test file.
-var testPackages = []string{"testnet/golden", "testnet/manual", "testnet/registry", "crdt/crdttest", "p2p/p2ptest", "runtime/runtimetest", "scheduler/schedulertest", "node/network/networktest"}
+var testPackages = []string{"node/core/internal/parttest", "testnet/golden", "testnet/manual", "testnet/registry", "crdt/crdttest", "p2p/p2ptest", "runtime/runtimetest", "scheduler/schedulertest", "node/network/networktest"}
 
 // testLibraries are for test files and testPackages only.
 var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpeppe/go-internal", "github.com/stretchr/testify", "github.com/google/go-containerregistry"}
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
-// their own. What they need of the world comes in as an argument.
+// their own. What they need of the world comes in as an argument. The parts of a pure package are pure.
 var pure = []string{"cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy"}
 
 // impureImports are banned from pure packages with everything below them,
@@ -396,6 +479,9 @@ func (c *checker) goFile(name string, text []byte) error {
 	} else if _, known := imports[pkg]; !known {
 		c.report("import table", name, "package %q has no row in the import table", pkg)
 	}
+	if folder, place := partOf(pkg); parts[folder] != nil && place < 0 && !slices.Contains(testPackages, pkg) {
+		c.report("order of parts", name, "package %q has no place in the order of parts", pkg)
+	}
 	c.imports(f, pkg, test)
 	if test {
 		return nil
@@ -404,7 +490,7 @@ func (c *checker) goFile(name string, text []byte) error {
 	if f.Doc != nil {
 		c.comments[pkg] = append(c.comments[pkg], name)
 	}
-	if slices.Contains(pure, pkg) {
+	if folder, place := partOf(pkg); slices.Contains(pure, pkg) || place >= 0 && slices.Contains(pure, path.Dir(folder)) {
 		c.purity(f, pkg)
 	}
 	if !generated.Match(text) {
@@ -416,7 +502,14 @@ func (c *checker) goFile(name string, text []byte) error {
 func (c *checker) imports(f *ast.File, pkg string, test bool) {
 	for _, im := range f.Imports {
 		p := strings.Trim(im.Path.Value, `"`)
-		switch own, ours := strings.CutPrefix(p, module+"/"); {
+		own, ours := strings.CutPrefix(p, module+"/")
+		from, place := partOf(pkg)
+		switch folder, at := partOf(own); {
+		case ours && at >= 0 && place >= 0 && folder == from:
+			if at > place {
+				c.reportAt("order of parts", im.Pos(), "%s may not import %s, which comes after it", pkg, own)
+			}
+		case ours && at >= 0 && pkg == path.Dir(folder):
 		case ours:
 			allowed := slices.Contains(imports[pkg], own) ||
 				test && (own == pkg || slices.Contains(testPackages, own))

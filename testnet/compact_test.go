@@ -32,10 +32,10 @@ func TestCompactAtTheBoundOfRegisters(t *testing.T) {
 		next.Value["metadata"] = map[string]any{"annotations": notes}
 		op := core.Mutate{Key: web, UID: o.UID}
 		var err error
-		if op.Old, err = state.FlattenAs(state.Deployments, o.Value); err != nil {
+		if op.Old, err = state.Builtin().Look(state.Deployments).Flatten(o.Value); err != nil {
 			t.Fatal(err)
 		}
-		if op.New, err = state.FlattenAs(state.Deployments, next.Value); err != nil {
+		if op.New, err = state.Builtin().Look(state.Deployments).Flatten(next.Value); err != nil {
 			t.Fatal(err)
 		}
 		var answer error
@@ -99,7 +99,7 @@ func TestCompactLetsNoLoserWin(t *testing.T) {
 	s.put(s.node(2), configMap("later"), value("x")) // Lamport time goes on
 	s.put(s.node(2), c, value("younger"))
 	s.net.heal()
-	conflicts := func() []state.Conflict { return state.Conflicts(c, s.node(2).seen[c]) }
+	conflicts := func() []state.Conflict { return state.Builtin().Of(c).Conflicts(s.node(2).seen[c]) }
 	s.within(10*time.Second, "a conflict", func() bool { return len(conflicts()) == 1 })
 	before := s.node(2).register(c, "/data/k")
 	s.ask(s.node(1), core.Compact{Key: c, Recreate: true, NewUID: state.DerivedUID("compacted")})

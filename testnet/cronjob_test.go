@@ -115,8 +115,8 @@ func TestCronJobOnTwoSides(t *testing.T) {
 		}
 		for _, job := range one {
 			rec := n.seen[jobKey(job)]
-			if len(state.Conflicts(jobKey(job), rec)) > 0 || n.status(job)["succeeded"] != int64(1) {
-				t.Errorf("%s on %s is in conflict: %v, and shows %v", job, n.name, state.Conflicts(jobKey(job), rec), n.status(job))
+			if len(state.Builtin().Of(jobKey(job)).Conflicts(rec)) > 0 || n.status(job)["succeeded"] != int64(1) {
+				t.Errorf("%s on %s is in conflict: %v, and shows %v", job, n.name, state.Builtin().Of(jobKey(job)).Conflicts(rec), n.status(job))
 			}
 		}
 	}

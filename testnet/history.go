@@ -274,7 +274,7 @@ func (n *Node) put(key state.Key, values map[string]any) {
 }
 
 func (n *Node) putAs(uid crdt.UID, key state.Key, values map[string]any) {
-	next, err := state.FlattenAs(key.Resource(), values)
+	next, err := state.Builtin().Of(key).Flatten(values)
 	if err != nil {
 		n.w.violate("world: %v", err)
 		return

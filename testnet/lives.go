@@ -104,7 +104,7 @@ func (n *Node) letGo(some bool) {
 // take removes one finalizer, as a client does that has read the object.
 func (n *Node) take(key state.Key, live *crdt.Object, finalizer string) {
 	life := state.LifeOf(live)
-	delta, err := life.WithoutFinalizer(key, live, finalizer)
+	delta, err := state.Builtin().Of(key).WithoutFinalizer(live, &life, finalizer)
 	if err != nil {
 		n.w.violate("world: %v", err)
 		return
@@ -163,7 +163,7 @@ func (n *Node) auditLife(key state.Key, before, after *crdt.Record, said func(re
 	w.Counts.Collected++
 	_, namespace, _ := key.Split()
 	for _, o := range state.LifeOf(live).Owners {
-		owner := n.newest[o.Key(namespace)].Live()
+		owner := n.newest[state.Builtin().OwnerKey(o, namespace)].Live()
 		at := state.LifeOf(owner)
 		waits := owner != nil && at.InForeground() && slices.Contains(state.Names(owner), o.UID)
 		if !w.dead[o.UID] && !waits {

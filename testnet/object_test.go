@@ -37,10 +37,10 @@ func (s *stage) patch(n *Node, key state.Key, text string) {
 		s.t.Fatal(err)
 	}
 	op := core.Mutate{Key: key, UID: before.UID}
-	if op.Old, err = state.FlattenAs(key.Resource(), before.Value); err != nil {
+	if op.Old, err = state.Builtin().Of(key).Flatten(before.Value); err != nil {
 		s.t.Fatal(err)
 	}
-	if op.New, err = state.FlattenAs(key.Resource(), after); err != nil {
+	if op.New, err = state.Builtin().Of(key).Flatten(after); err != nil {
 		s.t.Fatal(err)
 	}
 	acked := s.Counts.Acked
@@ -72,7 +72,7 @@ func (s *stage) create(n *Node, key state.Key, text string) {
 // settle answers the conflict of a Deployment that is spelled so.
 func (s *stage) settle(n *Node, key state.Key, field string, loser int) {
 	s.t.Helper()
-	for _, c := range state.Conflicts(key, n.seen[key]) {
+	for _, c := range state.Builtin().Of(key).Conflicts(n.seen[key]) {
 		if c.Field == field || strings.HasPrefix(c.Field, "object ") && field == "object" {
 			s.ask(n, core.Settle{Key: key, Path: c.Path, Loser: loser})
 			return
@@ -82,7 +82,7 @@ func (s *stage) settle(n *Node, key state.Key, field string, loser int) {
 }
 
 func (p *player) showConflicts(n *Node, key state.Key) {
-	for _, c := range state.Conflicts(key, n.seen[key]) {
+	for _, c := range state.Builtin().Of(key).Conflicts(n.seen[key]) {
 		fmt.Fprintf(&p.said, "%s: %s", c.Field, state.Short(c.Winner.Value))
 		for _, l := range c.Losers {
 			fmt.Fprintf(&p.said, ", not %s", state.Short(l.Value))

@@ -37,7 +37,7 @@ func TestConfigMapsOfOneName(t *testing.T) {
 		})
 	}
 	everywhere("one conflict", func(n *Node) bool {
-		c := state.Conflicts(configMap("other"), n.seen[configMap("other")])
+		c := state.Builtin().Of(configMap("other")).Conflicts(n.seen[configMap("other")])
 		return len(c) == 1 && n.register(configMap("other"), "/data/k") == `"older"`
 	})
 	everywhere("one of the two that are the same", func(n *Node) bool {
@@ -50,11 +50,11 @@ func TestConfigMapsOfOneName(t *testing.T) {
 		return len(rec.Objects) == 2 && alive == 1
 	})
 	s.put(s.node(2), configMap("same"), value("edited"))
-	conflict := state.Conflicts(configMap("other"), s.node(4).seen[configMap("other")])[0]
+	conflict := state.Builtin().Of(configMap("other")).Conflicts(s.node(4).seen[configMap("other")])[0]
 	s.ask(s.node(4), core.Settle{Key: configMap("other"), Path: conflict.Path, Loser: 0})
 	everywhere("what was taken, and no conflict", func(n *Node) bool {
 		return n.register(configMap("other"), "/data/k") == `"younger"` && n.register(configMap("same"), "/data/k") == `"edited"` &&
-			len(state.Conflicts(configMap("other"), n.seen[configMap("other")]))+len(state.Conflicts(configMap("same"), n.seen[configMap("same")])) == 0
+			len(state.Builtin().Of(configMap("other")).Conflicts(n.seen[configMap("other")]))+len(state.Builtin().Of(configMap("same")).Conflicts(n.seen[configMap("same")])) == 0
 	})
 }
 
@@ -77,7 +77,7 @@ func TestManyConflictsAreSaidInFewWords(t *testing.T) {
 	s.put(s.node(2), c, fields("2"))
 	s.net.heal()
 	s.within(10*time.Second, "all conflicts on both sides", func() bool {
-		return len(state.Conflicts(c, s.node(1).seen[c])) == 100 && len(state.Conflicts(c, s.node(2).seen[c])) == 100
+		return len(state.Builtin().Of(c).Conflicts(s.node(1).seen[c])) == 100 && len(state.Builtin().Of(c).Conflicts(s.node(2).seen[c])) == 100
 	})
 	said := map[string]int{}
 	for _, f := range s.facts.list {

@@ -20,7 +20,7 @@ func (n *Node) settle() {
 	}
 	var open []place
 	for _, key := range slices.Sorted(maps.Keys(n.seen)) {
-		for _, c := range state.Conflicts(key, n.seen[key]) {
+		for _, c := range state.Builtin().Of(key).Conflicts(n.seen[key]) {
 			open = append(open, place{key, c})
 		}
 	}

@@ -85,7 +85,7 @@ func TestAVolumeStaysWithItsNode(t *testing.T) {
 func TestNoVolumesForOldMembers(t *testing.T) {
 	s := newStage(t, 3)
 	s.downgrade(3, state.VolumesLevel-1)
-	values, err := state.FlattenAs(state.Volumes, map[string]any{"spec": map[string]any{"hostPath": map[string]any{"path": "/mnt"}}})
+	values, err := state.Builtin().Look(state.Volumes).Flatten(map[string]any{"spec": map[string]any{"hostPath": map[string]any{"path": "/mnt"}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 // placed is a node whose data path listens, and whose API is at port 6443.
 func placed(t fataler, nodes int, local string) *crowd {
 	x := newCrowd(t, nodes, state.Resources{CPU: 4000, Memory: 1 << 30, Pods: 4})
-	host := x.host
+	host := x.env.Host
 	host.Runtime = runtime.Info{Name: "r", OwnFiles: true}
 	host.API, host.Server = netip.MustParseAddrPort("127.0.0.1:6443"), "https://192.0.2.1:6443"
 	if local != "" {
@@ -45,21 +45,19 @@ func TestPodsFindTheAPI(t *testing.T) {
 // somebody has stored under the name takes its place.
 func TestTheOwnAPIComesFirst(t *testing.T) {
 	x := placed(t, 2, "10.96.0.0/12")
-	status := *x.statusOf("n0001")
-	status.Server = "https://192.0.2.2:6443"
-	x.status.byNode["n0001"] = &status
-	s := x.apiService()
+	x.resay("n0001", func(s *state.NodeStatus) { s.Server = "https://192.0.2.2:6443" })
+	s := x.services.API()
 	if to := s.Choose(0, network.Asker{Turn: 7}); len(to) != 2 || to[0].String() != "127.0.0.1:6443" || to[1].String() != "192.0.2.2:6443" {
 		t.Errorf("connections go to %v", to)
 	}
-	x.host.Network.Local = netip.MustParsePrefix("240.16.0.0/12")
-	if s := x.apiService(); len(s.Endpoints) != 1 {
+	x.env.Host.Network.Local = netip.MustParsePrefix("240.16.0.0/12")
+	if s := x.services.API(); len(s.Endpoints) != 1 {
 		t.Errorf("on a shared host they go to %v", s.Endpoints)
 	}
 	key := state.MakeKey(state.Services, "default", state.APIService)
 	x.put(key, crdt.UID{9}, object{"spec": object{"ports": []any{object{"port": int64(1)}}}})
-	x.step(Woke{})
-	if x.index.services.api.Name != "" {
-		t.Error("the given one is carried beside the stored one")
+	x.hear()
+	if s := x.told[[2]string{"default", state.APIService}]; s == nil || s.Ports[0].Port != 1 {
+		t.Errorf("the data path has %+v in place of the stored one", s)
 	}
 }

@@ -8,42 +8,23 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/internal/step"
 	"holon/node/network"
 )
 
-// audience is a core among others, with what it has shown and told by now.
-type audience struct {
-	*crowd
-	shown map[state.Key]Derived
-	told  network.Services
-}
+// audience is a node with a data path beside another one.
+type audience struct{ *crowd }
 
 func newAudience(t fataler, local string) *audience {
-	a := &audience{crowd: placed(t, 2, local), shown: map[state.Key]Derived{}}
-	a.cfg.BootGrace = 0
-	a.index.services.api = network.Service{} // so that it is shown again
-	a.changed(aView)
+	a := &audience{placed(t, 2, local)}
 	a.hear()
 	return a
 }
 
 func (a *audience) hear() {
-	for again := true; again; again = a.todo.has(toPlan) || len(a.index.touched) > 0 {
+	for again := true; again; again = a.plan.Pending() {
 		a.now += 10 * a.cfg.RankDelay
-		out := a.Step(a.now, Woke{})
-		for _, ch := range out.Changed { // as the cache takes back what is stored no more
-			if ch.Record.Live() == nil {
-				delete(a.shown, ch.Key)
-			}
-		}
-		for _, d := range out.Derived {
-			if a.shown[d.Key] = d; d.Value == nil {
-				delete(a.shown, d.Key)
-			}
-		}
-		if out.Services != nil {
-			a.told.Learn(out.Services)
-		}
+		a.Step(a.now, Woke{})
 	}
 }
 
@@ -55,7 +36,7 @@ func (a *audience) write(resource, name string, value object) {
 }
 
 func (a *audience) remove(resource, name string) {
-	if err := a.bury(state.MakeKey(resource, "default", name)); err != nil {
+	if err := a.env.Edits.Bury(state.MakeKey(resource, "default", name)); err != nil {
 		a.t.Fatal(err)
 	}
 	a.hear()
@@ -71,7 +52,7 @@ func (a *audience) behind(name string) string {
 		}
 	}
 	words = append(words, "|")
-	for _, key := range sortedKeys(a.shown) {
+	for _, key := range step.SortedKeys(a.shown) {
 		if _, _, of := key.Split(); !strings.HasPrefix(of, name) || !slices.Contains([]string{state.Endpoints, state.EndpointSlices}, key.Resource()) {
 			continue
 		}
@@ -134,8 +115,8 @@ func TestAServiceLeadsToWhatIsWritten(t *testing.T) {
 	expect("the Endpoints' end", "192.0.2.9:5435 | slice*")
 	a.remove(state.EndpointSlices, "db-mine")
 	expect("the end of all", "|")
-	if len(a.index.services.written)+len(a.index.services.about) > 0 {
-		t.Errorf("left are %v", a.index.services.backings)
+	for _, bad := range a.AuditPlan() {
+		t.Error(bad)
 	}
 }
 
@@ -143,9 +124,7 @@ func TestAServiceLeadsToWhatIsWritten(t *testing.T) {
 // are not known.
 func TestNoServiceLeadsToItself(t *testing.T) {
 	a := newAudience(t, "240.16.0.0/12")
-	status := *a.statusOf("n0001")
-	status.HostIP = "192.0.2.2"
-	a.status.byNode["n0001"] = &status
+	a.resay("n0001", func(s *state.NodeStatus) { s.HostIP = "192.0.2.2" })
 	a.write(state.Services, "db", object{"spec": object{"type": "NodePort", "ports": []any{object{"port": int64(80), "nodePort": int64(30080)}}}})
 	for to, want := range map[string]string{
 		"10.96.3.4 80": "|", "240.16.3.4 80": "|", "192.0.2.2 30080": "|", "192.0.2.2 30081": "192.0.2.2:30081 |", "192.0.2.3 30080": "192.0.2.3:30080 |",
@@ -188,10 +167,8 @@ func TestTheAPIHasEndpoints(t *testing.T) {
 	if got := at(); !strings.Contains(got, "192.0.2.1") || strings.Contains(got, "192.0.2.2") {
 		t.Errorf("alone they are %s", got)
 	}
-	status := *a.statusOf("n0001")
-	status.Server = "https://192.0.2.2:6443"
-	a.status.byNode["n0001"] = &status
-	a.changed(aMember)
+	a.resay("n0001", func(s *state.NodeStatus) { s.Server = "https://192.0.2.2:6443" })
+	a.put(state.MakeKey(state.Nodes, "", "n0001"), crdt.UID{5}, object{})
 	a.hear()
 	if got := at(); !strings.Contains(got, "192.0.2.1") || !strings.Contains(got, "192.0.2.2") || !strings.Contains(got, "6443") {
 		t.Errorf("they are %s", got)

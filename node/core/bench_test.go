@@ -25,6 +25,7 @@ func busy(b *testing.B, nodes, pods int) *crowd {
 		x.say(name, x.statusOf(name).Allocatable, runs)
 	}
 	x.rest()
+	x.deaf = true
 	return x
 }
 

@@ -21,7 +21,7 @@ func TestWhoFillsADirectoryIsEvicted(t *testing.T) {
 	asked := 0
 	sample := func(size int64) {
 		x.now += 5 * time.Second
-		ready := x.Step(x.now, HostChanged{Host: x.host})
+		ready := x.Step(x.now, HostChanged{Host: x.env.Host})
 		orders := ready.Run
 		if m := ready.Measure; m != nil {
 			if asked++; m.Memory || len(m.Dirs) != 1 {
@@ -38,8 +38,8 @@ func TestWhoFillsADirectoryIsEvicted(t *testing.T) {
 		x.hear()
 	}
 	evicted := func() (says string) {
-		for i := range x.status.own.Runs {
-			if r := &x.status.own.Runs[i]; r.Refused == state.Evicted {
+		for i := range x.roster.Statuses.Own().Runs {
+			if r := &x.roster.Statuses.Own().Runs[i]; r.Refused == state.Evicted {
 				says = r.Message
 			}
 		}

@@ -23,7 +23,7 @@ func TestThePublishedViewTellsTime(t *testing.T) {
 	for _, wall := range []int64{clock.First, 5000, clock.First + 1e10, 0} {
 		told := wall >= clock.First
 		x.now += time.Minute
-		host := x.host
+		host := x.env.Host
 		host.Wall = wall
 		v := x.Step(x.now, HostChanged{Host: host}).View
 		if v == nil {

@@ -14,7 +14,7 @@ import (
 func TestACloneIsNamed(t *testing.T) {
 	x := newCrowd(t, 1, state.Resources{CPU: 4000, Memory: 1 << 30, Pods: 8})
 	said := func() string {
-		for _, c := range x.status.own.Conditions {
+		for _, c := range x.roster.Statuses.Own().Conditions {
 			if c.Type == state.Cloned && c.True {
 				return c.Message
 			}

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"testing"
 	"time"
-	"unicode/utf8"
 
 	"pgregory.net/rapid"
 
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/p2p"
+	"holon/p2p/swim"
 )
 
 // keeper is a core alone with its disk, and the files beside that.
@@ -26,6 +26,7 @@ type keeper struct {
 	order *CopyOrder
 	now   Instant
 	made  int
+	epoch uint64
 }
 
 func newKeeper(t *rapid.T) *keeper {
@@ -36,20 +37,14 @@ func newKeeper(t *rapid.T) *keeper {
 
 func (k *keeper) boot() {
 	k.order = nil
-	k.Core = k.disk.boot(k.t, k.epoch()+1)
+	k.epoch++
+	k.Core = k.disk.boot(k.t, k.epoch)
 	k.step(HostChanged{})
 	var found []state.SnapshotCopy
 	for _, uid := range slices.SortedFunc(maps.Keys(k.files), crdt.UID.Compare) {
 		found = append(found, state.SnapshotCopy{UID: uid, State: state.CopyKept})
 	}
 	k.step(CopiesFound{Copies: found})
-}
-
-func (k *keeper) epoch() uint64 {
-	if k.Core == nil {
-		return 0
-	}
-	return k.cfg.Epoch
 }
 
 // step judges every order and every word.
@@ -68,7 +63,7 @@ func (k *keeper) step(ev Event) {
 		}
 		k.order = &o
 	}
-	for _, file := range k.status.own.Copies {
+	for _, file := range k.roster.Statuses.Own().Copies {
 		if file.State == state.CopyKept && !k.files[file.UID] {
 			k.t.Fatalf("%s is told of and is not there", file.UID)
 		}
@@ -82,15 +77,26 @@ func (k *keeper) create() {
 	if nodes := rapid.SampledFrom([]any{nil, []any{"n1"}, []any{"n2"}, []any{"n2", "n1"}}).Draw(k.t, "nodes"); nodes != nil {
 		spec["nodes"] = nodes
 	}
-	registers, err := state.FlattenAs(state.Snapshots, map[string]any{"spec": spec})
+	registers, err := state.Builtin().Look(state.Snapshots).Flatten(map[string]any{"spec": spec})
 	if err != nil {
 		k.t.Fatal(err)
 	}
 	k.step(Asked{ID: 1, Op: Mutate{Key: state.MakeKey(state.Snapshots, "", fmt.Sprint("s", k.made)), Create: true, NewUID: uid, New: registers}})
 }
 
+// stored lists the Snapshots in the order in which their files are due.
+func (k *keeper) stored() (all []*state.Snapshot) {
+	for _, key := range k.replica.Keys() {
+		if s, _ := state.DecodeSnapshot(key, k.replica.Record(key)); key.Resource() == state.Snapshots && s != nil {
+			all = append(all, s)
+		}
+	}
+	slices.SortFunc(all, state.SnapshotOrder)
+	return all
+}
+
 func (k *keeper) remove() {
-	all := k.snapshotsInOrder()
+	all := k.stored()
 	if len(all) == 0 {
 		return
 	}
@@ -156,7 +162,7 @@ func TestCopiesAreKeptAndGo(t *testing.T) {
 		})
 		k.settle()
 		asked := 0
-		for _, s := range k.snapshotsInOrder() {
+		for _, s := range k.stored() {
 			if !s.Asks("n1") {
 				continue
 			}
@@ -192,15 +198,15 @@ func TestACopyWaitsForASync(t *testing.T) {
 		t.Errorf("%d copies are ordered before anybody has told what it has", orders)
 	}
 	first, second := newTeller(t, x.now, 1), newTeller(t, x.now, 2)
-	asked := second.hear(step(Received{From: second.cfg.Peer, Frame: second.greeting}))
+	asked := second.hear(step(Received{From: peerOf(second.env.Node), Frame: second.greeting}))
 	for told := [][]byte{first.greeting}; len(told) > 0; told = told[1:] {
-		told = append(told, first.hear(step(Received{From: first.cfg.Peer, Frame: told[0]}))...)
+		told = append(told, first.hear(step(Received{From: peerOf(first.env.Node), Frame: told[0]}))...)
 	}
 	if wait(); !x.replica.Met() || !x.replica.Pulling() || orders != 0 {
 		t.Errorf("%d copies are ordered while a pull goes on", orders)
 	}
 	for ; len(asked) > 0; asked = asked[1:] {
-		asked = append(asked, second.hear(step(Received{From: second.cfg.Peer, Frame: asked[0]}))...)
+		asked = append(asked, second.hear(step(Received{From: peerOf(second.env.Node), Frame: asked[0]}))...)
 	}
 	if wait(); orders != 1 {
 		t.Errorf("%d copies are ordered once all is here", orders)
@@ -233,10 +239,10 @@ func newTeller(t fataler, now Instant, number byte) *teller {
 // hear takes the frames that are for it, and gives its answers.
 func (r *teller) hear(sent []Envelope) (answers [][]byte) {
 	for _, e := range sent {
-		if e.To != r.cfg.Peer || IsLiveness(e.Frame) {
+		if e.To != peerOf(r.env.Node) || IsLiveness(e.Frame) {
 			continue
 		}
-		for _, answer := range r.Step(r.now, Received{From: "p0000", Frame: e.Frame}).Send {
+		for _, answer := range r.Step(r.env.Now, Received{From: "p0000", Frame: e.Frame}).Send {
 			if answer.To == "p0000" && !IsLiveness(answer.Frame) {
 				answers = append(answers, answer.Frame)
 			}
@@ -292,11 +298,12 @@ func TestWhatIsSaidOfOthersCopies(t *testing.T) {
 	}
 	for node, files := range map[string][]state.SnapshotCopy{"n0001": full, "n0002": {{UID: s, State: state.CopyKept, Bytes: 7}}} {
 		seq := x.statusOf(node).Seq + 1
-		x.receiveStatus(x.members.byName[node].peer, &state.NodeStatus{Node: node, Epoch: 1, Seq: seq, Copies: files})
+		x.roster.Statuses.Put(peerOf(node), &state.NodeStatus{Node: node, Epoch: 1, Seq: seq, Copies: files})
 	}
-	x.members.byName["n0002"].live, x.members.byName["n0003"].live = false, false
+	x.roster.Observe(swim.Change{ID: "p0002", To: swim.Unreachable})
+	x.roster.Observe(swim.Change{ID: "p0003", To: swim.Unreachable})
 	said := func() (lines []string) {
-		for _, c := range x.copiesOf(x.index.snapshots.byKey[key]) {
+		for _, c := range x.snapshots.Copies(key) {
 			lines = append(lines, fmt.Sprintf("%s %s %d: %s", c.Node, c.State, c.Bytes, cmp.Or(c.Message, "-")))
 		}
 		return lines
@@ -317,33 +324,24 @@ func TestWhatIsSaidOfOthersCopies(t *testing.T) {
 func TestStrayCopiesAreToldOf(t *testing.T) {
 	known, loser, gone, stray := crdt.UID{1}, crdt.UID{2}, crdt.UID{3}, crdt.UID{4}
 	x := newCrowd(t, 3, state.Resources{CPU: 1000, Memory: 1 << 30, Pods: 10})
-	x.boot(2, 3, memory{"d/\x00\x00\x00\x00": gone[:]}.load) // it was purged
+	x.stored = memory{"d/\x00\x00\x00\x00": gone[:]} // it was purged
+	x.boot(3)
 	key := state.MakeKey(state.Snapshots, "", "s")
 	x.put(key, known, map[string]any{"spec": map[string]any{}})
-	if err := x.set(key, known, map[string][]byte{state.ConflictPath(loser): nil}); err != nil {
+	if err := x.env.Set(key, known, map[string][]byte{state.ConflictPath(loser): nil}); err != nil {
 		t.Fatal(err)
 	}
 	var files []state.SnapshotCopy
 	for _, uid := range []crdt.UID{known, loser, gone, stray} {
 		files = append(files, state.SnapshotCopy{UID: uid, State: state.CopyKept})
 	}
-	x.receiveStatus("p0001", &state.NodeStatus{Node: "n0001", Epoch: 1, Seq: 9, Copies: files})
+	x.roster.Statuses.Put("p0001", &state.NodeStatus{Node: "n0001", Epoch: 1, Seq: 9, Copies: files})
 	x.rest()
-	if got := x.strayCopies(x.View().Members); len(got) != 1 || got[0] != (StrayCopy{"n0001", stray}) {
+	if got := x.View().Strays; len(got) != 1 || got[0] != (StrayCopy{Node: "n0001", UID: stray}) {
 		t.Errorf("strays: %v", got)
 	}
-	said := x.copyOn("n0001", x.index.snapshots.byKey[key])
+	said := x.snapshots.Copies(key)[1]
 	if said.State != state.CopyKept || !slices.Equal(said.Also, []crdt.UID{loser}) {
 		t.Errorf("%+v", said)
 	}
-}
-
-// A status has to be read whatever the words of a file system are.
-func TestMessagesOfCopiesAreBoundedText(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		text := short(string(rapid.SliceOfN(rapid.Byte(), 0, 2*state.CopyMessageMax).Draw(t, "text")))
-		if !utf8.ValidString(text) || len(text) > state.CopyMessageMax {
-			t.Errorf("%d bytes: %q", len(text), text)
-		}
-	})
 }

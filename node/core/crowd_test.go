@@ -1,8 +1,8 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"testing"
@@ -12,6 +12,8 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/internal/step"
+	"holon/node/network"
 	"holon/p2p"
 	"holon/p2p/swim"
 	"holon/runtime"
@@ -25,16 +27,23 @@ type crowd struct {
 	now   Instant
 	nodes []string
 	count int // of pods made
+	cfg   Config
+
+	seen   []runtime.Status      // what it was last told that the runtime sees
+	stored memory                // what it has persisted
+	told   network.Services      // what its data path has heard
+	shown  map[state.Key]Derived // what its cache holds of derived objects
+	deaf   bool                  // the last three are not kept, so that only the core is measured
 }
 
 type fataler interface{ Fatal(args ...any) }
 
 func newCrowd(t fataler, nodes int, room state.Resources) *crowd {
-	x := &crowd{t: t, now: time.Hour}
-	x.boot(1, nodes, func(string, func(string, []byte) error) error { return nil })
-	c := x.Core
-	c.Step(x.now, HostChanged{Host: Host{Runtime: runtime.Info{Name: "r"}, Allocatable: room}})
-	c.Step(x.now, Observed{})
+	x := &crowd{t: t, now: time.Hour, stored: memory{}, shown: map[state.Key]Derived{}}
+	x.cfg = Config{Node: "n0000", Peer: "p0000", Cluster: "c", Replica: crdt.ReplicaID{1}}
+	x.boot(nodes)
+	x.Step(x.now, HostChanged{Host: Host{Runtime: runtime.Info{Name: "r"}, Allocatable: room}})
+	x.Step(x.now, Observed{})
 	for _, name := range x.nodes[1:] {
 		x.say(name, room, nil)
 	}
@@ -42,18 +51,75 @@ func newCrowd(t fataler, nodes int, room state.Resources) *crowd {
 	return x
 }
 
-// boot begins a core from a disk, among nodes that are all alive.
-func (x *crowd) boot(epoch uint64, nodes int, load func(string, func(string, []byte) error) error) {
-	c, err := New(Config{Node: "n0000", Peer: "p0000", Cluster: "c", Replica: crdt.ReplicaID{1}, Epoch: epoch}, x.now, load)
-	if err != nil {
+// boot begins a core from what is stored, among nodes that are all alive.
+func (x *crowd) boot(nodes int) {
+	x.cfg.Epoch++
+	c, err := New(x.cfg, x.now, x.stored.load)
+	if err = cmp.Or(err, x.cfg.validate()); err != nil {
 		x.t.Fatal(err)
 	}
 	x.Core, x.nodes = c, nil
 	for i := range nodes {
-		m := &member{Member: state.Member{Name: fmt.Sprintf("n%04d", i)}, peer: p2p.PeerID(fmt.Sprintf("p%04d", i)), live: true, seen: true, state: swim.Alive, since: x.now, word: x.now}
-		c.members.byPeer[m.peer], c.members.byName[m.Name] = m, m
-		x.nodes = append(x.nodes, m.Name)
+		x.nodes = append(x.nodes, fmt.Sprintf("n%04d", i))
+		x.roster.Assume(state.Member{Name: x.nodes[i], Peer: string(peerOf(x.nodes[i]))}, x.now)
 	}
+}
+
+// restart boots again on the same host, with the present configuration. No status of the others is known then.
+func (x *crowd) restart() {
+	host := x.env.Host
+	x.Step(x.now, Woke{}) // persists what was put
+	x.boot(len(x.nodes))
+	x.Step(x.now, HostChanged{Host: host})
+}
+
+func peerOf(node string) p2p.PeerID { return p2p.PeerID("p" + node[1:]) }
+
+// neverDoubt makes every member count however much time passes, as if it were heard all the time.
+func (x *crowd) neverDoubt() {
+	for _, name := range x.nodes {
+		x.roster.Assume(state.Member{Name: name, Peer: string(peerOf(name))}, math.MaxInt64)
+	}
+}
+
+// Step also does what a disk, a data path and a cache do.
+func (x *crowd) Step(now Instant, ev Event) Ready {
+	if o, ok := ev.(Observed); ok {
+		x.seen = o.Pods
+	}
+	ready := x.Core.Step(now, ev)
+	if x.deaf {
+		return ready
+	}
+	if x.stored.keep(ready); ready.Services != nil {
+		x.told.Learn(ready.Services)
+	}
+	for _, ch := range ready.Changed { // the cache takes back what is stored no more
+		if ch.Record.Live() == nil {
+			delete(x.shown, ch.Key)
+		}
+	}
+	for _, d := range ready.Derived {
+		if x.shown[d.Key] = d; d.Value == nil {
+			delete(x.shown, d.Key)
+		}
+	}
+	return ready
+}
+
+func (x *crowd) statusOf(node string) *state.NodeStatus { return x.roster.Statuses.Of(node) }
+
+// reportOf is what the node would say of one of its runs now.
+func (x *crowd) reportOf(id state.RunID) *state.RunStatus {
+	return (&state.NodeStatus{Runs: x.run.Report()}).Find(id)
+}
+
+// resay gives the core the next status of another node, which differs from the last as change says.
+func (x *crowd) resay(node string, change func(*state.NodeStatus)) {
+	next := *x.statusOf(node)
+	next.Seq++
+	change(&next)
+	x.roster.Statuses.Put(peerOf(node), &next)
 }
 
 // say gives the core a status of another node.
@@ -62,7 +128,7 @@ func (x *crowd) say(node string, room state.Resources, runs []state.RunStatus) {
 	if before := x.statusOf(node); before != nil {
 		seq = before.Seq + 1
 	}
-	x.receiveStatus(x.members.byName[node].peer, &state.NodeStatus{Node: node, Epoch: 1, Seq: seq, Allocatable: room, Runs: runs})
+	x.roster.Statuses.Put(peerOf(node), &state.NodeStatus{Node: node, Epoch: 1, Seq: seq, Allocatable: room, Runs: runs})
 }
 
 // create makes one bare pod whose scheduler has a rank here, without planning it.
@@ -83,7 +149,7 @@ func (x *crowd) create(rank int, container map[string]any) {
 }
 
 func (x *crowd) put(key state.Key, uid crdt.UID, value map[string]any) {
-	registers, err := state.FlattenAs(key.Resource(), value)
+	registers, err := state.Builtin().Of(key).Flatten(value)
 	if err != nil {
 		x.t.Fatal(err)
 	}
@@ -92,10 +158,45 @@ func (x *crowd) put(key state.Key, uid crdt.UID, value map[string]any) {
 	}
 }
 
+// serve stores a Service, and one ready pod behind it for each pair of a node and an address.
+func (x *crowd) serve(name string, spec object, nodesAndAddresses ...string) (told func() network.Service) {
+	spec["selector"], spec["ports"] = object{"app": "web"}, []any{object{"port": int64(80)}}
+	x.put(state.MakeKey(state.Services, "default", name), crdt.UID{9}, object{"spec": spec})
+	address := map[string]string{}
+	for i := 0; i < len(nodesAndAddresses); i += 2 {
+		pod := fmt.Sprint("web-", i)
+		x.pod(pod, on(nodesAndAddresses[i]))
+		address[pod] = nodesAndAddresses[i+1]
+	}
+	x.rest()
+	for _, node := range x.nodes {
+		runs := x.runsAt(node, "")
+		for i := range runs {
+			runs[i].IP = address[runs[i].Name]
+		}
+		slices.SortFunc(runs, func(a, b state.RunStatus) int { return cmp.Compare(a.Run, b.Run) })
+		if node != x.cfg.Node {
+			x.resay(node, func(s *state.NodeStatus) { s.Runs = runs })
+		} else if len(runs) > 0 {
+			x.seen[0].IP = runs[0].IP
+			x.Step(x.now, Observed{Pods: x.seen})
+		}
+	}
+	x.hear()
+	return func() network.Service { return *x.told[[2]string{"default", name}] }
+}
+
+// live lists the keys of a resource's objects.
+func (x *crowd) live(resource string) []state.Key {
+	return slices.DeleteFunc(slices.Clone(x.replica.Keys()), func(key state.Key) bool {
+		return key.Resource() != resource || x.replica.Record(key).Live() == nil
+	})
+}
+
 // rest steps until nothing is to be planned at once, answers every order, and
 // gives how many Steps that were.
 func (x *crowd) rest() (steps int) {
-	for again := true; again; again = x.todo.has(toPlan) || len(x.index.touched) > 0 {
+	for again := true; again; again = x.plan.Pending() {
 		x.now += time.Millisecond
 		orders := x.Step(x.now, Woke{}).Run
 		for steps++; len(orders) > 0; steps++ {
@@ -109,8 +210,8 @@ func (x *crowd) rest() (steps int) {
 
 // pods are those that were seen here, after an order was carried out.
 func (x *crowd) pods(o Order) (pods []runtime.Status) {
-	for id, s := range x.runner.seen {
-		if id != state.RunID(o.Run) {
+	for _, s := range x.seen {
+		if s.ID != o.Run {
 			pods = append(pods, s)
 		}
 	}
@@ -122,11 +223,11 @@ func (x *crowd) pods(o Order) (pods []runtime.Status) {
 
 // runsAt are the runs that a node has by its slots, all ready or refused.
 func (x *crowd) runsAt(node, refused string) (runs []state.RunStatus) {
-	for _, uid := range sortedUIDs(x.index.workloads) {
-		if s, ok := x.index.slots[uid][0]; ok && s.Home.Node == node {
+	for _, uid := range step.SortedUIDs(x.catalog.Workloads()) {
+		if s, ok := x.catalog.Slots(uid)[0]; ok && s.Home.Node == node {
 			runs = append(runs, state.RunStatus{
 				Slot: s.ID, Run: state.MakeRunID(s.ID, s.Run.Revision, node, s.Run.Nonce), Revision: s.Run.Revision, Phase: state.Running,
-				Ready: refused == "", Refused: refused, Namespace: "default", Name: x.index.workloads[uid].Name, IP: "10.0.0.1",
+				Ready: refused == "", Refused: refused, Namespace: "default", Name: x.catalog.Workload(uid).Name, IP: "10.0.0.1",
 			})
 		}
 	}
@@ -140,9 +241,7 @@ func TestWhatIsKeptIsWhatIsThere(t *testing.T) {
 		small := state.Resources{CPU: 1000, Memory: 1 << 30, Pods: 4}
 		x := newCrowd(t, 4, small)
 		if rapid.Bool().Draw(t, "heard") { // or the majority is lost whenever time passes
-			for _, m := range x.members.byName {
-				m.word = math.MaxInt64
-			}
+			x.neverDoubt()
 		}
 		other := rapid.SampledFrom(x.nodes[1:])
 		room := rapid.SampledFrom([]state.Resources{small, small, {CPU: 400, Memory: 1 << 30, Pods: 4}, {}})
@@ -158,8 +257,8 @@ func TestWhatIsKeptIsWhatIsThere(t *testing.T) {
 		do := map[string]func(*rapid.T){
 			"create": create,
 			"remove": func(t *rapid.T) {
-				if keys := sortedKeys(x.index.byKey); len(keys) > 0 {
-					if err := x.bury(rapid.SampledFrom(keys).Draw(t, "pod")); err != nil {
+				if keys := x.live(state.Pods); len(keys) > 0 {
+					if err := x.env.Edits.Bury(rapid.SampledFrom(keys).Draw(t, "pod")); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -172,9 +271,9 @@ func TestWhatIsKeptIsWhatIsThere(t *testing.T) {
 				}})
 			},
 			"unserve": func(t *rapid.T) {
-				for namespace, of := range x.index.services.byName {
-					if names := slices.Sorted(maps.Keys(of)); len(names) > 0 {
-						_ = x.bury(state.MakeKey(state.Services, namespace, rapid.SampledFrom(names).Draw(t, "service"))) // or it is buried
+				if keys := x.live(state.Services); len(keys) > 0 {
+					if err := x.env.Edits.Bury(rapid.SampledFrom(keys).Draw(t, "service")); err != nil {
+						t.Fatal(err)
 					}
 				}
 			},
@@ -205,8 +304,8 @@ func TestWhatIsKeptIsWhatIsThere(t *testing.T) {
 				x.put(state.MakeKey(state.Nodes, "", node), crdt.UID{2}, next)
 			},
 			"reach": func(t *rapid.T) {
-				peer := x.members.byName[other.Draw(t, "node")].peer
-				x.memberChanged(swim.Change{ID: swim.ID(peer), To: rapid.SampledFrom([]swim.State{swim.Alive, swim.Suspect, swim.Unreachable}).Draw(t, "state")})
+				peer := peerOf(other.Draw(t, "node"))
+				x.roster.Observe(swim.Change{ID: swim.ID(peer), To: rapid.SampledFrom([]swim.State{swim.Alive, swim.Suspect, swim.Unreachable}).Draw(t, "state")})
 			},
 			"wait": func(t *rapid.T) {
 				x.now += time.Duration(rapid.SampledFrom([]int{0, 1, 400, 900, 30_000, 400_000}).Draw(t, "ms")) * time.Millisecond

@@ -2,12 +2,13 @@ package core
 
 import (
 	"fmt"
-	"maps"
 	"testing"
 	"time"
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/internal/report"
+	"holon/node/core/internal/step"
 	"holon/p2p/swim"
 )
 
@@ -21,7 +22,7 @@ func TestConditionsOfNodesHaveTimes(t *testing.T) {
 	shown := map[string]string{}
 	at := func(minute int, diskError string) {
 		x.now = time.Hour + time.Duration(minute)*time.Minute
-		host := x.host
+		host := x.env.Host
 		host.Wall, host.DiskError = wallOf(fmt.Sprintf("2026-11-29T08:%02d:00Z", minute)), diskError
 		for range 3 { // a status that has changed goes out a moment later
 			for _, d := range x.Step(x.now, HostChanged{Host: host}).Derived {
@@ -31,8 +32,8 @@ func TestConditionsOfNodesHaveTimes(t *testing.T) {
 					shown[name] = fmt.Sprint(c["status"], " ", c["lastHeartbeatTime"], " ", c["lastTransitionTime"])
 				}
 			}
-			x.now += statusSoon
-			host.Wall += statusSoon.Milliseconds()
+			x.now += report.StatusSoon
+			host.Wall += report.StatusSoon.Milliseconds()
 		}
 	}
 	want := func(name, status string, heard, since int) {
@@ -49,15 +50,15 @@ func TestConditionsOfNodesHaveTimes(t *testing.T) {
 	at(7, "full")
 	want(own, "False", 7, 2)
 
-	peer := x.members.byName[other].peer
-	x.receiveStatus(peer, &state.NodeStatus{Node: other, Epoch: 1, Seq: 100, Wall: wallOf("2026-11-29T08:08:00Z"),
+	peer := peerOf(other)
+	x.roster.Statuses.Put(peer, &state.NodeStatus{Node: other, Epoch: 1, Seq: 100, Wall: wallOf("2026-11-29T08:08:00Z"),
 		Conditions: []state.Condition{{Type: "Ready", True: true, Since: "2026-11-29T08:05:00Z"}}})
 	at(9, "full")
 	want(other, "True", 8, 5)
-	x.memberChanged(swim.Change{ID: swim.ID(peer), To: swim.Unreachable, Epoch: 1})
+	x.roster.Observe(swim.Change{ID: swim.ID(peer), To: swim.Unreachable, Epoch: 1})
 	at(9, "full")
 	want(other, "Unknown", 8, 9)
-	x.todo |= toPlan | toShow | toShowAll
+	x.env.Journal.Note(step.ReachChanged)
 	at(20, "full")
 	want(other, "Unknown", 8, 9)
 }
@@ -71,16 +72,4 @@ func readyOf(node map[string]any) map[string]any {
 		}
 	}
 	return nil
-}
-
-// TestNodesHaveTheLabelsOfTheKubelet, and what users write wins.
-func TestNodesHaveTheLabelsOfTheKubelet(t *testing.T) {
-	got := nodeLabels("n1", map[string]string{"disk": "ssd", "kubernetes.io/hostname": "other"}, &state.NodeStatus{OS: "linux", Arch: "arm64"})
-	want := map[string]string{
-		"kubernetes.io/hostname": "other", "kubernetes.io/os": "linux", "kubernetes.io/arch": "arm64",
-		"beta.kubernetes.io/os": "linux", "beta.kubernetes.io/arch": "arm64", "disk": "ssd",
-	}
-	if !maps.Equal(got, want) {
-		t.Errorf("the labels are %v, want %v", got, want)
-	}
 }

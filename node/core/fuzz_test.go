@@ -68,7 +68,7 @@ func FuzzReceive(f *testing.F) {
 		disk := memory{}
 		disk.keep(ready)
 		c.Step(3, Woke{})
-		if _, err := New(c.cfg, 4, disk.load); err != nil {
+		if _, err := New(Config{Node: "n1", Peer: "p1", Cluster: "c", Replica: crdt.ReplicaID{1}, Epoch: 1}, 4, disk.load); err != nil {
 			t.Fatalf("what the frame left on disk does not load: %v", err)
 		}
 	})
@@ -84,7 +84,7 @@ func FuzzLoad(f *testing.F) {
 	number := binary.BigEndian.AppendUint64(nil, 1<<63)
 	f.Add("m/met", number)
 	f.Add("m/uptime", number)
-	f.Add(diskSwim, number)
+	f.Add("m/incarnation", number)
 	f.Add("x/1/configmaps/default/a", []byte{0xa1, 4, 0x1b, 255, 255, 255, 255, 255, 255, 255, 255})
 	f.Add("r/members//p", []byte{1})
 	f.Fuzz(func(t *testing.T, key string, value []byte) {

@@ -24,12 +24,12 @@ func on(node string) map[string]any {
 }
 
 func (x *crowd) waits(name string) bool {
-	w := x.index.workloads[x.uidOf(name)]
-	return w == nil || x.sched.waiting[w.UID]
+	w := x.catalog.Workload(x.uidOf(name))
+	return w == nil || x.catalog.Slots(w.UID)[0].Home.Node == ""
 }
 
 func (x *crowd) uidOf(name string) crdt.UID {
-	for uid, w := range x.index.workloads {
+	for uid, w := range x.catalog.Workloads() {
 		if w.Name == name {
 			return uid
 		}
@@ -50,12 +50,12 @@ func TestAPodLetsInWhoHeedsIt(t *testing.T) {
 	x.pod("second", spread)
 	x.rest()
 	if x.waits("first") || !x.waits("second") {
-		t.Fatalf("the second is to wait: %v", x.sched.reasons[x.uidOf("second")])
+		t.Fatalf("the second is to wait: %v", x.plan.Reason(x.catalog.Workload(x.uidOf("second")), 0))
 	}
 	x.pod("third", on("n0000"))
 	x.rest()
 	if x.waits("second") {
-		t.Errorf("nobody told the second: %v", x.sched.reasons[x.uidOf("second")])
+		t.Errorf("nobody told the second: %v", x.plan.Reason(x.catalog.Workload(x.uidOf("second")), 0))
 	}
 	for _, bad := range x.AuditPlan() {
 		t.Error(bad)

@@ -7,18 +7,19 @@ import (
 )
 
 func TestWhatNodesPlanByIsFollowed(t *testing.T) {
+	readers := newSpreader(t).readers
 	planned := map[string]bool{}
-	for _, k := range state.Kinds() {
+	for k := range state.Builtin().All() {
 		if k.Reader > state.Anybody {
 			planned[k.Resource] = true
-			if _, followed := reindexers[k.Resource]; !followed {
-				t.Errorf("nodes plan by %s, and index.go has no reindexer for it", k.Resource)
+			if _, followed := readers[k.Resource]; !followed {
+				t.Errorf("nodes plan by %s, and records.go has no reader for it", k.Resource)
 			}
 		}
 	}
-	for resource := range reindexers {
+	for resource := range readers {
 		if !planned[resource] {
-			t.Errorf("%s has a reindexer, and nobody plans by it", resource)
+			t.Errorf("%s has a reader, and nobody plans by it", resource)
 		}
 	}
 }

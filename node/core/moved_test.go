@@ -19,7 +19,7 @@ func (x *crowd) orders(ev Event, during time.Duration) (words []string) {
 		for len(orders) > 0 {
 			o := orders[0]
 			word := map[OrderKind]string{Ensure: "start", Stop: "stop"}[o.Kind]
-			words = append(words, fmt.Sprint(word, x.runner.runs[state.RunID(o.Run)].slot.ID.Index))
+			words = append(words, fmt.Sprint(word, x.reportOf(state.RunID(o.Run)).Slot.Index))
 			orders = append(orders[1:], x.Step(x.now, Observed{Pods: x.pods(o)}).Run...)
 			orders = append(orders, x.Step(x.now, Ordered{Order: o}).Run...)
 		}
@@ -30,7 +30,7 @@ func (x *crowd) orders(ev Event, during time.Duration) (words []string) {
 
 // at is this node's host with an address, and those that it has.
 func (x *crowd) at(own string, all ...string) Event {
-	host := x.host
+	host := x.env.Host
 	host.HostIP, host.Addresses = own, append([]string{}, all...)
 	return HostChanged{Host: host}
 }
@@ -79,9 +79,9 @@ func TestPodsFollowTheirNodesAddress(t *testing.T) {
 			t.Errorf("it orders %v, want one pod after the other", did)
 		}
 	}
-	for id, pod := range x.runner.seen {
+	for _, pod := range x.seen {
 		if !slices.Equal(pod.HostIPs, []string{"198.51.100.1"}) {
-			t.Errorf("%s is made for %v", id, pod.HostIPs)
+			t.Errorf("%s is made for %v", pod.ID, pod.HostIPs)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestPodsThatStayWhereTheyAre(t *testing.T) {
 		"a Job":        settledAt(t, state.Jobs, appWith(nil)),
 	} {
 		t.Run(name, func(t *testing.T) {
-			if len(x.runner.seen) == 0 {
+			if len(x.seen) == 0 {
 				t.Fatal("no pod is there")
 			}
 			if did := x.orders(x.at("198.51.100.1", "198.51.100.1"), time.Minute); len(did) > 0 {
@@ -115,11 +115,11 @@ func TestWantOfAnAddress(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := settledAt(t, state.Deployments, appWith(c.more))
-			for _, r := range x.runner.runs {
+			for _, r := range x.run.Report() {
 				x.Step(x.now, Observed{})
-				x.Step(x.now, Ordered{Order: Order{Kind: Ensure, Run: runtime.RunID(r.id)}, Err: &runtime.Error{Kind: runtime.NoAddress, Err: fmt.Errorf("gone")}})
-				if r.refused != c.refused {
-					t.Errorf("refused for %q, want %q", r.refused, c.refused)
+				x.Step(x.now, Ordered{Order: Order{Kind: Ensure, Run: runtime.RunID(r.Run)}, Err: &runtime.Error{Kind: runtime.NoAddress, Err: fmt.Errorf("gone")}})
+				if got := x.reportOf(r.Run).Refused; got != c.refused {
+					t.Errorf("refused for %q, want %q", got, c.refused)
 				}
 				return
 			}

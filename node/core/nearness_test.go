@@ -2,7 +2,6 @@ package core
 
 import (
 	"fmt"
-	"net/netip"
 	"testing"
 	"time"
 
@@ -14,16 +13,7 @@ import (
 // backed is a node that knows of a Service with a pod on each of three nodes.
 func backed(t *testing.T, spec object) (x *crowd, told func() network.Service) {
 	x = placed(t, 3, "10.96.0.0/12")
-	spec["selector"] = object{"app": "web"}
-	x.put(state.MakeKey(state.Services, "default", "web"), crdt.UID{9}, object{"spec": spec})
-	x.step(Woke{})
-	s := x.index.services.byName["default"]["web"]
-	for i, node := range x.nodes {
-		s.parts[crdt.UID{8}] = append(s.parts[crdt.UID{8}], state.Endpoint{Pod: fmt.Sprint("web-", i), Node: node, Address: netip.MustParseAddr("192.0.2.1"), Ready: true})
-	}
-	x.index.services.changed[s.Key] = true
-	x.deriveServices()
-	return x, func() network.Service { return x.index.services.byName["default"]["web"].told }
+	return x, x.serve("web", spec, "n0000", "192.0.2.1", "n0001", "192.0.2.1", "n0002", "192.0.2.1")
 }
 
 func nearness(s network.Service) (all []network.Near) {
@@ -71,7 +61,7 @@ func TestPoliciesOfAService(t *testing.T) {
 	} {
 		_, told := backed(t, c.spec)
 		got := told()
-		if c.want.Namespace, c.want.Name, c.want.Address, c.want.Endpoints = "default", "web", got.Address, got.Endpoints; !got.Equal(&c.want) {
+		if c.want.Namespace, c.want.Name, c.want.Address, c.want.Ports, c.want.Endpoints = "default", "web", got.Address, got.Ports, got.Endpoints; !got.Equal(&c.want) {
 			t.Errorf("%v: the data path hears %+v", c.spec, got)
 		}
 	}

@@ -12,13 +12,13 @@ import (
 func TestANodeWithoutItsNetworkGetsNoNewPods(t *testing.T) {
 	x := newCrowd(t, 1, state.Resources{CPU: 4000, Memory: 1 << 30, Pods: 8})
 	tell := func(why string) (waiting int) {
-		host := x.host
+		host := x.env.Host
 		host.NetworkError = why
 		x.Step(x.now, HostChanged{Host: host})
 		x.hear()
 		x.rest()
-		for _, w := range x.index.workloads {
-			if strings.Contains(x.whyPlaced(w, 0), "untolerated taint {"+corev1.TaintNodeNetworkUnavailable) {
+		for _, w := range x.catalog.Workloads() {
+			if strings.Contains(x.plan.Reason(w, 0), "untolerated taint {"+corev1.TaintNodeNetworkUnavailable) {
 				waiting++
 			}
 		}
@@ -27,10 +27,10 @@ func TestANodeWithoutItsNetworkGetsNoNewPods(t *testing.T) {
 	const why = "this host has 10.96.5.0/24 on eth0"
 	x.create(0, object{})
 	tell("")
-	if tell(why) != 0 || len(x.runner.runs) == 0 {
+	if tell(why) != 0 || len(x.run.Report()) == 0 {
 		t.Error("the pod that was there does not stay")
 	}
-	if said := x.status.own.Conditions[0]; said.Type != string(corev1.NodeNetworkUnavailable) || !strings.Contains(said.Message, why) {
+	if said := x.roster.Statuses.Own().Conditions[0]; said.Type != string(corev1.NodeNetworkUnavailable) || !strings.Contains(said.Message, why) {
 		t.Errorf("the node says %+v", said)
 	}
 	if x.create(0, object{}); tell(why) != 1 {

@@ -8,6 +8,7 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/pod"
 	"holon/runtime"
 )
 
@@ -76,12 +77,12 @@ func TestFilesThatCannotBeWrittenAreTriedAgain(t *testing.T) {
 	if len(ready.Run) > 0 || len(ready.Facts) != 1 || ready.Facts[0].Reason != "FailedMount" || !strings.Contains(ready.Facts[0].Message, "full") {
 		t.Errorf("a failure makes %+v, %+v", ready.Run, ready.Facts)
 	}
-	for _, r := range x.runner.runs {
-		if r.reason != "" {
-			t.Errorf("the pod says %s", r.reason)
+	for _, r := range x.run.Report() {
+		if r.Message != "" || r.Containers[0].Reason != "" {
+			t.Errorf("the pod says %+v", r)
 		}
 	}
-	x.now += orderRetryMax
+	x.now += pod.RetryMax
 	if again := x.step(Woke{}); len(again) != 1 || again[0].Kind != Update {
 		t.Errorf("after a while: %+v", again)
 	}
@@ -90,11 +91,7 @@ func TestFilesThatCannotBeWrittenAreTriedAgain(t *testing.T) {
 // TestFilesAreWrittenOnceAfterABoot: what changed while the daemon was down is not missed.
 func TestFilesAreWrittenOnceAfterABoot(t *testing.T) {
 	x, o := mounting(t)
-	for _, r := range x.runner.runs { // what a boot begins with
-		x.runner.drop(r)
-	}
-	x.runner.starting = 0
-	x.todo |= toJudge | toRun
+	x.restart()
 	orders := x.step(Observed{Pods: x.pods(o)})
 	for range 5 {
 		orders = append(orders, x.step(Woke{})...)

@@ -11,6 +11,7 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/clock"
+	"holon/node/core/pod"
 	"holon/runtime"
 )
 
@@ -30,7 +31,7 @@ func withTokens(t fataler, account string, lives ...int64) (*crowd, object) {
 }
 
 func (x *crowd) tellTime(wall int64) {
-	host := x.host
+	host := x.env.Host
 	host.Wall = wall
 	x.step(HostChanged{Host: host})
 }
@@ -40,6 +41,8 @@ func (x *crowd) tellTime(wall int64) {
 func TestATokenIsNamedAndNotMade(t *testing.T) {
 	x, spec := withTokens(t, "robot", 600)
 	x.cfg.RootCA = "the CA"
+	x.restart()
+	x.step(Observed{})
 	o := x.orderFor(spec)
 	if o.Spec == nil || len(o.Sealed) != 1 {
 		t.Fatalf("it orders %+v", o)
@@ -58,6 +61,8 @@ func TestATokenIsNamedAndNotMade(t *testing.T) {
 func TestAStoredRootCAIsShown(t *testing.T) {
 	x, spec := withTokens(t, "robot")
 	x.cfg.RootCA = "the CA"
+	x.restart()
+	x.step(Observed{})
 	x.put(state.MakeKey(state.ConfigMaps, "default", state.RootCA), crdt.UID{7}, object{"data": object{"ca.crt": "another"}})
 	if got := shown(x.orderFor(spec).Spec.Volumes[0])[0]; got != `ca.crt 644 "another"` {
 		t.Errorf("it shows %s", got)
@@ -76,7 +81,7 @@ func TestAPodWaitsForWhatItsTokenNeeds(t *testing.T) {
 			x.put(state.MakeKey(state.ServiceAccounts, "default", "nobody"), crdt.UID{6}, object{})
 		}},
 		{clock.First - time.Hour.Milliseconds(), "", "volume t: cannot create a token until a reachable node knows what time it is",
-			orderRetryMax, func(x *crowd) {
+			pod.RetryMax, func(x *crowd) {
 				x.tellTime(clock.First)
 			}},
 	} {
@@ -85,9 +90,9 @@ func TestAPodWaitsForWhatItsTokenNeeds(t *testing.T) {
 		if o := x.orderFor(spec); o.Spec != nil {
 			t.Errorf("%s: it is ordered all the same", c.says)
 		}
-		for _, r := range x.runner.runs {
-			if r.reason != "CreateContainerConfigError" || r.message != c.says {
-				t.Errorf("it says %s: %s, want %s", r.reason, r.message, c.says)
+		for _, r := range x.run.Report() {
+			if r.Containers[0].Reason != "CreateContainerConfigError" || r.Message != c.says {
+				t.Errorf("it says %s: %s, want %s", r.Containers[0].Reason, r.Message, c.says)
 			}
 		}
 		c.help(x)
@@ -96,14 +101,6 @@ func TestAPodWaitsForWhatItsTokenNeeds(t *testing.T) {
 			t.Errorf("%s: once that is over it orders %+v", c.says, orders)
 		}
 	}
-}
-
-// due is when the tokens of the only pod are made anew.
-func (x *crowd) due() Instant {
-	for _, r := range x.runner.runs {
-		return r.renewAt
-	}
-	return 0
 }
 
 // TestTokensAreMadeAnewBeforeTheyEnd: when four fifths of the shortest life are over, or a
@@ -139,25 +136,28 @@ func TestTokensAreMadeAnewBeforeTheyEnd(t *testing.T) {
 	})
 }
 
+// renewal is how often a token of 600 seconds is renewed.
+const renewal = 8 * time.Minute
+
 // TestATokenThatCannotBeMadeAnewIsTriedAgain, whatever is in the way, long before it ends.
 func TestATokenThatCannotBeMadeAnewIsTriedAgain(t *testing.T) {
 	x, spec := withTokens(t, "robot", 600)
 	x.running(x.orderFor(spec))
-	x.now = x.due()
+	x.now += renewal
 	orders := x.step(Woke{})
 	x.step(Ordered{Order: orders[0], Err: &runtime.Error{Kind: runtime.Unavailable, Op: "update", Err: errors.New("no key")}})
-	x.now += orderRetryMax
+	x.now += pod.RetryMax
 	if orders = x.step(Woke{}); len(orders) != 1 || orders[0].Kind != Update {
 		t.Fatalf("after the shell has failed: %+v", orders)
 	}
 	x.step(Ordered{Order: orders[0]})
 	x.tellTime(0)
-	x.now = x.due()
+	x.now += renewal
 	if orders = x.step(Woke{}); len(orders) > 0 {
 		t.Fatalf("without a time it orders %+v", orders)
 	}
 	x.tellTime(clock.First)
-	x.now += orderRetryMax
+	x.now += pod.RetryMax
 	if orders = x.step(Woke{}); len(orders) != 1 || orders[0].Kind != Update {
 		t.Errorf("once the time is known again: %+v", orders)
 	}
@@ -175,16 +175,17 @@ func TestTokensFollowTheirAccount(t *testing.T) {
 		t.Fatalf("a change of the account makes %+v", orders)
 	}
 	x.step(Ordered{Order: orders[0]})
-	for _, r := range x.runner.runs { // what a boot begins with
-		x.runner.drop(r)
-	}
-	x.runner.starting = 0
-	x.todo |= toJudge | toRun
+	x.restart()
 	orders = x.step(Observed{Pods: x.pods(o)})
 	for range 5 {
 		orders = append(orders, x.step(Woke{})...)
 	}
-	if len(orders) != 1 || orders[0].Kind != Update || x.due() == 0 {
-		t.Errorf("a pod that is found makes %+v, and the next is due at %v", orders, x.due())
+	if len(orders) != 1 || orders[0].Kind != Update {
+		t.Fatalf("a pod that is found makes %+v", orders)
+	}
+	x.step(Ordered{Order: orders[0]})
+	x.now += renewal
+	if orders = x.step(Woke{}); len(orders) != 1 || orders[0].Kind != Update {
+		t.Errorf("when the next token is due it orders %+v", orders)
 	}
 }

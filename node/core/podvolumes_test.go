@@ -134,9 +134,9 @@ func TestAMissingSourceKeepsThePodFromStarting(t *testing.T) {
 	if o.Spec != nil {
 		t.Error("it is ordered all the same")
 	}
-	for _, r := range x.runner.runs {
-		if r.reason != "CreateContainerConfigError" || !strings.Contains(r.message, `volume all: configmap "none" not found`) {
-			t.Errorf("it says %s: %s", r.reason, r.message)
+	for _, r := range x.run.Report() {
+		if r.Containers[0].Reason != "CreateContainerConfigError" || !strings.Contains(r.Message, `volume all: configmap "none" not found`) {
+			t.Errorf("it says %s: %s", r.Containers[0].Reason, r.Message)
 		}
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/internal/move"
+	"holon/node/core/internal/report"
 	"holon/runtime"
 )
 
@@ -41,7 +43,7 @@ func squeezedOf(t *testing.T, nodes int, resource string, spec object) *crowd {
 // hear lets all be done that is due, and be told.
 func (x *crowd) hear() {
 	for range 10 { // or the other scheduler of two is waited for
-		x.now += statusSoon
+		x.now += report.StatusSoon
 		x.rest()
 	}
 }
@@ -49,13 +51,13 @@ func (x *crowd) hear() {
 // sample tells what memory is available, and answers what is asked then.
 func (x *crowd) sample(free int64) {
 	x.now += 5 * time.Second
-	host := x.host
+	host := x.env.Host
 	host.Spare.Memory = Gauge{Free: free, Total: 1 << 30}
 	ready := x.Step(x.now, HostChanged{Host: host})
 	orders := ready.Run
 	if ready.Measure != nil {
 		var used []runtime.PodUsage
-		for _, id := range sortedKeys(x.runner.seen) {
+		for _, id := range x.seenIDs() {
 			used = append(used, runtime.PodUsage{ID: runtime.RunID(id), Containers: []runtime.ContainerUsage{{Name: "app", Memory: 2 << 20}}})
 		}
 		orders = append(orders, x.Step(x.now, Measured{Pods: used}).Run...)
@@ -73,7 +75,8 @@ func (x *crowd) after(o Order) (pods []runtime.Status) {
 	if o.Kind != Kill {
 		return x.pods(o)
 	}
-	for id, s := range x.runner.seen {
+	for _, s := range x.seen {
+		id := state.RunID(s.ID)
 		if id == state.RunID(o.Run) {
 			s.Containers = []runtime.ContainerStatus{{Name: o.Container, State: runtime.Exited, ExitCode: 143}}
 		}
@@ -84,8 +87,8 @@ func (x *crowd) after(o Order) (pods []runtime.Status) {
 
 // shownPods is what is shown of the pods of the workload: phase, reason, message.
 func (x *crowd) shownPods() (lines []string) {
-	for _, w := range x.index.workloads {
-		for _, f := range x.podFaces(w, x.runsOf(w.UID)) {
+	for _, w := range x.catalog.Workloads() {
+		for _, f := range x.show.Pods(w) {
 			v, err := f.Value()
 			if err != nil {
 				x.t.Fatal(err)
@@ -138,9 +141,9 @@ func TestEvictionOfEachKind(t *testing.T) {
 			if resource != state.Pods {
 				return
 			}
-			slot := x.index.slots[crdt.UID{1}][0]
-			if err := x.evict(Evict{Slot: slot.ID, Node: x.cfg.Node}); err != nil || len(x.index.workloads) != 0 {
-				t.Errorf("a drain of what was evicted leaves %d, error %v", len(x.index.workloads), err)
+			slot := x.catalog.Slots(crdt.UID{1})[0]
+			if err := x.mover.Evict(move.Eviction{Slot: slot.ID, Node: x.cfg.Node}); err != nil || len(x.catalog.Workloads()) != 0 {
+				t.Errorf("a drain of what was evicted leaves %d, error %v", len(x.catalog.Workloads()), err)
 			}
 		})
 	}
@@ -179,7 +182,7 @@ func TestPressureIsTold(t *testing.T) {
 	var facts []string
 	tell := func(s Spare) {
 		x.now += 5 * time.Second
-		host := x.host
+		host := x.env.Host
 		host.Spare = s
 		for _, f := range x.Step(x.now, HostChanged{Host: host}).Facts {
 			facts = append(facts, f.Reason)
@@ -188,10 +191,10 @@ func TestPressureIsTold(t *testing.T) {
 	}
 	says := func() string {
 		text := ""
-		for _, c := range x.status.own.Conditions {
+		for _, c := range x.roster.Statuses.Own().Conditions {
 			text += fmt.Sprintf("%s=%v ", c.Type, c.True)
 		}
-		for _, taint := range x.sched.booking.view.Node(x.cfg.Node).Taints {
+		for _, taint := range x.plan.View().Node(x.cfg.Node).Taints {
 			text += taint.Key + " "
 		}
 		return strings.TrimSpace(text)
@@ -212,8 +215,8 @@ func TestPressureIsTold(t *testing.T) {
 	}
 	x.create(0, object{})
 	x.rest()
-	for _, w := range x.index.workloads {
-		if why := x.whyPlaced(w, 0); !strings.Contains(why, "untolerated taint {"+corev1.TaintNodeMemoryPressure) {
+	for _, w := range x.catalog.Workloads() {
+		if why := x.plan.Reason(w, 0); !strings.Contains(why, "untolerated taint {"+corev1.TaintNodeMemoryPressure) {
 			t.Errorf("a new pod: %q", why)
 		}
 	}
@@ -238,11 +241,8 @@ func TestAnotherNodeTakesWhatWasEvicted(t *testing.T) {
 			x.say("n0001", room, nil) // it has room now
 			x.sample(1 << 20)
 		}
-		if s := x.index.slots[crdt.UID{1}][0]; x.assigned(&s) != "n0001" {
-			t.Errorf("a slot of %s whose pod was evicted is on %q: %s", resource, x.assigned(&s), x.whyPlaced(x.index.workloads[crdt.UID{1}], 0))
-		}
-		if r := x.sched.refusals[refusal{state.SlotID{Workload: crdt.UID{1}}, "n0000"}]; r == nil || r.times != 1 {
-			t.Errorf("the refusal of a slot of %s is remembered as %+v, want one", resource, r)
+		if s := x.catalog.Slots(crdt.UID{1})[0]; x.plan.Assigned(&s) != "n0001" {
+			t.Errorf("a slot of %s whose pod was evicted is on %q: %s", resource, x.plan.Assigned(&s), x.plan.Reason(x.catalog.Workload(crdt.UID{1}), 0))
 		}
 	}
 }
@@ -252,7 +252,7 @@ func TestAnAnswerServesOneEviction(t *testing.T) {
 	x := squeezed(t, state.Deployments, object{"replicas": int64(3)})
 	x.sample(1 << 20)
 	var used []runtime.PodUsage
-	for _, id := range sortedKeys(x.runner.seen) {
+	for _, id := range x.seenIDs() {
 		used = append(used, runtime.PodUsage{ID: runtime.RunID(id), Containers: []runtime.ContainerUsage{{Name: "app", Memory: 2 << 20}}})
 	}
 	if len(used) != 2 {
@@ -265,4 +265,13 @@ func TestAnAnswerServesOneEviction(t *testing.T) {
 	if orders := x.Step(x.now, Measured{Pods: used}).Run; len(orders) > 0 {
 		t.Errorf("a late answer ends %v, and there is memory again", orders)
 	}
+}
+
+// seenIDs lists the runs that the runtime sees, sorted.
+func (x *crowd) seenIDs() (ids []state.RunID) {
+	for i := range x.seen {
+		ids = append(ids, state.RunID(x.seen[i].ID))
+	}
+	slices.Sort(ids)
+	return ids
 }

@@ -14,10 +14,15 @@ import (
 	"holon/runtime"
 )
 
+// Bounds of package run.
+const (
+	probesMax  = 64
+	adoptedMax = 5 * time.Second
+)
+
 // clinic is a node with one pod whose probes are answered by a function of time.
 type clinic struct {
 	*crowd
-	disk   map[string][]byte
 	answer func(p Probe, at int) (ok bool) // at: seconds since its container was first seen running
 	slow   time.Duration                   // how long an attempt takes
 	lazy   bool                            // nothing is done that is ordered
@@ -56,7 +61,7 @@ func never(Probe, int) bool  { return false }
 
 // admit makes a clinic with a pod of a spec in JSON's values.
 func admit(t fataler, spec map[string]any) *clinic {
-	x := &clinic{crowd: newCrowd(t, 1, state.Resources{CPU: 1 << 20, Memory: 1 << 40, Pods: 4}), disk: map[string][]byte{}, answer: always, slow: time.Millisecond}
+	x := &clinic{crowd: newCrowd(t, 1, state.Resources{CPU: 1 << 20, Memory: 1 << 40, Pods: 4}), answer: always, slow: time.Millisecond}
 	x.count++
 	x.put(state.MakeKey(state.Pods, "default", "p"), crdt.UID{1}, map[string]any{"spec": spec})
 	x.wake = x.now
@@ -87,11 +92,6 @@ func probe(delay, period, success, failure int64) map[string]any {
 func (x *clinic) do(ev Event) {
 	ready := x.Step(x.now, ev)
 	x.wake = ready.Wake
-	for _, kv := range ready.Persist {
-		if x.disk[kv.Key] = kv.Value; kv.Value == nil {
-			delete(x.disk, kv.Key)
-		}
-	}
 	for _, f := range ready.Facts {
 		x.facts = append(x.facts, f.Reason+": "+f.Message)
 	}
@@ -204,8 +204,8 @@ func (x *clinic) run(d time.Duration) {
 
 // says is what the node says of the pod; nil: nothing yet.
 func (x *clinic) says() *state.RunStatus {
-	for id := range x.runner.runs {
-		return x.status.own.Find(id)
+	for _, r := range x.Core.run.Report() {
+		return x.roster.Statuses.Own().Find(r.Run)
 	}
 	return nil
 }
@@ -448,16 +448,7 @@ func TestProbesAtOnce(t *testing.T) {
 // reboot ends the daemon and begins another one, whose containers run on.
 func (x *clinic) reboot() {
 	x.replies, x.asked, x.began = nil, nil, x.now
-	x.boot(2, 1, func(prefix string, f func(string, []byte) error) error {
-		for _, key := range sortedKeys(x.disk) {
-			if strings.HasPrefix(key, prefix) {
-				if err := f(key, x.disk[key]); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
-	})
+	x.boot(1)
 	x.do(HostChanged{Host: Host{Runtime: runtime.Info{Name: "r"}, Allocatable: state.Resources{CPU: 1 << 20, Memory: 1 << 40, Pods: 4}}})
 }
 
@@ -487,16 +478,16 @@ func TestAdopted(t *testing.T) {
 		}
 		x.answer, x.slow = c.well, c.slow
 		x.reboot()
-		if x.status.own.Seq != 0 {
+		if x.roster.Statuses.Own().Seq != 0 {
 			t.Errorf("%s: before the runtime was seen it is said that it is %+v", c.name, x.says())
 		}
 		x.do(Observed{Pods: x.pods})
 		if c.held > 0 {
-			if x.run(c.held - time.Millisecond); x.status.own.Seq != 0 {
+			if x.run(c.held - time.Millisecond); x.roster.Statuses.Own().Seq != 0 {
 				t.Errorf("%s: after %v it is said that it is %+v", c.name, c.held, x.says())
 			}
 		}
-		if x.run(100 * time.Millisecond); x.status.own.Seq == 0 || x.says() == nil || x.says().Ready != c.want {
+		if x.run(100 * time.Millisecond); x.roster.Statuses.Own().Seq == 0 || x.says() == nil || x.says().Ready != c.want {
 			t.Errorf("%s: then it is said that it is %+v", c.name, x.says())
 		}
 		if len(x.kills) > 0 {

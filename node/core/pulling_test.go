@@ -78,3 +78,6 @@ func TestArrivedOrdersAtOnce(t *testing.T) {
 	}
 	x.step(Arrived{Run: "another"})
 }
+
+// pullingMax is the longest pause between two orders for a run that waits for its image.
+const pullingMax = 5 * time.Second

@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
-	"time"
 
 	"holon/crdt"
 	"holon/crdt/state"
@@ -14,28 +13,25 @@ import (
 func TestAddressesMoveWhenAllHaveAnotherRange(t *testing.T) {
 	x, key, other := placed(t, 3, ""), state.MakeKey(state.Services, "default", "web"), netip.MustParsePrefix("172.30.0.0/16")
 	x.put(key, crdt.UID{9}, object{"spec": object{"ports": []any{object{"port": int64(80)}}}})
-	address := func() netip.Addr {
-		x.index.services.Due[key] = 0 // as after a boot
-		x.now += time.Millisecond
-		x.rest()
-		return x.index.services.of(key).Given.Address
-	}
-	first := address()
+	x.rest()
+	first := x.services.Service(key).Given.Address
 	x.cfg.ServiceRange = other
-	for _, name := range x.nodes[1:] {
-		said := *x.statusOf(name)
-		for _, heard := range []bool{true, false} {
-			if !heard {
-				x.status.forget(name)
-			}
-			if now := address(); now != first {
-				t.Fatalf("it has moved to %s before %s, which was heard: %v", now, name, heard)
-			}
+	// address is the one after a boot, when the others have said these ranges; one that is missing is not heard.
+	address := func(ranges ...string) netip.Addr {
+		x.restart()
+		for i, r := range ranges {
+			x.roster.Statuses.Put(peerOf(x.nodes[1+i]), &state.NodeStatus{Node: x.nodes[1+i], Epoch: 1, Seq: 1, Range: r})
 		}
-		said.Seq, said.Range = said.Seq+1, other.String()
-		x.receiveStatus(x.members.byName[name].peer, &said)
+		x.rest()
+		x.rest()
+		return x.services.Service(key).Given.Address
 	}
-	if now := address(); !other.Contains(now) {
+	for _, ranges := range [][]string{{}, {""}, {"", ""}, {other.String()}, {other.String(), ""}} {
+		if now := address(ranges...); now != first {
+			t.Fatalf("it has moved to %s when the others say %q", now, ranges)
+		}
+	}
+	if now := address(other.String(), other.String()); !other.Contains(now) {
 		t.Errorf("it stays at %s", now)
 	}
 }
@@ -44,7 +40,7 @@ func TestAddressesMoveWhenAllHaveAnotherRange(t *testing.T) {
 func TestAServiceOfTheFirstReleaseMovesWithAnEvent(t *testing.T) {
 	x, key := placed(t, 1, ""), state.MakeKey(state.Services, "default", "web")
 	x.put(key, crdt.UID{9}, object{"spec": object{"ports": []any{object{"port": int64(80)}}}})
-	if err := x.set(key, crdt.UID{9}, map[string][]byte{state.ServiceAllocation: nil}); err != nil {
+	if err := x.env.Set(key, crdt.UID{9}, map[string][]byte{state.ServiceAllocation: nil}); err != nil {
 		t.Fatal(err)
 	}
 	facts := x.Step(x.now, Woke{}).Facts

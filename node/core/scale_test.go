@@ -3,7 +3,7 @@ package core
 import (
 	"cmp"
 	"fmt"
-	"math"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -11,9 +11,11 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/clock"
-	"holon/p2p"
+	"holon/node/core/internal/plan"
+	"holon/node/core/internal/report"
+	"holon/node/core/internal/step"
+	"holon/node/core/internal/workload"
 	"holon/p2p/swim"
-	"holon/scheduler"
 )
 
 // fleet is a crowd whose other nodes run one Deployment, all of whose pods are ready.
@@ -24,8 +26,8 @@ type fleet struct {
 
 func newFleet(t fataler, nodes, replicas int, served bool) *fleet {
 	x := &fleet{newCrowd(t, nodes, state.Resources{CPU: 1 << 30, Memory: 1 << 50, Pods: state.RunsMax}), crdt.UID{7}}
+	x.neverDoubt()
 	for i, name := range x.nodes {
-		x.members.byName[name].word = math.MaxInt64
 		x.put(state.MakeKey(state.Nodes, "", name), crdt.UID{2, byte(i)}, map[string]any{"spec": map[string]any{"unschedulable": i == 0}})
 	}
 	labels := map[string]any{"app": "web"}
@@ -52,13 +54,13 @@ func newFleet(t fataler, nodes, replicas int, served bool) *fleet {
 // takeTurn waits until this node has written what the others leave undone.
 func (x *fleet) takeTurn() {
 	x.rest()
-	x.now += time.Duration(len(x.nodes)*delaysMax) * x.spaced(x.cfg.RankDelay)
+	x.now += time.Duration(len(x.nodes)*plan.DelaysMax) * x.roster.Spaced(x.cfg.RankDelay)
 	x.rest()
 }
 
 // homedAt lists a ready run for each slot whose home is a node.
 func (x *fleet) homedAt(node string) (runs []state.RunStatus) {
-	for i, s := range x.index.slots[x.uid] {
+	for i, s := range x.catalog.Slots(x.uid) {
 		if s.Home.Node == node {
 			runs = append(runs, state.RunStatus{
 				Slot: s.ID, Run: state.MakeRunID(s.ID, s.Run.Revision, node, s.Run.Nonce), Revision: s.Run.Revision,
@@ -71,9 +73,7 @@ func (x *fleet) homedAt(node string) (runs []state.RunStatus) {
 }
 
 func (x *fleet) report(node string, runs []state.RunStatus) {
-	next := *x.statusOf(node)
-	next.Seq, next.Runs, next.Server = next.Seq+1, runs, "https://192.0.2.1:1"+node[1:]
-	x.receiveStatus(x.members.byName[node].peer, &next)
+	x.resay(node, func(s *state.NodeStatus) { s.Runs, s.Server = runs, "https://192.0.2.1:1"+node[1:] })
 	x.rest()
 }
 
@@ -87,7 +87,7 @@ func (x *fleet) flip() {
 // outage has another node become suspect, then unreachable, and return with its status.
 func (x *fleet) outage() {
 	for _, to := range []swim.State{swim.Suspect, swim.Unreachable, swim.Alive} {
-		x.memberChanged(swim.Change{ID: "p0001", To: to})
+		x.roster.Observe(swim.Change{ID: "p0001", To: to})
 		x.rest()
 	}
 	x.report("n0001", x.statusOf("n0001").Runs)
@@ -96,7 +96,7 @@ func (x *fleet) outage() {
 // suspicion has another node become suspect and refute it.
 func (x *fleet) suspicion() {
 	for _, to := range []swim.State{swim.Suspect, swim.Alive} {
-		x.memberChanged(swim.Change{ID: "p0001", To: to})
+		x.roster.Observe(swim.Change{ID: "p0001", To: to})
 		x.rest()
 	}
 }
@@ -109,6 +109,7 @@ func (x *fleet) audit() {
 
 func TestWorkDoesNotGrowWithTheWorkload(t *testing.T) {
 	small, large, wide := newFleet(t, 10, 30, true), newFleet(t, 10, 600, true), newFleet(t, 100, 300, true)
+	small.deaf, large.deaf, wide.deaf = true, true, true
 	for _, c := range []struct {
 		name  string
 		event func(*fleet)
@@ -126,25 +127,12 @@ func TestWorkDoesNotGrowWithTheWorkload(t *testing.T) {
 	}
 }
 
-func TestStandbysWaitLongerForManyWrites(t *testing.T) {
-	for writes, delays := range map[int]int{1: 1, deedsPerDelay - 1: 1, 300: 7, state.ReplicasMax: delaysMax} {
-		x, uid := newCrowd(t, 2, state.Resources{}), crdt.UID{}
-		for scheduler.Rank(uid, x.nodes, x.cfg.Node) != 1 {
-			uid[0]++
-		}
-		x.perform(uid, make([]deed, writes))
-		if got, want := x.sched.undone[uid].turn-x.now, time.Duration(delays)*x.cfg.RankDelay; got != want {
-			t.Errorf("the first standby waits %v for %d writes, want %v", got, writes, want)
-		}
-	}
-}
-
 func TestALargeServiceDelaysOnlyNewPods(t *testing.T) {
-	const replicas = 2 * paceMin
+	const replicas, pacePerEndpoint = 200, time.Millisecond
 	x := newFleet(t, 10, replicas, true)
 	ready := func() (n int) {
-		for _, e := range x.index.services.byName["default"]["web"].told.Endpoints {
-			n += count(e.Ready)
+		for _, e := range x.told[[2]string{"default", "web"}].Endpoints {
+			n += step.Count(e.Ready)
 		}
 		return n
 	}
@@ -161,39 +149,45 @@ func TestALargeServiceDelaysOnlyNewPods(t *testing.T) {
 				t.Fatal("the batch is late")
 			}
 		}
-		x.now = x.Core.now
+		x.now = x.env.Now
 	}
 }
 
 func TestTheAPIOfALargeClusterIsListedInBatches(t *testing.T) {
-	const nodes = 2 * apiPaceMin
+	const nodes, apiPacePerNode = 32, 50 * time.Millisecond
 	x := newFleet(t, nodes, 1, false)
-	s := &x.index.services
-	listed, carried := len(s.shown[apiKey]), len(s.api.Endpoints) // each API has another port, and so an EndpointSlice of its own
-	x.memberChanged(swim.Change{ID: "p0001", To: swim.Unreachable})
-	if x.rest(); len(s.shown[apiKey]) != listed || len(s.api.Endpoints) != carried-1 {
-		t.Fatalf("at once, %d of %d are listed and %d of %d get traffic", len(s.shown[apiKey]), listed, len(s.api.Endpoints), carried)
+	both := func() (listed, carried int) { // each API has another port, and so an EndpointSlice of its own
+		x.rest()
+		for key := range x.shown {
+			listed += step.Count(key.Resource() == state.EndpointSlices)
+		}
+		return listed, len(x.told[[2]string{"default", state.APIService}].Endpoints)
+	}
+	listed, carried := both()
+	x.roster.Observe(swim.Change{ID: "p0001", To: swim.Unreachable})
+	if l, c := both(); l != listed || c != carried-1 {
+		t.Fatalf("at once, %d of %d are listed and %d of %d get traffic", l, listed, c, carried)
 	}
 	x.now += nodes * apiPacePerNode
-	if x.rest(); len(s.shown[apiKey]) != listed-1 {
-		t.Fatalf("after the pause, %d of %d are listed", len(s.shown[apiKey]), listed)
+	if l, _ := both(); l != listed-1 {
+		t.Fatalf("after the pause, %d of %d are listed", l, listed)
 	}
 }
 
 func TestAPodShowsWhenItsNamesakeGoes(t *testing.T) {
 	x := newFleet(t, 2, 0, false)
-	w, names := x.index.workloads[x.uid], map[string]state.RunStatus{}
+	w, names := x.catalog.Workload(x.uid), map[string]state.RunStatus{}
 	for i := state.SlotIndex(0); ; i++ { // names have 25 bits, so this takes some thousand tries
 		r := state.RunStatus{Slot: state.SlotID{Workload: x.uid, Index: i}, Run: state.RunID(fmt.Sprintf("%08d", i)), Revision: w.Revision}
-		name := podName(w, r.Slot, r.Revision, r.Run)
+		name := workload.PodName(w, r.Slot, r.Revision, r.Run)
 		first, taken := names[name]
 		if names[name] = r; !taken {
 			continue
 		}
 		x.report("n0001", []state.RunStatus{first, r})
 		x.report("n0001", []state.RunStatus{first})
-		if got := x.derived.pods[state.MakeKey(state.Pods, "default", name)].face.Run; got != first.Run {
-			t.Fatalf("%s shows the run %q, want %q", name, got, first.Run)
+		if got := x.shown[state.MakeKey(state.Pods, "default", name)].Pod; got == nil || got.Run != first.Run {
+			t.Fatalf("%s shows %+v, want the run %q", name, got, first.Run)
 		}
 		return
 	}
@@ -202,23 +196,24 @@ func TestAPodShowsWhenItsNamesakeGoes(t *testing.T) {
 func TestOneOfTwoNamesakesIsReplaced(t *testing.T) {
 	const replicas = 500
 	x := newFleet(t, 3, replicas, false)
-	w, last := x.index.workloads[x.uid], x.index.slots[x.uid][replicas-1]
+	w, last := x.catalog.Workload(x.uid), x.catalog.Slots(x.uid)[replicas-1]
 	for taken := false; !taken; { // as if its pod had been deleted until a successor drew the name of another
 		last.Run.Nonce++
-		name := podName(w, last.ID, w.Revision, state.MakeRunID(last.ID, w.Revision, last.Home.Node, last.Run.Nonce))
-		other, shown := x.derived.pods[state.MakeKey(state.Pods, "default", name)]
-		taken = shown && other.face.Slot != last.ID
+		name := workload.PodName(w, last.ID, w.Revision, state.MakeRunID(last.ID, w.Revision, last.Home.Node, last.Run.Nonce))
+		other, shown := x.shown[state.MakeKey(state.Pods, "default", name)]
+		taken = shown && other.Pod.Slot != last.ID
 	}
-	if err := x.setRun(w, &last, last.Run).do(); err != nil {
+	if err := (workload.SetRun{Key: state.SlotKey(w.Namespace, last.ID), Slot: last.UID, Run: last.Run}).Apply(x.env); err != nil {
 		t.Fatal(err)
 	}
 	x.takeTurn()
 	x.report(last.Home.Node, x.homedAt(last.Home.Node))
 	x.audit()
-	if len(x.derived.pods) != replicas {
-		t.Errorf("%d pods are listed, want %d", len(x.derived.pods), replicas)
+	maps.DeleteFunc(x.shown, func(_ state.Key, d Derived) bool { return d.Pod == nil })
+	if len(x.shown) != replicas {
+		t.Errorf("%d pods are listed, want %d", len(x.shown), replicas)
 	}
-	for _, s := range x.index.slots[x.uid] {
+	for _, s := range x.catalog.Slots(x.uid) {
 		if s.ID != last.ID && s.Run.Nonce != 0 {
 			t.Errorf("the pod of slot %d was replaced too", s.ID.Index)
 		}
@@ -228,17 +223,13 @@ func TestOneOfTwoNamesakesIsReplaced(t *testing.T) {
 func TestALargeClusterRepeatsStatusesLessOften(t *testing.T) {
 	for nodes, want := range map[int][]int{9: {30, 30, 30}, 10: {30, 60, 60}, 120: {30, 300, 300}} {
 		x := newCrowd(t, nodes, state.Resources{Pods: 1})
-		x.counted.peers = map[p2p.PeerID]bool{}
-		for peer := range x.members.byPeer {
-			x.counted.peers[peer] = true
-		}
 		x.Step(x.now, HostChanged{Host: Host{Wall: clock.First}})
-		x.now += x.spaced(statusSoon)
+		x.now += x.roster.Spaced(report.StatusSoon)
 		x.rest()
 		var pauses []int
-		for last := x.status.sent; len(pauses) < len(want) && x.now-last < time.Hour; x.now += 100 * time.Millisecond {
-			if x.rest(); x.status.sent != last {
-				pauses, last = append(pauses, int((x.status.sent-last)/time.Second)), x.status.sent
+		for seq, last := x.statusOf(x.cfg.Node).Seq, x.now; len(pauses) < len(want) && x.now-last < time.Hour; x.now += 100 * time.Millisecond {
+			if x.rest(); x.statusOf(x.cfg.Node).Seq != seq {
+				pauses, seq, last = append(pauses, int((x.now-last)/time.Second)), x.statusOf(x.cfg.Node).Seq, x.now
 			}
 		}
 		if !slices.Equal(pauses, want) {
@@ -253,6 +244,7 @@ func BenchmarkReplicas(b *testing.B) {
 			run := func(name string, event func(*fleet)) {
 				b.Run(fmt.Sprintf("%s/%don%d/service=%v", name, size.replicas, size.nodes, served), func(b *testing.B) {
 					x := newFleet(b, size.nodes, size.replicas, served)
+					x.deaf = true
 					b.ReportAllocs()
 					for b.Loop() {
 						event(x)

@@ -11,7 +11,7 @@ import (
 // Settled reports a conflict that a node still shows although it has acknowledged
 // that it is settled.
 func Settled(node string, key state.Key, path string, shown *crdt.Record) []string {
-	for _, c := range state.Conflicts(key, shown) {
+	for _, c := range state.Builtin().Of(key).Conflicts(shown) {
 		if c.Path == path {
 			return []string{fmt.Sprintf("anytime: %s acknowledged that %s of %s is settled and shows %d losers", node, c.Field, key, len(c.Losers))}
 		}

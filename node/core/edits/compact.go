@@ -26,7 +26,7 @@ func (e Edits) Compact(key state.Key, recreate bool, newUID crdt.UID) (crdt.UID,
 			"to free these, replace the object (--recreate): same spec, same pods, another UID; "+
 			"an edit made at the same time on the other side of a partition is lost", ErrInvalid, all, crdt.RegistersMax, absent)
 	}
-	values, err := state.Compacted(key, live, e.Replica())
+	values, err := e.kinds().Of(key).Compacted(live, e.Replica())
 	if err != nil {
 		return crdt.UID{}, err
 	}

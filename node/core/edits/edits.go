@@ -31,6 +31,14 @@ type Book interface {
 // Edits are those of a Book.
 type Edits struct{ Book }
 
+// kinds are the built-in ones, unless the Book has a method that names others.
+func (e Edits) kinds() *state.Registry {
+	if b, ok := e.Book.(interface{ Kinds() *state.Registry }); ok {
+		return b.Kinds()
+	}
+	return state.Builtin()
+}
+
 // Why an edit fails. Nothing was written.
 var (
 	ErrNotFound = errors.New("not found")

@@ -40,7 +40,7 @@ func (d *desk) Write(key state.Key, change func(*crdt.Record, crdt.Write) (*crdt
 
 // says is a ConfigMap with one word, as registers.
 func says(t *testing.T, word string) map[string][]byte {
-	registers, err := state.FlattenAs(state.ConfigMaps, map[string]any{"data": map[string]any{"word": word}})
+	registers, err := state.Builtin().Look(state.ConfigMaps).Flatten(map[string]any{"data": map[string]any{"word": word}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestAConflictIsToldAndSettled(t *testing.T) {
 	if got := strings.Join(one.told, " "); got != "FieldConflict" {
 		t.Errorf("it tells %q", got)
 	}
-	conflicts := state.Conflicts(key, one.records[key])
+	conflicts := state.Builtin().Of(key).Conflicts(one.records[key])
 	if len(conflicts) != 1 || string(conflicts[0].Losers[0].Value) != string(says(t, "one's")[conflicts[0].Path]) {
 		t.Fatalf("in conflict are %+v", conflicts)
 	}
@@ -79,7 +79,7 @@ func TestAConflictIsToldAndSettled(t *testing.T) {
 		t.Fatal(err)
 	}
 	live := one.records[key].Live()
-	if got := string(live.Registers[conflicts[0].Path].Value); got != string(conflicts[0].Losers[0].Value) || len(state.Conflicts(key, one.records[key])) > 0 {
-		t.Errorf("settled, it says %q, and in conflict are %v", got, state.Conflicts(key, one.records[key]))
+	if got := string(live.Registers[conflicts[0].Path].Value); got != string(conflicts[0].Losers[0].Value) || len(state.Builtin().Of(key).Conflicts(one.records[key])) > 0 {
+		t.Errorf("settled, it says %q, and in conflict are %v", got, state.Builtin().Of(key).Conflicts(one.records[key]))
 	}
 }

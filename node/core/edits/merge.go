@@ -12,7 +12,7 @@ import (
 // now, what a delete has swallowed, and keeps the last valid form of a workload
 // that is invalid as a merge. Those who only receive a merge say nothing of it.
 func (e Edits) Merged(key state.Key, ours, theirs, joined *crdt.Record) {
-	if _, kind := state.KindOf(key.Resource()); kind == "" {
+	if kind := e.kinds().Of(key).Kind; kind == "" {
 		return
 	}
 	if ours.Vector.Covers(theirs.Vector) || theirs.Vector.Covers(ours.Vector) {
@@ -47,11 +47,11 @@ func (e Edits) lostEdits(key state.Key, lost []state.Conflict) {
 func (e Edits) newConflicts(key state.Key, ours, theirs, joined *crdt.Record) {
 	known := map[string]bool{}
 	for _, rec := range []*crdt.Record{ours, theirs} {
-		for _, was := range state.Conflicts(key, rec) {
+		for _, was := range e.kinds().Of(key).Conflicts(rec) {
 			known[was.Path] = true
 		}
 	}
-	fresh := slices.DeleteFunc(state.Conflicts(key, joined), func(x state.Conflict) bool { return known[x.Path] || len(x.Losers) == 0 })
+	fresh := slices.DeleteFunc(e.kinds().Of(key).Conflicts(joined), func(x state.Conflict) bool { return known[x.Path] || len(x.Losers) == 0 })
 	for i, now := range fresh {
 		if i == saidMax {
 			e.Tell(true, key, "FieldConflict", "and %d more fields; see 'holon conflicts'", len(fresh)-i)
@@ -80,7 +80,7 @@ func (e Edits) collapse(key state.Key, joined *crdt.Record) {
 		return
 	}
 	for _, uid := range slices.SortedFunc(maps.Keys(joined.Objects), crdt.UID.Compare) {
-		if o := joined.Objects[uid]; o == live || o.Dead != nil || state.Decided(key) && state.KeepLoser(joined, uid) != nil {
+		if o := joined.Objects[uid]; o == live || o.Dead != nil || !e.kinds().Of(key).LastWins && state.KeepLoser(joined, uid) != nil {
 			continue
 		}
 		err := e.spareLoser(key, uid)
@@ -121,7 +121,7 @@ func (e Edits) keepValid(key state.Key, ours, theirs, joined *crdt.Record) {
 	}
 	value, err := state.BuildObject(live)
 	if err == nil {
-		err = state.Judge(key, live, value)
+		err = e.kinds().Of(key).Judge(key, live, value)
 	}
 	e.Tell(true, key, "MergedInvalid", "edits from two sides of a partition are invalid together; the last valid version runs: %v", err)
 }

@@ -18,7 +18,7 @@ func (e Edits) Settle(key state.Key, path string, loser int) error {
 	if live == nil {
 		return ErrNotFound
 	}
-	for _, conflict := range state.Conflicts(key, rec) {
+	for _, conflict := range e.kinds().Of(key).Conflicts(rec) {
 		if conflict.Path != path {
 			continue
 		}
@@ -72,7 +72,7 @@ func (e Edits) takeLoser(key state.Key, rec *crdt.Record, conflict *state.Confli
 	loser, whole := conflict.LoserOf()
 	if whole {
 		var err error
-		if delta, err = replaceBy(key, live, value); err != nil {
+		if delta, err = e.replaceBy(key, live, value); err != nil {
 			return err
 		}
 	}
@@ -96,7 +96,7 @@ func (e Edits) takeLoser(key state.Key, rec *crdt.Record, conflict *state.Confli
 
 // replaceBy gives the registers to write so that an object says what another one
 // said, but for when it was made.
-func replaceBy(key state.Key, live *crdt.Object, text []byte) (map[string][]byte, error) {
+func (e Edits) replaceBy(key state.Key, live *crdt.Object, text []byte) (map[string][]byte, error) {
 	next, err := state.ReadKept(text)
 	if err != nil {
 		return nil, err
@@ -118,11 +118,11 @@ func replaceBy(key state.Key, live *crdt.Object, text []byte) (map[string][]byte
 	if len(meta) > 0 {
 		next["metadata"] = meta
 	}
-	old, err := state.FlattenAs(key.Resource(), before)
+	old, err := e.kinds().Of(key).Flatten(before)
 	if err != nil {
 		return nil, err
 	}
-	new, err := state.FlattenAs(key.Resource(), next)
+	new, err := e.kinds().Of(key).Flatten(next)
 	return state.Changes(live.Registers, old, new), err
 }
 
@@ -133,7 +133,7 @@ func (e Edits) judgeWrite(key state.Key, live *crdt.Object, delta map[string][]b
 	if err != nil {
 		return err
 	}
-	if err := state.JudgeUpdate(key, live, after, before); err != nil && state.Judge(key, live, before) == nil {
+	if err := e.kinds().Of(key).JudgeUpdate(key, live, after, before); err != nil && e.kinds().Of(key).Judge(key, live, before) == nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	e.dropValid(key, live, after, delta)
@@ -142,7 +142,7 @@ func (e Edits) judgeWrite(key state.Key, live *crdt.Object, delta map[string][]b
 
 // dropValid takes the last valid form away if the object will be valid itself.
 func (e Edits) dropValid(key state.Key, live *crdt.Object, after map[string]any, delta map[string][]byte) {
-	if live.Registers[state.ValidPath].Value != nil && state.Judge(key, live, after) == nil {
+	if live.Registers[state.ValidPath].Value != nil && e.kinds().Of(key).Judge(key, live, after) == nil {
 		delta[state.ValidPath] = nil
 	}
 }

@@ -41,8 +41,8 @@ type Node struct {
 	Name        string
 	HostIP      string
 	Allocatable state.Resources
-	DNS         string      // the address that answers for names of the cluster; empty: none does
-	Resolver    runtime.DNS // what the host's resolv.conf says
+	DNS         string       // the address that answers for names of the cluster; empty: none does
+	Resolver    *runtime.DNS // what the host's resolv.conf says; nil: nothing
 	Network     runtime.Network
 	RootCA      string // what the ConfigMap shows that each namespace is given; empty: there is none
 }

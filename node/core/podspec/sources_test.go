@@ -28,7 +28,7 @@ func (stored) API() network.Service { return network.Service{} }
 func (stored) Services(string) []network.Service { return nil }
 
 func (s stored) put(t *testing.T, key state.Key, value map[string]any) {
-	registers, err := state.FlattenAs(key.Resource(), value)
+	registers, err := state.Builtin().Of(key).Flatten(value)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,7 +38,7 @@ func (p *Pod) resolver(from *corev1.PodSpec) *runtime.DNS {
 	switch {
 	case p.asksCluster(from):
 		base = names.Resolver{Servers: []string{p.Node.DNS}, Searches: names.Searches(p.Workload.Namespace), Options: []string{names.Dots}}
-		if len(p.Node.Resolver.Searches) > 0 && p.adopted(defaults.HostSearchDomains) {
+		if p.Node.Resolver != nil && len(p.Node.Resolver.Searches) > 0 && p.adopted(defaults.HostSearchDomains) {
 			base.Searches = append(base.Searches, p.Node.Resolver.Searches...)
 		}
 	case from.DNSPolicy == corev1.DNSNone:
@@ -59,7 +59,10 @@ func (p *Pod) asksCluster(from *corev1.PodSpec) bool {
 // hostResolver is the host's, without the servers that the pod cannot reach. If that leaves none, as on a host that asks its own
 // dnsmasq, the cluster's server passes questions on to them.
 func (p *Pod) hostResolver(hostNetwork bool) names.Resolver {
-	r := names.Resolver(p.Node.Resolver)
+	var r names.Resolver
+	if p.Node.Resolver != nil {
+		r = names.Resolver(*p.Node.Resolver)
+	}
 	r.Servers = slices.DeleteFunc(slices.Clone(r.Servers), func(server string) bool {
 		a, err := netip.ParseAddr(server)
 		return err != nil || a.Zone() != "" || a.IsLoopback() && !hostNetwork

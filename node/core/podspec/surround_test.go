@@ -36,7 +36,7 @@ func TestResolvers(t *testing.T) {
 			notes := map[string]any{defaults.HostSearchDomains.Annotation(): string(defaults.Adopted)}
 			here.put(t, state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), map[string]any{"metadata": map[string]any{"annotations": notes}})
 		}
-		pod := Pod{Workload: &state.Workload{Namespace: "shop"}, Sources: here, Node: Node{DNS: "10.96.0.10", Resolver: c.host}}
+		pod := Pod{Workload: &state.Workload{Namespace: "shop"}, Sources: here, Node: Node{DNS: "10.96.0.10", Resolver: &c.host}}
 		got := ""
 		if dns := pod.resolver(&c.pod); dns != nil {
 			got = dns.File()

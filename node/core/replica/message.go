@@ -9,45 +9,24 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/internal/frame"
 	"holon/p2p"
 )
 
-// The first byte of a frame says what follows. Wire version 1.
-//
-//	message    from -> to          body                meaning
-//	swim       any -> any          swim packet         liveness, see p2p/swim
-//	put        writer -> all       putBody             records just written: a hint, see Spread
-//	digest     any -> peer         digestBody          "this is what I have"; the guarantee starts here
-//	pull       behind -> ahead     pullBody            "send me what my context lacks, after this dot"
-//	chunk      ahead -> behind     chunkBody           a bounded part of it; the first one covers a context
-//	status     owner -> peer       state.NodeStatus    class B, whole
-//	statusAsk  any -> owner        (empty)             "send me your status"
-//	floor      any -> peer         floorBody           what may be purged
-//	check      stale -> ahead      checkBody           "which of these objects were deleted?", see stale.go
-//	gone       ahead -> stale      goneBody            those
-//	have       writer -> all       haveBody            "I have large records"
-//	fetch      any -> peer         fetchBody           "send me these", answered by a put or a repair
-//	tree       any -> peer         treeBody            sums of a store that differs although it must not, see tree.go
-//	leaves     peer -> asker       leavesBody          the keys under the sums that differ
-//	repair     any -> peer         repairBody          records to be joined plainly
-//
-// Those with a capital are the owner's: they are in this table so that no number is given twice.
+// The replica's kinds of frame. Each has the body that is named after it.
 const (
-	KindSwim byte = iota + 1
-	kindPut
-	kindDigest
-	kindPull
-	kindChunk
-	KindStatus
-	KindStatusAsk
-	kindFloor
-	kindCheck
-	kindGone
-	kindHave
-	kindFetch
-	kindTree
-	kindLeaves
-	kindRepair
+	kindPut    = frame.Put
+	kindDigest = frame.Digest
+	kindPull   = frame.Pull
+	kindChunk  = frame.Chunk
+	kindFloor  = frame.Floor
+	kindCheck  = frame.Check
+	kindGone   = frame.Gone
+	kindHave   = frame.Have
+	kindFetch  = frame.Fetch
+	kindTree   = frame.Tree
+	kindLeaves = frame.Leaves
+	kindRepair = frame.Repair
 )
 
 // Bounds of what a peer may send. A frame is bounded by the mesh.
@@ -204,9 +183,7 @@ func take[T any](frame []byte, receive func(body T) error) error {
 }
 
 // IsGossip reports whether others may have passed a frame on.
-func IsGossip(frame []byte) bool {
-	return len(frame) > 0 && (frame[0] == kindPut || frame[0] == kindHave)
-}
+func IsGossip(data []byte) bool { return frame.Of(data).Gossip }
 
 // IsChunk reports whether a frame is a part of an answer to a pull, for checkers.
 func IsChunk(frame []byte) bool { return len(frame) > 0 && frame[0] == kindChunk }

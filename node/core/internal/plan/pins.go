@@ -1,0 +1,103 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+
+	"holon/crdt/state"
+	"holon/node/core/internal/step"
+	"holon/scheduler"
+)
+
+// Pin says where the claims of a slot tie it. A claim without data yet goes where another
+// slot is placed that uses it, since the two will need the same node.
+func (pl *Planner) Pin(w *state.Workload, id state.SlotID) scheduler.Pin {
+	uses := w.Claims(w.Template, id.Index)
+	pin := scheduler.Pin{Keeps: len(uses) > 0}
+	home := pl.catalog.Slots(w.UID)[id.Index].Home.Node
+	for _, use := range uses {
+		at := pl.storage.Locate(use.Claim)
+		claim := at.Claim
+		if claim == nil {
+			_, _, name := use.Claim.Split()
+			pin.Missing = cmp.Or(pin.Missing, fmt.Sprintf("persistentvolumeclaim %q not found", name))
+			continue
+		}
+		node, pledged := claim.Node, false
+		if at.Waits != "" {
+			_, _, name := use.Claim.Split()
+			pin.Missing = cmp.Or(pin.Missing, fmt.Sprintf("persistentvolumeclaim %q has no volume: %s", name, at.Waits))
+			continue
+		}
+		if v := at.Volume; v != nil && node == "" {
+			node = v.Node
+			pin.Regions = append(pin.Regions, scheduler.RegionOf(v.Spec.NodeAffinity))
+		}
+		if node == "" {
+			pin.Freed = pin.Freed || claim.From != "" && claim.From == home
+			pin.Shared = pin.Shared || len(w.ClaimTemplates) == 0
+			if home == "" {
+				node = pl.pledged(claim, id)
+				pledged = node != ""
+			}
+		}
+		switch {
+		case node == "":
+		case node == pin.Node:
+			pin.Pledged = pin.Pledged && pledged
+		case pin.Node == "":
+			pin.Node, pin.Claim, pin.Pledged = node, use.Claim, pledged
+		default:
+			pin.Missing = cmp.Or(pin.Missing, fmt.Sprintf("its volumes are on different nodes: %s is on %s, %s is on %s", use.Claim, node, pin.Claim, pin.Node))
+		}
+	}
+	pin.Freed = pin.Freed && pin.Node == ""
+	return pin
+}
+
+// pledged is the node of the first other slot that uses an unbound claim and has a home
+// that serves; empty: there is none.
+func (pl *Planner) pledged(claim *state.Claim, but state.SlotID) (node string) {
+	var first state.SlotID
+	for uid, w := range pl.catalog.Workloads() {
+		if w.Namespace != claim.Namespace || !w.Keeps() || !w.UsesClaim(w.Template, claim.Name) {
+			continue
+		}
+		for index, s := range pl.catalog.Slots(uid) {
+			if s.ID == but || s.Home.Node == "" || s.Home.Node == claim.From || !pl.Wants(w, index) || !uses(w, index, claim.Key) || pl.catalog.Health(s.Home.Node) != scheduler.Serving {
+				continue
+			}
+			if node == "" || cmp.Or(uid.Compare(first.Workload), cmp.Compare(index, first.Index)) < 0 {
+				node, first = s.Home.Node, s.ID
+			}
+		}
+	}
+	return node
+}
+
+func uses(w *state.Workload, index state.SlotIndex, claim state.Key) bool {
+	for _, use := range w.Claims(w.Template, index) {
+		if use.Claim == claim {
+			return true
+		}
+	}
+	return false
+}
+
+// UnheardUser is the unreachable home of a slot that uses a claim, if there is one. It may have
+// bound the claim without anybody hearing of it.
+func (pl *Planner) UnheardUser(claim state.Key) string {
+	_, namespace, _ := claim.Split()
+	for _, uid := range step.SortedUIDs(pl.catalog.Workloads()) {
+		w := pl.catalog.Workload(uid)
+		if w.Namespace != namespace || !w.Keeps() {
+			continue
+		}
+		for _, s := range pl.Slots(w) {
+			if s.Home.Node != "" && !pl.roster.Live(s.Home.Node) && uses(w, s.ID.Index, claim) {
+				return s.Home.Node
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,103 @@
+package plan
+
+import (
+	"fmt"
+	"time"
+
+	"holon/crdt"
+	"holon/crdt/state"
+	"holon/node/core/internal/step"
+	"holon/node/core/internal/workload"
+	"holon/scheduler"
+)
+
+// Fates are what would become of slots if nodes were lost.
+type Fates struct {
+	Majority bool // more than half of the members would be seen
+	Slots    []Fate
+}
+
+// Fate is what would become of a slot if nodes were lost.
+type Fate struct {
+	Key   state.Key // of the workload
+	Slot  state.SlotIndex
+	From  string // who runs it now
+	To    string // who would; empty: nobody
+	Home  bool   // it would belong there, sooner or later
+	Why   string
+	State string // in one word: FateMoves and so on
+}
+
+// The states of a Fate.
+const (
+	FateMoves   = "moves"
+	FateWaits   = "waits"   // for room, or for a node that fits
+	FateStays   = "stays"   // with its lost home: the kind, or the user, wants no other
+	FateStopped = "stopped" // as no majority is left
+)
+
+// longGone is longer than any workload waits for a home.
+const longGone = 10 * 365 * 24 * time.Hour
+
+// WhatIf plans in a view without some nodes, long after they are lost, from what this
+// node has: who would run what they run now, the most urgent first, and what would
+// wait. It changes nothing.
+func (pl *Planner) WhatIf(lose []string) (*Fates, error) {
+	if pl.booking.view == nil || !pl.settled {
+		return nil, fmt.Errorf("%w: this node has just started and does not know yet what runs where", step.ErrStays)
+	}
+	view := pl.emptyView()
+	for _, name := range lose {
+		n := view.Node(name)
+		if n == nil {
+			return nil, fmt.Errorf("%w: there is no member named %s", step.ErrNotFound, name)
+		}
+		n.Health, n.Since = scheduler.Lost, view.Now-longGone
+	}
+	for _, n := range view.Nodes {
+		n.Unsteady = false
+	}
+	view.AloneSince -= longGone
+	view.TogetherSince, view.Held = view.Now-longGone, false
+	view.Majority = pl.roster.MajorityWithout(lose)
+	b := booking{view: view, of: map[crdt.UID]booked{}}
+	b.bookAll(pl.cluster)
+	fates := &Fates{Majority: view.Majority}
+	for _, uid := range byUrgency(pl.catalog, pl.catalog.Workloads()) {
+		w := pl.catalog.Workload(uid)
+		slots := workload.Of(w).Slots(pl.cluster, view, w)
+		placed := scheduler.Place(view, w, slots)
+		for i := range slots {
+			if f, changes := pl.fate(view, w, &slots[i], &placed, i); changes {
+				fates.Slots = append(fates.Slots, f)
+			}
+		}
+	}
+	return fates, nil
+}
+
+// fate compares who runs a slot now with who would.
+func (pl *Planner) fate(view *scheduler.View, w *state.Workload, s *state.Slot, placed *scheduler.Plan, i int) (f Fate, changes bool) {
+	f = Fate{Key: w.Key, Slot: s.ID.Index, From: pl.Assigned(s), To: view.Assigned(w, s), Why: placed.Reasons[i].Text}
+	if f.From == "" {
+		return f, false // nobody runs it now
+	}
+	for _, d := range placed.Decisions {
+		if d.Slot == s.ID && d.Home != nil {
+			f.To, f.Home = d.Home.Node, true
+		} else if d.Slot == s.ID {
+			f.To = d.StandIn.Node
+		}
+	}
+	switch {
+	case f.To != "":
+		f.State = FateMoves
+	case view.Stopped(w):
+		f.State = FateStopped
+	case !view.Away(w, s) || !w.StandIn:
+		f.State = FateStays
+	default:
+		f.State = FateWaits
+	}
+	return f, f.To != f.From
+}

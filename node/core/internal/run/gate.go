@@ -1,0 +1,179 @@
+package run
+
+import (
+	"cmp"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"holon/crdt/state"
+	"holon/node/core/internal/catalog"
+	"holon/node/core/internal/plan"
+	"holon/node/core/internal/roster"
+	"holon/node/core/internal/step"
+	"holon/node/core/internal/storage"
+	"holon/node/core/internal/workload"
+	"holon/runtime"
+)
+
+// gate answers whether a run may be on this node, and until when. Every rule that starts or ends a run
+// because of where it is belongs here; whether there is room for it is admission's question.
+type gate struct {
+	env      *step.Env
+	roster   *roster.Roster
+	statuses *roster.Statuses
+	catalog  *catalog.Catalog
+	storage  *storage.Storage
+	plan     *plan.Planner
+
+	draining bool // this node goes down: its slots shall move away, and nothing new starts
+	stopping bool // everything here stops
+}
+
+// candidate is a run that the gate is asked about.
+type candidate struct {
+	workload *state.Workload
+	slot     state.SlotID
+	id       state.RunID
+	revision string
+	nonce    uint64
+	template *corev1.PodTemplateSpec // nil: it is on its way
+	record   *record                 // nil: the runner does not have it yet
+	pod      runtime.Status          // zero: the runtime does not have it
+	begun    bool                    // of an Exclusive slot: its present run is here, or has been ordered
+}
+
+// permit is the gate's answer. The zero value is no.
+type permit struct {
+	// assigned: the run belongs here. handover: it does not, and goes on until its successor has taken over.
+	assigned, handover bool
+	until              step.Instant // when it ends if nothing else changes; 0: not by time alone
+	awaitsPeers        bool         // the answer may change when another node is heard
+}
+
+func (p permit) granted() bool { return p.assigned || p.handover }
+
+// ask judges one run.
+func (g *gate) ask(c *candidate) (p permit) {
+	w := c.workload
+	if !g.open(w) || c.template != nil && g.storage.Misplaced(storage.Mounts{Uses: w.Claims(c.template, c.slot.Index), Has: c.pod.Claims}) {
+		return p
+	}
+	staying := c.record != nil && !c.record.stopped && c.record.refused == ""
+	if !g.plan.Wants(w, c.slot.Index) {
+		p.handover = staying && g.lingers(c)
+		return p
+	}
+	s, ok := g.catalog.Slots(w.UID)[c.slot.Index]
+	if !ok || s.Run.Nonce != c.nonce || c.revision != s.Run.Revision && c.revision != s.Run.Prev {
+		return p // the pod was deleted, or its revision is over
+	}
+	if g.assigned(w, &s) {
+		p.awaitsPeers = workload.TraitsOf(w).Exclusive && !c.begun && g.takenElsewhere(&s)
+		p.assigned = !p.awaitsPeers && !workload.Spent(w, &s) && (c.record != nil || c.pod.ID != "" || !g.draining)
+	}
+	if !p.assigned && staying && s.Home.Node != g.env.Node {
+		p.handover, p.until = g.handsOver(c, &s)
+	}
+	return p
+}
+
+// open reports whether anything of a workload may run here.
+func (g *gate) open(w *state.Workload) bool {
+	return !g.stopping && !(workload.TraitsOf(w).Exclusive && g.roster.NameContested()) && !g.plan.View().Stopped(w)
+}
+
+// drained reports whether this node's slots shall move away: because it goes down,
+// or because its record says so. In the latter case it is there to stay, and starts
+// again what has nowhere else to go.
+func (g *gate) drained() bool { return g.draining || g.catalog.Node(g.env.Node).Drain }
+
+// assigned reports whether this node is to execute a slot: as its home, unless it leaves and the stand-in
+// serves, or as its stand-in while the home is away. A stand-in left over from an outage that is over starts nothing.
+func (g *gate) assigned(w *state.Workload, s *state.Slot) bool {
+	if s.Home.Node != g.env.Node {
+		return s.HasStandIn() && s.StandIn.Node == g.env.Node && g.plan.View().MayStandIn(w, s)
+	}
+	leaves := g.drained() || g.plan.View().Leaves(w, g.env.Node)
+	return !leaves || !s.HasStandIn() || !g.statuses.AvailableOn(s, s.StandIn.Node)
+}
+
+// takenElsewhere reports whether an Exclusive slot must not start here, since another live node
+// runs it, or has not said yet since it was out of reach that it does not. A node that
+// refuses it has not let go of it before it says nothing of it any more, but a
+// stand-in need not wait for a home that cannot.
+func (g *gate) takenElsewhere(s *state.Slot) bool {
+	if g.env.Ablate == step.SetRule {
+		return false
+	}
+	for name := range g.roster.Names() {
+		if name != g.env.Node && g.roster.Live(name) && (!g.statuses.Fresh(name) || g.statuses.Mentions(name, s.ID, s.Home.Node == g.env.Node)) {
+			return true
+		}
+	}
+	return false
+}
+
+// handsOver reports whether a run goes on although its slot belongs elsewhere: nobody stops before the
+// next one serves. An Exclusive slot cannot wait for that, and stops once another node can take it.
+func (g *gate) handsOver(c *candidate, s *state.Slot) (goesOn bool, until step.Instant) {
+	if !workload.TraitsOf(c.workload).Exclusive {
+		if s.HasStandIn() && s.StandIn.Node != g.env.Node && g.relieves(s.StandIn.Node, c.record, s) {
+			return false, 0
+		}
+		return g.awaitsHome(c, s, g.relieves(s.Home.Node, c.record, s))
+	}
+	switch at := g.plan.Assigned(s); {
+	case c.pod.ID == "":
+		return false, 0 // it starts where it belongs
+	case at == "" && g.roster.Live(s.Home.Node) && g.statuses.Mentions(s.Home.Node, s.ID, false):
+		return false, 0 // its home has it, though it shall not for long (seed 343 of kind returns)
+	case at == "" || at == g.env.Node:
+		return true, 0
+	}
+	return g.awaitsHome(c, s, true)
+}
+
+// relieves reports whether a node runs a slot so that a run here may stop. One of the former
+// revision is also relieved by another such: of a new one that always crashes both would wait
+// in vain. And where this one does not last either, nothing is lost with it.
+func (g *gate) relieves(node string, r *record, s *state.Slot) bool {
+	if g.statuses.AvailableOn(s, node) || r.revision == s.Run.Prev && g.statuses.EitherAvailableOn(s, node) {
+		return true
+	}
+	return !g.statuses.Available(g.env.Node, r.id) && g.statuses.Ready(node, state.MakeRunID(s.ID, s.Run.Revision, node, s.Run.Nonce))
+}
+
+// awaitsHome keeps a run until the home of its slot is ready. A stand-in keeps it until the home has been
+// ready for as long as the workload asks, as far as this node could see.
+func (g *gate) awaitsHome(c *candidate, s *state.Slot, ready bool) (goesOn bool, until step.Instant) {
+	r := c.record
+	if !ready {
+		r.back = 0
+		return true, 0
+	}
+	r.back = cmp.Or(r.back, g.env.Now)
+	if until = r.back + c.workload.Handback; s.HasStandIn() && s.StandIn.Node == g.env.Node && g.env.Now < until {
+		return true, until
+	}
+	return false, 0
+}
+
+// lingers reports whether a run goes on that is not wanted any more, because slots above
+// it are not gone yet: an ordered set shrinks from the top.
+func (g *gate) lingers(c *candidate) bool {
+	w := c.workload
+	if !w.InOrder || c.pod.ID == "" || w.First > c.slot.Index {
+		return false
+	}
+	for node, runs := range g.statuses.Runs(w.UID) {
+		if !g.roster.Live(node) {
+			continue
+		}
+		for _, o := range runs {
+			if o.Slot.Index > c.slot.Index && !w.Counts(o.Slot.Index) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,72 @@
+package run
+
+import (
+	"time"
+
+	"holon/crdt/state"
+	"holon/node/core/internal/step"
+	"holon/node/core/internal/workload"
+	"holon/node/core/pod"
+)
+
+// Summary is the state of the runner in a few figures. core.View explains those that it shows.
+type Summary struct {
+	Draining     bool // because this node goes down
+	Drained      bool // for that reason, or because its record says so
+	ShuttingDown bool
+	Runs         int
+	Staying      int
+	Grace        time.Duration
+}
+
+// Summary computes them.
+func (rn *Runner) Summary() Summary {
+	s := Summary{Draining: rn.gate.draining, Drained: rn.gate.drained(), ShuttingDown: rn.shutdown != staysUp, Runs: len(rn.runs) + len(rn.strangers)}
+	if !s.Draining {
+		return s
+	}
+	s.Grace = rn.longestGrace()
+	for _, r := range rn.runs { // no other node takes over a DaemonSet's pod, or one that is only kept for its log
+		s.Staying += step.Count(r.kept || r.workload != nil && workload.TraitsOf(r.workload).PerNode)
+	}
+	return s
+}
+
+// Conditions are the runner's share of the conditions in this node's status.
+func (rn *Runner) Conditions() []state.Condition { return rn.pressure.Conditions() }
+
+// Report is what this node says of its runs, sorted by run.
+func (rn *Runner) Report() (runs []state.RunStatus) {
+	for _, id := range step.SortedKeys(rn.runs) {
+		if r := rn.runs[id]; r.workload != nil && r.slot.Namespace != "" { // or it is an orphan on its way out
+			runs = append(runs, rn.reportRun(r))
+		}
+	}
+	return runs
+}
+
+func (rn *Runner) reportRun(r *record) state.RunStatus {
+	p := rn.pod(r)
+	s, alive := p.Report(rn.env.Now, r.wanted && !r.evicted && rn.shutdown != halting, &pod.Trouble{Refused: r.refused, Reason: r.reason, Message: r.message, Failed: r.failed})
+	s.Slot, s.Run, s.Revision, s.Refused, s.Message = r.slot.ID, r.id, r.revision, r.refused, r.message
+	s.IP, s.Stopping = rn.addressOf(r), !r.wanted
+	s.Namespace, s.Name = r.workload.Namespace, r.name()
+	due := p.WarmUntil(rn.env.Now, s.Ready, alive, pod.Reliance{MinReady: r.workload.MinReady, Adopted: r.ensured == 0, Hasty: rn.env.Ablate == step.LastRule})
+	if s.Warming = rn.env.Now < due; s.Warming {
+		rn.warmAt = step.Sooner(rn.warmAt, due)
+		rn.env.Wake(due)
+	}
+	if rn.lastSeen != 0 { // before that, nobody knows what a former daemon has made
+		s.Created = r.created
+	}
+	return s
+}
+
+// addressOf is where the pod of a run is reached; empty if nobody knows.
+func (rn *Runner) addressOf(r *record) string {
+	seen, here := rn.seen[r.id]
+	if seen.IP == "" && here && rn.env.Host.Runtime.HostPortsOnly {
+		return rn.env.Host.HostIP
+	}
+	return seen.IP
+}

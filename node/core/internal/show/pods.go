@@ -1,0 +1,253 @@
+package show
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"holon/crdt"
+	"holon/crdt/state"
+	"holon/node/core/internal/roster"
+	"holon/node/core/internal/step"
+	"holon/node/core/internal/workload"
+)
+
+// madePod is what the face of a Pod was made of.
+type madePod struct {
+	face  state.PodFace
+	token uint64
+}
+
+// samePod reports whether two pods would look the same.
+func samePod(f, g *state.PodFace) bool {
+	return f.Workload == g.Workload && f.Node == g.Node && f.HostIP == g.HostIP && f.NodeLost == g.NodeLost && f.Run == g.Run &&
+		f.UID == g.UID && f.Template == g.Template && f.Priority == g.Priority && f.Why == g.Why && samePodStatus(f.Status, g.Status) &&
+		maps.Equal(f.Labels, g.Labels) && maps.Equal(f.Notes, g.Notes) && (len(f.Kept)+len(g.Kept) == 0 || reflect.DeepEqual(f.Kept, g.Kept))
+}
+
+func samePodStatus(s, t *state.RunStatus) bool {
+	if s == nil || t == nil {
+		return s == t
+	}
+	return s.Phase == t.Phase && s.Ready == t.Ready && s.Refused == t.Refused && s.Message == t.Message && s.IP == t.IP &&
+		s.Started == t.Started && s.Created == t.Created && s.Stopping == t.Stopping && slices.Equal(s.Containers, t.Containers) &&
+		slices.Equal(s.Init, t.Init) && s.Initializing == t.Initializing
+}
+
+// shownPod reports whether a pod is shown already as face says, and remembers
+// that it will be.
+func (pr *Presenter) shownPod(key state.Key, face *state.PodFace, token uint64) bool {
+	if before, ok := pr.pods[key]; ok && before.token == token && samePod(&before.face, face) {
+		return true
+	}
+	pr.pods[key] = madePod{*face, token}
+	return false
+}
+
+// madeSpec is a template's spec as JSON.
+type madeSpec struct {
+	template *corev1.PodTemplateSpec
+	spec     map[string]any
+}
+
+// specOf makes the spec of a pod's template, once for all its pods.
+func (pr *Presenter) specOf(f *state.PodFace) map[string]any {
+	if f.Template == nil {
+		return nil
+	}
+	made := pr.specs[f.Workload.UID][f.Revision]
+	if made.template != f.Template {
+		spec, err := state.SpecOfPods(&f.Template.Spec)
+		if err != nil {
+			return nil // Value will say why
+		}
+		made = madeSpec{f.Template, spec}
+		step.SetIn(pr.specs, f.Workload.UID, f.Revision, made)
+	}
+	return made.spec
+}
+
+// forgetSpecs drops the specs of templates that a workload no longer has. Every write to it decodes a new one, which keeps that
+// whole state of the object alive.
+func (pr *Presenter) forgetSpecs(uid crdt.UID) {
+	specs := pr.specs[uid]
+	maps.DeleteFunc(specs, func(revision string, made madeSpec) bool { return made.template != pr.catalog.Template(uid, revision) })
+	if len(specs) == 0 {
+		delete(pr.specs, uid)
+	}
+}
+
+func podKey(face *state.PodFace) state.Key {
+	return state.MakeKey(state.Pods, face.Workload.Namespace, face.Name)
+}
+
+func (pr *Presenter) derivePod(w *state.Workload, face *state.PodFace, shown map[state.Key]bool) {
+	key, token := podKey(face), uint64(0)
+	if by := pr.pods[key].face.Slot.Workload; by != w.UID && pr.objects[by][key] {
+		pr.objects[by][key] = false
+		delete(pr.sheets, by)
+	}
+	if workload.TraitsOf(w).IsPod {
+		token = pr.env.Token(w.Key)
+	}
+	shown[key] = true
+	if pr.shownPod(key, face, token) {
+		return
+	}
+	value, err := face.Value()
+	if err != nil {
+		pr.env.Warn(w.Key, "InvalidTemplate", "%v", err)
+		return
+	}
+	if workload.TraitsOf(w).IsPod {
+		keepStoredMeta(value, w)
+	}
+	ref := &PodRef{Workload: w.Key, Slot: face.Slot, Run: face.Run, Node: face.Node}
+	pr.board.out = append(pr.board.out, Derived{Key: key, Value: value, Token: token, Pod: ref})
+}
+
+// keepStoredMeta gives a bare pod the generation and timestamps it was stored
+// with.
+func keepStoredMeta(value map[string]any, w *state.Workload) {
+	meta := value["metadata"].(map[string]any)
+	stored, _ := w.Object["metadata"].(map[string]any)
+	for _, field := range []string{"generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "finalizers", "generateName", "ownerReferences"} {
+		if v, ok := stored[field]; ok {
+			meta[field] = v
+		}
+	}
+}
+
+// Pods lists the pods of a workload: every run that is reported for it, and a pending pod for
+// each wanted slot whose node has not reported yet.
+func (pr *Presenter) Pods(w *state.Workload) []state.PodFace {
+	runs := pr.shownRuns(w.UID)
+	if w.Evicted != "" && !w.Deleting { // whatever is still on its way out
+		return []state.PodFace{pr.heldPod(w)}
+	}
+	var faces []state.PodFace
+	bySlot := map[state.SlotIndex][]roster.Run{}
+	for _, r := range runs {
+		bySlot[r.Status.Slot.Index] = append(bySlot[r.Status.Slot.Index], r)
+	}
+	for _, s := range pr.plan.Slots(w) {
+		faces = pr.appendSlotFaces(faces, w, &s, bySlot[s.ID.Index])
+	}
+	for _, r := range runs { // of slots that are not wanted any more
+		if pr.plan.Wants(w, r.Status.Slot.Index) || workload.TraitsOf(w).IsPod && !w.Stops || workload.TraitsOf(w).Ordinal && showsSlot(faces, r.Status.Slot) {
+			continue
+		}
+		faces = append(faces, pr.podFace(w, r.Status.Slot, r.Node, r.Status))
+	}
+	if workload.TraitsOf(w).IsPod && w.Stops && len(faces) == 0 {
+		faces = append(faces, pr.heldPod(w))
+	}
+	return faces
+}
+
+// appendSlotFaces appends the pods of a wanted slot, given its runs.
+func (pr *Presenter) appendSlotFaces(faces []state.PodFace, w *state.Workload, s *state.Slot, runs []roster.Run) []state.PodFace {
+	// Word of a deleted workload may come slot by slot: what runs is shown.
+	if s.Home.Node == "" && len(runs) == 0 && (pr.cluster.Queued(w, s.ID.Index) || pr.aboutToPlace(w)) {
+		return faces // it has no pod yet
+	}
+	assigned := pr.plan.Assigned(s)
+	if assigned == "" && pr.plan.View() != nil {
+		assigned = s.Home.Node // lost, and nobody stands in
+	}
+	revision := s.Run.Revision
+	if revision == "" {
+		revision = pr.plan.FirstRevision(w, s.ID.Index)
+	}
+	expected := state.MakeRunID(s.ID, revision, assigned, s.Run.Nonce)
+	found, before := false, len(faces)
+	for _, r := range runs {
+		status, deleted := r.Status, !workload.TraitsOf(w).Finite && !r.OfNonce(s)
+		if deleted && workload.TraitsOf(w).Ordinal && pr.succeeded(w, s, r) {
+			continue
+		}
+		if deleted && !status.Stopping { // its node has not heard of it
+			ending := *status
+			ending.Stopping, status = true, &ending
+		}
+		faces = append(faces, pr.podFace(w, s.ID, r.Node, status))
+		found = found || r.Status.Run == expected
+	}
+	if of := faces[before:]; w.OneName() && len(of) > 1 { // show who runs it in this view
+		shown := slices.IndexFunc(of, func(f state.PodFace) bool {
+			return workload.TraitsOf(w).Ordinal && !roster.Run{Node: f.Node, Status: f.Status}.OfNonce(s)
+		})
+		if shown < 0 {
+			shown = slices.IndexFunc(of, func(f state.PodFace) bool { return f.Run == expected })
+		}
+		faces = append(faces[:before], of[max(shown, 0)])
+	}
+	if !found && (!w.OneName() || len(faces) == before) && !workload.Spent(w, s) {
+		pending := pr.podFace(w, s.ID, assigned, &state.RunStatus{Run: expected, Revision: revision, Phase: state.Pending, Slot: s.ID})
+		pending.Status = nil
+		pending.Why = cmp.Or(pr.plan.Reason(w, s.ID.Index), "not scheduled yet")
+		faces = append(faces, pending)
+	}
+	return faces
+}
+
+// aboutToPlace reports whether somebody else is expected to write in a moment where slots
+// go. Until then their pods have no names yet, but for those that do not follow from it:
+// whoever watches would see another pod come and go.
+func (pr *Presenter) aboutToPlace(w *state.Workload) bool {
+	return pr.plan.Unwritten(w.UID) && !w.OneName()
+}
+
+func (pr *Presenter) podFace(w *state.Workload, slot state.SlotID, node string, r *state.RunStatus) state.PodFace {
+	f := pr.cluster.Face(w, slot, node, r)
+	if f.Spec = pr.specOf(&f); r.Stopping {
+		f.Ends = pr.endsBy(podKey(&f), r.Run, f.Template)
+	}
+	return f
+}
+
+// heldPod is a Pod that finalizers hold after its containers are gone.
+func (pr *Presenter) heldPod(w *state.Workload) state.PodFace {
+	s := pr.catalog.Slots(w.UID)[w.First]
+	id, phase := state.SlotID{Workload: w.UID, Index: w.First}, w.Ended
+	switch {
+	case phase != "":
+	case s.Home.Node == "":
+		phase = state.Pending
+	default:
+		phase = state.Failed
+	}
+	return pr.podFace(w, id, s.Home.Node, &state.RunStatus{
+		Run: state.MakeRunID(id, w.Revision, s.Home.Node, s.Run.Nonce), Revision: w.Revision, Phase: phase, Slot: id,
+	})
+}
+
+// showsSlot reports whether one of the pods is of a slot.
+func showsSlot(pods []state.PodFace, slot state.SlotID) bool {
+	return slices.ContainsFunc(pods, func(f state.PodFace) bool { return f.Slot == slot })
+}
+
+// shownRuns are the runs of a workload but for those that somebody has dismissed.
+func (pr *Presenter) shownRuns(uid crdt.UID) []roster.Run {
+	runs := pr.statuses.MemberRuns(uid)
+	if len(pr.dismissed) == 0 {
+		return runs
+	}
+	return slices.DeleteFunc(runs, func(r roster.Run) bool { return pr.dismissed[r.Status.Run] })
+}
+
+// shownRunsOf is shownRuns for one slot.
+func (pr *Presenter) shownRunsOf(slot state.SlotID) (runs []roster.Run) {
+	for _, r := range pr.statuses.SlotRuns(slot) {
+		if pr.roster.Belongs(r.Node) && !pr.dismissed[r.Status.Run] {
+			runs = append(runs, r)
+		}
+	}
+	slices.SortStableFunc(runs, func(a, b roster.Run) int {
+		return step.Count(a.Node == pr.env.Node) - step.Count(b.Node == pr.env.Node)
+	})
+	return runs
+}

@@ -1,0 +1,34 @@
+package step
+
+import (
+	"net/netip"
+
+	"holon/crdt/state"
+	"holon/node/core/pressure"
+	"holon/node/network"
+	"holon/runtime"
+)
+
+// Host is what the shell knows of the machine and its runtime.
+type Host struct {
+	Runtime      runtime.Info
+	RuntimeError string         // why the runtime cannot be used now; empty: it can
+	Server       string         // URL of this node's API
+	API          netip.AddrPort // where this host itself reaches it, also without a network
+	HostIP       string
+	Addresses    []string // that the host has now; HostIP is none of them while there is no network. nil: not known
+	Allocatable  state.Resources
+	OS, Arch     string
+	Kernel       string
+	HolonVersion string
+	DiskError    string // why this node cannot store anything; empty: it can
+	Wall         int64  // the wall clock, in milliseconds since 1970; 0: unknown. See ClusterTime
+	Spare        pressure.Spare
+	Enforcement  state.Enforcement
+	Resolver     runtime.DNS // what its resolv.conf says
+	// Network is where its data path listens for Services; zero: it has none.
+	Network network.Place
+	// NetworkError is why a node that is meant to have a data path has none; empty: it has one, or does without, as without root.
+	NetworkError string
+	Unheard      []string // see state.NodeStatus
+}

@@ -1,0 +1,59 @@
+package core
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"holon/crdt"
+	"holon/crdt/state"
+	"holon/node/core/edits"
+	"holon/node/core/internal/gc"
+)
+
+func (c *Core) mutate(op Mutate) (crdt.UID, error) {
+	if err := op.Key.Validate(); err != nil {
+		return crdt.UID{}, err
+	}
+	if err := edits.CheckSealed(op.Key, op.New); err != nil {
+		return crdt.UID{}, err
+	}
+	rec := c.env.Records.Record(op.Key)
+	live := rec.Live()
+	if op.Token != 0 && rec != nil && c.env.Token(op.Key) != op.Token {
+		return crdt.UID{}, ErrConflict
+	}
+	switch {
+	case op.Upsert && live == nil:
+		return op.NewUID, c.env.Set(op.Key, op.NewUID, state.Changes(nil, op.Old, op.New))
+	case op.Upsert:
+		return live.UID, c.env.Edits.Update(op.Key, live, op.Old, op.New)
+	case op.Create && live != nil:
+		return crdt.UID{}, ErrExists
+	case op.Create:
+		return op.NewUID, c.create(op)
+	case live == nil || live.UID != op.UID:
+		return crdt.UID{}, ErrNotFound
+	case op.Delete:
+		return live.UID, gc.Delete(c.env, op.Key, op.Cascade)
+	}
+	return live.UID, cmp.Or(c.env.Edits.Update(op.Key, live, op.Old, op.New), gc.Release(c.env, op.Key))
+}
+
+func (c *Core) create(op Mutate) error {
+	values := state.Changes(nil, nil, op.New)
+	if j := c.cluster.CronOf(op.Key, op.New); j != nil {
+		values[state.JobOwner] = state.EncodeRegister(j.Owner())
+	}
+	return c.env.Edits.Create(op.Key, op.NewUID, values)
+}
+
+// createAll makes objects and leaves alone those that are there already.
+func (c *Core) createAll(objects []Mutate) error {
+	for _, m := range objects {
+		if _, err := c.mutate(m); err != nil && !errors.Is(err, ErrExists) {
+			return fmt.Errorf("%s: %w", m.Key, err)
+		}
+	}
+	return nil
+}

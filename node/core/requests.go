@@ -1,0 +1,237 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"holon/crdt"
+	"holon/crdt/state"
+	"holon/node/core/edits"
+	"holon/node/core/internal/move"
+	"holon/node/core/internal/roster"
+	"holon/node/core/internal/step"
+	"holon/node/core/replica"
+	"holon/p2p"
+)
+
+// Op is a request of a user, or of the shell on a user's behalf. Its Ack is
+// given once what it wrote is durable here.
+type Op interface{ op() }
+
+// The operations.
+type (
+	// Mutate writes one API object. Old and New are its registers as the client
+	// saw them and as they shall be; only what differs is written.
+	Mutate struct {
+		Key     state.Key
+		UID     crdt.UID // of the object that is meant; zero with Create
+		Create  bool
+		Delete  bool
+		Cascade state.Cascade // of Delete
+		NewUID  crdt.UID      // of a created object
+		Token   uint64        // not 0: only if the record is still this one
+		Old     map[string][]byte
+		New     map[string][]byte
+		Upsert  bool // write whether the object is there or not
+	}
+	// Settle answers the conflict at Path of an object: Loser is the index of the
+	// loser whose value is to be taken, or KeepWinner.
+	Settle struct {
+		Key   state.Key
+		Path  string
+		Loser int
+	}
+	// Compact frees the registers of removed fields of an object, by a new object
+	// under NewUID that takes its place.
+	Compact struct {
+		Key      state.Key
+		Recreate bool // it may have another UID
+		NewUID   crdt.UID
+	}
+	// DeletePod gives the slot behind a derived pod a new run.
+	DeletePod struct{ Slot state.SlotID }
+	// Dismiss has a pod not shown any more whose end nobody waits for.
+	Dismiss struct {
+		Pod state.Key
+		UID string // that is meant; empty: any
+	}
+	// Evict has the slot of a pod on a node run elsewhere, if its budget lets it.
+	Evict struct {
+		Slot   state.SlotID
+		Node   string
+		DryRun bool
+	}
+	// Rebalance moves at most Max homes from nodes that are crowded to those that are
+	// not, or says which it would; the Ack has them.
+	Rebalance struct {
+		Max    int
+		DryRun bool
+	}
+	// WhatIf asks what would become of slots without these nodes; the Ack has it.
+	WhatIf struct{ Lose []string }
+	// Admit makes a peer a member and uses a token up by one.
+	Admit struct {
+		Token      string
+		SecretHash [32]byte
+		Peer       p2p.PeerID
+		Name       string
+		Chain      []byte
+		Addrs      []string
+	}
+	// PutToken stores a join token.
+	PutToken struct{ Token Token }
+	// RevokeToken ends a join token for good.
+	RevokeToken struct {
+		ID      string
+		Expired bool // not by a user: its time is over
+	}
+	// Drain asks that the slots of this node move away (or stay: On false).
+	Drain struct{ On bool }
+	// StopAll stops every pod of this node, whatever becomes of its slots.
+	StopAll struct{}
+	// Leave ends this node's membership for good.
+	Leave struct{}
+	// EvictMember ends the membership of another node for good: a name, or a peer ID where
+	// several bear one. Gone: it must be out of reach. Force, too, is for one that is gone
+	// for good: it counts no more at once, whether a majority agrees or not.
+	EvictMember struct {
+		Member      string
+		Gone, Force bool
+	}
+	// AbandonVolume gives the data of a claim up; see storage.Abandon.
+	AbandonVolume struct {
+		Claim state.Key
+		Force bool
+	}
+	// ListVolumes lists what this node keeps beyond pods, RemoveVolume removes some of it
+	// that is unused.
+	ListVolumes  struct{}
+	RemoveVolume struct{ Name string }
+	// ConfirmSync agrees that a sync drops what peers have deleted, though it is much.
+	ConfirmSync struct{}
+	// Copy asks for all records as they are now. Its Ack, like any other, is given
+	// once all of them are durable here.
+	Copy struct{}
+	// Import creates many objects by one request. Those that are there already stay as
+	// they are.
+	Import struct{ Objects []Mutate }
+	// Restarting says goodbye for a short while: others hold stand-ins back.
+	Restarting struct{ For time.Duration }
+	// ShutDown says that this node's machine shuts down; with Halt, its containers end now. Repeat it to learn how far that is.
+	ShutDown struct{ Halt bool }
+	// FirstMember is the operation with which the creator of a cluster admits itself
+	// and makes what every cluster has.
+	FirstMember struct {
+		Admit
+		Objects []Mutate
+	}
+)
+
+func (Mutate) op()        {}
+func (Settle) op()        {}
+func (Compact) op()       {}
+func (DeletePod) op()     {}
+func (Dismiss) op()       {}
+func (Evict) op()         {}
+func (Rebalance) op()     {}
+func (WhatIf) op()        {}
+func (Admit) op()         {}
+func (PutToken) op()      {}
+func (RevokeToken) op()   {}
+func (Drain) op()         {}
+func (StopAll) op()       {}
+func (Leave) op()         {}
+func (EvictMember) op()   {}
+func (Restarting) op()    {}
+func (AbandonVolume) op() {}
+func (ListVolumes) op()   {}
+func (RemoveVolume) op()  {}
+func (ConfirmSync) op()   {}
+func (Copy) op()          {}
+func (Import) op()        {}
+func (FirstMember) op()   {}
+func (ShutDown) op()      {}
+
+// KeepWinner is a Settle.Loser that stands for the winner.
+const KeepWinner = edits.KeepWinner
+
+// Why a request fails, besides BudgetError. Nothing was written.
+var (
+	ErrNotFound = step.ErrNotFound
+	ErrExists   = errors.New("already exists")
+	ErrConflict = errors.New("the object has been changed since it was read")
+	ErrInvalid  = step.ErrInvalid
+	// ErrStays: not now; it may be possible later.
+	ErrStays = step.ErrStays
+	// ErrTwice: another node may not run it while it runs.
+	ErrTwice = step.ErrTwice
+)
+
+// answer gives a request to the part that it is for.
+func (c *Core) answer(id uint64, op Op) Ack {
+	ack := Ack{ID: id}
+	switch op := op.(type) {
+	case Mutate:
+		ack.Key = op.Key
+		ack.UID, ack.Err = c.mutate(op)
+		if ack.Err == nil && op.Key.Resource() == state.Services && !c.env.Passive {
+			c.services.AllocateNow(op.Key)
+		}
+	case Settle:
+		ack.Key, ack.Err = op.Key, c.env.Edits.Settle(op.Key, op.Path, op.Loser)
+	case Compact:
+		ack.Key = op.Key
+		ack.UID, ack.Err = c.env.Edits.Compact(op.Key, op.Recreate, op.NewUID)
+	case Import:
+		ack.Err = c.createAll(op.Objects)
+	case Copy:
+		ack.Copied = c.replica.Copy()
+	case ConfirmSync:
+		var out replica.Output
+		out, ack.Err = c.replica.Confirm(c.env.Now)
+		c.apply(out)
+	case FirstMember:
+		if ack.Err = c.roster.Found(roster.Admission(op.Admit)); ack.Err == nil {
+			ack.Err = c.createAll(op.Objects)
+		}
+	case Admit:
+		ack.Err = c.roster.Admit(roster.Admission(op))
+	case PutToken:
+		ack.Err = c.roster.PutToken(op.Token)
+	case RevokeToken:
+		ack.Err = c.roster.RevokeToken(op.ID, op.Expired)
+	case Leave:
+		ack.Err = c.roster.Leave()
+	case EvictMember:
+		ack.Err = c.roster.EvictMember(roster.Eviction(op))
+	case Restarting:
+		c.roster.AnnounceRestart(op.For)
+	case AbandonVolume:
+		ack.Key, ack.Err = op.Claim, c.storage.Abandon(op.Claim, c.plan.UnheardUser(op.Claim), op.Force)
+	case ListVolumes:
+		ack.Volumes = c.storage.List(c.run.InUse)
+	case RemoveVolume:
+		ack.Err = c.run.RemoveVolume(op.Name)
+	case WhatIf:
+		ack.Fates, ack.Err = c.plan.WhatIf(op.Lose)
+	case DeletePod:
+		ack.Err = c.mover.DeletePod(op.Slot)
+	case Evict:
+		ack.Err = c.mover.Evict(move.Eviction(op))
+	case Rebalance:
+		ack.Moves, ack.Err = c.mover.Rebalance(op.Max, op.DryRun)
+	case Drain:
+		c.run.Drain(op.On)
+		c.env.Journal.Note(step.DrainAsked)
+	case StopAll:
+		c.run.StopAll()
+	case ShutDown:
+		ack.Remaining = c.run.ShutDown(op.Halt)
+	case Dismiss:
+		c.show.Dismiss(op.Pod, op.UID)
+	default:
+		ack.Err = fmt.Errorf("core: unknown request %T", op)
+	}
+	return ack
+}

@@ -1,0 +1,142 @@
+package core
+
+import (
+	"time"
+
+	"holon/node/core/internal/move"
+	"holon/node/core/internal/plan"
+	"holon/node/core/internal/report"
+	"holon/node/core/internal/roster"
+	"holon/node/core/internal/run"
+	"holon/node/core/internal/scale"
+	"holon/node/core/internal/show"
+	"holon/node/core/internal/snapshots"
+	"holon/node/core/internal/step"
+	"holon/node/core/internal/storage"
+	"holon/node/core/podspec"
+	"holon/node/core/pressure"
+)
+
+// The types and values of the parts that callers of Step need. Each is explained where it is declared.
+
+// Instant is a point on CLOCK_BOOTTIME in nanoseconds; wall time decides nothing.
+type Instant = time.Duration
+
+// What events carry.
+type (
+	Host  = step.Host
+	Spare = pressure.Spare
+	Gauge = pressure.Gauge
+	Used  = scale.Used
+)
+
+// What a Ready carries.
+type (
+	Envelope = step.Envelope
+	Fact     = step.Fact
+
+	Derived         = show.Derived
+	PodRef          = show.PodRef
+	Explanation     = show.Explanation
+	SlotExplanation = show.SlotExplanation
+
+	View       = report.View
+	MemberView = report.MemberView
+	Awaiting   = roster.Awaiting
+	Double     = roster.Double
+	Lacked     = storage.Lacked
+	StrayCopy  = snapshots.StrayCopy
+
+	Order        = run.Order
+	OrderKind    = run.OrderKind
+	Ending       = run.Ending
+	SealedUse    = podspec.SealedUse
+	AccountToken = podspec.AccountToken
+	Target       = run.Target
+	Probe        = run.Probe
+	Hook         = run.Hook
+	Measure      = run.Measure
+	Dirs         = run.Dirs
+	CopyOrder    = snapshots.Order
+)
+
+// What requests and their answers carry.
+type (
+	Token       = roster.Token
+	KeptVolume  = storage.KeptVolume
+	Fates       = plan.Fates
+	Fate        = plan.Fate
+	Move        = move.Move
+	BudgetError = move.BudgetError
+	Remaining   = run.Remaining
+)
+
+// The kinds of order.
+const (
+	Ensure    = run.Ensure
+	Restart   = run.Restart
+	Stop      = run.Stop
+	Kill      = run.Kill
+	Update    = run.Update
+	Discard   = run.Discard
+	Provision = run.Provision
+)
+
+// The states of a KeptVolume.
+const (
+	VolumeBound  = storage.VolumeBound
+	VolumeUnused = storage.VolumeUnused
+	VolumeGoes   = storage.VolumeGoes
+	VolumeAway   = storage.VolumeAway
+	VolumeLost   = storage.VolumeLost
+	VolumeGone   = storage.VolumeGone
+)
+
+// The states of a Fate.
+const (
+	FateMoves   = plan.FateMoves
+	FateWaits   = plan.FateWaits
+	FateStays   = plan.FateStays
+	FateStopped = plan.FateStopped
+)
+
+// Reasons of a Fact and of a condition, and bounds of requests.
+const (
+	AddressGone       = run.AddressGone
+	NodeShutdown      = report.NodeShutdown
+	TokensMax         = roster.TokensMax
+	RebalanceMovesMax = move.RebalanceMovesMax
+)
+
+// Rule names a rule that a test can switch off.
+type Rule = step.Rule
+
+// The rules.
+const (
+	MajorityRule = step.MajorityRule
+	SetRule      = step.SetRule
+	StaleRule    = step.StaleRule
+	IngestRule   = step.IngestRule
+	OrphanRule   = step.OrphanRule
+	ReplicaRule  = step.ReplicaRule
+	CronRule     = step.CronRule
+	ClaimRule    = step.ClaimRule
+	HoldRule     = step.HoldRule
+	ReleaseRule  = step.ReleaseRule
+	ProofRule    = step.ProofRule
+	ShortRule    = step.ShortRule
+	PaceRule     = step.PaceRule
+	ShunRule     = step.ShunRule
+	CopyRule     = step.CopyRule
+	LastRule     = step.LastRule
+	DurableRule  = step.DurableRule
+	NameRule     = step.NameRule
+	DataRule     = step.DataRule
+	PairRule     = step.PairRule
+	UnseenRule   = step.UnseenRule
+	GreaterRule  = step.GreaterRule
+	AllotRule    = step.AllotRule
+	SubnetRule   = step.SubnetRule
+	ReplacedRule = step.ReplacedRule
+	TurnRule     = step.TurnRule
+)
