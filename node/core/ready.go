@@ -38,6 +38,7 @@ type Ready struct {
 	View     *View
 	// Explained says why workloads are where they are, each replacing what was said
 	// of it before.
+	// They are values and are rendered on request, because most are never read.
 	Explained []Explanation
 	Acks      []Ack
 	Run       []Order
@@ -79,4 +80,5 @@ type Change struct {
 
 // Survey asks what the pods in reach use, wherever they are, if any autoscaler is to decide. The
 // shell answers with Surveyed.
+// Usage is not part of the statuses, where it would go to every node every 15 s.
 type Survey struct{}

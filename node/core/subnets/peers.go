@@ -33,6 +33,8 @@ func Peers(self Node, others []Node) (peers []network.Peer) {
 
 // relay is who forwards between two nodes without a tunnel of their own. WireGuard takes the packets of a subnet from one
 // peer only, so both ends have to choose the same: they go by what all have said, and by nothing that only they know.
+// A relay is a WireGuard peer of both ends and can read the packets. Members are fully trusted, and end-to-end encryption
+// would need a transport beneath WireGuard, which the kernel's does not support.
 func relay(a, b Node, among []Node) string {
 	if linked(a, b) {
 		return ""

@@ -20,6 +20,8 @@ type Eviction struct {
 // Evict gives the slot behind a pod another home, if its budget lets it: whoever runs
 // it goes on until the new home is ready, as wherever a home moves. A bare pod is
 // deleted, as Kubernetes does. Homes move in the view of a majority only.
+// The move uses the term that this node has seen, so a race with the scheduler has
+// one winner everywhere.
 func (mv *Mover) Evict(op Eviction) error {
 	w := mv.catalog.Workload(op.Slot.Workload)
 	s, ok := mv.catalog.Slots(op.Slot.Workload)[op.Slot.Index]

@@ -29,6 +29,8 @@ const (
 // Rebalance plans the moves on a copy of the view and writes them in the same Step, so
 // that they rest on the majority and on the terms that they were planned with. A home
 // that moves is handed over: whoever runs the slot goes on until the new home is ready.
+// It runs only on request, because automatic moves come at the wrong time. Stored
+// requests would need a lifecycle of their own.
 func (mv *Mover) Rebalance(most int, dryRun bool) ([]Move, error) {
 	view := mv.plan.View()
 	switch {

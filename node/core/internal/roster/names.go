@@ -12,6 +12,8 @@ import (
 // A name belongs to whoever was admitted under it last, once those who count agree
 // (counted.go). A machine that was replaced while it was off learns of that when it is back:
 // its data may be wanted, its pods are its successor's. So it stops them and leaves.
+// Evicting it during the join instead would end a healthy machine if the join's reply were
+// lost.
 
 // heirOf is who bears the name of a member in its place; nil: it is the member's own.
 func (ro *Roster) heirOf(b *member) *member {

@@ -125,6 +125,7 @@ func (rn *Runner) servedBeside(r *record) bool {
 
 // evictRun ends a run before its time. Whether that is for good, or its slot is only refused here
 // and runs elsewhere, depends on the kind.
+// Unlike moving the home, a refusal needs no majority, and the node can withdraw it by itself.
 func (rn *Runner) evictRun(r *record, e pressure.Eviction) {
 	w := rn.catalog.Workload(r.slot.ID.Workload)
 	if w == nil {

@@ -20,6 +20,8 @@ const (
 	jobBackoffMax   = 6 * time.Minute
 	// elapsedShare is how much of a deadline passes between two notes of how much has:
 	// at most that is forgotten when the node that counts is lost.
+	// Elapsed time is recorded rather than a timestamp, so that neither a wrong clock
+	// nor a reboot resets the deadline.
 	elapsedShare = 16
 )
 

@@ -46,6 +46,8 @@ func (statefulSet) Place(c *Cluster, view *scheduler.View, w *state.Workload, sl
 // turns says of each slot of a set what it waits for; "": for nothing. In an ordered set
 // one that has never run waits until all below it are ready. One that is ready and shall
 // move waits while any other is not, or moves: in between nobody runs it.
+// The order is enforced here and not at each start, so that a rebooted node starts its
+// slots without waiting.
 func (c *Cluster) turns(view *scheduler.View, w *state.Workload, slots []state.Slot) []string {
 	why, waitsFor, unready := make([]string, len(slots)), state.SlotIndex(-1), 0
 	for i := range slots {
