@@ -71,7 +71,7 @@ func New(cfg Config, now Instant, load func(prefix string, f func(key string, va
 	return c, nil
 }
 
-// assemble makes the parts, each from those before it.
+// assemble makes the parts, each from those before it. Only the runner also asks a later one, see run.Services.
 func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	c.roster, err = roster.New(c.env, roster.Config{
 		Peer: cfg.Peer, Cluster: cfg.Cluster, ClusterKey: cfg.ClusterKey, Known: cfg.Known, Epoch: cfg.Epoch, Seed: cfg.Seed, Swim: cfg.Swim,
@@ -87,10 +87,9 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	c.storage = storage.New(c.env, c.roster, c.catalog, cfg.FormerNames)
 	c.plan = plan.New(c.cluster, c.gc, c.storage, plan.Config{RankDelay: cfg.RankDelay, LostAfter: cfg.LostAfter})
 	c.mover = move.New(c.cluster, c.plan)
-	c.services = new(services.Controller) // the runner asks it, so it needs its address first
-	c.run = run.New(c.cluster, c.storage, c.plan, c.services, run.Config{RootCA: cfg.RootCA, OrphanGrace: cfg.OrphanGrace})
 	c.show = show.New(c.cluster, c.gc, c.storage, c.plan)
-	*c.services = *services.New(c.cluster, c.plan, c.run, c.show, services.Config{ServiceRange: cfg.ServiceRange, RankDelay: cfg.RankDelay})
+	c.services = services.New(c.cluster, c.plan, c.show, services.Config{ServiceRange: cfg.ServiceRange, RankDelay: cfg.RankDelay})
+	c.run = run.New(c.cluster, c.storage, c.plan, c.services, run.Config{RootCA: cfg.RootCA, OrphanGrace: cfg.OrphanGrace})
 	c.scale = scale.New(c.cluster, c.plan, c.show.Board())
 	c.snapshots = snapshots.New(c.env, c.roster, c.show.Board())
 	c.report = report.New(c.cluster, c.storage, c.plan, c.run, c.scale, c.snapshots, report.Config{
@@ -113,7 +112,6 @@ func (c *Core) Step(now Instant, ev Event) Ready {
 // settle does all that is due after an event.
 func (c *Core) settle() {
 	c.roster.Step()
-	c.services.Allocate()
 	c.apply(c.replica.Tick(c.env.Now))
 	c.storage.Step()
 	c.plan.Step()
@@ -124,7 +122,6 @@ func (c *Core) settle() {
 	c.scale.Step()
 	c.snapshots.Step()
 	c.report.Step()
-	c.services.TellOverlay()
 	c.apply(c.replica.Save(c.env.Now))
 	if c.follow(); c.storage.Pending() || c.plan.Pending() {
 		c.env.Wake(c.env.Now) // what this Step wrote is planned with in the next one

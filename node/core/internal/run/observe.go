@@ -44,6 +44,7 @@ func (rn *Runner) Observe(pods []runtime.Status) {
 	}
 	rn.releaseHeld() // one of theirs may have begun here in a former life
 	rn.lastSeen = rn.env.Now
+	rn.env.Journal.Note(step.PodsListed)
 	rn.podsChanged()
 	if rn.gate.draining {
 		rn.rejudgeAll = true // nothing new starts, so only what is there is wanted

@@ -11,9 +11,9 @@ import (
 	"holon/node/core/internal/step"
 )
 
-// Allocate gives Services what they lack. Nodes take turns by name, so that
+// allocateDue gives Services what they lack. Nodes take turns by name, so that
 // mostly one of them does.
-func (c *Controller) Allocate() {
+func (c *Controller) allocateDue() {
 	a := &c.table
 	if len(a.Due) == 0 || !c.roster.Settled() {
 		return
@@ -99,7 +99,7 @@ func (c *Controller) allot(s *state.Service) state.Allocation {
 func (c *Controller) allocate(s *state.Service, next state.Allocation) {
 	a, was := &c.table, s.Given
 	if err := c.env.Set(s.Key, s.UID, map[string][]byte{state.ServiceAllocation: state.EncodeRegister(next)}); err != nil {
-		c.env.Warn(s.Key, "NotWritten", "its address: %v", err)
+		c.env.Warn(s.Key, "NotWritten", "cannot store the Service's address: %v", err)
 		a.Due[s.Key] = c.env.Now + c.cfg.RankDelay
 		return
 	}

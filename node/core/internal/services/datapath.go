@@ -45,14 +45,14 @@ func (c *Controller) informed() bool {
 				return false
 			}
 		}
-		return c.roster.Settled() && c.run.Observed() && len(c.delayed) == 0
+		return c.roster.Settled() && c.podsListed && len(c.delayed) == 0
 	}
 	return true
 }
 
-// TellOverlay has the data path hear of the pod network if that has changed.
-func (c *Controller) TellOverlay() {
-	if c.Follow(); !c.overlayDue {
+// tellOverlay has the data path hear of the pod network if that has changed.
+func (c *Controller) tellOverlay() {
+	if !c.overlayDue {
 		return
 	}
 	now := c.roster.Subnets.Overlay()

@@ -12,7 +12,6 @@ import (
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/roster"
-	"holon/node/core/internal/run"
 	"holon/node/core/internal/show"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/workload"
@@ -32,7 +31,6 @@ type Controller struct {
 	statuses *roster.Statuses
 	catalog  *catalog.Catalog
 	plan     *plan.Planner
-	run      *run.Runner
 	show     *show.Presenter
 	board    *show.Board
 	cfg      Config
@@ -56,15 +54,16 @@ type Controller struct {
 
 	news       []network.Service // that the data path has not heard yet
 	told       bool              // it has heard of all Services since this node booted
+	podsListed bool              // the runtime has listed the pods here since then
 	overlay    *network.Overlay  // the pod network as it knows it
 	overlayDue bool
 	out        *network.Update
 }
 
 // New makes a controller without Services.
-func New(c *workload.Cluster, pl *plan.Planner, rn *run.Runner, pr *show.Presenter, cfg Config) *Controller {
+func New(c *workload.Cluster, pl *plan.Planner, pr *show.Presenter, cfg Config) *Controller {
 	return &Controller{
-		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, plan: pl, run: rn, show: pr, board: pr.Board(), cfg: cfg,
+		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, plan: pl, show: pr, board: pr.Board(), cfg: cfg,
 		byName: map[string]map[string]*service{}, table: allot.New(), changed: map[state.Key]bool{}, delayed: map[state.Key]step.Instant{},
 		written: map[state.Key]map[state.Key]*state.Backing{}, about: map[state.Key]state.Key{}, shown: map[state.Key]map[state.Key]bool{},
 		servers: map[string]apiServer{},
@@ -97,6 +96,8 @@ func (c *Controller) Follow() {
 			for key := range c.written { // where an address that somebody wrote leads depends on the nodes
 				c.changed[key] = true
 			}
+		case step.PodsListed:
+			c.podsListed = true
 		case step.PodsShown:
 			c.followWorkload(ch.Slot.Workload, ch.Pods)
 		case step.SlotShown:
@@ -107,8 +108,9 @@ func (c *Controller) Follow() {
 	}
 }
 
-// Step allocates what Services lack, and shows those that have changed.
+// Step allocates what Services lack, shows those that have changed, and tells the data path.
 func (c *Controller) Step() {
+	c.allocateDue()
 	c.endDelays()
 	c.Follow()
 	for _, key := range step.SortedKeys(c.changed) {
@@ -119,6 +121,7 @@ func (c *Controller) Step() {
 		c.serveAPI()
 	}
 	c.tellServices()
+	c.tellOverlay()
 }
 
 // Audit compares the endpoints and allocations that are kept with a look at everything.

@@ -60,6 +60,9 @@ const (
 	ReasonChanged   // {Slot} what the plan says of it
 	SlotsReplaced   // {Slot.Workload} its plan is about other slots than before
 
+	// run
+	PodsListed // the runtime has listed the pods of this node
+
 	// show
 	PodsShown // {Slot.Workload, Pods} all pods of a workload
 	SlotShown // {Slot, Pods} the pods of one slot
