@@ -178,7 +178,6 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n.sayDoubt()
-	n.projection = projection.New(cfg.Cache, n.log, n.follow)
 	n.projection.Load(c.Snapshot())
 	n.view.Store(c.View()) // Blocked is by name, and the mesh starts before the first step
 	return n, nil

@@ -4,9 +4,11 @@ import (
 	"context"
 	"time"
 
+	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/core"
 	"holon/node/internal/backup"
 	"holon/node/internal/datadir"
 	"holon/node/internal/events"
@@ -16,6 +18,7 @@ import (
 	"holon/node/internal/ingresses"
 	"holon/node/internal/keys"
 	"holon/node/internal/peers"
+	"holon/node/internal/projection"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
 	"holon/node/internal/volumes"
@@ -66,7 +69,21 @@ func (n *Node) makeParts() (err error) {
 		Node: name, Cluster: cfg.Identity.Cluster, Peer: cfg.Identity.Peer(), PodRange: cfg.Core.PodRange, Now: cfg.Clock, View: view,
 		Cache: cfg.Cache, DiskError: n.disk.failure, Peers: n.peers, Host: n.host, Traffic: n.traffic, Ingresses: n.ingresses,
 	})
+	n.projection = projection.New(cfg.Cache, n.log, n.follow)
 	return nil
+}
+
+// follow tells the parts that keep their own state about a changed record. The projection calls it.
+func (n *Node) follow(kind *state.Kind, c core.Change) {
+	n.explain.NoteConflicts(kind, c)
+	switch {
+	case kind.Resource == state.Tokens:
+		n.tokens.follow(n, c)
+	case kind.Resource == state.DataKeys || kind.Resource == state.Members:
+		n.keys.Follow(c)
+	case kind.Shown() && kind.Reader == state.Planners && c.Record.Live() == nil:
+		n.explain.Forget(c.Key)
+	}
 }
 
 // Backend is all that an API server needs of a node: pass it as both api.Config.Backend and api.Config.Viewer.
