@@ -2,6 +2,7 @@ package swim
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -35,6 +36,14 @@ func summary(ds []time.Duration) string {
 	return fmt.Sprintf("median %v, p99 %v, max %v over %d runs", ds[len(ds)/2], ds[len(ds)*99/100], ds[len(ds)-1], len(ds))
 }
 
+// seedsOf is how many seeds to play: all for `make test-long`, and otherwise a fifth.
+func seedsOf(all uint64) uint64 {
+	if os.Getenv("HOLON_TEST_LONG") != "" {
+		return all
+	}
+	return all / 5
+}
+
 // seenWithinTheBudget has a member die in each of many worlds of each size. Before that
 // lives through what precedes the death, and says who dies.
 func seenWithinTheBudget(t *testing.T, sizes []int, seeds uint64, before func(w *world, seed int) (victim *node)) {
@@ -43,7 +52,7 @@ func seenWithinTheBudget(t *testing.T, sizes []int, seeds uint64, before func(w 
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			t.Parallel()
 			var took []time.Duration
-			for seed := range seeds {
+			for seed := range seedsOf(seeds) {
 				w := newWorld(t, n, seed, LAN())
 				w.settle()
 				took = append(took, detection(t, w, before(w, int(seed))))
@@ -114,7 +123,7 @@ func TestManyDeathsAtOnceAreAllSeen(t *testing.T) {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			t.Parallel()
 			var took []time.Duration
-			for seed := range uint64(20) {
+			for seed := range seedsOf(20) {
 				w := newWorld(t, c.n, seed, LAN())
 				w.settle()
 				w.run(w.upTo(3 * time.Second))
