@@ -16,8 +16,11 @@ import (
 const (
 	nodes    = 4
 	patience = time.Minute // until `eventually` gives up
-	lookAt   = 100 * time.Millisecond
+	lookAt   = 250 * time.Millisecond
 )
+
+// long is whether there is time (make test-long) to play every session in every state of the cluster.
+var long = os.Getenv("HOLON_TEST_LONG") != ""
 
 // programs are, some more of them if a test needs those, where `make build web clients` writes them.
 func programs(t *testing.T, more ...string) string {
@@ -180,6 +183,15 @@ func (n *testnet) play(pattern, node string) {
 	})
 }
 
+// replay is play for scripts that this test plays at another point, too. Unless there is time, a short session takes their place.
+func (n *testnet) replay(pattern, node string) {
+	n.t.Helper()
+	if !long {
+		pattern = "sample.txt"
+	}
+	n.play(pattern, node)
+}
+
 // eventually repeats a command until it succeeds, or fails if negated.
 func eventually(ts *testscript.TestScript, neg bool, args []string) {
 	for deadline := time.Now().Add(patience); ; time.Sleep(lookAt) {
@@ -206,13 +218,19 @@ func code(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
+// Patterns of scripts.
+const (
+	sessions   = "kubectl_*.txt"
+	containers = "kubectl_[sw]*.txt" // streams and workloads
+)
+
 // TestKubectl plays the sessions against one node, and again against another
 // after the first was killed.
 func TestKubectl(t *testing.T) {
 	n := start(t)
-	n.play("kubectl_*.txt", "n1")
+	n.play(sessions, "n1")
 	n.lose("n1", "n4")
-	n.play("kubectl_*.txt", "n4")
+	n.replay(sessions, "n4")
 }
 
 // TestKubectlOnPodman plays those of the sessions that do something with containers, where
@@ -220,11 +238,13 @@ func TestKubectl(t *testing.T) {
 func TestKubectlOnPodman(t *testing.T) {
 	t.Parallel()
 	n := startOn(t, "podman")
-	scripts := "kubectl_[sw]*.txt" // streams and workloads
-	n.play(scripts, "n1")
-	n.playInHalves(scripts)
+	n.play(containers, "n1")
+	n.inHalves(func(half *testnet) {
+		half.replay(containers, "n1")
+		half.replay(containers, "n3")
+	})
 	n.lose("n1", "n4")
-	n.play(scripts, "n4")
+	n.replay(containers, "n4")
 }
 
 // TestKubectlInHalves plays the sessions in each half of a split, neither of which has a
@@ -232,20 +252,22 @@ func TestKubectlOnPodman(t *testing.T) {
 func TestKubectlInHalves(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	n.playInHalves("kubectl_*.txt")
-	n.play("kubectl_*.txt", "n2")
+	n.inHalves(func(half *testnet) {
+		half.play(sessions, "n1")
+		half.replay(sessions, "n3")
+	})
+	n.replay(sessions, "n2")
 }
 
-// playInHalves plays scripts in both halves of a split, and heals it.
-func (n *testnet) playInHalves(scripts string) {
+// inHalves splits the cluster between n2 and n3, plays, and heals it.
+func (n *testnet) inHalves(play func(half *testnet)) {
 	n.t.Helper()
 	n.verb("partition", "n1,n2|n3,n4")
 	n.split = true
 	n.t.Run("split", func(t *testing.T) {
 		half := *n
 		half.t = t
-		half.play(scripts, "n1")
-		half.play(scripts, "n3")
+		play(&half)
 	})
 	n.verb("heal")
 	n.split = false
