@@ -14,7 +14,7 @@ import (
 
 var (
 	seed      = flag.Uint64("seed", 0, "play only this history, and print what it did")
-	histories = flag.Int("histories", 500, "how many histories to play")
+	histories = flag.Int("histories", enough, "how many histories to play")
 	ops       = flag.Int("ops", 200, "client operations per history")
 	first     = flag.Uint64("first", 1, "seed of the first history")
 	kind      = flag.String("kind", "", "what is worse than usual: see kinds in history_test.go")
@@ -134,155 +134,152 @@ func onceWithoutRace(t *testing.T) {
 	}
 }
 
-// playKinds plays the first histories of each kind, side by side, and counts what they did.
-func playKinds(t *testing.T, played int, kinds ...string) (total Counts) {
+// long is whether there is time (make test-long).
+var long = os.Getenv("HOLON_TEST_LONG") != ""
+
+// seedsMin is how many seeds of each kind are always played.
+const seedsMin = 3
+
+// playKinds plays the first histories of each kind, and fails unless their counts show that what the test is about
+// has happened. It plays all the seeds if there is time, and otherwise stops as soon as it has happened.
+func playKinds(t *testing.T, seeds uint64, happened func(Counts) bool, kinds ...string) {
 	onceWithoutRace(t)
-	var mu sync.Mutex
-	t.Run("seeds", func(t *testing.T) {
+	t.Parallel()
+	var total Counts
+	for s := uint64(1); s <= seeds; s++ {
 		for _, kind := range kinds {
-			for s := range uint64(played) {
-				t.Run(fmt.Sprint(kind, s+1), func(t *testing.T) {
-					t.Parallel()
-					w, bad := Play(historyOf(s+1, kind))
-					mu.Lock()
-					defer mu.Unlock()
-					total.Add(w.Counts)
-					if len(bad) > 0 {
-						t.Errorf("%d violations, the first: %s", len(bad), bad[0])
-					}
-				})
-			}
+			t.Run(fmt.Sprint(kind, s), func(t *testing.T) {
+				w, bad := Play(historyOf(s, kind))
+				total.Add(w.Counts)
+				if len(bad) > 0 {
+					t.Errorf("%d violations, the first: %s", len(bad), bad[0])
+				}
+			})
 		}
-	})
-	return total
+		if !long && s >= seedsMin && happened(total) {
+			return
+		}
+	}
+	if !happened(total) {
+		t.Errorf("something never happened: %+v", total)
+	}
 }
 
-// policiesPlayed is how many histories TestWorkloadsWithPolicies plays: each of what it
+// policiesPlayed is how many histories TestWorkloadsWithPolicies plays at most: each of what it
 // is about happens in some of them.
 const policiesPlayed = 30
 
 // TestWorkloadsWithPolicies plays histories in which workloads say how they want to be
 // treated, nodes expel pods, and people evict and rebalance.
 func TestWorkloadsWithPolicies(t *testing.T) {
-	total := playKinds(t, policiesPlayed, "policies")
-	if c := &total; c.Taints == 0 || c.Halts == 0 || c.Evictions == 0 || c.Rebalanced == 0 {
-		t.Errorf("something never happened: %+v", total)
-	}
+	playKinds(t, policiesPlayed, func(c Counts) bool {
+		return c.Taints > 0 && c.Halts > 0 && c.Evictions > 0 && c.Rebalanced > 0
+	}, "policies")
 }
 
-// jobsPlayed is how many histories TestJobsInHistories plays.
+// jobsPlayed is how many histories TestJobsInHistories plays at most.
 const jobsPlayed = 30
 
 // TestJobsInHistories plays histories in which Jobs come, end and go.
 func TestJobsInHistories(t *testing.T) {
-	total := playKinds(t, jobsPlayed, "jobs")
-	if c := &total; c.JobsDone == 0 || c.JobsFailed == 0 {
-		t.Errorf("no Job came to an end: %+v", total)
-	}
+	playKinds(t, jobsPlayed, func(c Counts) bool {
+		return c.JobsDone > 0 && c.JobsFailed > 0
+	}, "jobs")
 }
 
-// probesPlayed is how many histories TestProbesInHistories plays.
+// probesPlayed is how many histories TestProbesInHistories plays at most.
 const probesPlayed = 30
 
 // TestProbesInHistories plays histories in which containers fail their probes for a while.
 func TestProbesInHistories(t *testing.T) {
-	total := playKinds(t, probesPlayed, "probes")
-	if c := &total; c.ProbesFailed == 0 || c.ProbeKills == 0 {
-		t.Errorf("no probe failed, or nobody heeded it: %+v", total)
-	}
+	playKinds(t, probesPlayed, func(c Counts) bool {
+		return c.ProbesFailed > 0 && c.ProbeKills > 0
+	}, "probes")
 }
 
-// initsPlayed is how many histories TestInitsInHistories plays.
+// initsPlayed is how many histories TestInitsInHistories plays at most.
 const initsPlayed = 20
 
 // TestInitsInHistories plays histories in which pods begin and end in an order.
 func TestInitsInHistories(t *testing.T) {
-	total := playKinds(t, initsPlayed, "inits")
-	if c := &total; c.InitsRun == 0 || c.Hooks == 0 || c.ProbesFailed == 0 || c.JobsDone == 0 || c.PowerCuts == 0 {
-		t.Errorf("something never happened: %+v", total)
-	}
+	playKinds(t, initsPlayed, func(c Counts) bool {
+		return c.InitsRun > 0 && c.Hooks > 0 && c.ProbesFailed > 0 && c.JobsDone > 0 && c.PowerCuts > 0
+	}, "inits")
 }
 
-// volumesPlayed is how many histories TestVolumesInHistories plays of each kind.
+// volumesPlayed is how many histories TestVolumesInHistories plays at most, of each kind.
 const volumesPlayed = 12
 
 // TestVolumesInHistories plays histories in which pods have claims, and people give data
 // up and delete it.
 func TestVolumesInHistories(t *testing.T) {
-	total := playKinds(t, volumesPlayed, "volumes", "volumes-split", "written", "written-split")
-	if c := &total; c.WrittenUsed == 0 || c.VolumesContested == 0 || c.VolumesFreed == 0 || c.ClaimStarts == 0 || c.RunsAway == 0 || c.Abandoned == 0 || c.VolumesRemoved == 0 || c.VolumesUnused == 0 || c.DataLost == 0 {
-		t.Errorf("something never happened: %+v", total)
-	}
+	playKinds(t, volumesPlayed, func(c Counts) bool {
+		return c.WrittenUsed > 0 && c.VolumesContested > 0 && c.VolumesFreed > 0 && c.ClaimStarts > 0 && c.RunsAway > 0 && c.Abandoned > 0 && c.VolumesRemoved > 0 && c.VolumesUnused > 0 && c.DataLost > 0
+	}, "volumes", "volumes-split", "written", "written-split")
 }
 
-// snapshotsPlayed is how many histories TestSnapshotsInHistories plays of each kind.
+// snapshotsPlayed is how many histories TestSnapshotsInHistories plays at most, of each kind.
 const snapshotsPlayed = 10
 
 // TestSnapshotsInHistories plays histories in which nodes are asked to keep copies, and people
 // delete what asks for them.
 func TestSnapshotsInHistories(t *testing.T) {
-	total := playKinds(t, snapshotsPlayed, "snapshots", "snapshots-split")
-	if c := &total; c.CopiesWritten == 0 || c.CopiesRemoved == 0 || c.CopiesRefused == 0 || c.PowerCuts == 0 || c.DiskLosts == 0 {
-		t.Errorf("something never happened: %+v", total)
-	}
+	playKinds(t, snapshotsPlayed, func(c Counts) bool {
+		return c.CopiesWritten > 0 && c.CopiesRemoved > 0 && c.CopiesRefused > 0 && c.PowerCuts > 0 && c.DiskLosts > 0
+	}, "snapshots", "snapshots-split")
 }
 
-// cronsPlayed is how many histories TestCronJobsInHistories plays.
+// cronsPlayed is how many histories TestCronJobsInHistories plays at most.
 const cronsPlayed = 20
 
 // TestCronJobsInHistories plays histories in which clocks are wrong and CronJobs go by
 // them.
 func TestCronJobsInHistories(t *testing.T) {
-	total := playKinds(t, cronsPlayed, "crons")
-	if c := &total; c.CronRuns == 0 || c.CronsTimed == 0 || c.ClocksSet == 0 || c.JobsDone == 0 {
-		t.Errorf("something never happened: %+v", total)
-	}
+	playKinds(t, cronsPlayed, func(c Counts) bool {
+		return c.CronRuns > 0 && c.CronsTimed > 0 && c.ClocksSet > 0 && c.JobsDone > 0
+	}, "crons")
 }
 
-// movesPlayed is how many histories TestMovesInHistories plays of each kind.
+// movesPlayed is how many histories TestMovesInHistories plays at most, of each kind.
 const movesPlayed = 10
 
 // TestMovesInHistories plays histories in which hosts lose their addresses and get others,
 // and the pods there have no other one.
 func TestMovesInHistories(t *testing.T) {
-	total := playKinds(t, movesPlayed, "moves", "moves-split")
-	if c := &total; c.Readdressed == 0 || c.MadeAnew == 0 {
-		t.Errorf("something never happened: %+v", total)
-	}
+	playKinds(t, movesPlayed, func(c Counts) bool {
+		return c.Readdressed > 0 && c.MadeAnew > 0
+	}, "moves", "moves-split")
 }
 
-// servicesPlayed is how many histories TestServicesInHistories plays of each kind.
+// servicesPlayed is how many histories TestServicesInHistories plays at most, of each kind.
 const servicesPlayed = 6
 
 // TestServicesInHistories plays histories in which Services come, change and go while clients connect to them.
 func TestServicesInHistories(t *testing.T) {
-	total := playKinds(t, servicesPlayed, "services", "services-split")
-	if c := &total; c.Connections == 0 || c.Unattended == 0 || c.Found == 0 || c.Collisions == 0 || c.SubnetsMoved == 0 {
-		t.Errorf("something never happened: %+v", total)
-	}
+	playKinds(t, servicesPlayed, func(c Counts) bool {
+		return c.Connections > 0 && c.Unattended > 0 && c.Found > 0 && c.Collisions > 0 && c.SubnetsMoved > 0
+	}, "services", "services-split")
 }
 
-// livesPlayed is how many histories TestLivesInHistories plays.
+// livesPlayed is how many histories TestLivesInHistories plays at most.
 const livesPlayed = 40
 
 // TestLivesInHistories plays histories in which objects have finalizers and owners.
 func TestLivesInHistories(t *testing.T) {
-	total := playKinds(t, livesPlayed, "lives")
-	if c := &total; c.Released == 0 || c.Collected == 0 {
-		t.Errorf("something never happened: %+v", total)
-	}
+	playKinds(t, livesPlayed, func(c Counts) bool {
+		return c.Released > 0 && c.Collected > 0
+	}, "lives")
 }
 
-// pressurePlayed is how many histories TestPressureInHistories plays.
+// pressurePlayed is how many histories TestPressureInHistories plays at most.
 const pressurePlayed = 20
 
 // TestPressureInHistories plays histories in which hosts have no memory left for a while,
 // one of them until the end, and pods write more than they may.
 func TestPressureInHistories(t *testing.T) {
-	total := playKinds(t, pressurePlayed, "pressure")
-	if c := &total; c.Squeezes == 0 || c.Pressed == 0 || c.PressedPods == 0 || c.Filled == 0 || c.JobsDone == 0 {
-		t.Errorf("something never happened: %+v", total)
-	}
+	playKinds(t, pressurePlayed, func(c Counts) bool {
+		return c.Squeezes > 0 && c.Pressed > 0 && c.PressedPods > 0 && c.Filled > 0 && c.JobsDone > 0
+	}, "pressure")
 }
 
 // enough is how many histories must have seen everything that can happen.

@@ -9,8 +9,9 @@ import (
 // TestBusyAndLargeClusters plays histories in which nodes take many frames in one step, some with enough
 // members for the pace of a large cluster.
 func TestBusyAndLargeClusters(t *testing.T) {
-	playKinds(t, 20, "busy")
-	playKinds(t, 4, "large")
+	always := func(Counts) bool { return true }
+	t.Run("busy", func(t *testing.T) { playKinds(t, 20, always, "busy") })
+	t.Run("large", func(t *testing.T) { playKinds(t, 4, always, "large") })
 }
 
 // Each standby that repeats the scheduler's writes gives everybody more to do, so that further ones follow.

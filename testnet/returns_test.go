@@ -9,15 +9,14 @@ import (
 	"holon/node/core"
 )
 
-// returnsPlayed is how many histories TestReturnsInHistories plays.
+// returnsPlayed is how many histories TestReturnsInHistories plays at most.
 const returnsPlayed = 16
 
 // TestReturnsInHistories plays histories in which machines are replaced and come back.
 func TestReturnsInHistories(t *testing.T) {
-	total := playKinds(t, returnsPlayed, "returns")
-	if c := &total; c.Returned == 0 || c.DataLost == 0 || c.ClaimStarts == 0 {
-		t.Errorf("something never happened: %+v", total)
-	}
+	playKinds(t, returnsPlayed, func(c Counts) bool {
+		return c.Returned > 0 && c.DataLost > 0 && c.ClaimStarts > 0
+	}, "returns")
 }
 
 // withData starts a pod that has a claim, and says on which node it is.

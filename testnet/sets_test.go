@@ -7,16 +7,15 @@ import (
 	"holon/crdt/state"
 )
 
-// setsPlayed is how many histories TestSets plays of each kind: each of what they are
+// setsPlayed is how many histories TestSets plays at most, of each kind: each of what they are
 // about happens in some of them.
 const setsPlayed = 12
 
 // TestSets plays histories with StatefulSets, DaemonSets, and what has replicas and no rollout.
 func TestSets(t *testing.T) {
-	total := playKinds(t, setsPlayed, "sets", "sets-split", "sets-and-policies", "replicas")
-	if c := &total; c.Relabels == 0 || c.OrderedStarts == 0 || c.SetTwice == 0 {
-		t.Errorf("something never happened: %+v", total)
-	}
+	playKinds(t, setsPlayed, func(c Counts) bool {
+		return c.Relabels > 0 && c.OrderedStarts > 0 && c.SetTwice > 0
+	}, "sets", "sets-split", "sets-and-policies", "replicas")
 }
 
 // A slot of a set waits for word of whoever comes in sight. As long as nothing of it was

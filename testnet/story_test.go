@@ -35,12 +35,17 @@ func TestStories(t *testing.T) {
 
 // randomStories is how many made-up stories are played; each is a second of work at
 // most, and the histories of TestHistories are rougher.
-const randomStories = 60
+func randomStories() uint64 {
+	if long {
+		return 60
+	}
+	return 15
+}
 
 // TestRandomStories plays stories that nobody wrote; a few of them are played on
 // real hosts, too (make test-long).
 func TestRandomStories(t *testing.T) {
-	for seed := range uint64(randomStories) {
+	for seed := range randomStories() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			s, err := story.Random(seed)
