@@ -45,18 +45,18 @@ func (s *Server) patch(w http.ResponseWriter, r *http.Request, t *target) error 
 	if err != nil {
 		return err
 	}
-	return s.patchWith(w, r, t, p, opts, s.replace)
+	return s.patchWith(w, r, t, p, opts)
 }
 
 // patchWith applies a patch to the present object, and starts again if that changes meanwhile.
-func (s *Server) patchWith(w http.ResponseWriter, r *http.Request, t *target, p *patcher, opts writeOptions, write writeFunc) error {
+func (s *Server) patchWith(w http.ResponseWriter, r *http.Request, t *target, p *patcher, opts writeOptions) error {
 	for try := 1; ; try++ {
 		current, err := t.find(s.config.Cache)
 		if err != nil {
 			return err
 		}
 		warn := warningsTo(w)
-		stored, fresh, err := s.patchOnce(r, t, current, p, opts, warn, write)
+		stored, fresh, err := s.patchOnce(r, t, current, p, opts, warn)
 		if apierrors.IsConflict(err) && fresh && try < patchTries {
 			w.Header().Del("Warning")
 			awaitShown(r.Context(), s.config.Cache, t.key(), func(o cache.Object, there bool) bool { return !there || o.Token != current.Token })
@@ -72,7 +72,7 @@ func (s *Server) patchWith(w http.ResponseWriter, r *http.Request, t *target, p 
 // patchOnce applies the patch to one state. Fresh says that the client did not
 // insist on a resourceVersion, so that a conflict may be tried again.
 func (s *Server) patchOnce(
-	r *http.Request, t *target, current cache.Object, p *patcher, opts writeOptions, warn *warnings, write writeFunc,
+	r *http.Request, t *target, current cache.Object, p *patcher, opts writeOptions, warn *warnings,
 ) (stored cache.Object, fresh bool, err error) {
 	opened, err := s.open(t.kind, current)
 	if err != nil {
@@ -92,7 +92,7 @@ func (s *Server) patchOnce(
 		return cache.Object{}, false, err
 	}
 	fresh = cache.MetaString(patched, "resourceVersion") == cache.MetaString(original, "resourceVersion")
-	stored, err = write(r.Context(), t, current, obj, opts, warn)
+	stored, err = s.overwrite(r.Context(), t, current, obj, opts, warn)
 	return stored, fresh, err
 }
 

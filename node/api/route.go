@@ -162,7 +162,7 @@ func (s *Server) serveObjects(w http.ResponseWriter, r *http.Request) error {
 		}
 		return s.create(w, r, t)
 	case "update":
-		return s.update(w, r, t, s.replace)
+		return s.update(w, r, t)
 	case "patch":
 		return s.patch(w, r, t)
 	case "delete":

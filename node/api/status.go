@@ -26,7 +26,7 @@ func (s *Server) serveStatus(w http.ResponseWriter, r *http.Request, t *target) 
 	case http.MethodGet:
 		return s.get(w, r, t)
 	case http.MethodPut:
-		return s.update(w, r, t, s.writeStatus)
+		return s.update(w, r, t)
 	case http.MethodPatch:
 		return s.patchStatus(w, r, t)
 	}
@@ -42,7 +42,7 @@ func (s *Server) patchStatus(w http.ResponseWriter, r *http.Request, t *target) 
 	if err != nil {
 		return err
 	}
-	return s.patchWith(w, r, t, p, opts, s.writeStatus)
+	return s.patchWith(w, r, t, p, opts)
 }
 
 // statusPatcherOf reads a patch of any form. Nobody owns fields of a status here, so what is

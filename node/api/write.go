@@ -291,10 +291,17 @@ func clientMetadata(value, old map[string]any) map[string]any {
 	return out
 }
 
-// writeFunc writes obj over current: all of it (replace), or its status (writeStatus).
-type writeFunc func(ctx context.Context, t *target, current cache.Object, obj runtime.Object, opts writeOptions, warn *warnings) (cache.Object, error)
+// overwrite writes what a PUT or a PATCH has made over current: all of obj, or its status if that is the target.
+func (s *Server) overwrite(
+	ctx context.Context, t *target, current cache.Object, obj runtime.Object, opts writeOptions, warn *warnings,
+) (cache.Object, error) {
+	if t.sub == "status" {
+		return s.writeStatus(ctx, t, current, obj, opts, warn)
+	}
+	return s.replace(ctx, t, current, obj, opts, warn)
+}
 
-func (s *Server) update(w http.ResponseWriter, r *http.Request, t *target, write writeFunc) error {
+func (s *Server) update(w http.ResponseWriter, r *http.Request, t *target) error {
 	warn := warningsTo(w)
 	obj, opts, err := readObject(w, r, t, warn)
 	if err != nil {
@@ -307,7 +314,7 @@ func (s *Server) update(w http.ResponseWriter, r *http.Request, t *target, write
 	if err != nil {
 		return err
 	}
-	stored, err := write(r.Context(), t, current, obj, opts, warn)
+	stored, err := s.overwrite(r.Context(), t, current, obj, opts, warn)
 	if err != nil {
 		return err
 	}
