@@ -11,7 +11,7 @@ import (
 	"holon/crdt"
 )
 
-// Build is the inverse of Flatten and FlattenAs: paths say by themselves which
+// Build is the inverse of Flatten and Kind.Flatten: paths say by themselves which
 // lists have keys, so it needs no schema. Numbers become int64 where their text
 // is an integer of that range, else float64, as in Kubernetes' unstructured
 // objects; nil values are absent fields. Hidden paths are left out.
@@ -274,7 +274,7 @@ func (p *part) element(e element, seed any, there bool) (any, bool, error) {
 	return obj, true, nil
 }
 
-// seedsBySegment names the elements of an atomic list as FlattenAs would.
+// seedsBySegment names the elements of an atomic list as Kind.Flatten would.
 func seedsBySegment(list []any, keys []string) []item {
 	out := make([]item, len(list))
 	times := map[string]int{}
