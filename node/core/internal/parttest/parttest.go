@@ -5,6 +5,8 @@ package parttest
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,6 +29,7 @@ type Node struct {
 	Catalog *catalog.Catalog
 	Cluster *workload.Cluster
 	Names   []string // of all members, this node first
+	Parts   []Part   // that Settle steps after the roster
 
 	// Readers get the changed records of their resources, and ReadAll, if it is set, then gets every one.
 	Readers map[string]func(state.Key, *crdt.Record) error
@@ -39,6 +42,9 @@ type Node struct {
 
 // RankDelay is that of the roster, for parts that need one too.
 const RankDelay = 400 * time.Millisecond
+
+// Room is what a node has for pods unless it says otherwise.
+var Room = state.Resources{CPU: 1000, Memory: 1 << 30, Pods: 100}
 
 // New makes node n0 among n1, n2 and so on, all of them alive and counted.
 func New(t testing.TB, members int) *Node {
@@ -84,8 +90,10 @@ func (n *Node) Put(key state.Key, value map[string]any) crdt.UID {
 	return uid
 }
 
-// Say gives the node the next status of a member, or of itself. It fills in the name and the version.
+// Say gives the node the next status of a member, or of itself. It fills in the name and the version,
+// and a runtime with Room.
 func (n *Node) Say(node string, s state.NodeStatus) {
+	s.Runtime, s.Allocatable = "fake", cmp.Or(s.Allocatable, Room)
 	s.Node, s.Epoch, s.Seq, s.Level = node, 1, 1, cmp.Or(s.Level, state.Level)
 	if before := n.Roster.Statuses.Of(node); before != nil {
 		s.Seq = before.Seq + 1
@@ -97,6 +105,19 @@ func (n *Node) Say(node string, s state.NodeStatus) {
 	}
 }
 
+// Runs has a node say that it has these runs and no others.
+func (n *Node) Runs(node string, runs ...state.RunStatus) {
+	slices.SortFunc(runs, func(a, b state.RunStatus) int { return cmp.Compare(a.Run, b.Run) })
+	n.Say(node, state.NodeStatus{Runs: runs})
+}
+
+// Idle has every member say that it has room and runs nothing.
+func (n *Node) Idle() {
+	for _, node := range n.Names {
+		n.Runs(node)
+	}
+}
+
 // Becomes gives the node a verdict of its failure detector.
 func (n *Node) Becomes(node string, to swim.State) {
 	m, _ := n.Roster.Member(node)
@@ -104,10 +125,72 @@ func (n *Node) Becomes(node string, to swim.State) {
 	n.Roster.Step()
 }
 
-// Findings lists what an audit says.
-func Findings(audit func(step.Say)) (found []string) {
+// Suspects, Loses and Regains are the usual verdicts.
+func (n *Node) Suspects(node string) { n.Becomes(node, swim.Suspect) }
+func (n *Node) Loses(node string)    { n.Becomes(node, swim.Unreachable) }
+func (n *Node) Regains(node string)  { n.Becomes(node, swim.Alive) }
+
+// MeetsNamesake has another machine come into reach that has joined under this node's name after it.
+func (n *Node) MeetsNamesake() {
+	n.Roster.Assume(state.Member{Name: n.Env.Node, Peer: "namesake", Born: crdt.Stamp{Time: 1}}, n.Env.Now)
+	n.Roster.Observe(swim.Change{ID: "namesake", To: swim.Unreachable})
+	n.Roster.Observe(swim.Change{ID: "namesake", To: swim.Alive})
+}
+
+// Part is what the core calls in each Step.
+type Part interface {
+	Step()
+	Follow()
+}
+
+// settleSteps bounds how often Settle steps the parts.
+const settleSteps = 20
+
+// Settle lets some time pass, and steps the roster and the parts in order until they note nothing more.
+func (n *Node) Settle(after time.Duration) {
+	n.t.Helper()
+	n.Env.Now += after
+	for range settleSteps {
+		noted := n.Env.Journal.Len()
+		n.Roster.Step()
+		for _, p := range n.Parts {
+			p.Step()
+		}
+		for _, p := range n.Parts {
+			p.Follow()
+		}
+		if n.Env.Journal.Len() == noted {
+			return
+		}
+	}
+	n.t.Fatalf("the parts still note changes after %d steps", settleSteps)
+}
+
+// Unnoted makes a change and drops its entries from the journal, as if the part had forgotten to note it.
+func (n *Node) Unnoted(change func()) {
+	before := n.Env.Journal
+	change()
+	n.Env.Journal = before
+}
+
+// Facts counts the facts with a reason so far.
+func (n *Node) Facts(reason string) (count int) {
+	for _, f := range n.Env.Out.Facts {
+		count += step.Count(f.Reason == reason)
+	}
+	return count
+}
+
+// Plant checks that an audit finds nothing, plants a fault, and checks that a finding then contains want.
+func Plant(t testing.TB, audit func(step.Say), want string, fault func()) {
+	t.Helper()
+	audit(func(format string, args ...any) { t.Errorf("found before the fault: "+format, args...) })
+	fault()
+	var found []string
 	audit(func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) })
-	return found
+	if !slices.ContainsFunc(found, func(f string) bool { return strings.Contains(f, want) }) {
+		t.Errorf("the audit finds %q, want one with %q", found, want)
+	}
 }
 
 type book struct{ n *Node }

@@ -47,6 +47,13 @@ func TestWhoComesAndGoesIsTheLastChoiceForAWhile(t *testing.T) {
 }
 
 func TestWhatIsNoFlap(t *testing.T) {
+	cutOff := func(ro *Roster) {
+		for _, to := range []swim.State{swim.Unreachable, swim.Alive} {
+			for _, who := range []string{"n2", "n3", "n4", "n5"} {
+				ro.becomes(who, to)
+			}
+		}
+	}
 	for name, play := range map[string]func(ro *Roster){
 		"an announced restart, during which a member is suspect": func(ro *Roster) { ro.comesAndGoes("n2", swim.Suspect) },
 		"one that said that it stops":                            func(ro *Roster) { ro.comesAndGoes("n2", swim.Left) },
@@ -55,12 +62,10 @@ func TestWhatIsNoFlap(t *testing.T) {
 			ro.byName["n2"].seen = false
 			ro.becomes("n2", swim.Alive)
 		},
-		"this node was cut off itself": func(ro *Roster) {
-			for _, to := range []swim.State{swim.Unreachable, swim.Alive} {
-				for _, who := range []string{"n2", "n3", "n4", "n5"} {
-					ro.becomes(who, to)
-				}
-			}
+		"this node was cut off itself": cutOff,
+		"this node was evicted, and is cut off": func(ro *Roster) {
+			ro.retire("evicted")
+			cutOff(ro)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
