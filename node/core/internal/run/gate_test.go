@@ -48,6 +48,12 @@ func draining(s *scene) { s.rn.Drain(true) }
 func stopping(s *scene) { s.rn.StopAll() }
 func namesake(s *scene) { s.MeetsNamesake() }
 
+// homesStay takes the majority away, so that the planner moves no home before the gate is asked.
+func homesStay(s *scene) {
+	s.Suspects("n1")
+	s.Suspects("n2")
+}
+
 // runsHere has the runner start the slot's pod, and the node say that it serves.
 func runsHere(s *scene) {
 	s.Settle(0)
@@ -113,8 +119,8 @@ func TestGate(t *testing.T) {
 		{"exclusive, and its new home is away", db, []cue{home("n0"), runsHere, away("n1"), home("n1")}, handover},
 		{"exclusive at its former home", db, []cue{home("n0"), runsHere, home("n1")}, no},
 
-		{"its data is here", web, []cue{dataOn("n0"), home("n0")}, assigned},
-		{"its data is elsewhere", web, []cue{dataOn("n1"), home("n0")}, no},
+		{"its data is here", web, []cue{homesStay, dataOn("n0"), home("n0")}, assigned},
+		{"its data is elsewhere", web, []cue{homesStay, dataOn("n1"), home("n0")}, no},
 
 		{"draining, and not begun", web, []cue{draining, home("n0")}, no},
 		{"draining, and running", web, []cue{home("n0"), runsHere, draining, standIn("n1")}, assigned},
