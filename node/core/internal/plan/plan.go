@@ -49,7 +49,7 @@ type Planner struct {
 	next     step.Instant // when to plan although nothing has changed
 
 	// What the last plans have come to.
-	settled   bool // the roster was
+	settled   bool // whether the roster had settled when plans were last made
 	booking   booking
 	troubles  troubles
 	refusals  *refusals

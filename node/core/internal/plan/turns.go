@@ -40,8 +40,8 @@ func (pl *Planner) perform(uid crdt.UID, actions []step.Action) {
 		due = unwritten{what: what, since: pl.env.Now}
 	}
 	rank := scheduler.Rank(uid, pl.booking.live, pl.env.Node)
-	forDeeds := time.Duration(min(1+len(actions)/actionsPerDelay, DelaysMax)) * pl.cfg.RankDelay
-	due.turn = due.since + time.Duration(rank)*max(forDeeds, pl.roster.Spaced(pl.cfg.RankDelay))
+	perRank := time.Duration(min(1+len(actions)/actionsPerDelay, DelaysMax)) * pl.cfg.RankDelay
+	due.turn = due.since + time.Duration(rank)*max(perRank, pl.roster.Spaced(pl.cfg.RankDelay))
 	if pl.env.Now < due.turn {
 		pl.postpone(uid, due)
 		return

@@ -82,9 +82,6 @@ func (sn *Subnets) Of(node string) netip.Prefix {
 	return netip.Prefix{}
 }
 
-// Own is the subnet of this node; zero if it has none.
-func (sn *Subnets) Own() netip.Prefix { return sn.own }
-
 // Routes reports whether pods of this node reach an address on another node through the tunnel.
 func (sn *Subnets) Routes(node string, a netip.Addr) bool {
 	return sn.own.IsValid() && sn.roster.cfg.PodRange.Contains(a) && sn.Of(node).Contains(a)

@@ -46,7 +46,7 @@ type candidate struct {
 type permit struct {
 	// assigned: the run belongs here. handover: it does not, and goes on until its successor has taken over.
 	assigned, handover bool
-	until              step.Instant // when it ends if nothing else changes; 0: not by time alone
+	until              step.Instant // when its handover ends if nothing else changes; 0: it has no such time
 	awaitsPeers        bool         // the answer may change when another node is heard
 }
 

@@ -110,9 +110,12 @@ func (j *Journal) NoteWorkload(kind Kind, uid crdt.UID) {
 }
 
 // Read yields the changes after a cursor, including those noted meanwhile, and moves the cursor.
-// It panics if some were cleared unread.
+// A part has to read in every Step: a cursor that points at cleared changes is a bug, and panics.
 func (j *Journal) Read(at *Cursor) iter.Seq[*Change] {
 	return func(yield func(*Change) bool) {
+		if int(*at) < j.cleared {
+			panic("a part of the core has not read the journal in an earlier Step")
+		}
 		for int(*at)-j.cleared < len(j.changes) {
 			*at++
 			if !yield(&j.changes[int(*at)-j.cleared-1]) {
