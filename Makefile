@@ -168,14 +168,16 @@ needs:
 	  command -v sudo >/dev/null || { echo "needs: there is no sudo here; run make as root"; exit 1; }; \
 	fi
 
+include testnet/live/real/real.mk
+
 # How many of the suites below run at once. Each waits for much of its time. JOBS=1 runs them in turn.
 JOBS := 4
 SIDE_BY_SIDE = --no-print-directory --jobs=$(JOBS) --keep-going --output-sync=line --assume-old=build
 
 # The console's tests come before the suites that make network interfaces: Chromium aborts its requests when the host's network changes.
-# The longest suites are named first.
+# The longest suites are named first. All packages are installed beforehand, since only one apt can run at a time.
 .PHONY: test
-test: DEBIAN += python3-kubernetes $(CONSOLE_DEBIAN) $(if $(shell command -v npm),,npm)
+test: DEBIAN += python3-kubernetes $(CONSOLE_DEBIAN) $(REAL_DEBIAN) $(if $(shell command -v npm),,npm)
 test: COMMANDS += chromium npm
 test: needs deps build web ## every kind of test: vet, unit, properties, simulation, scripts, live testnet, kubectl, console
 	@$(MAKE) $(SIDE_BY_SIDE) bin/_real test-console clients released test-pure
@@ -253,7 +255,6 @@ test-soak: needs deps build web ## SOAK=60m of faults, rollouts and clients on f
 
 include packaging/packaging.mk
 include testnet/podman5.mk
-include testnet/live/real/real.mk
 
 # The linter finds a cached result by the contents of the files, but stores their absolute paths in it. Given another
 # checkout's result, it looks for the nolint comments over there. So each checkout has its own cache, and a new one if it moves.
