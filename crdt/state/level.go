@@ -12,13 +12,15 @@ import (
 // honours a field of pods that the one before passes over: such a node would run the pod
 // without it. FirstLevel is that of a node which does not say.
 const (
-	Level      = 6
+	Level      = 7
 	FirstLevel = 1
 	// VolumesLevel is that from which on nodes know the PersistentVolumes that users write. Others
 	// would start the pods of their claims with empty ones.
 	VolumesLevel = 3
 	// PoliciesLevel is the first that knows NetworkPolicies. Older nodes would schedule and start the selected pods anywhere.
 	PoliciesLevel = 4
+	// DataLevel is the first at which volumes move and are backed up. An older node would find a moved volume missing.
+	DataLevel = 7
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that
