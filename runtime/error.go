@@ -13,19 +13,20 @@ const (
 	ImageMissing   Kind = "ImageMissing"      // the image is not here and cannot be had now
 	ImageNeverPull Kind = "ErrImageNeverPull" // no node has it, and its policy is Never
 	BadImageName   Kind = "InvalidImageName"
-	Pulling        Kind = "Pulling"     // the image is on its way: no failure, order again soon
-	NoDiskSpace    Kind = "NoDiskSpace" // the image would leave the node too little disk
-	NameTaken      Kind = "NameTaken"   // a foreign container holds our name; never removed by us
-	PortTaken      Kind = "PortTaken"   // a host port is in use
-	NoAddress      Kind = "NoAddress"   // the host does not have the address that a port is to be published on
-	Unavailable    Kind = "Unavailable" // the runtime itself does not answer
-	BadSpec        Kind = "BadSpec"     // this pod can never run here: bad mount, no name
-	BadCommand     Kind = "BadCommand"  // the container was made, and its command or working directory is not there
-	BadConfig      Kind = "BadConfig"   // what the pod's objects say keeps it from being made: runAsNonRoot and a root image
-	BadMount       Kind = "Mount"       // a path of the host is not there, or is something else
-	NotFound       Kind = "NotFound"    // no such pod, container or attempt
-	OutOfMemory    Kind = "OutOfMemory" // the host has no room
-	Failed         Kind = "Failed"      // anything else
+	Pulling        Kind = "Pulling"      // the image is on its way: no failure, order again soon
+	NoDiskSpace    Kind = "NoDiskSpace"  // the image would leave the node too little disk
+	NameTaken      Kind = "NameTaken"    // a foreign container, or another volume, holds the name; never removed by us
+	PortTaken      Kind = "PortTaken"    // a host port is in use
+	NoAddress      Kind = "NoAddress"    // the host does not have the address that a port is to be published on
+	Unavailable    Kind = "Unavailable"  // the runtime itself does not answer
+	BadSpec        Kind = "BadSpec"      // this pod can never run here: bad mount, no name
+	BadCommand     Kind = "BadCommand"   // the container was made, and its command or working directory is not there
+	BadConfig      Kind = "BadConfig"    // what the pod's objects say keeps it from being made: runAsNonRoot and a root image
+	BadMount       Kind = "Mount"        // a path of the host is not there, or is something else
+	NotFound       Kind = "NotFound"     // no such pod, container, attempt or volume
+	OutOfMemory    Kind = "OutOfMemory"  // the host has no room
+	CannotFreeze   Kind = "CannotFreeze" // this host cannot suspend the pod's processes
+	Failed         Kind = "Failed"       // anything else
 )
 
 // Error is a failure of a runtime in words that an operator understands: what
@@ -68,7 +69,7 @@ func KindOf(err error) Kind {
 // changing it.
 func (k Kind) Retry() bool {
 	switch k {
-	case BadSpec, BadCommand, BadConfig, BadImageName:
+	case BadSpec, BadCommand, BadConfig, BadImageName, CannotFreeze:
 		return false
 	}
 	return true

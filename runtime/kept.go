@@ -90,6 +90,13 @@ func (k Kept) MoveTo(to Kept) error {
 	if err := os.MkdirAll(filepath.Dir(string(to)), 0o711); err != nil { // programs of any user have their volumes below
 		return err
 	}
+	staged, err := to.staged() // copies that never became volumes
+	for _, name := range staged {
+		err = errors.Join(err, to.discard(name))
+	}
+	if err != nil {
+		return err
+	}
 	if err := os.Remove(string(to)); err != nil && !errors.Is(err, fs.ErrNotExist) { // of an empty directory
 		return err
 	}
@@ -108,7 +115,9 @@ func (k Kept) List() ([]string, error) {
 	}
 	names := make([]string, 0, len(entries))
 	for _, e := range entries {
-		names = append(names, strings.TrimPrefix(e.Name(), gonePrefix))
+		if _, staged := stagedName(e.Name()); !staged {
+			names = append(names, strings.TrimPrefix(e.Name(), gonePrefix))
+		}
 	}
 	return names, err
 }
