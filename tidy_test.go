@@ -187,6 +187,7 @@ var imports = map[string][]string{
 	"node/internal/transfer":     {"p2p"},
 	"node/internal/volumes":      {"crdt/state", "node/api", "node/core", "runtime"},
 	"node/internal/worker":       {"node/core", "runtime"},
+	"node/internal/tree":         {},
 	"cmd/holon/internal/adopt":   {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
 	"cmd/holon/internal/cli":     {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
 	"cmd/holon/internal/cluster": {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/api/kinds", "node/api/view"},
@@ -271,7 +272,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "show", "services", "scale", "snapshots", "report",
 	},
 	"node/internal": {
-		"adoption", "object", "projection", "transfer", "datadir", "peers", "events", "host", "volumes", "keys", "backup", "session", "images", "traffic", "ingresses", "worker", "explain",
+		"adoption", "object", "projection", "transfer", "tree", "datadir", "peers", "events", "host", "volumes", "keys", "backup", "session", "images", "traffic", "ingresses", "worker", "explain",
 	},
 }
 
