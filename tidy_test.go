@@ -269,10 +269,10 @@ var imports = map[string][]string{
 // core, this is also the order in which settle runs them. Other imports need a row in the table above.
 var parts = map[string][]string{
 	"node/core/internal": {
-		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "show", "services", "scale", "snapshots", "report",
+		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "show", "services", "scale", "snapshots", "report",
 	},
 	"node/internal": {
-		"adoption", "object", "projection", "transfer", "tree", "datadir", "peers", "events", "host", "volumes", "keys", "backup", "session", "images", "traffic", "ingresses", "worker", "explain",
+		"adoption", "object", "projection", "transfer", "tree", "datadir", "peers", "events", "host", "volumes", "keys", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "explain",
 	},
 }
 

@@ -40,6 +40,8 @@ type Shape struct {
 	Volumes bool
 	// Written: and people write volumes for some of the claims.
 	Written bool
+	// Relocations: and people move the data of claims.
+	Relocations bool
 	// Crons: some of it is made again and again, and clocks are wrong.
 	Crons bool
 	// Pressure: other programs use so much of hosts' memory that pods are evicted.
@@ -162,6 +164,9 @@ func (w *World) operate() {
 		return
 	case w.shape.Snapshots && w.rng.IntN(2) == 0:
 		n.operateSnapshots()
+		return
+	case w.shape.Relocations && w.rng.IntN(4) == 0:
+		w.cargo.moveSome(n)
 		return
 	case w.shape.Volumes && w.rng.IntN(2) == 0:
 		n.operateVolumes()

@@ -59,9 +59,13 @@ var kinds = map[string]func(*Config, *Shape){
 	"returns": func(_ *Config, s *Shape) {
 		s.Returns, s.Volumes, s.Every = true, true, 250*time.Millisecond
 	},
-	"written":         func(_ *Config, s *Shape) { s.Volumes, s.Written = true, true },
-	"written-split":   func(_ *Config, s *Shape) { s.Volumes, s.Written, s.Odds = true, true, 2 },
-	"volumes-split":   func(_ *Config, s *Shape) { s.Volumes, s.Odds = true, 2 },
+	"written":       func(_ *Config, s *Shape) { s.Volumes, s.Written = true, true },
+	"written-split": func(_ *Config, s *Shape) { s.Volumes, s.Written, s.Odds = true, true, 2 },
+	"volumes-split": func(_ *Config, s *Shape) { s.Volumes, s.Odds = true, 2 },
+	"relocations":   func(_ *Config, s *Shape) { s.Volumes, s.Relocations, s.Every = true, true, 300*time.Millisecond },
+	"relocations-split": func(_ *Config, s *Shape) {
+		s.Volumes, s.Relocations, s.Every, s.Odds = true, true, 300*time.Millisecond, 3
+	},
 	"snapshots":       func(_ *Config, s *Shape) { s.Snapshots, s.Calm = true, 50*time.Second },
 	"snapshots-split": func(_ *Config, s *Shape) { s.Snapshots, s.Calm, s.Odds = true, 50*time.Second, 2 },
 	"crons": func(_ *Config, s *Shape) {
@@ -216,6 +220,16 @@ func TestVolumesInHistories(t *testing.T) {
 	playKinds(t, volumesPlayed, func(c Counts) bool {
 		return c.WrittenUsed > 0 && c.VolumesContested > 0 && c.VolumesFreed > 0 && c.ClaimStarts > 0 && c.RunsAway > 0 && c.Abandoned > 0 && c.VolumesRemoved > 0 && c.VolumesUnused > 0 && c.DataLost > 0
 	}, "volumes", "volumes-split", "written", "written-split")
+}
+
+// relocationsPlayed is how many histories TestRelocationsInHistories plays at most, of each kind.
+const relocationsPlayed = 8
+
+// TestRelocationsInHistories plays histories in which people move the data of claims.
+func TestRelocationsInHistories(t *testing.T) {
+	playKinds(t, relocationsPlayed, func(c Counts) bool {
+		return c.VolumesMoved > 0 && c.Abandoned > 0 && c.PowerCuts > 0
+	}, "relocations", "relocations-split")
 }
 
 // snapshotsPlayed is how many histories TestSnapshotsInHistories plays at most, of each kind.

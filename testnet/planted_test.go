@@ -29,6 +29,8 @@ var plantedKinds = map[Bug]string{
 	EmptyData:    "volumes",
 	TwoWriters:   "written-split",
 	TwoBearers:   "returns",
+	MoveRunning:  "relocations",
+	DropStaged:   "relocations",
 	KeepSubnet:   "services",
 	ReuseIPs:     "services-split",
 	DeafPath:     "services",
@@ -45,7 +47,7 @@ func TestPlantedBugs(t *testing.T) {
 	onceWithoutRace(t)
 	for _, bug := range []Bug{
 		SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen,
-		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew,
+		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged,
 	} {
 		t.Run(string(bug), func(t *testing.T) {
 			t.Parallel()

@@ -334,7 +334,7 @@ func (n *Node) step(ev core.Event) {
 	n.rewake(ready.Wake)
 	carries := w.cfg.Services && ready.Services != nil
 	if !carries && len(ready.Persist)+len(ready.Acks)+len(ready.Changed)+len(ready.Run)+len(ready.Members)+len(ready.Send)+
-		len(ready.Derived)+len(ready.Probe)+len(ready.Hook)+len(ready.Copies) == 0 {
+		len(ready.Derived)+len(ready.Probe)+len(ready.Hook)+len(ready.Copies)+len(ready.Relocate) == 0 {
 		return
 	}
 	synced := max(n.disk.freeAt, w.now)
@@ -404,6 +404,9 @@ func (n *Node) release(ready *core.Ready) {
 	}
 	for _, o := range ready.Copies {
 		n.copyLater(o)
+	}
+	for _, o := range ready.Relocate {
+		n.w.cargo.carryOut(n, o)
 	}
 }
 
@@ -479,7 +482,8 @@ func (n *Node) observe() {
 		return
 	}
 	volumes, _ := n.host.Volumes() // it answers, or Pods would not have
-	n.step(core.Observed{Pods: pods, Volumes: append([]string{}, volumes...)})
+	n.w.cargo.write(n, pods)
+	n.step(core.Observed{Pods: pods, Volumes: append([]string{}, volumes...), Staged: n.w.cargo.stagedOn(n)})
 	here := map[runtime.RunID]bool{}
 	for _, p := range pods {
 		here[p.ID] = true

@@ -230,6 +230,7 @@ func (w *World) finally() {
 	// Who was away until a delete was purged elsewhere puts the claim aside, and keeps the data.
 	if accounts := &w.Counts.Core; !lost && w.Counts.MemberEvictions == 0 && accounts.Superseded+accounts.Dropped == 0 {
 		w.noVolumes()
+		w.cargo.noneStaged()
 		w.noCopies()
 	}
 }

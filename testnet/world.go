@@ -55,6 +55,8 @@ const (
 	NoOrphanRule Bug = "no-orphan-rule"
 	KeepReplica  Bug = "keep-replica"  // after its disk was lost or rolled back
 	StrayRuns    Bug = "stray-runs"    // runs go on and start where their data is not: auditClaims, auditAway
+	MoveRunning  Bug = "move-running"  // the last pass of a move does not wait for the pods to stop: cargo.commit
+	DropStaged   Bug = "drop-staged"   // a staged volume does not wait for its binding: cargo.auditUnstage
 	TwoNames     Bug = "two-names"     // each node names the Job of a CronJob its own way: Crons
 	NoHold       Bug = "no-hold"       // finalizers hold nothing: auditLife
 	NoRelease    Bug = "no-release"    // a merge after which nothing holds an object releases nothing: Lives
@@ -82,6 +84,7 @@ const (
 func (b Bug) ablates() core.Rule {
 	return map[Bug]core.Rule{
 		EagerHomes: core.MajorityRule, RunTwice: core.SetRule, NoStalePath: core.StaleRule, NoIngestRule: core.IngestRule,
+		MoveRunning: core.StopRule, DropStaged: core.AwaitRule,
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
 		EvictEagerly: core.ShortRule, EvictAll: core.PaceRule, TakeBack: core.ShunRule,
 		DropUnseen: core.UnseenRule, LesserWish: core.GreaterRule,
@@ -97,8 +100,9 @@ func (b Bug) Rule() string {
 		DeafSync:     "differs between",
 		EvictEagerly: "MiB left", EvictAll: "after another pod", TakeBack: "that it has evicted",
 		TwoBearers: "was replaced", DropUnseen: "does not know what some",
-		EmptyData:  "though its data was there once",
-		TwoWriters: "data is elsewhere",
+		EmptyData:   "though its data was there once",
+		TwoWriters:  "data is elsewhere",
+		MoveRunning: "(D4)", DropStaged: "(D5)",
 		LoseCopies: "which nobody has deleted", HastyCopies: "before it is on its disk",
 		HastyMoves: "has no address", MoveAll: "does not run again yet",
 		KeepSubnet: "the same subnet", ReuseIPs: "not behind the Service",
@@ -116,6 +120,7 @@ type World struct {
 	queue events
 	seq   uint64
 	nodes []*Node
+	cargo *cargo
 	// probesTake is how much longer than usual containers take to answer a probe.
 	probesTake time.Duration
 	// formers are machines that were replaced and may come back.
@@ -187,6 +192,7 @@ func New(cfg Config) *World {
 		ails:    map[ailment]bool{}, drawn: map[string]map[string]any{}, bare: map[crdt.UID]bool{}, sets: map[crdt.UID]bool{}, twice: map[twicePair]time.Duration{}, homes: map[state.SlotID]map[string]bool{}, early: map[state.Key]bool{}, timed: map[crdt.Dot]timed{}, dead: map[string]bool{}, losers: map[crdt.UID]bool{},
 		away: map[awayRun]time.Duration{}, forgotten: map[crdt.UID]bool{}, nameLost: map[crdt.UID]bool{}, unwanted: map[string]bool{}, claimUIDs: map[crdt.UID]state.Key{}}
 	w.net, w.reach, w.sides = newNetwork(w), newReach(w), sides{w: w}
+	w.cargo = newCargo(w)
 	w.announced = map[clusterIP]bool{}
 	w.keys = newClusterKeys(w.rng)
 	for i := range cfg.Nodes {

@@ -37,13 +37,15 @@ type Claim struct {
 }
 
 // Binding is where the data of a claim is: a node, and the volume's name there; both
-// empty: nowhere. Round counts how often the data was given up, and is the rank of the
+// empty: nowhere. Round counts how often the data was given up, replaced or moved, and is the rank of the
 // write, so that no side of a split goes back to a volume that another has given up.
 type Binding struct {
 	Node   string `json:"node,omitempty"`
 	Volume string `json:"volume,omitempty"`
 	Round  uint64 `json:"round,omitempty"`
 	From   string `json:"from,omitempty"` // the node whose volume was given up last
+	// Left lists, as NODE/VOLUME, the copies that the latest moves have left behind. Any other new binding has none.
+	Left string `json:"left,omitempty"`
 }
 
 // ClaimBinding is the hidden register of a claim's Binding.

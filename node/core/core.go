@@ -12,6 +12,7 @@ import (
 	"holon/node/core/internal/gc"
 	"holon/node/core/internal/move"
 	"holon/node/core/internal/plan"
+	"holon/node/core/internal/relocate"
 	"holon/node/core/internal/report"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/run"
@@ -40,6 +41,7 @@ type Core struct {
 	storage   *storage.Storage
 	plan      *plan.Planner
 	run       *run.Runner
+	relocate  *relocate.Relocator
 	show      *show.Presenter
 	services  *services.Controller
 	scale     *scale.Controller
@@ -90,6 +92,7 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	c.show = show.New(c.cluster, c.gc, c.storage, c.plan)
 	c.services = services.New(c.cluster, c.plan, c.show, services.Config{ServiceRange: cfg.ServiceRange, RankDelay: cfg.RankDelay})
 	c.run = run.New(c.cluster, c.storage, c.plan, c.services, run.Config{RootCA: cfg.RootCA, OrphanGrace: cfg.OrphanGrace})
+	c.relocate = relocate.New(c.cluster, c.storage, c.plan, c.run)
 	c.scale = scale.New(c.cluster, c.plan, c.show.Board())
 	c.snapshots = snapshots.New(c.env, c.roster, c.show.Board())
 	c.report = report.New(c.cluster, c.storage, c.plan, c.run, c.scale, c.snapshots, report.Config{
@@ -116,6 +119,7 @@ func (c *Core) settle() {
 	c.storage.Step()
 	c.plan.Step()
 	c.run.Step()
+	c.relocate.Step()
 	c.storage.Step() // a run may have bound a claim
 	c.show.Step()
 	c.services.Step()
@@ -132,7 +136,7 @@ func (c *Core) settle() {
 func (c *Core) follow() {
 	for read := 0; read < c.env.Journal.Len(); { // a part may note more while it reads
 		read = c.env.Journal.Len()
-		for _, p := range [...]interface{ Follow() }{c.roster, c.storage, c.plan, c.run, c.show, c.services, c.scale, c.snapshots, c.report} {
+		for _, p := range [...]interface{ Follow() }{c.roster, c.storage, c.plan, c.run, c.relocate, c.show, c.services, c.scale, c.snapshots, c.report} {
 			p.Follow()
 		}
 	}
@@ -146,7 +150,7 @@ func (c *Core) ready() Ready {
 		Persist: shared.Persist, Members: c.roster.TakeSpeakers(), Send: shared.Send, Changed: c.changed,
 		Services: c.services.Take(), View: c.report.Take(), Acks: c.acks,
 		Run: ordered.Orders, Probe: ordered.Probes, Measure: ordered.Measure, Hook: ordered.Hooks,
-		Copies: c.snapshots.Take(), Facts: shared.Facts, Wake: shared.Wake,
+		Copies: c.snapshots.Take(), Relocate: c.relocate.Take(), Facts: shared.Facts, Wake: shared.Wake,
 	}
 	if r.Derived, r.Explained = c.show.Take(); c.scale.TakeSurvey() {
 		r.Survey = &Survey{}
@@ -164,7 +168,7 @@ func (c *Core) AuditPlan() (bad []string) {
 	}
 	say := func(format string, args ...any) { bad = append(bad, fmt.Sprintf(format, args...)) }
 	for _, p := range [...]interface{ Audit(step.Say) }{
-		c.roster, c.catalog, c.gc, c.storage, c.plan, c.run, c.show, c.services, c.scale, c.snapshots, c.report,
+		c.roster, c.catalog, c.gc, c.storage, c.plan, c.run, c.relocate, c.show, c.services, c.scale, c.snapshots, c.report,
 	} {
 		if p.Audit(say); len(bad) > 0 {
 			break

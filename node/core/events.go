@@ -30,6 +30,7 @@ type (
 	Observed struct {
 		Pods    []runtime.Status
 		Volumes []string
+		Staged  []string // volumes that are not complete yet; it counts only with Volumes
 	}
 	// Ordered answers an Order; Err nil means done.
 	Ordered struct {
@@ -71,6 +72,12 @@ type (
 	}
 	// Surveyed is what pods use, by run. Those of nodes that did not answer are not in it.
 	Surveyed struct{ Runs map[runtime.RunID][]Used }
+	// Relocated answers a Relocation; Failure is empty if it was carried out.
+	Relocated struct {
+		Order    Relocation
+		Failure  string
+		Hopeless bool // another try would fail too
+	}
 	// CopiesFound says which files of Snapshots are there when the node starts. Before that
 	// nothing is written.
 	CopiesFound struct{ Copies []state.SnapshotCopy }
@@ -92,6 +99,7 @@ func (Arrived) event()     {}
 func (HostChanged) event() {}
 func (Asked) event()       {}
 func (Woke) event()        {}
+func (Relocated) event()   {}
 func (Cloned) event()      {}
 func (Probed) event()      {}
 func (Hooked) event()      {}
@@ -118,7 +126,9 @@ func (c *Core) handle(ev Event) {
 	case HostChanged:
 		c.hostChanged(ev.Host)
 	case Observed:
-		c.storage.Observe(ev.Volumes)
+		if c.storage.Observe(ev.Volumes); ev.Volumes != nil {
+			c.storage.ObserveStaged(ev.Staged)
+		}
 		c.run.Observe(ev.Pods)
 	case Ordered:
 		c.run.Ordered(ev.Order, ev.Err)
@@ -130,6 +140,8 @@ func (c *Core) handle(ev Event) {
 		c.run.Hooked(&ev.Hook, ev.OK, ev.Output)
 	case Measured:
 		c.run.Measured(ev.Pods, ev.Dirs)
+	case Relocated:
+		c.relocate.Answered(ev.Order, ev.Failure, ev.Hopeless)
 	case Surveyed:
 		c.scale.Surveyed(ev.Runs)
 	case CopiesFound:

@@ -25,6 +25,7 @@ import (
 //	Survey   what pods of all nodes use is asked for, likewise
 //	Hook     what containers are told that have started
 //	Copies   orders to the disk: files of Snapshots, which hold what was persisted by now
+//	Relocate orders to move the data of claims
 //	Facts    what happened, in words
 //	Wake     replaces any earlier wake; a late or doubled one is harmless
 type Ready struct {
@@ -47,6 +48,7 @@ type Ready struct {
 	Survey    *Survey
 	Hook      []Hook
 	Copies    []CopyOrder
+	Relocate  []Relocation
 	Facts     []Fact
 	Wake      Instant
 }
@@ -62,6 +64,7 @@ type Ack struct {
 	Moves   []Move
 	Fates   *Fates
 	Volumes []KeptVolume // answers ListVolumes
+	Moving  *VolumeMove  // answers MoveVolume, LookAtMove and CancelMove
 	// Remaining answers ShutDown.
 	Remaining Remaining
 }

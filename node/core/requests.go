@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"holon/crdt"
@@ -108,6 +109,15 @@ type (
 	// that is unused.
 	ListVolumes  struct{}
 	RemoveVolume struct{ Name string }
+	// MoveVolume begins to move the data of a claim from this node to another; empty: to the best one.
+	MoveVolume struct {
+		Claim  state.Key
+		To     string
+		DryRun bool
+	}
+	// LookAtMove asks about the latest such move of a claim, and CancelMove ends it.
+	LookAtMove struct{ Claim state.Key }
+	CancelMove struct{ Claim state.Key }
 	// ConfirmSync agrees that a sync drops what peers have deleted, though it is much.
 	ConfirmSync struct{}
 	// Copy asks for all records as they are now. Its Ack, like any other, is given
@@ -151,6 +161,9 @@ func (ConfirmSync) op()   {}
 func (Copy) op()          {}
 func (Import) op()        {}
 func (FirstMember) op()   {}
+func (MoveVolume) op()    {}
+func (LookAtMove) op()    {}
+func (CancelMove) op()    {}
 func (ShutDown) op()      {}
 
 // KeepWinner is a Settle.Loser that stands for the winner.
@@ -210,9 +223,19 @@ func (c *Core) answer(id uint64, op Op) Ack {
 	case AbandonVolume:
 		ack.Key, ack.Err = op.Claim, c.storage.Abandon(op.Claim, c.plan.UnheardUser(op.Claim), op.Force)
 	case ListVolumes:
-		ack.Volumes = c.storage.List(c.run.InUse)
+		ack.Volumes = append(c.storage.List(c.run.InUse), c.relocate.List()...)
 	case RemoveVolume:
-		ack.Err = c.run.RemoveVolume(op.Name)
+		if strings.HasPrefix(op.Name, StagedPrefix) {
+			ack.Err = c.relocate.Discard(op.Name)
+		} else {
+			ack.Err = c.run.RemoveVolume(op.Name)
+		}
+	case MoveVolume:
+		ack.Moving, ack.Err = c.relocate.Begin(op.Claim, op.To, op.DryRun)
+	case LookAtMove:
+		ack.Moving, ack.Err = c.relocate.Look(op.Claim)
+	case CancelMove:
+		ack.Moving, ack.Err = c.relocate.Cancel(op.Claim)
 	case WhatIf:
 		ack.Fates, ack.Err = c.plan.WhatIf(op.Lose)
 	case DeletePod:

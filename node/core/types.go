@@ -5,6 +5,7 @@ import (
 
 	"holon/node/core/internal/move"
 	"holon/node/core/internal/plan"
+	"holon/node/core/internal/relocate"
 	"holon/node/core/internal/report"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/run"
@@ -58,6 +59,8 @@ type (
 	Measure      = run.Measure
 	Dirs         = run.Dirs
 	CopyOrder    = snapshots.Order
+	Relocation   = relocate.Order
+	MovedVolume  = relocate.Volume
 )
 
 // What requests and their answers carry.
@@ -69,6 +72,7 @@ type (
 	Move        = move.Move
 	BudgetError = move.BudgetError
 	Remaining   = run.Remaining
+	VolumeMove  = relocate.Status
 )
 
 // The kinds of order.
@@ -82,14 +86,37 @@ const (
 	Provision = run.Provision
 )
 
+// StagedPrefix begins the name under which the target of a move stages a volume.
+const StagedPrefix = relocate.StagedPrefix
+
+// The phases of a VolumeMove.
+const (
+	MoveCopying   = relocate.Copying
+	MoveStopping  = relocate.Stopping
+	MoveFinishing = relocate.Finishing
+	MoveDone      = relocate.Done
+	MoveFailed    = relocate.Failed
+)
+
+// The kinds of Relocation.
+const (
+	SendVolumes   = relocate.Send
+	ForgetMove    = relocate.Forget
+	CommitVolume  = relocate.Commit
+	UnstageVolume = relocate.Unstage
+	RetireVolume  = relocate.Retire
+	RemoveRetired = relocate.Remove
+)
+
 // The states of a KeptVolume.
 const (
-	VolumeBound  = storage.VolumeBound
-	VolumeUnused = storage.VolumeUnused
-	VolumeGoes   = storage.VolumeGoes
-	VolumeAway   = storage.VolumeAway
-	VolumeLost   = storage.VolumeLost
-	VolumeGone   = storage.VolumeGone
+	VolumeBound    = storage.VolumeBound
+	VolumeUnused   = storage.VolumeUnused
+	VolumeGoes     = storage.VolumeGoes
+	VolumeAway     = storage.VolumeAway
+	VolumeLost     = storage.VolumeLost
+	VolumeGone     = storage.VolumeGone
+	VolumeIncoming = relocate.Incoming
 )
 
 // The states of a Fate.
@@ -139,4 +166,6 @@ const (
 	SubnetRule   = step.SubnetRule
 	ReplacedRule = step.ReplacedRule
 	TurnRule     = step.TurnRule
+	StopRule     = step.StopRule
+	AwaitRule    = step.AwaitRule
 )

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -32,8 +33,8 @@ func (l *looks) take(look func() bool) {
 	}
 }
 
-// observe tells the core what the runtime has, as of now or later.
-func (w *Worker) observe(ctx context.Context) {
+// Observe tells the core what the runtime has, as of now or later.
+func (w *Worker) Observe(ctx context.Context) {
 	w.looks.take(func() bool { return w.lookAtPods(ctx) })
 }
 
@@ -45,7 +46,7 @@ func (w *Worker) lookAtPods(ctx context.Context) (told bool) {
 		w.cfg.Host.Poke() // Info says why, and the node's conditions with it
 		return false
 	}
-	volumes, err := w.cfg.Volumes.List(list)
+	staged, volumes, err := w.listVolumes(list)
 	if err != nil {
 		w.cfg.Log.Warn("cannot list the volumes of this node", "error", err)
 		volumes = nil // not asked, as it were
@@ -53,7 +54,23 @@ func (w *Worker) lookAtPods(ctx context.Context) (told bool) {
 		volumes = []string{}
 	}
 	w.cfg.Meter.Notice(pods)
-	return w.cfg.Tell(ctx, core.Observed{Pods: pods, Volumes: volumes})
+	return w.cfg.Tell(ctx, core.Observed{Pods: pods, Volumes: volumes, Staged: staged})
+}
+
+// listVolumes lists the volumes, and those that moves have staged. The staged ones come first, so that one that is
+// committed meanwhile is in both lists and never in neither.
+func (w *Worker) listVolumes(ctx context.Context) (staged, volumes []string, err error) {
+	all, err := w.cfg.Volumes.Staged(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, name := range all {
+		if name, ofMove := strings.CutPrefix(name, core.StagedPrefix); ofMove {
+			staged = append(staged, name)
+		}
+	}
+	volumes, err = w.cfg.Volumes.List(ctx)
+	return staged, volumes, err
 }
 
 // Run looks at the runtime when it hints at a change, and now and then.
@@ -61,7 +78,7 @@ func (w *Worker) Run(ctx context.Context) {
 	tick := time.NewTicker(podsEvery)
 	defer tick.Stop()
 	for {
-		w.observe(ctx)
+		w.Observe(ctx)
 		select {
 		case <-ctx.Done():
 			return

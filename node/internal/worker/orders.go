@@ -43,7 +43,7 @@ func (w *Worker) Execute(ctx context.Context, o core.Order) {
 		if ctx.Err() != nil {
 			return // the next boot finds out by itself
 		}
-		w.observe(ctx)
+		w.Observe(ctx)
 		w.cfg.Tell(ctx, core.Ordered{Order: o, Err: asRuntimeError(o, err)})
 	})
 }

@@ -72,6 +72,9 @@ func (rn *Runner) drive(r *record) {
 	}
 }
 
+// arrivalPause is how often a pod looks whether its moved volume has got its name, which takes one rename.
+const arrivalPause = 20 * time.Millisecond
+
 // ensureAgain is how long an ordered container may take to start before the pod
 // is ordered again: a crash may have come between.
 const ensureAgain = 2 * time.Second
@@ -96,6 +99,10 @@ func (rn *Runner) ensure(r *record) {
 		return
 	}
 	mounts := rn.mounts(r)
+	if rn.storage.Arriving(mounts) {
+		r.retryAt = rn.env.Now + arrivalPause
+		return
+	}
 	if until := rn.storage.PairingEnds(mounts); until > rn.env.Now {
 		r.retryAt = until
 		return

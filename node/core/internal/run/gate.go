@@ -55,7 +55,7 @@ func (p permit) granted() bool { return p.assigned || p.handover }
 // ask judges one run.
 func (g *gate) ask(c *candidate) (p permit) {
 	w := c.workload
-	if !g.open(w) || c.template != nil && g.storage.Misplaced(storage.Mounts{Uses: w.Claims(c.template, c.slot.Index), Has: c.pod.Claims}) {
+	if !g.open(w) || c.template != nil && !g.mayMount(storage.Mounts{Uses: w.Claims(c.template, c.slot.Index), Has: c.pod.Claims}) {
 		return p
 	}
 	staying := c.record != nil && !c.record.stopped && c.record.refused == ""
@@ -76,6 +76,8 @@ func (g *gate) ask(c *candidate) (p permit) {
 	}
 	return p
 }
+
+func (g *gate) mayMount(m storage.Mounts) bool { return !g.storage.Held(m) && !g.storage.Misplaced(m) }
 
 // open reports whether anything of a workload may run here.
 func (g *gate) open(w *state.Workload) bool {

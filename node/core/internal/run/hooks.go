@@ -90,7 +90,8 @@ const noticeMax = time.Second
 // stopOf is the order that ends a run.
 func (rn *Runner) stopOf(r *record) Order {
 	o := Order{Kind: Stop, Grace: r.grace(), Ends: rn.endings(r)}
-	if !r.evicted && rn.services.LeadTo(r.workload, r.name()) {
+	// A pod that stops for the move of its data has no successor to which connections could go meanwhile.
+	if !r.evicted && !rn.storage.Held(rn.mounts(r)) && rn.services.LeadTo(r.workload, r.name()) {
 		o.Notice = min(noticeMax, o.Grace/2)
 	}
 	return o

@@ -40,4 +40,6 @@ const (
 	SubnetRule   Rule = "subnet"   // of two members with one subnet the younger claims another
 	ReplacedRule Rule = "replaced" // an address is gone once there is another one in its place
 	TurnRule     Rule = "turn"     // of a workload one pod at a time is made for another address
+	StopRule     Rule = "stop"     // the last pass of a move waits until the pods have stopped
+	AwaitRule    Rule = "await"    // a staged volume waits for its binding
 )

@@ -19,7 +19,7 @@ func (st *Storage) lacks(node, volume string) bool {
 		return false // the runtime looks for its path
 	}
 	if node == st.env.Node {
-		return st.local != nil && !slices.Contains(st.local, volume) && st.env.Ablate != step.DataRule
+		return st.local != nil && !slices.Contains(st.local, volume) && !st.Arrived(st.ClaimOf(volume)) && st.env.Ablate != step.DataRule
 	}
 	s := st.statuses.Of(node)
 	return s != nil && st.statuses.Fresh(node) && slices.Contains(s.Lacks, volume)

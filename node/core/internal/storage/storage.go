@@ -30,10 +30,12 @@ type Storage struct {
 	stale   bool                        // claims or volumes have changed since pairs was made
 	since   map[state.Key]step.Instant  // when each claim appeared here, or was paired differently
 
-	local    []string        // the volumes on this node, as the runtime listed them; nil before it has
-	removing map[string]bool // an order is under way
-	failed   map[string]bool // a failed removal has been reported
-	retryAt  step.Instant    // when failed removals are tried again; 0: none has failed
+	local    []string           // the volumes on this node, as the runtime listed them; nil before it has
+	staged   []string           // those that are not complete, or wait for their binding
+	held     map[state.Key]bool // claims whose pods must not run, because their data is being moved
+	removing map[string]bool    // an order is under way
+	failed   map[string]bool    // a failed removal has been reported
+	retryAt  step.Instant       // when failed removals are tried again; 0: none has failed
 }
 
 // New makes a storage without claims.
@@ -41,7 +43,7 @@ func New(env *step.Env, ro *roster.Roster, cat *catalog.Catalog, formerNames []s
 	return &Storage{
 		env: env, roster: ro, statuses: ro.Statuses, catalog: cat, formerNames: formerNames,
 		claims: map[state.Key]*state.Claim{}, uids: state.NewBearers(), volumes: map[state.Key]*state.Volume{}, stale: true,
-		since: map[state.Key]step.Instant{}, removing: map[string]bool{}, failed: map[string]bool{},
+		since: map[state.Key]step.Instant{}, held: map[state.Key]bool{}, removing: map[string]bool{}, failed: map[string]bool{},
 	}
 }
 

@@ -1,0 +1,67 @@
+package storage
+
+import (
+	"slices"
+
+	"holon/crdt/state"
+	"holon/node/core/internal/step"
+)
+
+// Hold keeps the pods of a claim from running here, or lets them run again. It lasts until this daemon ends.
+func (st *Storage) Hold(key state.Key, on bool) {
+	if st.held[key] == on {
+		return
+	}
+	if delete(st.held, key); on {
+		st.held[key] = true
+	}
+	st.noteClaimants(key)
+}
+
+// Held reports whether one of a pod's claims is held.
+func (st *Storage) Held(m Mounts) bool {
+	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool { return st.held[use.Claim] })
+}
+
+// HandOver binds a claim whose data is here to a node that has confirmed its copy.
+func (st *Storage) HandOver(claim *state.Claim, to string) error {
+	return st.setBinding(claim, claim.MovedTo(to))
+}
+
+// ObserveStaged takes the runtime's list of the volumes that are staged here.
+func (st *Storage) ObserveStaged(volumes []string) {
+	if !slices.Equal(st.staged, volumes) {
+		st.staged = volumes
+		st.env.Journal.Note(step.VolumesListed)
+	}
+}
+
+// Local are the volumes on this node, and Staged those that are being written or wait for their
+// binding. The lists are shared: read only.
+func (st *Storage) Local() []string  { return st.local }
+func (st *Storage) Staged() []string { return st.staged }
+
+// ClaimOf finds the claim that a volume was made for; nil if it is deleted or unknown.
+func (st *Storage) ClaimOf(volume string) *state.Claim {
+	uid, _ := state.ClaimOfVolume(volume)
+	if claim := st.claims[st.uids.Key(uid)]; claim != nil && claim.Had(volume) {
+		return claim
+	}
+	return nil
+}
+
+// Deleted reports whether the claim that a volume was made for is known to have been deleted.
+func (st *Storage) Deleted(volume string) bool {
+	uid, ok := state.ClaimOfVolume(volume)
+	return ok && st.uids.Buried(uid, st.env.Records.Purged)
+}
+
+// Arrived reports whether a claim's data has been handed over to this node, and is still staged.
+func (st *Storage) Arrived(claim *state.Claim) bool {
+	return claim != nil && claim.Moved() && claim.Node == st.env.Node && slices.Contains(st.staged, claim.Staged()) && !slices.Contains(st.local, claim.Volume)
+}
+
+// Arriving reports whether one of a pod's volumes has arrived.
+func (st *Storage) Arriving(m Mounts) bool {
+	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool { return st.Arrived(st.claims[use.Claim]) })
+}
