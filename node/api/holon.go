@@ -94,6 +94,8 @@ type Progress struct {
 //	GET    volumes                         a VolumeList
 //	POST   volumes/persistentvolumeclaims/NAMESPACE/NAME    a VolumeAbandonment
 //	DELETE volumes/NODE/VOLUME             one that is unused
+//	POST   volumes/moves/NAMESPACE/NAME    a VolumeMoveRequest; the answer is a VolumeMove
+//	GET    volumes/moves/NAMESPACE/NAME?from=NODE    a VolumeMove; DELETE cancels it
 //	POST   sync/confirm                    likewise
 func (s *Server) holonRoutes(mux *http.ServeMux) {
 	handle := func(pattern string, f func(http.ResponseWriter, *http.Request) error) {
@@ -126,6 +128,12 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 	handle("POST "+holonPath+"leave", withProgress(b.Leave))
 	handle("POST "+holonPath+"evict/{name}", s.credentials.evictMember)
 	handle("POST "+holonPath+"links", s.credentials.createLink)
+	if mover, ok := b.(VolumeMover); ok {
+		moves := moveHandlers{mover}
+		handle("POST "+holonPath+"volumes/moves/{namespace}/{name}", moves.begin)
+		handle("GET "+holonPath+"volumes/moves/{namespace}/{name}", moves.follow)
+		handle("DELETE "+holonPath+"volumes/moves/{namespace}/{name}", moves.follow)
+	}
 	if finder, ok := b.(ImageFinder); ok {
 		handle("GET "+holonPath+"images/find", findImage(finder))
 		handle("POST "+holonPath+"images/pull", pullImage(finder))

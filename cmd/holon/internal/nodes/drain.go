@@ -20,6 +20,7 @@ import (
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
+	"holon/node/api"
 )
 
 // drainOptions are the flags of drain.
@@ -28,6 +29,7 @@ type drainOptions struct {
 	dryRun  bool
 	wait    bool
 	output  string
+	move    moveChoice
 }
 
 func NewDrainCommand(a *client.App) *cobra.Command {
@@ -50,10 +52,15 @@ Pods of a StatefulSet must not run twice either, but they do move: each one
 stops first and then starts elsewhere, one pod of a set at a time. Pods of
 DaemonSets belong to the node; they stay and are not waited for.
 
+Pods with a claim stay where its data is. With --move-volumes the data moves too,
+one claim after the other, as with 'holon volume move'; --timeout begins after
+that. On a terminal you are asked whether it should.
+
 PodDisruptionBudgets are not checked, because no other healthy pod stops before
 its replacement is ready.`,
 		Example: `  holon drain n2 && ssh n2 reboot
   holon drain n2 --timeout 30m
+  holon drain n2 --move-volumes
   holon drain n2 --dry-run        # list the pods on n2
   holon uncordon n2`,
 		Args: term.Args(1, 1, "the name of a node"), ValidArgsFunction: a.CompleteNodes,
@@ -62,6 +69,7 @@ its replacement is ready.`,
 	c.Flags().DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait; the drain goes on after that; 0: no limit")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only list the pods that run on the node")
 	c.Flags().BoolVar(&o.wait, "wait", false, "wait until the timeout even if no pod can move")
+	o.move.addFlag(c)
 	term.AddOutputFlag(c, &o.output, "json", "yaml")
 	return c
 }
@@ -71,6 +79,8 @@ type drainReport struct {
 	Node  string      `json:"node"`
 	Moved []drainMove `json:"moved"`
 	Left  []drainLeft `json:"left"`
+	// Volumes are the moves of --move-volumes.
+	Volumes []api.VolumeMove `json:"volumes,omitempty"`
 }
 
 type drainMove struct {
@@ -99,39 +109,69 @@ func drainNodes(ctx context.Context, a *client.App, args []string, o drainOption
 	if len(missing) > 0 {
 		return cli.ReportMissing(a, missing)
 	}
+	volumes, err := o.move.claims(ctx, a, c, found[0].Object.GetName(), !o.dryRun && o.output == "")
+	if err != nil {
+		return err
+	}
 	d := newDrain(a, found[0].Object.GetName(), o)
-	defer d.progress.Stop()
+	defer func() { d.progress.Stop() }()
 	pods, _, err := listPods(ctx, c)
 	if err != nil {
 		return err
 	}
 	d.look(pods)
-	gaveUp := ""
-	if !o.dryRun {
-		if gaveUp, err = d.empty(ctx, c, found[0]); err != nil {
-			return err
+	if o.dryRun {
+		d.progress.Stop()
+		if len(volumes) > 0 {
+			d.say("%s has the data of %s (dry run)", d.report.Node, claimsText(volumes))
 		}
+		return d.finish(ctx, c, "")
+	}
+	if err := d.cordon(ctx, c, found[0]); err != nil {
+		return err
+	}
+	unmoved := d.moveVolumes(ctx, c, volumes)
+	gaveUp, err := d.empty(ctx, c)
+	if err != nil {
+		return err
 	}
 	d.progress.Stop()
-	return d.finish(ctx, c, gaveUp)
+	return errors.Join(unmoved, d.finish(ctx, c, gaveUp))
 }
 
-// empty writes the wish and waits until nothing is left, or says why it gave up.
-func (d *drain) empty(ctx context.Context, c *client.Client, node client.Item) (gaveUp string, err error) {
+// cordon writes the wish that the node be empty.
+func (d *drain) cordon(ctx context.Context, c *client.Client, node client.Item) error {
 	patch := map[string]any{
 		"spec":     map[string]any{"unschedulable": true},
 		"metadata": map[string]any{"annotations": map[string]any{state.DrainAnnotation: "true"}},
 	}
 	body, err := json.Marshal(patch)
 	if err != nil {
-		return "", err
+		return err
 	}
 	if _, err := c.DoObject(ctx, client.Request{
 		Method: http.MethodPatch, Path: node.Path(), ContentType: string(types.MergePatchType), Body: body,
 	}); err != nil {
-		return "", err
+		return err
 	}
 	d.say("node/%s cordoned", d.report.Node)
+	return nil
+}
+
+func (d *drain) moveVolumes(ctx context.Context, c *client.Client, volumes []api.VolumeInfo) error {
+	if len(volumes) == 0 {
+		return nil
+	}
+	d.progress.Stop() // moves show their own
+	defer func() { d.progress = d.a.StartProgress("waiting for the pods on %s", d.report.Node) }()
+	return moveAll(ctx, d.a, c, volumes, func(m api.VolumeMove) {
+		d.report.Volumes = append(d.report.Volumes, m)
+		d.say("%s", movedText(m))
+	})
+}
+
+// empty waits until nothing is left, or says why it gave up.
+func (d *drain) empty(ctx context.Context, c *client.Client) (gaveUp string, err error) {
 	waiting, cancel := client.WithTimeout(ctx, d.timeout)
 	defer cancel()
 	both, following := errgroup.WithContext(waiting)

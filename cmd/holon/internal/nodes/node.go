@@ -18,6 +18,7 @@ import (
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
+	"holon/node/api"
 	"holon/node/api/access"
 )
 
@@ -26,33 +27,42 @@ const (
 	leavePath = client.GroupPath + "/leave"
 )
 
+// leaveOptions are the flags of node leave.
+type leaveOptions struct {
+	yes  bool
+	move moveChoice
+}
+
 func NewNodeCommand(a *client.App) *cobra.Command {
-	var yes bool
+	var o leaveOptions
 	var where daemon.Where
 	leave := &cobra.Command{
 		Use:     "leave",
-		Example: `  holon node leave`,
+		Example: "  holon node leave\n  holon node leave --move-volumes",
 		Short:   "Remove the local node from the cluster for good",
 		Long: `Remove the local node from the cluster for good. Its pods move to other nodes,
 the other nodes stop counting it, and its identity becomes invalid. To pause a
 node, use 'holon down' or just switch it off.
 
-If claims have their only data here, they are listed first, and on a terminal
-you are asked to confirm.
+With --move-volumes the data of claims moves to other nodes first, and the node
+stays a member if any of it cannot. Otherwise claims that have their only data
+here are listed, and on a terminal you are asked whether to move it, and to
+confirm.
 
 A stopped node can leave too, but it cannot tell the other members: run 'holon
 node evict' on one of them afterwards. Either way the volumes stay on disk, and
 the machine can join any cluster.`,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := leave(cmd.Context(), a, where, yes); err != nil {
+			if err := leave(cmd.Context(), a, where, o); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintln(a.Out, "left the cluster")
 			return err
 		},
 	}
-	addYesFlag(leave, &yes)
+	addYesFlag(leave, &o.yes)
+	o.move.addFlag(leave)
 	where.AddFlags(leave)
 	return term.GroupCommand("node", "Remove a node from the cluster, or change its runtime", "",
 		"  holon node leave\n  holon node evict n3\n  holon node forget n3 --force\n  holon node runtime process",
@@ -60,7 +70,7 @@ the machine can join any cluster.`,
 }
 
 // leave ends the membership of the node that the flags name, or else of this machine's.
-func leave(ctx context.Context, a *client.App, where daemon.Where, yes bool) error {
+func leave(ctx context.Context, a *client.App, where daemon.Where, o leaveOptions) error {
 	flagged := a.Socket != "" || a.Kubeconfig != "" || a.Context != ""
 	if flagged && where.DataDir != "" {
 		return term.Usagef("--data-dir cannot be used with --socket, --kubeconfig or --context")
@@ -71,7 +81,7 @@ func leave(ctx context.Context, a *client.App, where daemon.Where, yes bool) err
 		case err != nil:
 			return err
 		case n.Name != "":
-			return leaveHere(ctx, a, n, yes)
+			return leaveHere(ctx, a, n, o)
 		case where.DataDir != "" || n.HasData():
 			return fmt.Errorf("%s holds no member of a cluster, so there is nothing to leave", n.Dir)
 		}
@@ -80,20 +90,27 @@ func leave(ctx context.Context, a *client.App, where daemon.Where, yes bool) err
 	if err != nil {
 		return err
 	}
-	return askToLeave(ctx, a, c, yes)
+	return askToLeave(ctx, a, c, o)
 }
 
-func askToLeave(ctx context.Context, a *client.App, c *client.Client, yes bool) error {
-	if err := agreedToPart(ctx, a, c, "", yes); err != nil {
+func askToLeave(ctx context.Context, a *client.App, c *client.Client, o leaveOptions) error {
+	volumes, err := o.move.claims(ctx, a, c, "", !o.yes)
+	if err == nil {
+		err = moveAll(ctx, a, c, volumes, func(m api.VolumeMove) { term.Fprintf(a.Out, "%s\n", movedText(m)) })
+	}
+	if err != nil {
+		return fmt.Errorf("the node is still a member: %w", err)
+	}
+	if err := agreedToPart(ctx, a, c, "", o.yes); err != nil {
 		return err
 	}
 	return cli.FollowProgress(ctx, a, c, leavePath)
 }
 
 // leaveHere returns once the data directory is free for the next `holon up`.
-func leaveHere(ctx context.Context, a *client.App, n *daemon.LocalNode, yes bool) error {
+func leaveHere(ctx context.Context, a *client.App, n *daemon.LocalNode, o leaveOptions) error {
 	if n.Daemon.Alive() {
-		if err := askToLeave(ctx, a, a.SocketClient(n.Socket()), yes); err != nil {
+		if err := askToLeave(ctx, a, a.SocketClient(n.Socket()), o); err != nil {
 			return err
 		}
 		if err := awaitExit(ctx, n.Daemon); err != nil {
@@ -101,7 +118,10 @@ func leaveHere(ctx context.Context, a *client.App, n *daemon.LocalNode, yes bool
 		}
 		return n.StopService() // at the next boot it would create a cluster
 	}
-	if !yes && term.IsTerminal(a.In) {
+	if o.move.yes {
+		return fmt.Errorf("%s is not running, so its volumes cannot move; start it with 'holon up' first", n.Name)
+	}
+	if !o.yes && term.IsTerminal(a.In) {
 		question := "%s is not running, so its pods will be stopped, not moved. Leave the cluster for good? [y/N] "
 		if n.Alone {
 			question = "%s is the only member, so its cluster ends and its pods stop. Continue? [y/N] "

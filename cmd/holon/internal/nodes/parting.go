@@ -24,7 +24,7 @@ func addYesFlag(c *cobra.Command, yes *bool) {
 func agreedToPart(ctx context.Context, a *client.App, c *client.Client, member string, yes bool) error {
 	node, claims, err := dataOn(ctx, c, member)
 	words := fmt.Sprintf("%s has the only data of %s; pods that use it will wait until you run 'holon volume abandon'",
-		node, strings.Join(claims, ", "))
+		node, claimsText(claims))
 	switch {
 	case err != nil:
 		words = fmt.Sprintf("cannot tell whether %s has the only data of any claim (%s)", cmp.Or(member, "this node"), client.ErrorText(err))
@@ -40,7 +40,7 @@ func agreedToPart(ctx context.Context, a *client.App, c *client.Client, member s
 
 // dataOn lists the claims that are bound to a volume of a member, in reach or not. The name
 // of one that is given by its peer ID may belong to another by now, and with it the data.
-func dataOn(ctx context.Context, c *client.Client, member string) (node string, claims []string, err error) {
+func dataOn(ctx context.Context, c *client.Client, member string) (node string, claims []api.VolumeInfo, err error) {
 	var status api.ClusterStatus
 	var list api.VolumeList
 	if err := c.Get(ctx, client.StatusPath, nil, &status); err != nil {
@@ -56,14 +56,24 @@ func dataOn(ctx context.Context, c *client.Client, member string) (node string, 
 		}
 	}
 	for _, v := range list.Items {
-		if v.Node != node || v.State != core.VolumeBound && v.State != core.VolumeAway {
-			continue
+		if v.Node == node && (v.State == core.VolumeBound || v.State == core.VolumeAway) {
+			claims = append(claims, v)
 		}
-		claim := v.Namespace + "/" + v.Claim
+	}
+	return node, claims, nil
+}
+
+func claimOf(v api.VolumeInfo) string { return v.Namespace + "/" + v.Claim }
+
+// claimsText lists the claims of some volumes, with their sizes.
+func claimsText(volumes []api.VolumeInfo) string {
+	var claims []string
+	for _, v := range volumes {
+		claim := claimOf(v)
 		if v.Bytes >= 0 {
 			claim += " (" + term.FormatBytes(v.Bytes) + ")"
 		}
 		claims = append(claims, claim)
 	}
-	return node, claims, nil
+	return strings.Join(claims, ", ")
 }

@@ -1,0 +1,212 @@
+package nodes
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/term"
+	"holon/node/api"
+	"holon/node/core"
+)
+
+const (
+	movesPath = volumesPath + "/moves/"
+	movePoll  = 200 * time.Millisecond
+	// moveSilence is how long a command waits for a node that does not answer, or for the target to learn of the handover.
+	moveSilence = time.Minute
+)
+
+func volumeMoveCommand(a *client.App) *cobra.Command {
+	var request api.VolumeMoveRequest
+	var output string
+	c := &cobra.Command{
+		Use:     "move [NAMESPACE/]CLAIM [NODE]",
+		Aliases: []string{"mv"},
+		Short:   "Move the data of a claim, and its pods, to another node",
+		Long: `Move the data of a claim to another node; without NODE, the scheduler chooses
+one. The files are copied while the pods run. Then the pods stop, what has
+changed is copied, and they start on the other node. Other claims of these pods
+move along.
+
+If anything fails before the end, or you press Ctrl-C, the pods run where they
+were. Run the command again to go on: what has arrived is not sent again.
+
+The old copy is removed after the pods have been ready on the new node for an
+hour.`,
+		Example: "  holon volume move data-db-0 n2\n  holon volume move shop/uploads\n  holon volume move shop/uploads n3 --dry-run",
+		Args:    term.Args(1, 2, "a claim, and perhaps a node"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := a.Connect()
+			if err != nil {
+				return err
+			}
+			claim := args[0]
+			if !strings.Contains(claim, "/") {
+				claim = c.NamespaceOf(client.Resource{Namespaced: true}) + "/" + claim
+			}
+			if namespace, name, _ := strings.Cut(claim, "/"); namespace == "" || name == "" || strings.Contains(name, "/") {
+				return term.Usagef("%q is not CLAIM or NAMESPACE/CLAIM", args[0])
+			}
+			if len(args) == 2 {
+				request.To = args[1]
+			}
+			move, err := moveVolume(cmd.Context(), a, c, claim, request)
+			switch {
+			case err != nil:
+				return err
+			case output != "":
+				return term.Print(a.Out, output, move)
+			case request.DryRun:
+				term.Fprintf(a.Out, "%s (dry run)\n", movedText(move))
+			default:
+				term.Fprintf(a.Out, "%s\n", movedText(move))
+			}
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&request.DryRun, "dry-run", false, "only say what would move, and where")
+	term.AddOutputFlag(c, &output, "json", "yaml")
+	return c
+}
+
+func movedText(m api.VolumeMove) string {
+	return fmt.Sprintf("the data of %s moved from %s to %s", strings.Join(m.Claims, ", "), m.From, m.To)
+}
+
+// moveVolume returns when the data of a claim, given as NAMESPACE/NAME, is in place on its new node.
+func moveVolume(ctx context.Context, a *client.App, c *client.Client, claim string, request api.VolumeMoveRequest) (move api.VolumeMove, err error) {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return move, err
+	}
+	if move, err = askMove(ctx, c, client.Request{Method: http.MethodPost, Path: movesPath + claim, Body: body}); err != nil || request.DryRun {
+		return move, err
+	}
+	f := &moveFollower{c: c, claim: claim, move: move, bar: cli.NewBar(a.Err)}
+	defer f.bar.Clear()
+	if err = f.follow(ctx); ctx.Err() != nil {
+		f.bar.Clear()
+		a.Warn(f.cancel(ctx))
+	}
+	return f.move, err
+}
+
+func askMove(ctx context.Context, c *client.Client, r client.Request) (move api.VolumeMove, err error) {
+	data, err := c.Do(ctx, r)
+	if err == nil {
+		err = c.Decode(data, &move)
+	}
+	return move, err
+}
+
+// moveFollower shows one move until it ends.
+type moveFollower struct {
+	c     *client.Client
+	claim string
+	move  api.VolumeMove // as last seen
+	bar   *cli.Bar
+}
+
+func (f *moveFollower) ask(ctx context.Context, method string) error {
+	move, err := askMove(ctx, f.c, client.Request{Method: method, Path: movesPath + f.claim, Query: url.Values{"from": {f.move.From}}})
+	if err == nil {
+		f.move = move
+	}
+	return err
+}
+
+func (f *moveFollower) follow(ctx context.Context) error {
+	m := &f.move
+	for heard := time.Now(); m.Phase != string(core.MoveDone); {
+		if m.Phase == string(core.MoveFailed) {
+			return f.stayed(m.Message)
+		}
+		f.show()
+		if err := pause(ctx, movePoll); err != nil {
+			return err
+		}
+		switch err := f.ask(ctx, http.MethodGet); {
+		case err == nil:
+			heard = time.Now()
+		case f.arrived(ctx): // the source has handed it over, and gone down before it could say so
+			m.Phase = string(core.MoveDone)
+		case apierrors.IsNotFound(err):
+			return f.stayed("holon on " + m.From + " was restarted")
+		case time.Since(heard) > moveSilence:
+			return fmt.Errorf("cannot tell how the move goes on: %w; 'holon volume ls' shows where the data is", err)
+		}
+	}
+	for since := time.Now(); !f.arrived(ctx); {
+		if time.Since(since) > moveSilence {
+			return fmt.Errorf("%s has a complete copy of %s, but has not confirmed the handover; keep %s running until 'holon volume ls' shows it as bound there",
+				m.To, f.claim, m.From)
+		}
+		if err := pause(ctx, movePoll); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *moveFollower) stayed(why string) error {
+	return fmt.Errorf("the data of %s stays on %s, and so do its pods: %s; run the command again to go on", f.claim, f.move.From, why)
+}
+
+func (f *moveFollower) show() {
+	switch m := f.move; {
+	case m.Message != "":
+		f.bar.Show("trying again", 0, 0)
+	case m.Phase == string(core.MoveCopying):
+		f.bar.Show(fmt.Sprintf("copying to %s, pass %d", m.To, m.Pass), m.DoneBytes, m.TotalBytes)
+	case m.Phase == string(core.MoveStopping):
+		f.bar.Show("stopping the pods", 0, 0)
+	default:
+		f.bar.Show("copying the last changes", m.DoneBytes, m.TotalBytes)
+	}
+}
+
+// arrived reports whether the target has answered that it has the data of all claims of the move.
+func (f *moveFollower) arrived(ctx context.Context) bool {
+	var list api.VolumeList
+	if f.c.Get(ctx, volumesPath, nil, &list) != nil {
+		return false
+	}
+	return !slices.ContainsFunc(f.move.Claims, func(claim string) bool {
+		return !slices.ContainsFunc(list.Items, func(v api.VolumeInfo) bool {
+			return claimOf(v) == claim && v.Node == f.move.To && v.State == core.VolumeBound && v.Bytes >= 0
+		})
+	})
+}
+
+// cancel ends the move after the user has interrupted the command, and says where that leaves the data.
+func (f *moveFollower) cancel(ctx context.Context) string {
+	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+	defer stop()
+	switch err := f.ask(ctx, http.MethodDelete); {
+	case err != nil:
+		return "the move could not be cancelled, and may go on: " + client.ErrorText(err)
+	case f.move.Phase == string(core.MoveDone):
+		return "too late to cancel: " + movedText(f.move)
+	}
+	return f.stayed(f.move.Message).Error()
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}
