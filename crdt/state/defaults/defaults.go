@@ -22,6 +22,7 @@ const (
 	IsolateNetworks       Name = "isolate-networks"
 	ImageHealthchecks     Name = "image-healthchecks"
 	ShareNamedVolumes     Name = "share-named-volumes"
+	MovableSharedVolumes  Name = "movable-shared-volumes"
 )
 
 // Scope says who adopts a default.
@@ -50,6 +51,7 @@ var All = []Default{
 	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
 	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},
 	{Name: ShareNamedVolumes, Scope: Project, Effect: "projects that give a volume the same name share its data", Final: true},
+	{Name: MovableSharedVolumes, Scope: Project, Effect: "services that share a volume can move to another node with it"},
 }
 
 // Choice is what an administrator has decided about a default.

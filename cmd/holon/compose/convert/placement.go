@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
 )
 
@@ -24,7 +25,9 @@ var (
 func (s *service) placement() {
 	var nodes corev1.NodeAffinity
 	required, home := s.constraints(), labelIs(corev1.LabelHostname, s.c.Node.Name)
-	tied := s.pod.usesHost || len(s.c.sharers(s.Name)) > len(s.pod.services)
+	// A claim keeps its pods together without a rule, and a rule that names a node would keep it from moving.
+	shares := len(s.c.sharers(s.Name)) > len(s.pod.services)
+	tied := s.pod.usesHost || shares && !s.c.Defaults.Has(defaults.MovableSharedVolumes)
 	for _, node := range s.pod.lenders {
 		required = append(required, labelIs(corev1.LabelHostname, node))
 	}
