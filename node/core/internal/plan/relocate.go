@@ -2,6 +2,8 @@ package plan
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
@@ -29,6 +31,20 @@ func (pl *Planner) Users(claim state.Key) (users []User) {
 		}
 	}
 	return users
+}
+
+// Borrower finds a workload that mounts the directory of a volume as a hostPath, as Compose does with a volume of
+// another project; empty if there is none.
+func (pl *Planner) Borrower(volume string) state.Key {
+	for _, uid := range step.SortedUIDs(pl.catalog.Workloads()) {
+		w := pl.catalog.Workload(uid)
+		for _, v := range w.Template.Spec.Volumes {
+			if v.HostPath != nil && slices.Contains(strings.Split(v.HostPath.Path, "/"), volume) {
+				return w.Key
+			}
+		}
+	}
+	return ""
 }
 
 // Together finds one other node than this one on which all of some slots could run if their data

@@ -85,6 +85,8 @@ func (rl *Relocator) prepare(first []state.Key, wish string) (claims []*state.Cl
 			return stays("the data of %s is on %s, not on %s", key, at.Node, rl.env.Node)
 		case !slices.Contains(rl.storage.Local(), at.Claim.Volume):
 			return stays("the data of %s is missing on %s", key, at.Node)
+		case rl.plan.Borrower(at.Claim.Volume) != "": // it would go on writing into the old copy
+			return stays("%s mounts the directory of %s as a hostPath", rl.plan.Borrower(at.Claim.Volume), key)
 		default:
 			claims = append(claims, at.Claim)
 		}
