@@ -185,6 +185,7 @@ var imports = map[string][]string{
 		"node/network/trunk", "p2p", "runtime",
 	},
 	"node/internal/transfer":     {"p2p"},
+	"node/internal/rebind":       {"crdt", "crdt/state", "node/core"},
 	"node/internal/volumes":      {"crdt/state", "node/api", "node/core", "runtime"},
 	"node/internal/worker":       {"node/core", "runtime"},
 	"node/internal/tree":         {},
@@ -272,7 +273,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "show", "services", "scale", "snapshots", "report",
 	},
 	"node/internal": {
-		"adoption", "object", "projection", "transfer", "tree", "datadir", "peers", "events", "host", "volumes", "keys", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "explain",
+		"adoption", "object", "projection", "transfer", "tree", "datadir", "peers", "events", "host", "rebind", "volumes", "keys", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "explain",
 	},
 }
 

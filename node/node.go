@@ -24,6 +24,7 @@ import (
 	"holon/node/internal/keys"
 	"holon/node/internal/peers"
 	"holon/node/internal/projection"
+	"holon/node/internal/rebind"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
 	"holon/node/internal/volumes"
@@ -122,6 +123,7 @@ type Node struct {
 	events     *events.Journal
 	host       *host.Monitor
 	meter      *host.Meter
+	rebind     *rebind.Binder
 	volumes    *volumes.Service
 	keys       *keys.Keeper
 	backup     *backup.Archive

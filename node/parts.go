@@ -19,6 +19,7 @@ import (
 	"holon/node/internal/keys"
 	"holon/node/internal/peers"
 	"holon/node/internal/projection"
+	"holon/node/internal/rebind"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
 	"holon/node/internal/volumes"
@@ -36,6 +37,7 @@ func (n *Node) makeParts() (err error) {
 		Facts: cfg.Host, DataDir: cfg.DataDir, Runtime: cfg.Runtime, Network: cfg.Network, Spare: cfg.HostSpare, DiskError: n.disk.failure, Tell: n.tell,
 	})
 	n.meter = host.NewMeter(host.MeterConfig{Node: name, Log: n.log, Now: cfg.Clock, Host: cfg.HostUsage, Runtime: cfg.Runtime, Peers: n.peers, Tell: n.tell})
+	n.rebind = rebind.New(rebind.Config{Ask: n.ask, Observe: func(ctx context.Context) { n.worker.Observe(ctx) }})
 	n.volumes = volumes.New(volumes.Config{Node: name, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Ask: n.ask})
 	n.keys, err = keys.New(keys.Config{Identity: cfg.Identity, Save: cfg.SaveDataKeys, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Ask: n.ask})
 	if err != nil {

@@ -69,6 +69,11 @@ func (c *Claim) NextVolume() string {
 	return name
 }
 
+// VolumeOfRound names the volume of a round after the first.
+func (c *Claim) VolumeOfRound(round uint64) string {
+	return volumePrefix + c.UID.String() + "-" + strconv.FormatUint(round, 10)
+}
+
 // ClaimOfVolume is the UID of the claim that a volume was made for.
 func ClaimOfVolume(name string) (crdt.UID, bool) {
 	const uidLen = 36

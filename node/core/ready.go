@@ -65,6 +65,8 @@ type Ack struct {
 	Fates   *Fates
 	Volumes []KeptVolume // answers ListVolumes
 	Moving  *VolumeMove  // answers MoveVolume, LookAtMove and CancelMove
+	// Binding has the new volume after BeginRebind, and is the replaced one after EndRebind.
+	Binding state.Binding
 	// Remaining answers ShutDown.
 	Remaining Remaining
 }

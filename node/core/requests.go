@@ -118,6 +118,13 @@ type (
 	// LookAtMove asks about the latest such move of a claim, and CancelMove ends it.
 	LookAtMove struct{ Claim state.Key }
 	CancelMove struct{ Claim state.Key }
+	// CheckRebind, BeginRebind and EndRebind give a claim other data; see storage.BeginRebind.
+	CheckRebind Rebinding
+	BeginRebind Rebinding
+	EndRebind   struct {
+		Rebinding
+		Reason, What string // of the Event
+	}
 	// ConfirmSync agrees that a sync drops what peers have deleted, though it is much.
 	ConfirmSync struct{}
 	// Copy asks for all records as they are now. Its Ack, like any other, is given
@@ -158,6 +165,9 @@ func (AbandonVolume) op() {}
 func (ListVolumes) op()   {}
 func (RemoveVolume) op()  {}
 func (ConfirmSync) op()   {}
+func (CheckRebind) op()   {}
+func (BeginRebind) op()   {}
+func (EndRebind) op()     {}
 func (Copy) op()          {}
 func (Import) op()        {}
 func (FirstMember) op()   {}
@@ -236,6 +246,12 @@ func (c *Core) answer(id uint64, op Op) Ack {
 		ack.Moving, ack.Err = c.relocate.Look(op.Claim)
 	case CancelMove:
 		ack.Moving, ack.Err = c.relocate.Cancel(op.Claim)
+	case CheckRebind:
+		_, ack.Err = c.storage.Rebindable(Rebinding(op))
+	case BeginRebind:
+		ack.Binding.Volume, ack.Err = c.storage.BeginRebind(Rebinding(op))
+	case EndRebind:
+		ack.Binding, ack.Err = c.storage.EndRebind(op.Rebinding, op.Reason, op.What)
 	case WhatIf:
 		ack.Fates, ack.Err = c.plan.WhatIf(op.Lose)
 	case DeletePod:

@@ -71,6 +71,7 @@ type (
 	Fate        = plan.Fate
 	Move        = move.Move
 	BudgetError = move.BudgetError
+	Rebinding   = storage.Rebinding
 	Remaining   = run.Remaining
 	VolumeMove  = relocate.Status
 )

@@ -32,7 +32,7 @@ func (st *Storage) bringBack() {
 	for _, volume := range st.local {
 		uid, _ := state.ClaimOfVolume(volume)
 		claim := st.claims[st.uids.Key(uid)]
-		if claim == nil {
+		if claim == nil || volume == st.awaited {
 			continue
 		}
 		round, why := st.rightful(claim, volume)

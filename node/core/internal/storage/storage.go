@@ -26,6 +26,7 @@ type Storage struct {
 	claims  map[state.Key]*state.Claim
 	uids    state.Bearers               // which key each claim's UID is under, and whether it was deleted
 	volumes map[state.Key]*state.Volume // that users wrote
+	awaited string                      // the volume that BeginRebind has named, until EndRebind
 	pairs   state.Pairs                 // which claims have which of them
 	stale   bool                        // claims or volumes have changed since pairs was made
 	since   map[state.Key]step.Instant  // when each claim appeared here, or was paired differently
