@@ -102,21 +102,31 @@ func (f *file) punch(offset, length int64) error {
 	return err
 }
 
+// seekData returns the first offset from a given one on that is not in a hole, and size if there is none.
+func seekData(f *os.File, offset, size int64) (int64, error) {
+	start, err := f.Seek(offset, unix.SEEK_DATA)
+	switch {
+	case errors.Is(err, unix.ENXIO):
+		return size, nil
+	case errors.Is(err, unix.EINVAL): // the file system cannot tell
+		return offset, nil
+	}
+	return min(start, size), err
+}
+
 // nextData returns the first range of a file from offset on that is not a hole, and size, size if there is none.
 func nextData(f *os.File, offset, size int64) (start, end int64, err error) {
-	start, err = f.Seek(offset, unix.SEEK_DATA)
-	if err == nil {
-		end, err = f.Seek(start, unix.SEEK_HOLE)
+	if start, err = seekData(f, offset, size); err != nil || start == size {
+		return start, start, err
 	}
+	end, err = f.Seek(start, unix.SEEK_HOLE)
 	switch {
 	case errors.Is(err, unix.ENXIO):
 		return size, size, nil
-	case errors.Is(err, unix.EINVAL): // the file system cannot tell
-		return offset, size, nil
-	case err != nil:
-		return 0, 0, err
+	case errors.Is(err, unix.EINVAL):
+		return start, size, nil
 	}
-	return min(start, size), min(max(end, start+1), size), nil // the pod may punch a hole between the two calls
+	return start, min(max(end, start+1), size), err // the pod may punch a hole between the two calls
 }
 
 // readPadded fills p from an offset, with zeros where the file has shrunk. It reports whether it was whole.

@@ -25,7 +25,7 @@ type system interface {
 	// create makes the directory, symbolic link, device or FIFO of e, without what apply sets.
 	create(dir int, name string, e *Entry) error
 	link(fromDir int, from string, toDir int, to string) error
-	rename(dir int, from, to string) error
+	rename(fromDir int, from string, toDir int, to string) error
 	unlink(dir int, name string, flags int) error
 	close()
 }
@@ -242,7 +242,9 @@ func (direct) link(fromDir int, from string, toDir int, to string) error {
 	return unix.Linkat(fromDir, from, toDir, to, 0)
 }
 
-func (direct) rename(dir int, from, to string) error { return unix.Renameat(dir, from, dir, to) }
+func (direct) rename(fromDir int, from string, toDir int, to string) error {
+	return unix.Renameat(fromDir, from, toDir, to)
+}
 
 func (direct) unlink(dir int, name string, flags int) error { return unix.Unlinkat(dir, name, flags) }
 

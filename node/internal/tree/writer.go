@@ -248,10 +248,10 @@ func (w *Writer) place(parent *openDir, name string, create func(as string) erro
 	if err := create(temporary); err != nil {
 		return err
 	}
-	err := w.sys.rename(parent.fd, temporary, name)
+	err := w.sys.rename(parent.fd, temporary, parent.fd, name)
 	if errors.Is(err, unix.EISDIR) {
 		if err = w.sys.unlink(parent.fd, name, unix.AT_REMOVEDIR); err == nil {
-			err = w.sys.rename(parent.fd, temporary, name)
+			err = w.sys.rename(parent.fd, temporary, parent.fd, name)
 		}
 	}
 	return w.undo(parent.fd, temporary, err)
@@ -286,14 +286,21 @@ func (w *Writer) createFile(dir int, name string, e *Entry, fill func(*file) err
 
 // fillFile writes and closes a regular file. One that replaces another is synced at once, so that a power cut leaves one of them.
 func (w *Writer) fillFile(f *file, e *Entry, fill func(*file) error, replaces bool) error {
-	err := fill(f)
-	if err == nil && f.end != e.Size {
+	if err := fill(f); err != nil {
+		return errors.Join(err, f.Close())
+	}
+	return w.closeFile(f, e, replaces)
+}
+
+// closeFile gives a file that has its content the size and attributes of e.
+func (w *Writer) closeFile(f *file, e *Entry, syncNow bool) (err error) {
+	if f.end != e.Size {
 		err = f.Truncate(e.Size)
 	}
 	if err == nil {
 		err = w.sys.apply(int(f.Fd()), e)
 	}
-	if err == nil && replaces {
+	if err == nil && syncNow {
 		err = f.Sync()
 	}
 	if err == nil && w.disk.syncLater(func() (*os.File, error) { return f.File, nil }) {
