@@ -42,6 +42,8 @@ const (
 	OpApply  Op = "apply"
 	OpStart  Op = "start"
 	OpStop   Op = "stop"
+	OpFreeze Op = "freeze"
+	OpThaw   Op = "thaw"
 	OpForget Op = "remove volume" // the name in the place of a container's
 )
 
@@ -83,6 +85,8 @@ type Host struct {
 	starts  map[Start]int
 	counts  Counts
 	kept    map[string]bool // volumes that outlive their pods
+
+	cannotFreeze bool
 }
 
 // Start names one attempt of one container.
@@ -110,6 +114,8 @@ type simPod struct {
 	stopping   bool
 	stopAt     time.Duration
 	written    map[string]int64 // bytes in its volumes
+	frozen     bool
+	heldTo     time.Duration // how far a frozen pod has been put off
 }
 
 type simContainer struct {
@@ -316,6 +322,9 @@ func (h *Host) Start(now time.Duration, spec runtime.Spec, container string, att
 
 // launch orders an attempt; it is running StartDelay later.
 func (h *Host) launch(now time.Duration, pod *simPod, c *simContainer, attempt int) error {
+	if pod.frozen {
+		return h.refused(runtime.Failed, "start container "+c.spec.Name, "the pod is frozen")
+	}
 	program, err := h.cfg.Program(pod.spec, c.spec, attempt)
 	if err != nil {
 		h.counts.Refused++
@@ -373,6 +382,7 @@ func (h *Host) Stop(now time.Duration, id runtime.RunID, grace time.Duration) er
 	if pod == nil {
 		return nil
 	}
+	pod.frozen = false
 	first := !pod.stopping
 	if first {
 		pod.stopping, pod.stopAt = true, now
@@ -395,7 +405,8 @@ func (h *Host) StopContainer(now time.Duration, id runtime.RunID, container stri
 	if err := h.refuse(now, OpStop, id, container); err != nil {
 		return err
 	}
-	if _, c := h.find(id, container); c != nil && c.attempt == attempt && c.state == runtime.Running {
+	if pod, c := h.find(id, container); c != nil && c.attempt == attempt && c.state == runtime.Running {
+		pod.frozen = false
 		h.terminate(c, now, grace, true)
 	}
 	h.advance(now)
@@ -463,11 +474,13 @@ func (h *Host) Next(now time.Duration) time.Duration {
 	next := Never
 	for _, pod := range h.pods {
 		for _, c := range pod.containers {
-			switch c.state {
-			case runtime.Created:
-				next = min(next, c.startAt)
-			case runtime.Running:
+			switch {
+			case c.state == runtime.Running && pod.frozen:
+				next = min(next, c.killAt)
+			case c.state == runtime.Running:
 				next = min(next, c.exitAt, c.killAt)
+			case c.state == runtime.Created && !pod.frozen:
+				next = min(next, c.startAt)
 			}
 		}
 		next = min(next, h.goneAt(pod))
@@ -479,6 +492,9 @@ func (h *Host) Next(now time.Duration) time.Duration {
 // each other, so their order does not matter.
 func (h *Host) advance(now time.Duration) {
 	for id, pod := range h.pods {
+		if pod.frozen {
+			pod.hold(now)
+		}
 		for _, c := range pod.containers {
 			if c.state == runtime.Created && c.startAt <= now {
 				c.run()

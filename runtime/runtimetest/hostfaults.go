@@ -46,6 +46,7 @@ func (h *Host) Kill(now time.Duration, id runtime.RunID, container string) bool 
 func (h *Host) Crash(now time.Duration) {
 	h.CrashDaemon(now)
 	for _, pod := range h.pods {
+		pod.frozen = false
 		for _, c := range pod.containers {
 			switch c.state {
 			case runtime.Running:
