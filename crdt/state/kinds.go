@@ -50,6 +50,8 @@ const (
 	Revocations         = "revocations.holon.dev" // of credentials, never deleted
 	IssuedCredentials   = "issuedcredentials.holon.dev"
 	Snapshots           = "snapshots.holon.dev" // that nodes keep copies for
+	BackupTargets       = "backuptargets.holon.dev"
+	VolumeSnapshots     = "volumesnapshots.snapshot.storage.k8s.io"
 
 	Members   = "members.holon.dev"   // one per admitted peer, named by peer ID
 	Slots     = "slots.holon.dev"     // one per slot, named <workload UID>-<index>
@@ -199,6 +201,8 @@ var kinds = []Kind{
 	{Resource: Revocations, APIVersion: "holon.dev/v1", Kind: "Revocation", Cluster: true, Source: Stored, Reader: Anybody},
 	{Resource: IssuedCredentials, APIVersion: "holon.dev/v1", Kind: "IssuedCredential", Cluster: true, Source: Stored, Reader: Anybody},
 	{Resource: Snapshots, APIVersion: "holon.dev/v1", Kind: "Snapshot", Short: "snap", Cluster: true, Source: Stored, Reader: Planners},
+	{Resource: BackupTargets, APIVersion: "holon.dev/v1", Kind: "BackupTarget", Cluster: true, Source: Stored, Reader: Planners},
+	{Resource: VolumeSnapshots, APIVersion: "snapshot.storage.k8s.io/v1", Kind: "VolumeSnapshot", Short: "vs", Source: Stored, Reader: Planners},
 	{Resource: Events, APIVersion: "v1", Kind: "Event", Short: "ev", Source: Derived},
 
 	{Resource: Members, Cluster: true, Source: Stored, Reader: Planners},

@@ -337,9 +337,14 @@ var (
 	t175 = &Type{Kind: Struct, named: []field{{"allowVolumeExpansion", t0}, {"allowedTopologies", t1}, {"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"mountOptions", t1}, {"parameters", t4}, {"provisioner", t0}, {"reclaimPolicy", t0}, {"volumeBindingMode", t0}}}
 	// snapshots.holon.dev
 	t176 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	// backuptargets.holon.dev
+	t177 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	// volumesnapshots.snapshot.storage.k8s.io
+	t178 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 )
 
 var roots = [...]root{
+	{"backuptargets.holon.dev", t177},
 	{"clusterrolebindings.rbac.authorization.k8s.io", t2},
 	{"clusterroles.rbac.authorization.k8s.io", t8},
 	{"configmaps", t10},
@@ -371,4 +376,5 @@ var roots = [...]root{
 	{"snapshots.holon.dev", t176},
 	{"statefulsets.apps", t169},
 	{"storageclasses.storage.k8s.io", t175},
+	{"volumesnapshots.snapshot.storage.k8s.io", t178},
 }

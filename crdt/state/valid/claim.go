@@ -23,6 +23,7 @@ func DefaultClaim(c *corev1.PersistentVolumeClaim) {
 // Claim says what is wrong with a PersistentVolumeClaim.
 func Claim(c *corev1.PersistentVolumeClaim) field.ErrorList {
 	errs := validateMetadata(&c.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
+	errs = append(errs, validateBackupPolicy(c.Annotations, field.NewPath("metadata"))...)
 	return append(errs, validateClaimSpec(&c.Spec, field.NewPath("spec"))...)
 }
 
@@ -93,6 +94,7 @@ func validateClaimTemplates(templates []corev1.PersistentVolumeClaim, at *field.
 		names.Insert(t.Name)
 		errs = append(errs, metavalidation.ValidateLabels(t.Labels, at.Child("metadata", "labels"))...)
 		errs = append(errs, apivalidation.ValidateAnnotations(t.Annotations, at.Child("metadata", "annotations"))...)
+		errs = append(errs, validateBackupPolicy(t.Annotations, at.Child("metadata"))...)
 		errs = append(errs, validateClaimSpec(&t.Spec, at.Child("spec"))...)
 	}
 	return errs, names

@@ -28,17 +28,20 @@ const (
 	TmpfsAnnotation = "holon.dev/tmpfs"
 )
 
-// ForContainer names the form of UserAnnotation or UlimitsAnnotation that applies to one container, in place of the pod's.
+// ForContainer names the form of UserAnnotation, UlimitsAnnotation or a backup hook that applies to one container, in place of the pod's.
 func ForContainer(annotation, container string) string { return annotation + "." + container }
 
 // splitExtra is the reverse of ForContainer. ok is false for an annotation that is none of the above.
 func splitExtra(name string) (annotation, container string, ok bool) {
-	for _, annotation := range []string{UserAnnotation, UlimitsAnnotation} {
+	for _, annotation := range []string{UserAnnotation, UlimitsAnnotation, BackupBeforeAnnotation, BackupAfterAnnotation} {
+		if name == annotation {
+			return annotation, "", true
+		}
 		if container, ok := strings.CutPrefix(name, annotation+"."); ok {
 			return annotation, container, true
 		}
 	}
-	return name, "", slices.Contains([]string{UserAnnotation, PopulateAnnotation, SysctlsAnnotation, UlimitsAnnotation, TmpfsAnnotation}, name)
+	return name, "", slices.Contains([]string{PopulateAnnotation, SysctlsAnnotation, TmpfsAnnotation}, name)
 }
 
 func isExtra(name string) bool {
@@ -170,6 +173,8 @@ func checkExtra(name, text string, pod *corev1.PodSpec) (err error) {
 		return fmt.Errorf("the pod has no container %q", container)
 	}
 	switch annotation {
+	case BackupBeforeAnnotation, BackupAfterAnnotation:
+		_, err = parseCommand(text)
 	case SysctlsAnnotation:
 		_, err = parseSysctls(text, pod)
 	case UlimitsAnnotation:

@@ -186,7 +186,7 @@ var shownAnnotations = map[string][]string{
 // nothing there, sorted.
 func AdviseAnnotations(kind string, annotations map[string]string) (advice []string) {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
-		known := slices.Contains(shownAnnotations[kind], name) || kind == "Pod" && isExtra(name)
+		known := slices.Contains(shownAnnotations[kind], name) || slices.Contains(backupAnnotations[kind], name) || kind == "Pod" && isExtra(name)
 		if slices.Contains([]string{"Deployment", "Pod", "StatefulSet", "DaemonSet", "Job"}, kind) {
 			known = known || policyAnnotations[name] != nil
 		}

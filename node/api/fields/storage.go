@@ -52,3 +52,13 @@ var StorageClass = merged(rules{
 }.at(""), metadataRules.at("metadata"))
 
 var Snapshot = merged(typeRules.at(""), metadataRules.at("metadata"), rules{honoured: []string{"nodes"}}.at("spec"))
+
+var BackupTarget = merged(typeRules.at(""), metadataRules.at("metadata"), rules{honoured: []string{
+	"url", "secretRef", "secretRef.namespace", "secretRef.name", "hostKey", "schedule", "timeZone", "suspend",
+	"keep", "keep.last", "keep.hourly", "keep.daily", "keep.weekly", "keep.monthly", "keep.yearly",
+}}.at("spec"))
+
+var VolumeSnapshot = merged(typeRules.at(""), metadataRules.at("metadata"), rules{
+	honoured: []string{"source", "source.persistentVolumeClaimName", "volumeSnapshotClassName"},
+	refused:  map[string]string{"source.volumeSnapshotContentName": "holon has no VolumeSnapshotContents: name a claim"},
+}.at("spec"))

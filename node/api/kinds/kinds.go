@@ -133,7 +133,8 @@ var ScaleKind = schema.GroupVersionKind{Group: "autoscaling", Version: "v1", Kin
 var static = slices.Concat(ordinaryKinds, grantKinds, reviewKinds, []*Kind{
 	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, networkPolicyKind,
 	eventsKind, serviceAccountKind, claimKind, volumeKind, storageClassKind,
-	autoscalerKind, oldAutoscalerKind, revocationKind, issuedKind, snapshotKind, ConflictKind, nodeMetricsKind, podMetricsKind,
+	autoscalerKind, oldAutoscalerKind, revocationKind, issuedKind, snapshotKind, backupTargetKind, volumeSnapshotKind,
+	ConflictKind, nodeMetricsKind, podMetricsKind,
 })
 
 var ordinaryKinds = []*Kind{

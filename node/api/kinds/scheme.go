@@ -22,6 +22,7 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	metricsv1beta1 "k8s.io/metrics/pkg/apis/metrics/v1beta1"
 
+	"holon/crdt/state"
 	"holon/node/api/access"
 )
 
@@ -46,7 +47,8 @@ func newScheme() *runtime.Scheme {
 	utilruntime.Must(storagev1.AddToScheme(s))
 	utilruntime.Must(networkingv1.AddToScheme(s))
 	utilruntime.Must(metricsv1beta1.AddToScheme(s))
-	s.AddKnownTypes(schema.GroupVersion{Group: HolonGroup, Version: HolonVersion}, &access.Revocation{}, &access.IssuedCredential{}, &Conflict{}, &Snapshot{})
+	s.AddKnownTypes(schema.GroupVersion{Group: HolonGroup, Version: HolonVersion}, &access.Revocation{}, &access.IssuedCredential{}, &Conflict{}, &Snapshot{}, &state.BackupTarget{})
+	s.AddKnownTypes(schema.GroupVersion{Group: "snapshot.storage.k8s.io", Version: "v1"}, &state.VolumeSnapshot{})
 	return s
 }
 

@@ -41,6 +41,7 @@ var viewed = []rbacv1.PolicyRule{
 	on("networking.k8s.io", read, "ingresses ingresses/status networkpolicies"),
 	on("policy", read, "poddisruptionbudgets poddisruptionbudgets/status"),
 	on("resource.k8s.io", read, "resourceclaims resourceclaims/status resourceclaimtemplates"),
+	on("snapshot.storage.k8s.io", read, "volumesnapshots"),
 	on("metrics.k8s.io", read, "pods"), // which metrics-server adds to a Kubernetes cluster
 	on("holon.dev", "get", "status why"),
 }
@@ -61,6 +62,7 @@ var edited = []rbacv1.PolicyRule{
 	on("networking.k8s.io", write, "ingresses networkpolicies"),
 	on("policy", write, "poddisruptionbudgets"),
 	on("resource.k8s.io", write, "resourceclaims resourceclaimtemplates"),
+	on("snapshot.storage.k8s.io", write, "volumesnapshots"),
 }
 
 // administered lets whoever runs a namespace say who else may use it.

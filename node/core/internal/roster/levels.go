@@ -84,6 +84,12 @@ func (lv *Levels) Await(key state.Key, live *crdt.Object, delta map[string][]byt
 				"unprotected; update it there first, see holon status", step.ErrInvalid, strings.Join(old, ", "))
 		}
 	}
+	if r := key.Resource(); (r == state.BackupTargets || r == state.VolumeSnapshots) && live == nil {
+		if old := lv.TooOld(state.DataLevel); len(old) > 0 {
+			return fmt.Errorf("%w: backups are not supported by the version of holon on %s, which would leave its volumes out; "+
+				"update it there first, see holon status", step.ErrInvalid, strings.Join(old, ", "))
+		}
+	}
 	if !state.Plans(key.Resource()) {
 		return nil
 	}
