@@ -186,6 +186,7 @@ var imports = map[string][]string{
 	},
 	"node/internal/transfer":     {"p2p"},
 	"node/internal/rebind":       {"crdt", "crdt/state", "node/core"},
+	"node/internal/vault":        {"crdt/state", "node/api", "node/api/cache", "p2p"},
 	"node/internal/volumes":      {"crdt/state", "node/api", "node/core", "runtime"},
 	"node/internal/worker":       {"node/core", "runtime"},
 	"node/internal/tree":         {},
@@ -273,7 +274,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "show", "services", "scale", "snapshots", "report",
 	},
 	"node/internal": {
-		"adoption", "object", "projection", "transfer", "tree", "datadir", "peers", "events", "host", "rebind", "volumes", "keys", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "explain",
+		"adoption", "object", "projection", "transfer", "tree", "datadir", "peers", "events", "host", "rebind", "volumes", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "explain",
 	},
 }
 

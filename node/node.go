@@ -27,6 +27,7 @@ import (
 	"holon/node/internal/rebind"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
+	"holon/node/internal/vault"
 	"holon/node/internal/volumes"
 	"holon/node/internal/worker"
 	"holon/node/network"
@@ -126,6 +127,7 @@ type Node struct {
 	rebind     *rebind.Binder
 	volumes    *volumes.Service
 	keys       *keys.Keeper
+	vault      *vault.Opener
 	backup     *backup.Archive
 	sessions   *session.Broker
 	images     *images.Fetcher

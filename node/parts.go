@@ -22,6 +22,7 @@ import (
 	"holon/node/internal/rebind"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
+	"holon/node/internal/vault"
 	"holon/node/internal/volumes"
 	"holon/node/internal/worker"
 	"holon/runtime"
@@ -43,6 +44,7 @@ func (n *Node) makeParts() (err error) {
 	if err != nil {
 		return err
 	}
+	n.vault = vault.New(vault.Config{Node: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, Cache: cfg.Cache, Peers: n.peers, OpenSecret: n.keys.Open})
 	n.backup = backup.New(backup.Config{
 		Node: name, Cluster: cfg.Identity.Cluster, Version: cfg.Host.HolonVersion, DataDir: cfg.DataDir, DiskFree: cfg.DiskFree, Log: n.log, Ask: n.ask, Tell: n.tell,
 	})
