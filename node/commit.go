@@ -31,6 +31,7 @@ type batch struct {
 	run     []core.Order
 	hooks   []core.Hook
 	copies  []core.CopyOrder
+	moves   []core.Relocation
 	facts   []core.Fact
 }
 
@@ -58,11 +59,12 @@ func (b *batch) add(r core.Ready) {
 	b.run = append(b.run, r.Run...)
 	b.hooks = append(b.hooks, r.Hook...)
 	b.copies = append(b.copies, r.Copies...)
+	b.moves = append(b.moves, r.Relocate...)
 	b.facts = append(b.facts, r.Facts...)
 }
 
 func (b *batch) empty() bool {
-	return len(b.persist)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil
+	return len(b.persist)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.moves)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil
 }
 
 // diskState says whether the store takes writes. While it does not, nothing is
@@ -198,6 +200,9 @@ func (n *Node) release(ctx context.Context, b batch) {
 	}
 	for _, o := range b.copies {
 		n.backup.Order(o)
+	}
+	for _, o := range b.moves {
+		n.mover.Order(ctx, o)
 	}
 	for _, f := range b.facts {
 		n.events.Record(f)

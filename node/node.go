@@ -25,6 +25,7 @@ import (
 	"holon/node/internal/peers"
 	"holon/node/internal/projection"
 	"holon/node/internal/rebind"
+	"holon/node/internal/relocation"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
 	"holon/node/internal/vault"
@@ -134,6 +135,7 @@ type Node struct {
 	traffic    *traffic.Carrier
 	ingresses  *ingresses.Controller
 	worker     *worker.Worker
+	mover      *relocation.Mover
 	explain    *explain.Explainer
 	projection *projection.Projection
 

@@ -20,6 +20,7 @@ import (
 	"holon/node/internal/peers"
 	"holon/node/internal/projection"
 	"holon/node/internal/rebind"
+	"holon/node/internal/relocation"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
 	"holon/node/internal/vault"
@@ -69,6 +70,10 @@ func (n *Node) makeParts() (err error) {
 		Runtime: cfg.Runtime, Volumes: cfg.Volumes, Log: n.log, Host: n.host, Meter: n.meter, Keys: n.keys, Images: n.images,
 		Traffic: n.traffic, Ingresses: n.ingresses, Tell: n.tell, Record: n.events.Record, Go: n.group.Go,
 	})
+	n.mover = relocation.New(relocation.Config{
+		Node: name, Epoch: cfg.Core.Epoch, Scratch: cfg.DataDir, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache,
+		Ask: n.ask, Tell: n.tell, Observe: n.worker.Observe, Go: n.group.Go,
+	})
 	n.explain = explain.New(explain.Config{
 		Node: name, Cluster: cfg.Identity.Cluster, Peer: cfg.Identity.Peer(), PodRange: cfg.Core.PodRange, Now: cfg.Clock, View: view,
 		Cache: cfg.Cache, DiskError: n.disk.failure, Peers: n.peers, Host: n.host, Traffic: n.traffic, Ingresses: n.ingresses,
@@ -98,7 +103,7 @@ type Backend interface {
 
 // Backend hands each request of the API to the part that serves it.
 func (n *Node) Backend() Backend {
-	return backend{n, n.events, n.meter, n.volumes, n.keys, n.backup, n.sessions, n.images, n.explain}
+	return backend{n, n.events, n.meter, n.volumes, n.keys, n.backup, n.sessions, n.images, n.mover, n.explain}
 }
 
 type backend struct {
@@ -110,6 +115,7 @@ type backend struct {
 	*backup.Archive
 	*session.Broker
 	*images.Fetcher
+	*relocation.Mover
 	*explain.Explainer
 }
 
