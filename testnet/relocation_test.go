@@ -74,6 +74,9 @@ func TestAPodMovesWithItsData(t *testing.T) {
 	if got := m.answer(core.LookAtMove{Claim: m.claim}).Moving; got.Phase != core.MoveDone {
 		t.Errorf("the source says %+v", got)
 	}
+	if m.said("VolumeUnused") > 0 {
+		t.Error("the user is told to remove the old copy, which goes by itself")
+	}
 	m.Run(50 * time.Minute)
 	if left := m.volumesOn(m.from); len(left) != 1 || !strings.HasSuffix(left[0], state.MovedSuffix) {
 		t.Errorf("before an hour has passed, the source has %v", left)

@@ -94,7 +94,7 @@ func (st *Storage) noteClaimants(key state.Key) {
 
 // sayLeft tells that what this node has of a claim is not what counts any more.
 func (st *Storage) sayLeft(before, now *state.Claim) {
-	if before != nil && before.UID == now.UID && before.Node == st.env.Node && before.Binding != now.Binding {
+	if before != nil && before.UID == now.UID && before.Node == st.env.Node && before.Binding != now.Binding && !now.Supersedes(before.Node, before.Volume) {
 		at := cmp.Or(now.Node, "no node")
 		if before.Written() {
 			st.env.Warn(now.Key, "VolumeUnused", "the claim is now bound to %s; what persistentvolume %s has on %s stays there", at, before.Volume, st.env.Node)
