@@ -23,6 +23,10 @@ func (o *Order) spawn(stdout, stderr *os.File) (proc.ID, error) {
 			return proc.ID{}, fmt.Errorf("enter control group: %w", err)
 		}
 	}
+	if !o.Cgroups.V2 && o.Cgroups.Shims != "" {
+		// With a thread in the container's group, the shim would kill itself along with what the program leaves, and lose the exit code.
+		defer func() { _ = proc.WriteCgroup(o.Cgroups.Shims, "tasks", fmt.Sprint(unix.Gettid())) }()
+	}
 	path, err := lookPath(o.Argv[0], o.Env, o.WorkingDir)
 	if err != nil {
 		return proc.ID{}, badCommand(o.Argv[0], err)
