@@ -25,6 +25,10 @@ var meanings = []struct {
 		runtime.PortTaken, "free the port or use another hostPort",
 	},
 	{
+		regexp.MustCompile(`(?i)can ?not pause|pause is not supported|freezer not supported`),
+		runtime.CannotFreeze, "give Podman control groups, which without root must be cgroups v2",
+	},
+	{
 		regexp.MustCompile(`cannot assign requested address`),
 		runtime.NoAddress, "set hostIP to an address of this host, or leave it out",
 	},

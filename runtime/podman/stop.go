@@ -27,6 +27,7 @@ func (r *Runtime) StopPod(ctx context.Context, run runtime.RunID, grace time.Dur
 	defer unlock()
 	if v != nil {
 		defer r.hint()
+		r.thawToStop(ctx, v)
 	}
 	if grace > 0 && v != nil {
 		if err := r.terminate(ctx, v, grace); err != nil {
@@ -57,6 +58,7 @@ func (r *Runtime) StopContainer(ctx context.Context, run runtime.RunID, containe
 		return nil
 	}
 	defer r.hint()
+	r.thawToStop(ctx, v)
 	err = r.stopAttempt(ctx, a, grace)
 	if isGone(err) {
 		return nil

@@ -34,12 +34,13 @@ import (
 // without a daemon. Tracking answers "which processes are there" and works in
 // any hierarchy; limits need controllers. An empty path: not possible here.
 type cgroups struct {
-	track  string // best: cgroup v2; else v1 pids or freezer
-	v2     bool   // track is cgroup v2
-	limits bool   // track has the memory and cpu controllers (v2)
-	memory string // v1
-	cpu    string // v1
-	notes  []string
+	track   string // best: cgroup v2; else v1 pids or freezer
+	v2      bool   // track is cgroup v2
+	limits  bool   // track has the memory and cpu controllers (v2)
+	memory  string // v1
+	cpu     string // v1
+	freezer string // v1, where track cannot be frozen
+	notes   []string
 }
 
 const shimsGroup = ".shims"
@@ -58,7 +59,7 @@ func findCgroups(dir string) cgroups {
 		}
 		return ""
 	}
-	c := cgroups{memory: at("memory"), cpu: at("cpu")}
+	c := cgroups{memory: at("memory"), cpu: at("cpu"), freezer: at("freezer")}
 	for _, best := range []string{"cgroup2", "pids", "freezer"} {
 		if c.track = at(best); c.track != "" {
 			c.v2 = best == "cgroup2"
@@ -116,6 +117,10 @@ func (c *cgroups) prepare() {
 	if c.track == "" {
 		c.v2, c.limits = false, false
 	}
+	// A missing freezer gets no note: Freeze says so to the few who need it.
+	if _, ok := freezableAt(c.track); ok || c.freezer != "" && os.MkdirAll(c.freezer, 0o755) != nil {
+		c.freezer = ""
+	}
 	if c.limits {
 		c.memory, c.cpu = "", ""
 		if err := c.enable(c.track); err != nil {
@@ -157,6 +162,9 @@ func (c *cgroups) attempt(id runtime.RunID, spec runtime.Container, n int) (shim
 		} else {
 			out = shim.Cgroups{Shims: shims, Track: own, V2: c.v2}
 		}
+	}
+	if dir := filepath.Join(c.freezer, string(id), group); c.freezer != "" && os.MkdirAll(dir, 0o755) == nil {
+		out.V1 = append(out.V1, dir)
 	}
 	if spec.MemLimit == 0 && spec.CPULimit == 0 && spec.CPURequest == 0 {
 		return out, notes
@@ -247,7 +255,7 @@ func (c *cgroups) forget(id runtime.RunID, container string, n int) error {
 // podPaths returns the trees of a pod, or of all pods if id is empty.
 func (c cgroups) podPaths(id runtime.RunID) []string {
 	var out []string
-	for _, base := range []string{c.track, c.memory, c.cpu} {
+	for _, base := range []string{c.track, c.memory, c.cpu, c.freezer} {
 		if base != "" {
 			out = append(out, filepath.Join(base, string(id)))
 		}

@@ -24,7 +24,7 @@ import (
 func TestConformanceUnprivileged(t *testing.T) {
 	runtimetest.Conformance(t, func(t *testing.T) runtimetest.Fixture {
 		f := fixture(t, func(c *Config) { c.withoutCgroups, c.withoutNamespaces = true, true })
-		f.ReadOnlyNotEnforced, f.SubPathFollows = true, true
+		f.ReadOnlyNotEnforced, f.SubPathFollows, f.NoFreezer = true, true, true
 		return f
 	})
 }

@@ -31,9 +31,10 @@ func Kill(dir string) error {
 	if err != nil {
 		return err
 	}
-	var all error
-	if track := findCgroups(dir).track; track != "" {
-		all = proc.KillCgroup(track)
+	groups := findCgroups(dir)
+	all := groups.thaw("*")
+	if groups.track != "" {
+		all = errors.Join(all, proc.KillCgroup(groups.track))
 	}
 	var shims []proc.ID
 	var alive []string

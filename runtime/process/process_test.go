@@ -122,7 +122,8 @@ func fixture(t *testing.T, change func(*Config)) runtimetest.Fixture {
 	cleaned(t, cfg.Dir)
 	opened(t, cfg.Dir)
 	return runtimetest.Fixture{
-		NoInput: true,
+		NoInput:   true,
+		NoFreezer: !hasFreezer(cfg.Dir),
 		New: func() runtime.Runtime {
 			r, err := New(context.Background(), cfg)
 			if err != nil {

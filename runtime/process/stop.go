@@ -47,6 +47,7 @@ func (r *Runtime) StopContainer(ctx context.Context, id runtime.RunID, container
 	if a == nil {
 		return nil
 	}
+	r.thawToStop(id)
 	for _, step := range []struct {
 		signal unix.Signal
 		wait   time.Duration
@@ -88,6 +89,7 @@ func (r *Runtime) running(id runtime.RunID, container string, number int) *attem
 // end stops and removes a pod. The pod's lock must be held.
 func (r *Runtime) end(ctx context.Context, p *pod, grace time.Duration) error {
 	op := fmt.Sprintf("stop pod %s/%s", p.record.Spec.Namespace, p.record.Spec.Name)
+	r.thawToStop(p.id)
 	if grace > 0 {
 		r.signalAll(p, unix.SIGTERM)
 		if err := r.awaitEnd(ctx, p, grace); err != nil {

@@ -1,10 +1,22 @@
 package runtimetest
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // Conformance runs the suite. fixture is called once for each subtest; what
 // it needs to tear down it registers with t.Cleanup.
 func Conformance(t *testing.T, fixture func(t *testing.T) Fixture) {
+	runCases(t, slices.Concat(cases, freezerCases), fixture)
+}
+
+// FreezerConformance runs only the part of the suite that is about runtime.Freezer.
+func FreezerConformance(t *testing.T, fixture func(t *testing.T) Fixture) {
+	runCases(t, freezerCases, fixture)
+}
+
+func runCases(t *testing.T, cases []subtest, fixture func(t *testing.T) Fixture) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			f := fixture(t)
@@ -17,12 +29,20 @@ func Conformance(t *testing.T, fixture func(t *testing.T) Fixture) {
 	}
 }
 
-// cases are the subtests; real ones need a real shell, files or a terminal.
-var cases = []struct {
+// A subtest that is real needs a real shell, files or a terminal.
+type subtest struct {
 	name string
 	real bool
 	run  func(*harness)
-}{
+}
+
+var freezerCases = []subtest{
+	{"FreezeOutlivesDaemon", false, testFreezeOutlivesDaemon},
+	{"FreezeEndsWithStop", false, testStopThaws},
+	{"FreezeStopsAllProcesses", true, testFreezeStopsWriters},
+}
+
+var cases = []subtest{
 	{"Info", false, testInfo},
 	{"EnsureTwiceStartsOnce", false, testEnsureTwice},
 	{"PodsListsAll", false, testPodsListsAll},

@@ -85,6 +85,9 @@ type Fixture struct {
 	// SubPathFollows: where mounts are links, what a SubPath shows changes, too.
 	SubPathFollows bool
 
+	// NoFreezer: this host cannot freeze pods, and Freeze says so.
+	NoFreezer bool
+
 	// Simulated: there is no real shell. Only the tests that make do with the
 	// statements of ParseScript are run.
 	Simulated bool
