@@ -61,7 +61,7 @@ func (r *Repository) Begin(ctx context.Context, dir string, o BackupOptions) (*B
 		b.Close()
 		return nil, err
 	}
-	b.dir, b.from = dir, r.newReader(b.packer.index, blocksForTrees)
+	b.dir, b.from = dir, r.newReader(b.packer.index, cacheForTrees)
 	for _, s := range snapshots {
 		if s.Writer != "" { // restic trusts a ctime that holon would not
 			b.base = s.tree

@@ -63,7 +63,7 @@ func (r *Repository) markUsed(ctx context.Context) (*reader, []Snapshot, error) 
 	if x.damage != nil {
 		return nil, nil, x.damage
 	}
-	rd := r.newReader(x, blocksForTrees)
+	rd := r.newReader(x, cacheForTrees)
 	for _, s := range snapshots {
 		if err := markTree(ctx, rd, s.tree, nil); err != nil {
 			return nil, nil, fmt.Errorf("snapshot %.8s: %w", s.ID, err)

@@ -36,11 +36,9 @@ func newCutter(polynomial chunker.Pol) *cutter {
 	return &cutter{polynomial: polynomial, chunker: chunker.NewBase(polynomial), buf: make([]byte, maxCut+readSize), zeros: map[int]id{}}
 }
 
-// changesInPlace guesses whether a file's bytes keep their position when it
-// changes. Databases and disk images consist of whole pages. A wrong guess costs only room.
-func changesInPlace(name string, size, oldSize int64) bool {
-	return size == oldSize && size > minPage || size%4096 == 0 && !strings.HasSuffix(name, ".tar")
-}
+// paged guesses whether a file changes in place, as databases and disk images
+// do, which consist of whole pages. A wrong guess costs only room.
+func paged(name string, size int64) bool { return size%4096 == 0 && !strings.HasSuffix(name, ".tar") }
 
 // byContent cuts where the content says, so that an insertion changes only one piece.
 func (c *cutter) byContent(r io.Reader, take taker) error {
@@ -68,6 +66,23 @@ func (c *cutter) byContent(r io.Reader, take taker) error {
 			filled, scanned = copy(c.buf, c.buf[len(piece):filled]), 0
 		}
 	}
+}
+
+// afterPrefix keeps the old pieces, which end at cuts, for as long as they
+// match, and cuts the rest by content. That is quicker for a file that only grows.
+func (c *cutter) afterPrefix(f *io.SectionReader, old []id, cuts []int64, take taker) error {
+	var at int64
+	for i := 0; i < len(cuts)-1 && cuts[i]-at <= maxCut; i++ {
+		data := c.buf[:cuts[i]-at]
+		if _, err := f.ReadAt(data, at); err != nil || c.hash(data) != old[i] {
+			break // byContent meets the error again
+		}
+		if err := take(old[i], data); err != nil {
+			return err
+		}
+		at = cuts[i]
+	}
+	return c.byContent(io.NewSectionReader(f, at, f.Size()-at), take)
 }
 
 // byPosition keeps the old pieces, which end at cuts, where they still match.

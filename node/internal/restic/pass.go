@@ -144,10 +144,11 @@ func (p *pass) file(ctx context.Context, e *tree.Entry, open tree.Opener, n, old
 	defer f.Close()
 	// What is appended meanwhile is left for the next pass, or a busy log would never end.
 	content := io.NewSectionReader(f, 0, e.Size)
-	if changesInPlace(n.Name, e.Size, old.Size) {
+	// Lost pieces must be cut as they were, which also mends the older snapshots.
+	if paged(n.Name, e.Size) || e.Size == old.Size && e.Size > minPage && len(cuts) == len(old.Content) {
 		return p.cutter.byPosition(content, old.Content, cuts, p.taker(ctx, n))
 	}
-	return p.cutter.byContent(content, p.taker(ctx, n))
+	return p.cutter.afterPrefix(content, old.Content, cuts, p.taker(ctx, n))
 }
 
 // cutsOf returns where the pieces of a file end, up to the first that the repository lacks.

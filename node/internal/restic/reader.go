@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// Packs are read in blocks, since a request for each small blob would take
-	// far longer. A reader keeps the latest ones.
-	blockSize = 1 << 20
-	// Successive backups leave a file's pieces in several packs, which a
-	// restore reads side by side. Trees alone need fewer blocks.
-	blocksForData  = 16
-	blocksForTrees = 4
+	// A request for each small blob would take far too long, so a reader reads
+	// ahead: a little at first, and twice as much each time it goes on in order.
+	minReadAhead, maxReadAhead = 32 << 10, 2 << 20
+	// Successive backups leave a file's pieces in many packs, which a restore
+	// reads side by side. These bound the bytes that are kept for that.
+	cacheForData  = 16 << 20
+	cacheForTrees = 4 << 20
 	// maxReloads bounds how often a reader without a lock follows a prune.
 	maxReloads = 8
 )
@@ -28,20 +28,27 @@ type reader struct {
 	repo    *Repository
 	index   *index
 	z       *zstd.Decoder
-	blocks  []block // the most recently used last
-	reloads int     // how often it may still read the index again
+	spans   []span // the most recently used last
+	room    int    // for more of them
+	reloads int    // how often it may still read the index again
 	plain   []byte
 	sealed  []byte
 }
 
-type block struct {
+// A span is a part of a pack.
+type span struct {
 	pack   id
 	offset int64
 	data   []byte
 }
 
-func (r *Repository) newReader(x *index, blocks int) *reader {
-	return &reader{repo: r, index: x, z: newDecompressor(nil), blocks: make([]block, blocks)}
+func (s span) end() int64 { return s.offset + int64(len(s.data)) }
+
+// cost counts a small span as a larger one, which bounds their number.
+func (s span) cost() int { return max(len(s.data), minReadAhead) }
+
+func (r *Repository) newReader(x *index, cache int) *reader {
+	return &reader{repo: r, index: x, z: newDecompressor(nil), room: cache}
 }
 
 func (r *reader) readAt(ctx context.Context, p pack, buf []byte, offset int64) error {
@@ -49,23 +56,34 @@ func (r *reader) readAt(ctx context.Context, p pack, buf []byte, offset int64) e
 		if offset >= p.size {
 			return target.ErrShort
 		}
-		start := offset - offset%blockSize
-		i := slices.IndexFunc(r.blocks, func(b block) bool { return b.pack == p.id && b.offset == start && b.data != nil })
-		if i < 0 {
-			size := int(min(blockSize, p.size-start))
-			data := slices.Grow(r.blocks[0].data[:0], size)[:size]
-			r.blocks[0] = block{}
-			if err := r.repo.target.ReadAt(ctx, fileName(dataDir, p.id), data, start); err != nil {
+		s, ok := r.take(func(s span) bool { return s.pack == p.id && s.offset <= offset && offset < s.end() })
+		if !ok {
+			before, _ := r.take(func(s span) bool { return s.pack == p.id && s.end() == offset })
+			size := min(max(len(buf), 2*len(before.data), minReadAhead), maxReadAhead)
+			s = span{p.id, offset, make([]byte, min(int64(size), p.size-offset))}
+			if err := r.repo.target.ReadAt(ctx, fileName(dataDir, p.id), s.data, offset); err != nil {
 				return err
 			}
-			i, r.blocks[0] = 0, block{p.id, start, data}
 		}
-		b := r.blocks[i]
-		r.blocks = append(slices.Delete(r.blocks, i, i+1), b)
-		n := copy(buf, b.data[offset-start:])
+		for r.room < s.cost() {
+			r.take(func(span) bool { return true })
+		}
+		r.spans, r.room = append(r.spans, s), r.room-s.cost()
+		n := copy(buf, s.data[offset-s.offset:])
 		buf, offset = buf[n:], offset+int64(n)
 	}
 	return nil
+}
+
+// take removes the least recently used span that matches.
+func (r *reader) take(matches func(span) bool) (s span, ok bool) {
+	i := slices.IndexFunc(r.spans, matches)
+	if i < 0 {
+		return s, false
+	}
+	s = r.spans[i]
+	r.spans, r.room = slices.Delete(r.spans, i, i+1), r.room+s.cost()
+	return s, true
 }
 
 // read decrypts a blob. A tree gets memory of its own; other data is valid until the next call.

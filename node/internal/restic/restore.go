@@ -126,7 +126,7 @@ func (r *Repository) walk(ctx context.Context, snapshotID string, paths []string
 	if err != nil {
 		return err
 	}
-	w := &walker{reader: r.newReader(x, blocksForData), visit: visit, pass: pass, links: map[id]*firstLink{}}
+	w := &walker{reader: r.newReader(x, cacheForData), visit: visit, pass: pass, links: map[id]*firstLink{}}
 	w.reader.reloads = maxReloads
 	for _, p := range paths {
 		w.paths = append(w.paths, path.Join(".", path.Join("/", p)))

@@ -63,8 +63,10 @@ func (s *spool) spill(data []byte) (err error) {
 	}
 	// The volume and the node's own database are likely on the same disk.
 	var disk unix.Statfs_t
-	if unix.Fstatfs(int(s.file.Fd()), &disk) == nil && disk.Bavail*uint64(disk.Bsize) < min(spoolReserve, disk.Blocks*uint64(disk.Bsize)/20) {
-		return ErrSpoolFull
+	if s.written > 0 && unix.Fstatfs(int(s.file.Fd()), &disk) == nil {
+		if unit := uint64(disk.Bsize); disk.Bavail*unit < min(spoolReserve, disk.Blocks*unit/20) {
+			return ErrSpoolFull
+		}
 	}
 	for _, part := range [][]byte{s.tail, data} {
 		if _, err := s.file.Write(part); err != nil {
