@@ -47,6 +47,7 @@ var rows = []row{
 	{"idle", "what a node without pods or clients uses", idleCost},
 	{"replace", "from a power cut or a dead container to the last served page", replacements},
 	{"console", "the page in headless Chromium, without a GPU", console},
+	{"backup", "a backup into a directory, beside restic", backups},
 	{"size", "of the program", programSize},
 }
 
