@@ -40,11 +40,12 @@ GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 
 # gcc and libc6-dev are for the race detector; the rest is what Podman needs on
 # Debian 12 to run containers with a network, and busybox-static is the image.
+# restic and sftp-server prove the backups.
 DEBIAN := podman runc conmon catatonit netavark aardvark-dns iptables iproute2 \
-          nftables busybox-static ca-certificates gcc libc6-dev curl
+          nftables busybox-static ca-certificates gcc libc6-dev curl restic openssh-sftp-server
 
 # Commands of theirs, to look for where there is no dpkg.
-COMMANDS := podman busybox ip iptables nft gcc curl
+COMMANDS := podman busybox ip iptables nft gcc curl restic
 
 .PHONY: help
 help: ## list the targets
@@ -238,11 +239,11 @@ quick: ## a minute's check while you work: format, vet, the pure packages, a few
 
 .PHONY: test-long
 test-long: needs deps build web clients released bin/_real ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
-	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
+	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v -e /testnet/live -e /internal/restic)
 	HOLON_TEST_LONG=1 go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
 	HOLON_TEST_LONG=1 $(MAKE) --no-print-directory test-kube
-	@$(MAKE) --no-print-directory test-soak test-podman5 test-install test-arm
+	@$(MAKE) --no-print-directory test-volumes test-soak test-podman5 test-install test-arm
 
 NODES := 100
 SOAK  := 60m
@@ -255,6 +256,7 @@ test-soak: needs deps build web ## SOAK=60m of faults, rollouts and clients on f
 
 include packaging/packaging.mk
 include testnet/podman5.mk
+include testnet/volumes.mk
 
 # The linter finds a cached result by the contents of the files, but stores their absolute paths in it. Given another
 # checkout's result, it looks for the nolint comments over there. So each checkout has its own cache, and a new one if it moves.
@@ -268,9 +270,9 @@ demo: deps build web ## five nodes, a power cut, a partition, a heal; UI=1 waits
 	$(SUDO) env UI=$(UI) ./testnet/demo.sh
 
 .PHONY: bench
-bench: DEBIAN := etcd-server dnsmasq-base chromium $(if $(shell command -v npm),,npm)
-bench: COMMANDS := etcd dnsmasq nginx chromium npm
-bench: deps build web bin/nginx $(CONSOLE_TESTS)/dist ## benchmarks of the parts, then of the whole beside etcd and others: docs/benchmarks.md
+bench: DEBIAN := etcd-server dnsmasq-base restic python3 chromium $(if $(shell command -v npm),,npm)
+bench: COMMANDS := etcd dnsmasq restic python3 nginx chromium npm
+bench: deps build web bin/backup-measure bin/nginx $(CONSOLE_TESTS)/dist ## benchmarks of the parts, then of the whole beside etcd and others: docs/benchmarks.md
 	go test $(GOTAGS) -run '^$$' -bench . -benchmem -p 1 $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
 	cd testnet/bench && go test . && go run . -bin ../../bin -manifest ../../examples/web.yaml -out ../../docs/benchmarks.md $(BENCH_FLAGS)
 

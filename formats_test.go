@@ -100,6 +100,15 @@ var decoders = map[string]string{
 	"runtime/process Runtime.launch":       "- a pipe between a daemon and the shim that it starts",
 	"runtime/process/crilog reader.record": "log",
 
+	"node/internal/restic openKeyFile":            "restic",
+	"node/internal/restic Repository.parseConfig": "restic",
+	"node/internal/restic decodeDocument":         "restic",
+	"node/internal/restic parseHeader":            "restic",
+	"node/internal/restic Repository.readHeader":  "restic",
+	"node/internal/restic checkPack":              "restic",
+	"node/internal/restic openTree":               "restic",
+	"node/internal/restic snapshotFile.snapshot":  "restic",
+
 	"node/core/replica decodeMessage":          "put digest pull chunk",
 	"node/core/replica decodeNumber":           "stored",
 	"node/core/replica Replica.loadQuarantine": "stored",
@@ -130,6 +139,10 @@ var fuzzed = map[string]string{
 	"node/internal/session FuzzSessionFrame":   "session",
 	"node/internal/session FuzzSessionRequest": "session",
 	"node/internal/relocation FuzzLine":        "move",
+	"node/internal/restic FuzzTree":            "restic",
+	"node/internal/restic FuzzDocument":        "restic",
+	"node/internal/target FuzzStream":          "targetstream",
+	"node/internal/target FuzzParse":           "-",
 	"node/api FuzzRequest":                     "-",
 	"node/api FuzzSizes":                       "-",
 	"node/api/access FuzzToken":                "-",
@@ -162,7 +175,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/keys", "node/internal/session", "node/internal/relocation", "node/image", "node/image/auth", "node/internal/transfer", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
+var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/keys", "node/internal/session", "node/internal/relocation", "node/image", "node/image/auth", "node/internal/transfer", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {

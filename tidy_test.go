@@ -185,18 +185,22 @@ var imports = map[string][]string{
 		"crdt/state", "node/api/cache", "node/api/kinds", "node/core", "node/network", "node/network/agent", "node/network/policy",
 		"node/network/trunk", "p2p", "runtime",
 	},
-	"node/internal/transfer":     {"p2p"},
-	"node/internal/rebind":       {"crdt", "crdt/state", "node/core"},
-	"node/internal/vault":        {"crdt/state", "node/api", "node/api/cache", "p2p"},
-	"node/internal/relocation":   {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
-	"node/internal/volumes":      {"crdt/state", "node/api", "node/core", "runtime"},
-	"node/internal/worker":       {"node/core", "runtime"},
-	"node/internal/tree":         {},
-	"cmd/holon/internal/adopt":   {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
-	"cmd/holon/internal/cli":     {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
-	"cmd/holon/internal/cluster": {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/api/kinds", "node/api/view"},
-	"cmd/holon/internal/images":  {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/image", "runtime"},
-	"cmd/holon/internal/inspect": {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "crdt/state"},
+	"node/internal/transfer":          {"p2p"},
+	"node/internal/rebind":            {"crdt", "crdt/state", "node/core"},
+	"node/internal/vault":             {"crdt/state", "node/api", "node/api/cache", "p2p"},
+	"node/internal/relocation":        {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
+	"node/internal/volumes":           {"crdt/state", "node/api", "node/core", "runtime"},
+	"node/internal/worker":            {"node/core", "runtime"},
+	"node/internal/target":            {},
+	"node/internal/target/targettest": {"node/internal/target"},
+	"node/internal/restic":            {},
+	"node/internal/restic/measure":    {"node/internal/restic", "node/internal/target"},
+	"node/internal/tree":              {},
+	"cmd/holon/internal/adopt":        {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
+	"cmd/holon/internal/cli":          {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
+	"cmd/holon/internal/cluster":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/api/kinds", "node/api/view"},
+	"cmd/holon/internal/images":       {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/image", "runtime"},
+	"cmd/holon/internal/inspect":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "crdt/state"},
 	"cmd/holon/internal/manifests": {
 		"cmd/holon/client", "cmd/holon/compose", "cmd/holon/internal/cli", "cmd/holon/internal/images", "cmd/holon/term", "crdt/state/schema",
 	},
@@ -276,7 +280,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "show", "services", "scale", "snapshots", "report",
 	},
 	"node/internal": {
-		"adoption", "object", "projection", "transfer", "tree", "datadir", "peers", "events", "host", "rebind", "volumes", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "explain",
+		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "explain",
 	},
 }
 
@@ -287,7 +291,7 @@ func partOf(pkg string) (folder string, place int) {
 
 // testPackages hold property tests and conformance suites. Test files of any
 // package may import them; only they may import "testing" outside a test file.
-var testPackages = []string{"node/core/internal/parttest", "testnet/golden", "testnet/manual", "testnet/registry", "crdt/crdttest", "p2p/p2ptest", "runtime/runtimetest", "scheduler/schedulertest", "node/network/networktest"}
+var testPackages = []string{"node/internal/target/targettest", "node/core/internal/parttest", "testnet/golden", "testnet/manual", "testnet/registry", "crdt/crdttest", "p2p/p2ptest", "runtime/runtimetest", "scheduler/schedulertest", "node/network/networktest"}
 
 // testLibraries are for test files and testPackages only.
 var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpeppe/go-internal", "github.com/stretchr/testify", "github.com/google/go-containerregistry"}
@@ -364,6 +368,10 @@ var owners = []struct {
 	{
 		[]string{"github.com/libp2p", "github.com/multiformats", "github.com/ipfs", "github.com/marcopolo/simnet"},
 		[]string{"p2p/libp2p", "testnet/bench", "node/network/trunk"}, "everybody else speaks p2p.Mesh, but for what holon is compared with, and a multiplexer",
+	},
+	{
+		[]string{"github.com/minio", "github.com/pkg/sftp"},
+		[]string{"node/internal/target"}, "everybody else speaks target.Target",
 	},
 	{
 		[]string{"github.com/dgraph-io"},

@@ -1,0 +1,19 @@
+# The long proofs of volumes and backups. The Makefile includes this.
+
+# The underscore keeps the go command out of it.
+RCLONE := bin/_rclone
+$(RCLONE):
+	@command -v micromamba >/dev/null || { echo "the tests get an S3 server, rclone, from conda-forge with micromamba: install that first"; exit 1; }
+	micromamba create --yes --quiet --prefix $(abspath $@) --override-channels --channel conda-forge rclone
+
+test-volumes test-long: export PATH := $(PATH):$(abspath $(RCLONE))/bin
+test-long: $(RCLONE)
+
+.PHONY: test-volumes
+test-volumes: needs deps $(RCLONE) ## the long proofs of backups: S3, 100 kills, a million files, 20 GB; needs micromamba
+	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h -v ./node/internal/target ./node/internal/restic
+
+# What `make bench` runs beside restic.
+.PHONY: bin/backup-measure
+bin/backup-measure:
+	go build -ldflags "-s -w" -o $@ ./node/internal/restic/measure
