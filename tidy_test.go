@@ -187,6 +187,7 @@ var imports = map[string][]string{
 	},
 	"node/internal/transfer":          {"p2p"},
 	"node/internal/rebind":            {"crdt", "crdt/state", "node/core"},
+	"node/internal/backupcheck":       {"crdt/state", "node/api", "node/api/cache"},
 	"node/internal/vault":             {"crdt/state", "node/api", "node/api/cache", "p2p"},
 	"node/internal/relocation":        {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
 	"node/internal/volumes":           {"crdt/state", "node/api", "node/core", "runtime"},
@@ -197,6 +198,8 @@ var imports = map[string][]string{
 	"node/internal/restic/measure":    {"node/internal/restic", "node/internal/target"},
 	"node/internal/tree":              {},
 	"cmd/holon/internal/adopt":        {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
+	"cmd/holon/internal/backups":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/offsite", "cmd/holon/term", "crdt/state", "node/api"},
+	"cmd/holon/internal/offsite":      {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
 	"cmd/holon/internal/cli":          {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
 	"cmd/holon/internal/cluster":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/api/kinds", "node/api/view"},
 	"cmd/holon/internal/images":       {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/image", "runtime"},
@@ -239,6 +242,7 @@ var imports = map[string][]string{
 	},
 	"cmd/holon": {
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/dist", "cmd/holon/explain", "cmd/holon/foreign", "cmd/holon/internal/adopt",
+		"cmd/holon/internal/backups",
 		"cmd/holon/internal/cli", "cmd/holon/internal/cluster", "cmd/holon/internal/images", "cmd/holon/internal/inspect",
 		"cmd/holon/internal/manifests", "cmd/holon/internal/nodes", "cmd/holon/internal/pods", "cmd/holon/internal/workloads",
 		"cmd/holon/local", "cmd/holon/snapshot", "cmd/holon/term", "cmd/holon/testnet", "cmd/holon/ui", "cmd/holon/update", "crdt",
@@ -280,7 +284,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "show", "services", "scale", "snapshots", "report",
 	},
 	"node/internal": {
-		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "explain",
+		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "keys", "vault", "backupcheck", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "explain",
 	},
 }
 

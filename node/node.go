@@ -15,6 +15,7 @@ import (
 	"holon/node/core"
 	"holon/node/image"
 	"holon/node/internal/backup"
+	"holon/node/internal/backupcheck"
 	"holon/node/internal/datadir"
 	"holon/node/internal/events"
 	"holon/node/internal/explain"
@@ -129,6 +130,7 @@ type Node struct {
 	volumes    *volumes.Service
 	keys       *keys.Keeper
 	vault      *vault.Opener
+	checker    *backupcheck.Checker
 	backup     *backup.Archive
 	sessions   *session.Broker
 	images     *images.Fetcher

@@ -10,6 +10,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/internal/backup"
+	"holon/node/internal/backupcheck"
 	"holon/node/internal/datadir"
 	"holon/node/internal/events"
 	"holon/node/internal/explain"
@@ -46,6 +47,7 @@ func (n *Node) makeParts() (err error) {
 		return err
 	}
 	n.vault = vault.New(vault.Config{Node: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, Cache: cfg.Cache, Peers: n.peers, OpenSecret: n.keys.Open})
+	n.checker = backupcheck.New(backupcheck.Config{Cluster: cfg.Identity.Cluster, Cache: cfg.Cache, Vaults: n.vault})
 	n.backup = backup.New(backup.Config{
 		Node: name, Cluster: cfg.Identity.Cluster, Version: cfg.Host.HolonVersion, DataDir: cfg.DataDir, DiskFree: cfg.DiskFree, Log: n.log, Ask: n.ask, Tell: n.tell,
 	})
@@ -103,7 +105,7 @@ type Backend interface {
 
 // Backend hands each request of the API to the part that serves it.
 func (n *Node) Backend() Backend {
-	return backend{n, n.events, n.meter, n.volumes, n.keys, n.backup, n.sessions, n.images, n.mover, n.explain}
+	return backend{n, n.events, n.meter, n.volumes, n.keys, n.checker, n.backup, n.sessions, n.images, n.mover, n.explain}
 }
 
 type backend struct {
@@ -112,6 +114,7 @@ type backend struct {
 	*host.Meter
 	*volumes.Service
 	*keys.Keeper
+	*backupcheck.Checker
 	*backup.Archive
 	*session.Broker
 	*images.Fetcher
@@ -120,6 +123,8 @@ type backend struct {
 }
 
 var _ api.ImageFinder = backend{} // the server asks for it at run time
+
+var _ api.BackupInspector = backend{}
 
 // requests are those that the Node serves itself: writes, admission and leaving.
 type requests interface {

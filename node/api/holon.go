@@ -96,7 +96,10 @@ type Progress struct {
 //	DELETE volumes/NODE/VOLUME             one that is unused
 //	POST   volumes/moves/NAMESPACE/NAME    a VolumeMoveRequest; the answer is a VolumeMove
 //	GET    volumes/moves/NAMESPACE/NAME?from=NODE    a VolumeMove; DELETE cancels it
-//	POST   sync/confirm                    likewise
+//	POST   backups/locate                  a BackupAccess with only a URL; answers a BackupPlace
+//	POST   backups/probe                   a BackupAccess; answers a BackupProbe
+//	POST   backups/check                   a BackupCheck; JSON lines, see BackupCheckLine
+//	POST   sync/confirm                    JSON lines, see Progress
 func (s *Server) holonRoutes(mux *http.ServeMux) {
 	handle := func(pattern string, f func(http.ResponseWriter, *http.Request) error) {
 		mux.Handle(pattern, answerWith(f))
@@ -137,6 +140,12 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 	if finder, ok := b.(ImageFinder); ok {
 		handle("GET "+holonPath+"images/find", findImage(finder))
 		handle("POST "+holonPath+"images/pull", pullImage(finder))
+	}
+	if inspector, ok := b.(BackupInspector); ok {
+		backups := backupHandlers{inspector}
+		handle("POST "+holonPath+"backups/locate", backups.locate)
+		handle("POST "+holonPath+"backups/probe", backups.probe)
+		handle("POST "+holonPath+"backups/check", backups.check)
 	}
 	if s.config.Viewer != nil {
 		handle("GET "+holonPath+"view", views.serveView)

@@ -124,7 +124,7 @@ func lasts(r *http.Request, t *target) bool {
 	if path == holonPath+"status" || path == holonPath+"view" {
 		return isTrue(r, "watch")
 	}
-	return path == holonPath+"drain" || path == holonPath+"leave" || path == holonPath+"snapshot" ||
+	return path == holonPath+"drain" || path == holonPath+"leave" || path == holonPath+"snapshot" || path == holonPath+"backups/check" ||
 		r.Method == http.MethodPost && strings.HasPrefix(path, holonPath+"images") || strings.HasPrefix(path, "/testnet/")
 }
 

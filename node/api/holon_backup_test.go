@@ -1,0 +1,44 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+)
+
+func (m *memory) LocateBackups(_ context.Context, url string) (BackupPlace, error) {
+	return BackupPlace{URL: url}, nil
+}
+
+func (m *memory) ProbeBackups(_ context.Context, access BackupAccess) (BackupProbe, error) {
+	if access.URL == "busy" {
+		return BackupProbe{}, ErrBusy
+	}
+	return BackupProbe{}, fmt.Errorf("%s is full", access.URL)
+}
+
+func (m *memory) CheckBackups(_ context.Context, check BackupCheck, report func(BackupChecked)) error {
+	report(BackupChecked{Claim: check.Claim, Ended: true})
+	return errors.New("the target went away")
+}
+
+func TestBackupRoutes(t *testing.T) {
+	f := serve(t)
+	const path = holonPath + "backups/"
+	f.do("POST", path+"locate", `{"url":"dir:n1:/b"}`).want(t, 200, `"url":"dir:n1:/b"`)
+	f.do("POST", path+"probe", `{"url":"nas"}`).want(t, 422, `"message":"nas is full"`)
+	f.do("POST", path+"probe", `{"url":"busy"}`).want(t, 429)
+	f.do("POST", path+"probe", `{"secret":"text"}`).want(t, 400)
+	f.do("POST", path+"check", `{"target":"nas","namespace":"shop","claim":"db"}`).want(t, 200, `"claim":"db"`, `{"error":"the target went away"}`)
+	f.do("POST", path+"check", `{"target":"nas","claim":"db"}`).want(t, 400)
+
+	// Whoever administers every namespace still cannot make a node connect or write anywhere.
+	f.do("POST", rbacPath+"clusterrolebindings", `{"metadata":{"name":"eve"},"roleRef":{"kind":"ClusterRole","name":"admin"},
+		"subjects":[{"kind":"User","name":"eve"}]}`).want(t, 201)
+	eve := f.as("eve")
+	f.doWith(eve, "GET", "/api/v1/secrets", "").want(t, 200)
+	for _, route := range []string{"backups/locate", "backups/probe", "backups/check", "backuptargets"} {
+		f.doWith(eve, "POST", holonPath+route, `{}`).want(t, 403)
+	}
+}
