@@ -163,6 +163,10 @@ func (f *fakeNode) Mutate(_ context.Context, m api.Mutation) (cache.Object, erro
 		if value["status"], err = f.keep(metadata["uid"].(string), m.Name, value); err != nil {
 			return cache.Object{}, err
 		}
+	case state.BackupTargets, state.VolumeSnapshots:
+		if value["status"], err = f.backUp(m.Resource, value); err != nil {
+			return cache.Object{}, err
+		}
 	case "nodes":
 		if notes, ok := metadata["annotations"].(map[string]any); ok && notes[state.DrainAnnotation] == "true" {
 			time.AfterFunc(50*time.Millisecond, func() { f.move(m.Name) }) // drain watches how they go

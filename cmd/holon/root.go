@@ -12,6 +12,7 @@ import (
 	"holon/cmd/holon/explain"
 	"holon/cmd/holon/foreign"
 	"holon/cmd/holon/internal/adopt"
+	"holon/cmd/holon/internal/backups"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/internal/cluster"
 	"holon/cmd/holon/internal/images"
@@ -120,7 +121,8 @@ func newRootCommand(a *app) *cobra.Command {
 	addGrouped(root, groupCluster,
 		cluster.NewStatusCommand(c), ui.NewCommand(c), cluster.NewWhyCommand(c), inspect.NewEventsCommand(c), inspect.NewTopCommand(c),
 		nodes.NewCordonCommand(c), nodes.NewDrainCommand(c), nodes.NewUncordonCommand(c), cluster.NewRebalanceCommand(c),
-		cluster.NewWhatIfCommand(c), images.NewCommand(c), nodes.NewVolumeCommand(c), snapshot.NewCommand(c), cluster.NewSecretsCommand(c),
+		cluster.NewWhatIfCommand(c), images.NewCommand(c), nodes.NewVolumeCommand(c), backups.NewCommand(c),
+		snapshot.NewCommand(c), cluster.NewSecretsCommand(c),
 		cluster.NewConflictsCommand(c), cluster.NewCompactCommand(c), cluster.NewSyncCommand(c), adopt.NewCommand(c))
 	addGrouped(root, groupTestnet, testnet.NewCommand(c))
 	root.AddCommand(newVersionCommand(a), dist.NewCommand(a.Version))

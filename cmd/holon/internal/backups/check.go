@@ -1,0 +1,99 @@
+package backups
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/offsite"
+	"holon/cmd/holon/term"
+	"holon/node/api"
+)
+
+func checkCommand(a *client.App) *cobra.Command {
+	var which string
+	c := &cobra.Command{
+		Use:   "check [[NAMESPACE/]CLAIM]",
+		Short: "Read the backups back, and verify them",
+		Long: `Read back all that this cluster has at its targets, or the backups of one claim.
+Every byte is decrypted and compared with its checksum, and every backup must
+have all of its data. The node that you ask downloads all of it, and changes
+nothing. The exit code is 1 if anything is wrong.`,
+		Example: "  holon backup check\n  holon backup check shop/store-db-0 --target nas",
+		Args:    term.Args(0, 1, "a claim"),
+		RunE: connected(a, func(ctx context.Context, c *client.Client, args []string) (err error) {
+			var of claim
+			if len(args) == 1 {
+				if of, err = parseClaim(c, args[0]); err != nil {
+					return err
+				}
+			}
+			found, err := findTargets(ctx, c, which)
+			if err != nil {
+				return err
+			}
+			var failed []error
+			for i := range found {
+				failed = append(failed, check(ctx, a, c, api.BackupCheck{Target: found[i].Name, Namespace: of.namespace, Claim: of.name}))
+			}
+			return errors.Join(failed...)
+		}),
+	}
+	c.Flags().StringVar(&which, "target", "", "check only this `TARGET`")
+	return c
+}
+
+func check(ctx context.Context, a *client.App, c *client.Client, request api.BackupCheck) error {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	answer, err := c.Open(ctx, client.Request{Method: http.MethodPost, Path: offsite.Path + "/check", Body: body})
+	if err != nil {
+		return err
+	}
+	defer answer.Close()
+	bar, decoder, unsound := cli.NewBar(a.Err), json.NewDecoder(answer), 0
+	defer bar.Clear()
+	for {
+		var line api.BackupCheckLine
+		switch err := decoder.Decode(&line); {
+		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+			return errors.New("the node stopped before the check was done; see its log")
+		case err != nil:
+			return c.Explain(err)
+		case line.Error != "":
+			return fmt.Errorf("%s was not checked: %s", request.Target, line.Error)
+		case line.Done && unsound > 0:
+			return fmt.Errorf("%s failed at %s; do not rely on those backups", term.Plural(unsound, "check"), request.Target)
+		case line.Done:
+			return nil
+		case line.Repository != nil:
+			if !showChecked(a, bar, request.Target, line.Repository) {
+				unsound++
+			}
+		}
+	}
+}
+
+func showChecked(a *client.App, bar *cli.Bar, target string, r *api.BackupChecked) (sound bool) {
+	of := claim{r.Namespace, r.Claim}
+	if !r.Ended {
+		bar.Show("reading "+of.String(), r.Read, r.Total)
+		return true
+	}
+	bar.Clear()
+	if r.Problem != "" {
+		term.Fprintf(a.Out, "%s: NOT sound at %s: %s\n", of, target, r.Problem)
+		return false
+	}
+	term.Fprintf(a.Out, "%s: sound at %s: %s, %s read\n", of, target, term.Plural(r.Backups, "backup"), term.FormatBytes(r.Read))
+	return true
+}

@@ -1,0 +1,243 @@
+package backups
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/offsite"
+	"holon/cmd/holon/term"
+	"holon/crdt/state"
+	"holon/node/api"
+)
+
+// periods are the fields of a Retention, with their defaults.
+var periods = []struct {
+	name, usage string
+	fallback    int
+	of          func(*state.Retention) *int
+}{
+	{"last", "keep the `N` newest backups", 3, func(r *state.Retention) *int { return &r.Last }},
+	{"hourly", "keep one backup for each of `N` hours", 0, func(r *state.Retention) *int { return &r.Hourly }},
+	{"daily", "keep one backup for each of `N` days", 7, func(r *state.Retention) *int { return &r.Daily }},
+	{"weekly", "keep one backup for each of `N` weeks", 4, func(r *state.Retention) *int { return &r.Weekly }},
+	{"monthly", "keep one backup for each of `N` months", 6, func(r *state.Retention) *int { return &r.Monthly }},
+	{"yearly", "keep one backup for each of `N` years", 0, func(r *state.Retention) *int { return &r.Yearly }},
+}
+
+// A setup is one run of `holon backup to`.
+type setup struct {
+	app         *client.App
+	flags       *pflag.FlagSet
+	credentials *offsite.Flags
+	name        string
+	spec        state.BackupTargetSpec // what the flags say, with their defaults
+}
+
+func toCommand(a *client.App) *cobra.Command {
+	s := &setup{app: a}
+	c := &cobra.Command{
+		Use:   "to URL",
+		Short: "Back up everything to a place, now and on a schedule",
+		Long: `Back up all claims, present and future, and the cluster's objects to a URL:
+
+` + offsite.Help + `
+
+This tries the URL, stores it as a BackupTarget, and makes the first backup.
+Unless you give a password, it makes one and shows it. Keep that outside the
+cluster: nobody can read the backups without it.
+
+Run it again with the same URL to change settings or credentials; what you leave
+out stays as it is. Another URL adds a second target.`,
+		Example: `  holon backup to dir:nas:/srv/backups
+  holon backup to s3:https://s3.example.com/backups --keep-monthly 12
+  holon backup to sftp:me@nas.example.com:holon --ssh-key ~/.ssh/id_ed25519
+  holon backup to dir:nas:/srv/backups --schedule '0 */6 * * *'`,
+		Args: term.Args(1, 1, "a URL: dir:NODE:/PATH, s3:https://HOST/BUCKET or sftp:USER@HOST:PATH"),
+		RunE: connected(a, func(ctx context.Context, c *client.Client, args []string) error { return s.run(ctx, c, args[0]) }),
+	}
+	s.flags = c.Flags()
+	s.flags.SortFlags = false
+	s.flags.StringVar(&s.spec.Schedule, "schedule", state.DefaultBackupSchedule, "when to back up, as a `CRON` line")
+	s.flags.StringVar(&s.spec.TimeZone, "time-zone", "", "`ZONE` of the schedule, such as Europe/Paris (default: UTC)")
+	for _, p := range periods {
+		s.flags.IntVar(p.of(&s.spec.Keep), "keep-"+p.name, p.fallback, p.usage)
+	}
+	s.flags.StringVar(&s.name, "name", "", "`NAME` of a new target (default: its node, bucket or server)")
+	s.credentials = offsite.AddFlags(c)
+	return c
+}
+
+func (s *setup) run(ctx context.Context, c *client.Client, typed string) error {
+	place, err := offsite.Locate(ctx, c, typed)
+	if err != nil {
+		return err
+	}
+	all, err := list[state.BackupTarget](ctx, c, targets, "")
+	if err != nil {
+		return err
+	}
+	t, err := s.target(all, place)
+	if err != nil {
+		return err
+	}
+	secret, err := getSecret(ctx, c, t.Spec.SecretRef)
+	if err != nil && !apierrors.IsNotFound(err) {
+		return err
+	}
+	access, err := s.credentials.Access(ctx, s.app, place, api.BackupAccess{HostKey: t.Spec.HostKey, Secret: secret.Data})
+	if err != nil {
+		return err
+	}
+	t.Spec.HostKey = access.HostKey
+	made := len(access.Secret[state.BackupPassword]) == 0
+	if made {
+		access.Secret[state.BackupPassword] = []byte(rand.Text())
+	}
+	trial := *t
+	if err := storeTarget(ctx, c, &trial, url.Values{"dryRun": {metav1.DryRunAll}}); err != nil {
+		return err
+	}
+	if err := s.probe(ctx, c, access, secret.Data[state.BackupPassword], made); err != nil {
+		return err
+	}
+	if err := storeSecret(ctx, c, t.Spec.SecretRef, &secret, access.Secret); err != nil {
+		return err
+	}
+	if made { // before anything is encrypted with it
+		term.Fprintf(s.app.Out, "The password of these backups is\n\n    %s\n\n"+
+			"Keep it and the URL outside this cluster, such as in a password manager.\n"+
+			"If the machines are lost, nobody can read the backups without it.\n\n", access.Secret[state.BackupPassword])
+	}
+	if err := storeTarget(ctx, c, t, nil); err != nil {
+		return err
+	}
+	printTarget(s.app.Out, t)
+	return s.firstBackups(ctx, c, t.Name)
+}
+
+// target is the one that has the URL, or else a new one, with the settings of the flags.
+func (s *setup) target(all []state.BackupTarget, place api.BackupPlace) (*state.BackupTarget, error) {
+	if at := slices.IndexFunc(all, func(t state.BackupTarget) bool { return t.Spec.URL == place.URL }); at >= 0 {
+		t := &all[at]
+		if s.name != "" && s.name != t.Name {
+			return nil, fmt.Errorf("this URL is the target %s already; leave out --name", t.Name)
+		}
+		s.change(&t.Spec)
+		return t, nil
+	}
+	taken := func(name string) bool {
+		return slices.ContainsFunc(all, func(t state.BackupTarget) bool { return t.Name == name })
+	}
+	if taken(s.name) {
+		return nil, fmt.Errorf("the target %s has another URL, which cannot be changed; choose another --name", s.name)
+	}
+	t := &state.BackupTarget{Spec: s.spec}
+	t.APIVersion, t.Kind, t.Name = targets.APIVersion(), targets.Kind, cmp.Or(s.name, nameOf(place))
+	for n := 2; taken(t.Name); n++ {
+		t.Name = fmt.Sprintf("%s-%d", nameOf(place), n)
+	}
+	// Named after the URL, the Secret is found again when a deleted target is set up anew, and is never that of another.
+	sum := sha256.Sum256([]byte(place.URL))
+	t.Spec.URL, t.Spec.SecretRef = place.URL, corev1.SecretReference{Namespace: metav1.NamespaceSystem, Name: fmt.Sprintf("backup-%x", sum[:8])}
+	return t, nil
+}
+
+// change sets only what the user named.
+func (s *setup) change(spec *state.BackupTargetSpec) {
+	spec.Suspend = false
+	if s.flags.Changed("schedule") {
+		spec.Schedule = s.spec.Schedule
+	}
+	if s.flags.Changed("time-zone") {
+		spec.TimeZone = s.spec.TimeZone
+	}
+	for _, p := range periods {
+		if s.flags.Changed("keep-" + p.name) {
+			*p.of(&spec.Keep) = *p.of(&s.spec.Keep)
+		}
+	}
+}
+
+var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+
+// nameLengthMax leaves room for a number, and for a claim's name in that of a VolumeSnapshot.
+const nameLengthMax = 30
+
+func nameOf(place api.BackupPlace) string {
+	name := notInNames.ReplaceAllString(strings.ToLower(place.Name), "-")
+	return cmp.Or(strings.Trim(name[:min(len(name), nameLengthMax)], "-"), "backups")
+}
+
+// probe has the node try the place. A stored password gives way only to one that opens the backups there.
+func (s *setup) probe(ctx context.Context, c *client.Client, access api.BackupAccess, stored []byte, made bool) error {
+	progress := s.app.StartProgress("trying %s", access.URL)
+	defer progress.Stop()
+	var found api.BackupProbe
+	if err := offsite.Post(ctx, c, "probe", access, &found); err != nil {
+		return err
+	}
+	given := len(stored) > 0 && !bytes.Equal(stored, access.Secret[state.BackupPassword])
+	switch {
+	case found.WrongPassword && made:
+		return fmt.Errorf("this cluster has backups at %s already; give their password with --password-file", access.URL)
+	case given && (found.WrongPassword || !found.Used):
+		return fmt.Errorf("the backups at %s have another password, which cannot be changed; leave out --password-file, "+
+			"and unset $RESTIC_PASSWORD and $RESTIC_PASSWORD_FILE", access.URL)
+	case found.WrongPassword:
+		return fmt.Errorf("wrong password: it does not open this cluster's backups at %s; give the right one with --password-file", access.URL)
+	case found.Others > 0 && made:
+		s.app.Warn(fmt.Sprintf("%s has the backups of %s too. They stay as they are, and keep their own password.",
+			access.URL, term.Plural(found.Others, "other cluster")))
+	}
+	return nil
+}
+
+// storeSecret writes data into a Secret that was read before, or makes it if it has no name.
+func storeSecret(ctx context.Context, c *client.Client, ref corev1.SecretReference, secret *corev1.Secret, data map[string][]byte) error {
+	if maps.EqualFunc(secret.Data, data, bytes.Equal) {
+		return nil
+	}
+	r := client.Request{Method: http.MethodPut, Path: secrets.Path(ref.Namespace, ref.Name)}
+	if secret.Name == "" {
+		r = client.Request{Method: http.MethodPost, Path: secrets.Path(ref.Namespace, "")}
+		secret.APIVersion, secret.Kind, secret.Namespace, secret.Name = "v1", secrets.Kind, ref.Namespace, ref.Name
+	}
+	secret.Data = data
+	return send(ctx, c, r, secret)
+}
+
+func storeTarget(ctx context.Context, c *client.Client, t *state.BackupTarget, query url.Values) error {
+	// A backup that ends meanwhile changes the version, and is no reason to fail.
+	t.ResourceVersion, t.Status = "", state.BackupTargetStatus{}
+	if t.UID == "" {
+		return send(ctx, c, client.Request{Method: http.MethodPost, Path: targets.Path("", ""), Query: query}, t)
+	}
+	return send(ctx, c, client.Request{Method: http.MethodPut, Path: targets.Path("", t.Name), Query: query}, t)
+}
+
+// firstBackups backs up whatever is not current at a target, so that trouble shows now and not at night.
+func (s *setup) firstBackups(ctx context.Context, c *client.Client, name string) error {
+	r := newRound(s.app, c)
+	err := r.everything(ctx, name, func(b *state.BackupState) bool { return b.Phase != state.BackupCurrent })
+	if err == nil && r.failed > 0 {
+		return fmt.Errorf("the target is set up, but %s failed; mend the cause, and run 'holon backup now'", term.Plural(r.failed, "backup"))
+	}
+	return err
+}
