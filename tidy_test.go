@@ -208,7 +208,7 @@ var imports = map[string][]string{
 		"cmd/holon/client", "cmd/holon/compose", "cmd/holon/internal/cli", "cmd/holon/internal/images", "cmd/holon/term", "crdt/state/schema",
 	},
 	"cmd/holon/internal/nodes": {
-		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/internal/cli", "cmd/holon/local", "cmd/holon/term", "crdt/state", "node/api",
+		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/internal/cli", "cmd/holon/local", "cmd/holon/term", "crdt/state", "crdt/state/valid", "node/api",
 		"node/api/access", "node/core", "p2p/cert", "p2p/libp2p", "p2p/pairing",
 	},
 	"cmd/holon/internal/pods":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/manifests", "cmd/holon/local", "cmd/holon/term"},
@@ -281,7 +281,7 @@ var imports = map[string][]string{
 // core, this is also the order in which settle runs them. Other imports need a row in the table above.
 var parts = map[string][]string{
 	"node/core/internal": {
-		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "show", "services", "scale", "snapshots", "report",
+		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "services", "scale", "snapshots", "report",
 	},
 	"node/internal": {
 		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "keys", "vault", "backupcheck", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "explain",

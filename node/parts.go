@@ -38,10 +38,11 @@ func (n *Node) makeParts() (err error) {
 	n.events = events.New(events.Config{Node: name, Log: n.log, Now: cfg.Clock, Cache: cfg.Cache, Peers: n.peers})
 	n.host = host.NewMonitor(host.MonitorConfig{
 		Facts: cfg.Host, DataDir: cfg.DataDir, Runtime: cfg.Runtime, Network: cfg.Network, Spare: cfg.HostSpare, DiskError: n.disk.failure, Tell: n.tell,
+		Volumes: cfg.Volumes,
 	})
 	n.meter = host.NewMeter(host.MeterConfig{Node: name, Log: n.log, Now: cfg.Clock, Host: cfg.HostUsage, Runtime: cfg.Runtime, Peers: n.peers, Tell: n.tell})
 	n.rebind = rebind.New(rebind.Config{Ask: n.ask, Observe: func(ctx context.Context) { n.worker.Observe(ctx) }})
-	n.volumes = volumes.New(volumes.Config{Node: name, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Ask: n.ask})
+	n.volumes = volumes.New(volumes.Config{Node: name, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache, Ask: n.ask})
 	n.keys, err = keys.New(keys.Config{Identity: cfg.Identity, Save: cfg.SaveDataKeys, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Ask: n.ask})
 	if err != nil {
 		return err

@@ -45,11 +45,15 @@ func (n *Node) operateCrons() {
 			}
 		}
 	default:
-		n.w.Counts.ClocksSet++
-		n.clock = n.w.anyClock()
-		n.w.did("the clock of %s is set to %v", n.name, time.UnixMilli(n.clock.reads(n.w.now)).UTC())
-		n.tellHost()
+		n.setClock()
 	}
+}
+
+func (n *Node) setClock() {
+	n.w.Counts.ClocksSet++
+	n.clock = n.w.anyClock()
+	n.w.did("the clock of %s is set to %v", n.name, time.UnixMilli(n.clock.reads(n.w.now)).UTC())
+	n.tellHost()
 }
 
 // anyClock is a right one, or one that is off by a little or by a lot, or that drifts.

@@ -38,6 +38,8 @@ type Shape struct {
 	Inits bool
 	// Volumes: some of it has claims, and data is given up.
 	Volumes bool
+	// Trash: and the volumes of deleted claims wait, and are undeleted.
+	Trash bool
 	// Written: and people write volumes for some of the claims.
 	Written bool
 	// Relocations: and people move the data of claims.
@@ -72,7 +74,10 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 		}
 	}
 	w.Run(4 * time.Second)
-	if shape.Crons {
+	if shape.Trash {
+		w.keepDeleted()
+	}
+	if shape.Crons || shape.Trash {
 		w.tellClocks()
 	}
 	if shape.Scales {
@@ -130,6 +135,9 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 	w.deleteAll()
 	w.forgetClaims()
 	w.Run(15 * time.Second)
+	if shape.Trash {
+		w.Run(keepFor)
+	}
 	if shape.Lives {
 		w.letAllGo()
 	}
@@ -167,6 +175,9 @@ func (w *World) operate() {
 		return
 	case w.shape.Relocations && w.rng.IntN(4) == 0:
 		w.cargo.moveSome(n)
+		return
+	case w.shape.Trash && w.rng.IntN(3) == 0:
+		w.trash.operate(n)
 		return
 	case w.shape.Volumes && w.rng.IntN(2) == 0:
 		n.operateVolumes()

@@ -66,6 +66,10 @@ var kinds = map[string]func(*Config, *Shape){
 	"relocations-split": func(_ *Config, s *Shape) {
 		s.Volumes, s.Relocations, s.Every, s.Odds = true, true, 300*time.Millisecond, 3
 	},
+	"trash": func(_ *Config, s *Shape) { s.Volumes, s.Trash, s.Every = true, true, 300*time.Millisecond },
+	"trash-split": func(_ *Config, s *Shape) {
+		s.Volumes, s.Trash, s.Relocations, s.Every, s.Odds = true, true, true, 300*time.Millisecond, 3
+	},
 	"snapshots":       func(_ *Config, s *Shape) { s.Snapshots, s.Calm = true, 50*time.Second },
 	"snapshots-split": func(_ *Config, s *Shape) { s.Snapshots, s.Calm, s.Odds = true, 50*time.Second, 2 },
 	"crons": func(_ *Config, s *Shape) {
@@ -230,6 +234,16 @@ func TestRelocationsInHistories(t *testing.T) {
 	playKinds(t, relocationsPlayed, func(c Counts) bool {
 		return c.VolumesMoved > 0 && c.Abandoned > 0 && c.PowerCuts > 0
 	}, "relocations", "relocations-split")
+}
+
+// trashPlayed is how many histories TestTrashInHistories plays at most, of each kind.
+const trashPlayed = 12
+
+// TestTrashInHistories plays histories in which the volumes of deleted claims wait, and people undelete them.
+func TestTrashInHistories(t *testing.T) {
+	playKinds(t, trashPlayed, func(c Counts) bool {
+		return c.Undeleted > 0 && c.WaitsEnded > 0 && c.WaitsCut > 0 && c.PowerCuts > 0 && c.ClocksSet > 0
+	}, "trash", "trash-split")
 }
 
 // snapshotsPlayed is how many histories TestSnapshotsInHistories plays at most, of each kind.

@@ -27,6 +27,7 @@ var plantedKinds = map[Bug]string{
 	LoseCopies:   "snapshots",
 	HastyCopies:  "snapshots",
 	EmptyData:    "volumes",
+	ForgetWaits:  "trash",
 	TwoWriters:   "written-split",
 	TwoBearers:   "returns",
 	MoveRunning:  "relocations",
@@ -47,6 +48,7 @@ func TestPlantedBugs(t *testing.T) {
 	onceWithoutRace(t)
 	for _, bug := range []Bug{
 		SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen,
+		ForgetWaits,
 		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged,
 	} {
 		t.Run(string(bug), func(t *testing.T) {

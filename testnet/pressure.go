@@ -60,7 +60,7 @@ func (n *Node) spare() core.Spare {
 	case now-s.fine >= calmFor:
 		clear(s.shunned)
 	}
-	return core.Spare{Memory: core.Gauge{Free: s.told, Total: room.Memory}}
+	return core.Spare{Memory: core.Gauge{Free: s.told, Total: room.Memory}, Volumes: n.w.trash.space(n)}
 }
 
 // squeeze has other programs of a host use so much memory that it becomes short, or ends that.

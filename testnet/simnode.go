@@ -559,6 +559,8 @@ func (n *Node) carryOut(o core.Order) {
 		err = n.host.RemoveVolume(n.w.now, o.Volume)
 	case core.Provision:
 		err = n.host.MakeVolume(n.w.now, o.Volume)
+	case core.Rename:
+		err = n.w.trash.rename(n, o)
 	case core.Kill:
 		n.w.Counts.ProbeKills++
 		err = n.host.StopContainer(n.w.now, o.Run, o.Container, o.Attempt, o.Grace)

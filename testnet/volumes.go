@@ -263,6 +263,7 @@ func (n *Node) auditDiscard(o core.Order) {
 	if uid, _ := state.ClaimOfVolume(o.Volume); !w.deleted(uid) && !w.unwanted[o.Volume] {
 		w.violate("anytime: %s removes volume %s, whose claim nobody has deleted", n.name, o.Volume)
 	}
+	w.trash.auditDiscard(n, o.Volume)
 }
 
 // deleted reports whether a user has deleted a claim or a Snapshot, or what it had lost its
@@ -291,6 +292,7 @@ func (w *World) forget(rec *crdt.Record) {
 	for uid, o := range rec.Objects {
 		if o.Dead == nil {
 			w.forgotten[uid] = true
+			w.trash.noteDeleted(uid)
 		}
 	}
 }

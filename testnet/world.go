@@ -72,6 +72,7 @@ const (
 	HastyCopies  Bug = "hasty-copies"  // a copy is told of before it is durable: judgeTold
 	DropUnseen   Bug = "drop-unseen"   // an autoscaler passes over pods of which nothing is known: auditRescale
 	LesserWish   Bug = "lesser-wish"   // of two numbers of replicas the one written last counts: TestTheGreaterWishCounts
+	ForgetWaits  Bug = "forget-waits"  // a restart ends the wait of a deleted volume: trash.auditDiscard
 	EmptyData    Bug = "empty-data"    // a volume that got lost is made anew, empty: auditProvision
 	TwoWriters   Bug = "two-writers"   // the pods of two claims go on with one written volume: auditAway
 	KeepSubnet   Bug = "keep-subnet"   // a member keeps the subnet of an older one: judgeSubnets
@@ -85,6 +86,7 @@ func (b Bug) ablates() core.Rule {
 	return map[Bug]core.Rule{
 		EagerHomes: core.MajorityRule, RunTwice: core.SetRule, NoStalePath: core.StaleRule, NoIngestRule: core.IngestRule,
 		MoveRunning: core.StopRule, DropStaged: core.AwaitRule,
+		ForgetWaits:  core.WaitRule,
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
 		EvictEagerly: core.ShortRule, EvictAll: core.PaceRule, TakeBack: core.ShunRule,
 		DropUnseen: core.UnseenRule, LesserWish: core.GreaterRule,
@@ -103,7 +105,8 @@ func (b Bug) Rule() string {
 		EmptyData:   "though its data was there once",
 		TwoWriters:  "data is elsewhere",
 		MoveRunning: "(D4)", DropStaged: "(D5)",
-		LoseCopies: "which nobody has deleted", HastyCopies: "before it is on its disk",
+		ForgetWaits: "after its claim was deleted (D5)",
+		LoseCopies:  "which nobody has deleted", HastyCopies: "before it is on its disk",
 		HastyMoves: "has no address", MoveAll: "does not run again yet",
 		KeepSubnet: "the same subnet", ReuseIPs: "not behind the Service",
 		DeafPath: "does not find", ChooseAnew: "no Event tells of a collision",
@@ -121,6 +124,7 @@ type World struct {
 	seq   uint64
 	nodes []*Node
 	cargo *cargo
+	trash *trash
 	// probesTake is how much longer than usual containers take to answer a probe.
 	probesTake time.Duration
 	// formers are machines that were replaced and may come back.

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -83,6 +84,13 @@ func ClaimOfVolume(name string) (crdt.UID, bool) {
 	}
 	uid, err := crdt.ParseUID(text[:uidLen])
 	return uid, err == nil
+}
+
+// HeirOf is the name under which the claim gets an existing volume in its next round. The old name shows in it,
+// because another side of a split may give the claim other data in the same round.
+func (c *Claim) HeirOf(volume string) string {
+	sum := sha256.Sum256([]byte(volume))
+	return fmt.Sprintf("%s%s-%d-from-%x", volumePrefix, c.UID, c.Round+1, sum[:4])
 }
 
 // Had reports whether a volume was made for the claim, or for an object that lost its name

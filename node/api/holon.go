@@ -94,6 +94,7 @@ type Progress struct {
 //	GET    volumes                         a VolumeList
 //	POST   volumes/persistentvolumeclaims/NAMESPACE/NAME    a VolumeAbandonment
 //	DELETE volumes/NODE/VOLUME             one that is unused
+//	POST   volumes/undelete                a VolumeUndeletion; the answer is a VolumeUndeleted
 //	POST   volumes/moves/NAMESPACE/NAME    a VolumeMoveRequest; the answer is a VolumeMove
 //	GET    volumes/moves/NAMESPACE/NAME?from=NODE    a VolumeMove; DELETE cancels it
 //	POST   backups/locate                  a BackupAccess with only a URL; answers a BackupPlace
@@ -136,6 +137,9 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 		handle("POST "+holonPath+"volumes/moves/{namespace}/{name}", moves.begin)
 		handle("GET "+holonPath+"volumes/moves/{namespace}/{name}", moves.follow)
 		handle("DELETE "+holonPath+"volumes/moves/{namespace}/{name}", moves.follow)
+	}
+	if undeleter, ok := b.(VolumeUndeleter); ok {
+		handle("POST "+holonPath+"volumes/undelete", undeleteHandler{undeleter, s.access, s.namespaceTakes}.undelete)
 	}
 	if finder, ok := b.(ImageFinder); ok {
 		handle("GET "+holonPath+"images/find", findImage(finder))

@@ -30,13 +30,17 @@ type VolumeKeeper interface {
 type VolumeInfo struct {
 	Node   string `json:"node"`
 	Volume string `json:"volume"`
-	// State is bound, unused (its claim is bound to another one, or unknown), going (its
-	// claim was deleted), node unreachable, or lost (its node has left).
+	// State is bound, unused (its claim is bound to another one, or unknown), deleted (its claim was, and it
+	// stays for a while), going (it is about to be removed), moved or incoming (the two ends of a move), missing,
+	// node unreachable, or lost (its node has left).
 	State     string `json:"state"`
 	Namespace string `json:"namespace,omitempty"` // of the claim that it is of, as far as that is known
 	Claim     string `json:"claim,omitempty"`
 	Bytes     int64  `json:"bytes"` // that its files have; -1: nobody could look
 	InUse     bool   `json:"inUse,omitempty"`
+	// KeepSeconds is how long its node keeps it after its claim is deleted. Deleted is set while it can be undeleted.
+	KeepSeconds int64          `json:"keepSeconds,omitempty"`
+	Deleted     *DeletedVolume `json:"deleted,omitempty"`
 	// Path is the directory on its node, if that has answered and runs Podman.
 	Path string `json:"path,omitempty"`
 }

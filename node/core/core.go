@@ -22,6 +22,7 @@ import (
 	"holon/node/core/internal/snapshots"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
+	"holon/node/core/internal/trash"
 	"holon/node/core/internal/workload"
 	"holon/node/core/replica"
 	"holon/p2p"
@@ -42,6 +43,7 @@ type Core struct {
 	plan      *plan.Planner
 	run       *run.Runner
 	relocate  *relocate.Relocator
+	trash     *trash.Trash
 	show      *show.Presenter
 	services  *services.Controller
 	scale     *scale.Controller
@@ -93,6 +95,9 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	c.services = services.New(c.cluster, c.plan, c.show, services.Config{ServiceRange: cfg.ServiceRange, RankDelay: cfg.RankDelay})
 	c.run = run.New(c.cluster, c.storage, c.plan, c.services, run.Config{RootCA: cfg.RootCA, OrphanGrace: cfg.OrphanGrace})
 	c.relocate = relocate.New(c.cluster, c.storage, c.plan, c.run)
+	if c.trash, err = trash.New(c.env, c.roster, c.storage, c.run, load); err != nil {
+		return err
+	}
 	c.scale = scale.New(c.cluster, c.plan, c.show.Board())
 	c.snapshots = snapshots.New(c.env, c.roster, c.show.Board())
 	c.report = report.New(c.cluster, c.storage, c.plan, c.run, c.scale, c.snapshots, report.Config{
@@ -120,6 +125,7 @@ func (c *Core) settle() {
 	c.plan.Step()
 	c.run.Step()
 	c.relocate.Step()
+	c.trash.Step()
 	c.storage.Step() // a run may have bound a claim
 	c.show.Step()
 	c.services.Step()
@@ -136,7 +142,7 @@ func (c *Core) settle() {
 func (c *Core) follow() {
 	for read := 0; read < c.env.Journal.Len(); { // a part may note more while it reads
 		read = c.env.Journal.Len()
-		for _, p := range [...]interface{ Follow() }{c.roster, c.storage, c.plan, c.run, c.relocate, c.show, c.services, c.scale, c.snapshots, c.report} {
+		for _, p := range [...]interface{ Follow() }{c.roster, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.scale, c.snapshots, c.report} {
 			p.Follow()
 		}
 	}
@@ -168,7 +174,7 @@ func (c *Core) AuditPlan() (bad []string) {
 	}
 	say := func(format string, args ...any) { bad = append(bad, fmt.Sprintf(format, args...)) }
 	for _, p := range [...]interface{ Audit(step.Say) }{
-		c.roster, c.catalog, c.gc, c.storage, c.plan, c.run, c.relocate, c.show, c.services, c.scale, c.snapshots, c.report,
+		c.roster, c.catalog, c.gc, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.scale, c.snapshots, c.report,
 	} {
 		if p.Audit(say); len(bad) > 0 {
 			break

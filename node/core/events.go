@@ -161,6 +161,7 @@ func (c *Core) hostChanged(h Host) {
 		c.env.Journal.Note(step.ReportChanged) // soon: somebody has set it
 	}
 	c.run.HostChanged(&before)
+	c.trash.Sampled()
 	before.Wall, before.Spare = h.Wall, h.Spare // others hear of these in other ways
 	if !reflect.DeepEqual(before, h) {
 		c.env.Journal.Note(step.HostChanged)

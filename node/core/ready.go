@@ -67,6 +67,8 @@ type Ack struct {
 	Moving  *VolumeMove  // answers MoveVolume, LookAtMove and CancelMove
 	// Binding has the new volume after BeginRebind, and is the replaced one after EndRebind.
 	Binding state.Binding
+	// Undeleted answers UndeleteVolume.
+	Undeleted *Undeleted
 	// Remaining answers ShutDown.
 	Remaining Remaining
 }

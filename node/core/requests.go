@@ -12,6 +12,7 @@ import (
 	"holon/node/core/internal/move"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
+	"holon/node/core/internal/trash"
 	"holon/node/core/replica"
 	"holon/p2p"
 )
@@ -109,6 +110,8 @@ type (
 	// that is unused.
 	ListVolumes  struct{}
 	RemoveVolume struct{ Name string }
+	// UndeleteVolume binds a claim to a volume of this node that waits or is unused.
+	UndeleteVolume trash.Undeletion
 	// MoveVolume begins to move the data of a claim from this node to another; empty: to the best one.
 	MoveVolume struct {
 		Claim  state.Key
@@ -176,6 +179,8 @@ func (LookAtMove) op()    {}
 func (CancelMove) op()    {}
 func (ShutDown) op()      {}
 
+func (UndeleteVolume) op() {}
+
 // KeepWinner is a Settle.Loser that stands for the winner.
 const KeepWinner = edits.KeepWinner
 
@@ -187,6 +192,8 @@ var (
 	ErrInvalid  = step.ErrInvalid
 	// ErrStays: not now; it may be possible later.
 	ErrStays = step.ErrStays
+	// ErrBehind: this node has yet to hear of something, or the asking one has.
+	ErrBehind = step.ErrBehind
 	// ErrTwice: another node may not run it while it runs.
 	ErrTwice = step.ErrTwice
 )
@@ -233,13 +240,15 @@ func (c *Core) answer(id uint64, op Op) Ack {
 	case AbandonVolume:
 		ack.Key, ack.Err = op.Claim, c.storage.Abandon(op.Claim, c.plan.UnheardUser(op.Claim), op.Force)
 	case ListVolumes:
-		ack.Volumes = append(c.storage.List(c.run.InUse), c.relocate.List()...)
+		ack.Volumes = append(c.trash.Describe(c.storage.List(c.run.InUse)), c.relocate.List()...)
 	case RemoveVolume:
 		if strings.HasPrefix(op.Name, StagedPrefix) {
 			ack.Err = c.relocate.Discard(op.Name)
 		} else {
-			ack.Err = c.run.RemoveVolume(op.Name)
+			ack.Err = c.trash.Remove(op.Name)
 		}
+	case UndeleteVolume:
+		ack.Undeleted, ack.Err = c.trash.Undelete(trash.Undeletion(op))
 	case MoveVolume:
 		ack.Moving, ack.Err = c.relocate.Begin(op.Claim, op.To, op.DryRun)
 	case LookAtMove:

@@ -14,6 +14,7 @@ import (
 	"holon/node/core/internal/snapshots"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
+	"holon/node/core/internal/trash"
 	"holon/node/core/podspec"
 	"holon/node/core/pressure"
 )
@@ -73,6 +74,7 @@ type (
 	BudgetError = move.BudgetError
 	Rebinding   = storage.Rebinding
 	Remaining   = run.Remaining
+	Undeleted   = trash.Undeleted
 	VolumeMove  = relocate.Status
 )
 
@@ -85,6 +87,7 @@ const (
 	Update    = run.Update
 	Discard   = run.Discard
 	Provision = run.Provision
+	Rename    = run.Rename
 )
 
 // StagedPrefix begins the name under which the target of a move stages a volume.
@@ -114,6 +117,8 @@ const (
 	VolumeBound    = storage.VolumeBound
 	VolumeUnused   = storage.VolumeUnused
 	VolumeGoes     = storage.VolumeGoes
+	VolumeDeleted  = storage.VolumeDeleted
+	VolumeMoved    = storage.VolumeMoved
 	VolumeAway     = storage.VolumeAway
 	VolumeLost     = storage.VolumeLost
 	VolumeGone     = storage.VolumeGone
@@ -159,6 +164,7 @@ const (
 	LastRule     = step.LastRule
 	DurableRule  = step.DurableRule
 	NameRule     = step.NameRule
+	WaitRule     = step.WaitRule
 	DataRule     = step.DataRule
 	PairRule     = step.PairRule
 	UnseenRule   = step.UnseenRule

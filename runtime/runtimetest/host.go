@@ -220,6 +220,15 @@ func (h *Host) MakeVolume(now time.Duration, name string) error {
 	return nil
 }
 
+// RenameVolume gives a kept volume that no pod has another name.
+func (h *Host) RenameVolume(now time.Duration, from, to string) error {
+	err := h.RemoveVolume(now, from)
+	if err == nil {
+		h.kept[to] = true
+	}
+	return err
+}
+
 // RemoveVolume removes a kept volume that no pod has.
 func (h *Host) RemoveVolume(now time.Duration, name string) error {
 	h.advance(now)

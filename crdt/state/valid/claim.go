@@ -24,6 +24,7 @@ func DefaultClaim(c *corev1.PersistentVolumeClaim) {
 func Claim(c *corev1.PersistentVolumeClaim) field.ErrorList {
 	errs := validateMetadata(&c.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
 	errs = append(errs, validateBackupPolicy(c.Annotations, field.NewPath("metadata"))...)
+	errs = append(errs, validateKeep(c.Annotations, field.NewPath("metadata"))...)
 	return append(errs, validateClaimSpec(&c.Spec, field.NewPath("spec"))...)
 }
 
@@ -92,6 +93,7 @@ func validateClaimTemplates(templates []corev1.PersistentVolumeClaim, at *field.
 			errs = append(errs, invalids(name, t.Name, apivalidation.NameIsDNSLabel(t.Name, false))...)
 		}
 		names.Insert(t.Name)
+		errs = append(errs, validateKeep(t.Annotations, at.Child("metadata"))...)
 		errs = append(errs, metavalidation.ValidateLabels(t.Labels, at.Child("metadata", "labels"))...)
 		errs = append(errs, apivalidation.ValidateAnnotations(t.Annotations, at.Child("metadata", "annotations"))...)
 		errs = append(errs, validateBackupPolicy(t.Annotations, at.Child("metadata"))...)

@@ -99,7 +99,7 @@ func validateMetadata(m *metav1.ObjectMeta, namespaced bool, name apivalidation.
 
 // Namespace says what is wrong with a namespace.
 func Namespace(n *corev1.Namespace) field.ErrorList {
-	return validateMetadata(&n.ObjectMeta, false, apivalidation.ValidateNamespaceName)
+	return append(validateMetadata(&n.ObjectMeta, false, apivalidation.ValidateNamespaceName), validateClusterKeep(&n.ObjectMeta)...)
 }
 
 // DrainAnnotation is holon's own, see state.DrainAnnotation; DrainOn its only value.

@@ -29,12 +29,18 @@ const (
 type Spare struct {
 	Memory Gauge
 	Disks  []Gauge // the file systems that pods and the store grow on
+	// Volumes is the file system that holds the volumes, which may be none of those.
+	Volumes Gauge
 }
 
 // Gauge is how much of something there is, in bytes.
 type Gauge struct{ Free, Total int64 }
 
 func (g Gauge) lowDisk() bool { return g.Free < min(diskLow, g.Total/diskLowShare) }
+
+// Tight reports whether a disk is down to twice the reserve at which there is pressure. That is the time to
+// remove what nobody needs.
+func (g Gauge) Tight() bool { return g.Free < 2*min(diskLow, g.Total/diskLowShare) }
 
 // Pressure is what a node lacks, by the samples that it was given. The zero value has none.
 type Pressure struct {

@@ -33,7 +33,8 @@ type MonitorConfig struct {
 	Runtime   runtime.Runtime
 	Network   network.Network // nil: there is no data path
 	Spare     func(dirs ...string) core.Spare
-	DiskError func() string // why the store takes no writes; empty: it does
+	Volumes   runtime.VolumeStore // nil: its free space is not known
+	DiskError func() string       // why the store takes no writes; empty: it does
 	Tell      func(context.Context, core.Event) bool
 }
 
@@ -103,6 +104,7 @@ func (m *Monitor) lookAtHost(ctx context.Context) core.Host {
 	defer cancel()
 	info, err := m.cfg.Runtime.Info(ctx)
 	resolver, unread := os.ReadFile(hostResolver)
+	volumes := m.volumeSpace(ctx)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h := &m.current
@@ -119,7 +121,20 @@ func (m *Monitor) lookAtHost(ctx context.Context) core.Host {
 	}
 	h.Enforcement = m.enforcement(&h.Runtime)
 	h.Spare = m.cfg.Spare(m.cfg.DataDir, h.Runtime.Storage)
+	h.Spare.Volumes = volumes
 	return *h
+}
+
+// volumeSpace is zero if it cannot be measured, which the core takes for unknown.
+func (m *Monitor) volumeSpace(ctx context.Context) core.Gauge {
+	if m.cfg.Volumes == nil {
+		return core.Gauge{}
+	}
+	space, err := m.cfg.Volumes.Space(ctx)
+	if err != nil {
+		return core.Gauge{}
+	}
+	return core.Gauge(space)
 }
 
 // enforcement says whether this node can enforce NetworkPolicies.

@@ -1,4 +1,4 @@
-// Package volumes lists and removes the volumes of all nodes for `holon volume`. The core decides which are in use.
+// Package volumes lists, removes and undeletes the volumes of all nodes for `holon volume`. The core decides which are in use.
 package volumes
 
 import (
@@ -13,6 +13,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api"
+	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/internal/object"
 	"holon/node/internal/peers"
@@ -27,6 +28,7 @@ type Config struct {
 	Log   *slog.Logger
 	Store runtime.VolumeStore
 	Peers *peers.Peers
+	Cache *cache.Cache
 	Ask   func(context.Context, core.Op) (core.Ack, error)
 }
 
@@ -43,9 +45,10 @@ func New(cfg Config) *Service {
 // volumesTimeout is how long the nodes may take to look at their volumes' files.
 const volumesTimeout = 5 * time.Second
 
-// volumeQuestion asks a node for its volumes, or to remove one that is unused.
+// volumeQuestion asks a node for its volumes, to remove one that is unused, or to undelete one.
 type volumeQuestion struct {
-	Remove string `json:"remove,omitempty"`
+	Remove   string      `json:"remove,omitempty"`
+	Undelete *undeletion `json:"undelete,omitempty"`
 }
 
 // volumeAnswer carries a refusal in words: a stream tells only that there is none.
@@ -53,6 +56,9 @@ type volumeAnswer struct {
 	Volumes []api.VolumeInfo `json:"volumes,omitempty"`
 	Absent  bool             `json:"absent,omitempty"`
 	Stays   string           `json:"stays,omitempty"`
+	Behind  string           `json:"behind,omitempty"` // the two nodes know different claims; ask again
+
+	Undeleted *api.VolumeUndeleted `json:"undeleted,omitempty"`
 }
 
 // Volumes lists what all nodes keep beyond pods, and what those have that did not answer,
@@ -85,7 +91,14 @@ func (s *Service) Volumes(ctx context.Context) (api.VolumeList, error) {
 
 func volumeInfo(v core.KeptVolume) api.VolumeInfo {
 	_, namespace, claim := v.Claim.Split()
-	return api.VolumeInfo{Node: v.Node, Volume: v.Name, State: v.State, Namespace: namespace, Claim: claim, Bytes: -1, InUse: v.InUse}
+	info := api.VolumeInfo{
+		Node: v.Node, Volume: v.Name, State: v.State, Namespace: namespace, Claim: claim, Bytes: -1, InUse: v.InUse,
+		KeepSeconds: int64(v.Keep / time.Second),
+	}
+	if d := v.Deleted; d != nil {
+		info.Deleted = &api.DeletedVolume{SecondsLeft: int64(d.Left / time.Second), WasBound: d.Bound, ClaimUIDs: d.UIDs}
+	}
+	return info
 }
 
 // sized is a volume of this node, with the size of its files.
@@ -106,6 +119,9 @@ func (s *Service) sized(ctx context.Context, v core.KeptVolume) api.VolumeInfo {
 
 // answerVolumes is what this node says to another one.
 func (s *Service) answerVolumes(ctx context.Context, q volumeQuestion) (a volumeAnswer, err error) {
+	if q.Undelete != nil {
+		return s.undeleteOwn(ctx, q.Undelete)
+	}
 	if q.Remove != "" {
 		err := s.removeOwn(ctx, q.Remove)
 		switch {

@@ -22,10 +22,11 @@ const (
 	Update                     // Spec: make its files what they are in Spec, while it runs
 	Discard                    // Volume: remove it with what is in it
 	Provision                  // Volume: make sure of it, for a claim that has none yet
+	Rename                     // Volume, NewName: give it another name
 )
 
 func (k OrderKind) String() string {
-	return [...]string{"ensure", "restart", "stop", "kill", "update", "discard", "provision"}[k]
+	return [...]string{"ensure", "restart", "stop", "kill", "update", "discard", "provision", "rename"}[k]
 }
 
 // Ends reports whether an order ends something, which may take its grace period.
@@ -47,8 +48,9 @@ type Order struct {
 	Notice time.Duration
 	// Ends says what of Stop or Kill comes before the rest: groups of containers that end
 	// one after the other, each once it has been told (all are told at the beginning).
-	Ends   [][]Ending
-	Volume string
+	Ends    [][]Ending
+	NewName string
+	Volume  string
 }
 
 func (rn *Runner) order(r *record, o Order) {
@@ -68,6 +70,10 @@ func (rn *Runner) discard(volume string) {
 func (rn *Runner) Ordered(o Order, err *runtime.Error) {
 	if o.Kind == Discard {
 		rn.storage.Discarded(o.Volume, err)
+		return
+	}
+	if o.Kind == Rename {
+		rn.storage.Renamed(o.Volume, err)
 		return
 	}
 	if !o.Kind.Ends() {

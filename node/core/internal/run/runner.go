@@ -206,9 +206,7 @@ func (rn *Runner) reconcile() {
 		rn.drive(rn.runs[id])
 	}
 	rn.sweepOrphans()
-	for _, volume := range rn.storage.Tidy(rn.InUse) {
-		rn.discard(volume)
-	}
+	rn.storage.BringBack()
 	rn.endPauses()
 }
 

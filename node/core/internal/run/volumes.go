@@ -46,7 +46,13 @@ func (rn *Runner) volumeChanged(volume state.Key) {
 	}
 }
 
-// RemoveVolume deletes an unused volume at a user's request.
+// RenameVolume gives a volume that no pod has another name.
+func (rn *Runner) RenameVolume(from, to string) {
+	rn.storage.BeginRename(from)
+	rn.out.Orders = append(rn.out.Orders, Order{Kind: Rename, Volume: from, NewName: to})
+}
+
+// RemoveVolume deletes a volume that no claim is bound to.
 func (rn *Runner) RemoveVolume(name string) error {
 	discard, err := rn.storage.Remove(name, rn.InUse)
 	if discard {

@@ -96,6 +96,7 @@ var (
 	ErrNotFound = edits.ErrNotFound
 	ErrInvalid  = edits.ErrInvalid
 	ErrStays    = errors.New("the pod stays where it is")
+	ErrBehind   = errors.New("not known here yet")
 	ErrTwice    = errors.New("it must not run twice")
 )
 

@@ -32,6 +32,7 @@ const (
 	LastRule     Rule = "last"     // a run counts once its start has lasted
 	DurableRule  Rule = "durable"  // a copy is told of once it is durable
 	NameRule     Rule = "name"     // whose name is another's stops
+	WaitRule     Rule = "wait"     // the wait of a deleted volume goes on after a restart
 	DataRule     Rule = "data"     // a claim's volume that is not there any more is not made anew
 	PairRule     Rule = "pair"     // a run ends whose written volume is another claim's
 	UnseenRule   Rule = "unseen"   // an autoscaler takes no pod for idle of which nothing is known

@@ -61,7 +61,10 @@ func (st *Storage) Arrived(claim *state.Claim) bool {
 	return claim != nil && claim.Moved() && claim.Node == st.env.Node && slices.Contains(st.staged, claim.Staged()) && !slices.Contains(st.local, claim.Volume)
 }
 
-// Arriving reports whether one of a pod's volumes has arrived.
+// Arriving reports whether one of a pod's volumes is here, and is about to get its name.
 func (st *Storage) Arriving(m Mounts) bool {
-	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool { return st.Arrived(st.claims[use.Claim]) })
+	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool {
+		claim := st.claims[use.Claim]
+		return st.Arrived(claim) || claim != nil && st.inherits(claim.Volume)
+	})
 }

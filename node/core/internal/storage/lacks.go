@@ -19,13 +19,14 @@ func (st *Storage) lacks(node, volume string) bool {
 		return false // the runtime looks for its path
 	}
 	if node == st.env.Node {
-		return st.local != nil && !slices.Contains(st.local, volume) && !st.Arrived(st.ClaimOf(volume)) && st.env.Ablate != step.DataRule
+		return st.local != nil && !slices.Contains(st.local, volume) && !st.Arrived(st.ClaimOf(volume)) && !st.inherits(volume) && st.env.Ablate != step.DataRule
 	}
 	s := st.statuses.Of(node)
 	return s != nil && st.statuses.Fresh(node) && slices.Contains(s.Lacks, volume)
 }
 
-func (st *Storage) bringBack() {
+// BringBack binds the claims whose data has turned up here.
+func (st *Storage) BringBack() {
 	if !st.roster.Settled() {
 		return
 	}

@@ -23,7 +23,7 @@ func (st *Storage) Misplaced(m Mounts) bool {
 	}
 	for _, use := range m.Uses {
 		has := m.Has[use.Volume]
-		if st.lostWritten(use.Claim, has) {
+		if st.lostWritten(use.Claim, has) || st.heirs[has] != "" {
 			return true
 		}
 		claim := st.claims[use.Claim]

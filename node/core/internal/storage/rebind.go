@@ -9,9 +9,9 @@ import (
 	"holon/node/core/internal/step"
 )
 
-// An import, a restore or an undelete gives a claim other data, which is complete on this node. The shell asks for
+// An import or a restore gives a claim other data, which is complete on this node. The shell asks for
 // the name of a later round, renames the data to it, and has the claim bound. The rename is what counts: after a
-// crash, bringBack finds the volume and binds it. The volume that the claim had stays where it is, unused.
+// crash, BringBack finds the volume and binds it. The volume that the claim had stays where it is, unused.
 
 // Rebinding names a claim that is to get other data.
 type Rebinding struct {

@@ -25,7 +25,7 @@ func TestOtherDataReplacesThatOfAClaimWhichIsKept(t *testing.T) {
 	old := provision(t, st)
 	n.Settle(removalRetry)
 	volume := arrive(t, st)
-	st.Tidy(unused)
+	st.BringBack()
 	before, err := st.EndRebind(Rebinding{Claim: data}, "VolumeImported", "an archive")
 	if now := st.Locate(data).Claim; err != nil || before.Volume != old || now.Volume != volume || now.Node != "n0" {
 		t.Fatalf("from %+v to %+v: %v", before, now.Binding, err)
@@ -33,8 +33,8 @@ func TestOtherDataReplacesThatOfAClaimWhichIsKept(t *testing.T) {
 	if !st.Misplaced(Mounts{Uses: newPod.Uses, Has: map[string]string{"v": old}}) || st.Misplaced(newPod) {
 		t.Error("the pod that has the old data must stop, and a new one may start")
 	}
-	if gone := st.Tidy(unused); gone != nil || st.volumeFate(old).State != VolumeUnused {
-		t.Errorf("the old volume is %s, and %v are removed", st.volumeFate(old).State, gone)
+	if st.Fate(old).State != VolumeUnused {
+		t.Errorf("the old volume is %s", st.Fate(old).State)
 	}
 }
 
@@ -44,7 +44,7 @@ func TestACrashAfterTheRenameStillBindsTheNewData(t *testing.T) {
 	n.Settle(removalRetry)
 	volume := arrive(t, st)
 	st.awaited = "" // as in the next daemon
-	if st.Tidy(unused); st.Locate(data).Claim.Volume != volume {
+	if st.BringBack(); st.Locate(data).Claim.Volume != volume {
 		t.Errorf("the claim has %s, want %s", st.Locate(data).Claim.Volume, volume)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"holon/crdt/state"
 	"holon/node/core/internal/parttest"
 	"holon/node/core/internal/step"
-	"holon/runtime"
 )
 
 var (
@@ -16,7 +15,6 @@ var (
 	newPod = Mounts{Uses: []state.ClaimUse{{Claim: data, Volume: "v"}}}
 )
 
-func unused(string) bool   { return false }
 func nobody(string) string { return "" }
 
 // newStorage has the unbound claim data, and no volumes.
@@ -78,26 +76,6 @@ func TestDataOnAnotherNodeIsGivenUpOnlyWhenThatIsUnreachable(t *testing.T) {
 	if old := (Mounts{Uses: newPod.Uses, Has: map[string]string{"v": claim.NextVolume()}}); !st.Misplaced(old) {
 		t.Error("a pod may go on with the data that was given up")
 	}
-}
-
-func TestAVolumeGoesAfterItsClaimAndItsLastPod(t *testing.T) {
-	n, st := newStorage(t)
-	volume := provision(t, st)
-	tidy := func(when string, inUse InUse, want ...string) {
-		t.Helper()
-		if got := st.Tidy(inUse); !slices.Equal(got, want) {
-			t.Errorf("%s: removes %v, want %v", when, got, want)
-		}
-	}
-	tidy("while it is bound", unused)
-	n.Delete(data)
-	tidy("while a pod has it", func(string) bool { return true })
-	tidy("after that", unused, volume)
-	tidy("while it is being removed", unused)
-	st.Discarded(volume, &runtime.Error{Err: errors.New("busy")})
-	tidy("just after a failure", unused)
-	n.Settle(removalRetry)
-	tidy("after the pause", unused, volume)
 }
 
 func TestAudit(t *testing.T) {

@@ -1,0 +1,155 @@
+package testnet
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"holon/crdt"
+	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/crdt/state/valid"
+	"holon/node/core"
+)
+
+// keepFor is how long the volumes of deleted claims wait in a history of the shape Trash. Some waits end within it.
+const keepFor = 12 * time.Second
+
+// trash is what the world knows about volumes that wait. It is nil in histories of other shapes.
+type trash struct {
+	w       *World
+	deleted map[crdt.UID]time.Duration // when a user first deleted each claim
+	tight   map[string]bool            // the nodes whose disks are almost full
+	told    map[string]time.Duration   // when each was last told so
+	heirs   map[shelf]string           // the names that acknowledged undeletions have promised
+}
+
+// keepDeleted sets the cluster's wait.
+func (w *World) keepDeleted() {
+	w.trash = &trash{w, map[crdt.UID]time.Duration{}, map[string]bool{}, map[string]time.Duration{}, map[shelf]string{}}
+	w.nodes[0].put(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), map[string]any{
+		"metadata": map[string]any{"annotations": map[string]any{valid.KeepDeleted: keepFor.String()}},
+	})
+	w.Run(3 * time.Second)
+}
+
+// operate deletes a claim, does something to a volume that waits or is unused, fills a disk, cuts the power or sets a clock.
+func (t *trash) operate(n *Node) {
+	switch k := t.w.rng.IntN(22); {
+	case k < 8:
+		n.removeSomeClaim()
+	case k < 16:
+		t.pick(n, t.undelete)
+	case k < 17:
+		t.pick(n, func(n *Node, v core.KeptVolume) {
+			t.w.unwanted[v.Name] = true
+			n.ask(core.RemoveVolume{Name: v.Name}, func(core.Ack) {})
+		})
+	case k < 18:
+		t.w.did("the disk of %s is almost full", n.name)
+		t.tight[n.name] = true
+		t.w.after(keepFor/2, func() { delete(t.tight, n.name) })
+	case k < 20:
+		t.reboot(n)
+	default:
+		n.setClock()
+	}
+}
+
+// reboot cuts the power for so short a time that waits are still on afterwards.
+func (t *trash) reboot(n *Node) {
+	t.w.crash(n, true)
+	boot := n.boot
+	t.w.after(time.Second, func() {
+		if n.boot == boot && !n.up && !n.rejoining {
+			n.start()
+		}
+	})
+}
+
+// pick does something to one of the volumes that a user would find in `holon volume ls`.
+func (t *trash) pick(n *Node, do func(*Node, core.KeptVolume)) {
+	n.ask(core.ListVolumes{}, func(ack core.Ack) {
+		found := slices.DeleteFunc(ack.Volumes, func(v core.KeptVolume) bool {
+			return v.Node != n.name || v.Claim == "" || v.State != core.VolumeDeleted && v.State != core.VolumeUnused
+		})
+		if len(found) > 0 {
+			do(n, found[t.w.rng.IntN(len(found))])
+		}
+	})
+}
+
+func (t *trash) undelete(n *Node, v core.KeptVolume) {
+	op := core.UndeleteVolume{Volume: v.Name, Claim: v.Claim, NewUID: state.DerivedUID("undeleted", fmt.Sprint(t.w.rng.Uint64()))}
+	if live := n.seen[v.Claim].Live(); live != nil {
+		op.UID = live.UID
+	}
+	n.ask(op, func(ack core.Ack) {
+		if ack.Err == nil {
+			t.w.did("%s undeletes %s as %s", n.name, v.Name, ack.Undeleted.Volume)
+			t.heirs[shelf{n.host, v.Name}] = ack.Undeleted.Volume
+		}
+	})
+}
+
+// space is what a node is told of the disk that holds its volumes.
+func (t *trash) space(n *Node) core.Gauge {
+	const total = 100 << 30
+	if t == nil || !t.tight[n.name] {
+		return core.Gauge{Free: total, Total: total}
+	}
+	t.told[n.name] = t.w.now
+	return core.Gauge{Free: total / 100, Total: total}
+}
+
+func (t *trash) noteDeleted(uid crdt.UID) {
+	if t != nil && t.deleted[uid] == 0 {
+		t.deleted[uid] = t.w.now
+	}
+}
+
+// auditDiscard judges a removal by D5: the claim was deleted long enough ago, or the disk was almost full since, or
+// a user has asked for it. A volume that was undeleted stays.
+func (t *trash) auditDiscard(n *Node, volume string) {
+	if t == nil || t.w.unwanted[volume] {
+		return
+	}
+	w := t.w
+	uid, _ := state.ClaimOfVolume(volume)
+	key, since := w.claimUIDs[uid], t.deleted[uid]
+	for other, at := range t.deleted {
+		if w.nameLost[uid] && w.claimUIDs[other] == key && (since == 0 || at < since) { // it goes with the claim that took its name
+			since = at
+		}
+	}
+	claim, _ := state.DecodeClaim(key, n.newest[key])
+	switch heir := t.heirs[shelf{n.host, volume}]; {
+	case claim != nil && heir != "" && claim.Volume == heir && w.Counts.DiskLosts+w.Counts.RollbacksSeen+w.Counts.RollbacksUnseen == 0:
+		w.violate("anytime: %s removes volume %s, which was undeleted (D5)", n.name, volume)
+	case w.now-since >= keepFor:
+		w.Counts.WaitsEnded++
+	case t.told[n.name] > since:
+		w.Counts.WaitsCut++
+	default:
+		w.violate("anytime: %s removes volume %s only %v after its claim was deleted (D5)", n.name, volume, w.now-since)
+	}
+}
+
+// rename carries out an order. No pod may have started with an empty volume of the new name.
+func (t *trash) rename(n *Node, o core.Order) error {
+	volumes, err := n.host.Volumes()
+	switch {
+	case err != nil:
+		return err
+	case !slices.Contains(volumes, o.Volume):
+		return errors.New("there is no such volume")
+	case slices.Contains(volumes, o.NewName):
+		t.w.violate("anytime: %s has made %s, which was to get the data of %s (D5)", n.name, o.NewName, o.Volume)
+	}
+	if err := n.host.RenameVolume(t.w.now, o.Volume, o.NewName); err != nil {
+		return err
+	}
+	t.w.Counts.Undeleted++
+	return nil
+}
