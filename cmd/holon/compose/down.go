@@ -49,7 +49,7 @@ all services of the project.`,
 			return c.down(cmd.Context(), k, o)
 		},
 	}
-	cmd.Flags().BoolVarP(&o.volumes, "volumes", "v", false, "also delete their volumes, with the data")
+	cmd.Flags().BoolVarP(&o.volumes, "volumes", "v", false, "also delete their volumes; the cluster may keep the data for a day")
 	cmd.Flags().BoolVar(&o.removeOrphans, "remove-orphans", false, "also delete services that the file does not have")
 	return cmd
 }
@@ -89,7 +89,12 @@ func (c *commands) down(ctx context.Context, k *cluster, o downOptions) error {
 		term.Fprintf(c.Err, "Kept %s, which the file does not have, or only in another profile; 'holon compose -p %s down' deletes all services.\n",
 			strings.Join(left, ", "), k.project)
 	}
-	if claims, err = c.downVolumes(ctx, k, claims, o); err != nil || len(left)+len(claims) > 0 || record == nil {
+	doomed, err := c.doomedVolumes(ctx, k, claims, o)
+	if err != nil {
+		return err
+	}
+	// While data waits, the record stays too: a project that has an undeleted claim and no record would pass for an old one.
+	if waits, err := c.removeClaims(ctx, k, doomed); err != nil || waits || len(left)+len(claims) > len(doomed) || record == nil {
 		return err
 	}
 	if !o.volumes && !maps.Equal(adopted, defaults.New(defaults.Project)) {
@@ -120,8 +125,8 @@ func (o *downOptions) choose(live convert.Live) (convert.Live, error) {
 	return live.Of(o.file.ServiceNames()...), nil
 }
 
-// downVolumes deletes the claims that -v means, and returns the rest.
-func (c *commands) downVolumes(ctx context.Context, k *cluster, claims convert.Live, o downOptions) (convert.Live, error) {
+// doomedVolumes selects the claims that -v means, and says which are kept.
+func (c *commands) doomedVolumes(ctx context.Context, k *cluster, claims convert.Live, o downOptions) (convert.Live, error) {
 	own := claims
 	if o.file != nil {
 		own = claims.VolumesOf(o.file.Project)
@@ -132,7 +137,7 @@ func (c *commands) downVolumes(ctx context.Context, k *cluster, claims convert.L
 		if len(own) > 0 {
 			term.Fprintf(c.Err, "Kept %s; 'holon compose down -v' deletes the data.\n", term.Plural(len(own), "volume"))
 		}
-		return claims, nil
+		return nil, nil
 	}
 	if others := claims.Without(own); len(others) > 0 {
 		term.Fprintf(c.Err, "Kept the volumes %s, which are external or not used by these services; 'holon delete pvc -n %s NAME' deletes one.\n",
@@ -149,7 +154,7 @@ func (c *commands) downVolumes(ctx context.Context, k *cluster, claims convert.L
 		}
 		return user != ""
 	})
-	return claims.Without(own), c.remove(ctx, k, own)
+	return own, nil
 }
 
 // users lists what may mount some claims. The project's own pods go with their workloads, and are left out.

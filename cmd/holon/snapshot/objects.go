@@ -17,6 +17,7 @@ import (
 	"holon/cmd/holon/term"
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/api"
 )
 
 // selection is what of a snapshot shall come back.
@@ -26,6 +27,7 @@ type selection struct {
 	labels    labels.Selector
 	found     []client.Item
 	named     map[string]bool // KIND/NAME that was asked for -> in the snapshot
+	data      claimData
 	// open gives an object in the clear; nil if it is left out.
 	open func(state.Key, state.Object) (map[string]any, error)
 }
@@ -36,7 +38,7 @@ func selectObjects(ctx context.Context, c *client.Client, o restoreOptions) (*se
 	if err != nil {
 		return nil, err
 	}
-	s := &selection{namespace: c.Namespace, named: map[string]bool{}}
+	s := &selection{namespace: c.Namespace, named: map[string]bool{}, data: claimData{uids: map[string]string{}}}
 	s.open = func(key state.Key, object state.Object) (map[string]any, error) { return o.open(keys, key, object) }
 	for _, word := range o.objects {
 		targets, err := c.FindTargets(ctx, []string{word})
@@ -105,6 +107,7 @@ func (s *selection) visit(key state.Key, rec *crdt.Record) error {
 	if _, asked := s.named[t.Name(name)]; asked {
 		s.named[t.Name(name)] = true
 	}
+	s.data.note(key, rec.Live())
 	s.found = append(s.found, client.Item{Resource: t.Resource, Object: u})
 	return nil
 }
@@ -120,7 +123,7 @@ func (s *selection) check(file string) error {
 		return fmt.Errorf("nothing in %s matches; nothing was changed. Is the namespace right (-n, -A)?", file)
 	}
 	order := func(p client.Item) int {
-		return slices.Index([]string{"Namespace", "PriorityClass", "ConfigMap", "Secret", "PersistentVolume"}, p.Kind)
+		return slices.Index([]string{"Namespace", "PriorityClass", "ConfigMap", "Secret", "PersistentVolume", "PersistentVolumeClaim"}, p.Kind)
 	}
 	slices.SortStableFunc(s.found, func(a, b client.Item) int {
 		switch x, y := order(a), order(b); { // what others need comes first, all else (-1) last
@@ -140,6 +143,7 @@ type change struct {
 	current *unstructured.Unstructured // nil: there is none
 	desired *unstructured.Unstructured
 	fields  []fieldChange
+	volume  *api.VolumeInfo // that has the data of a claim which is to be created
 }
 
 func (c *change) verb() string {
@@ -179,7 +183,14 @@ func (a *app) restoreObjects(ctx context.Context, file string, o restoreOptions)
 			return err
 		}
 	}
+	warnings, err := selected.data.assign(ctx, c, changes)
+	if err != nil {
+		return err
+	}
 	wait.Stop()
+	for _, warning := range warnings {
+		a.Warn(warning)
+	}
 	if o.dryRun {
 		for _, i := range changes {
 			a.printChange(c, i)
@@ -250,6 +261,9 @@ func (c *change) fullName(namespace string) string {
 
 func (a *app) printChange(c *client.Client, i *change) {
 	term.Fprintf(a.Out, "%s %s (dry run)\n", i.fullName(c.Namespace), i.verb())
+	if i.volume != nil {
+		term.Fprintf(a.Out, "    with its data on %s\n", i.volume.Node)
+	}
 	for _, f := range i.fields {
 		term.Fprintf(a.Out, "    %s\n", f.text(i.Kind != "Secret"))
 	}
@@ -272,6 +286,13 @@ func (a *app) confirm(ctx context.Context, changes []*change, yes bool) error {
 func (a *app) perform(ctx context.Context, c *client.Client, changes []*change) error {
 	var failed error
 	for _, i := range changes {
+		if i.volume != nil {
+			if err := undelete(ctx, c, i); err != nil {
+				return err
+			}
+			term.Fprintf(a.Out, "%s created, with its data on %s\n", i.fullName(c.Namespace), i.volume.Node)
+			continue
+		}
 		verb, err := restoreOne(ctx, c, i)
 		if err != nil {
 			if errors.Is(err, client.ErrUnreachable) || ctx.Err() != nil {

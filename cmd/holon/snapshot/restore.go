@@ -105,6 +105,9 @@ stay as they are. Select objects as for 'holon get': a kind, several kinds
 separated by commas, or KIND/NAME, with -n, -A and -l. On a terminal you are
 asked to confirm; --dry-run shows each change, field by field.
 
+A snapshot holds no files. But if the volume of a deleted claim still waits on
+its node, the claim is undeleted with that data, as it was when it was deleted.
+
 Secrets are encrypted in a snapshot. To restore them, pass --identity with the
 identity.json of any node that was a member at the time, from its data directory
 or a copy of it.

@@ -23,7 +23,7 @@ func NewVolumeCommand(a *client.App) *cobra.Command {
 node, and pods that use the claim can only run there. For the claims themselves
 use 'holon get pvc'.`,
 		"  holon volume ls\n  holon volume abandon shop/store-db-0\n  holon volume rm n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
-		volumeListCommand(a), volumeMoveCommand(a), volumeAbandonCommand(a), volumeRemoveCommand(a))
+		volumeListCommand(a), volumeMoveCommand(a), volumeAbandonCommand(a), volumeUndeleteCommand(a), volumeRemoveCommand(a))
 }
 
 func volumeListCommand(a *client.App) *cobra.Command {
@@ -36,7 +36,8 @@ func volumeListCommand(a *client.App) *cobra.Command {
 either bound to a claim or unused. It is unused if its data was given up, if the
 claim was bound to another volume when two sides of a partition merged, or if
 its claim is unknown. Unused volumes are only removed by you, with
-'holon volume rm'.`,
+'holon volume rm'. The volume of a deleted claim is listed with the time that is
+left for 'holon volume undelete'.`,
 		Example: "  holon volume ls\n  holon volume ls -o json",
 		Args:    term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -76,7 +77,7 @@ func printVolumes(a *client.App, list *api.VolumeList) {
 		if v.Bytes >= 0 {
 			size = term.FormatBytes(v.Bytes)
 		}
-		rows = append(rows, []string{claim, v.Node, v.State, size, v.Volume})
+		rows = append(rows, []string{claim, v.Node, stateText(v), size, v.Volume})
 	}
 	term.PrintTable(a.Out, []string{"CLAIM", "NODE", "STATE", "USED", "VOLUME"}, rows)
 }
@@ -118,7 +119,7 @@ func abandonVolume(ctx context.Context, a *client.App, namespace, claim string, 
 	}
 	what := "the data of claim " + namespace + "/" + claim
 	for _, v := range list.Items {
-		if v.Namespace == namespace && v.Claim == claim && v.State != "unused" {
+		if v.Namespace == namespace && v.Claim == claim && isData(v) {
 			what += " on " + v.Node
 			if v.Bytes >= 0 {
 				what += " (" + term.FormatBytes(v.Bytes) + ")"
@@ -149,9 +150,9 @@ func volumeRemoveCommand(a *client.App) *cobra.Command {
 	return &cobra.Command{
 		Use:     "rm NODE/VOLUME...",
 		Aliases: []string{"remove"},
-		Short:   "Remove unused volumes and their data",
-		Long: `Remove volumes that 'holon volume ls' lists as unused, including their data. A
-bound volume is removed when you delete its claim.`,
+		Short:   "Remove unused or deleted volumes and their data",
+		Long: `Remove volumes that 'holon volume ls' lists as unused or deleted, including their
+data. This cannot be undone. For a bound volume, delete its claim first.`,
 		Example: "  holon volume rm n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
 		Args:    term.Args(1, 100, "volumes as NODE/VOLUME, see 'holon volume ls'"),
 		RunE: func(cmd *cobra.Command, args []string) error {
