@@ -69,6 +69,7 @@ var imports = map[string][]string{
 		"crdt", "crdt/state", "node/core/clock", "node/core/clone", "node/core/edits", "node/core/pod", "node/core/podspec",
 		"node/core/pressure", "node/core/replica", "node/core/steady", "node/network", "p2p", "p2p/cert", "p2p/swim", "runtime", "scheduler",
 	},
+	"node/core/internal/backups": {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "runtime", "scheduler"},
 	"node/core/internal/catalog": {"crdt", "crdt/state", "p2p/swim", "scheduler"},
 	"node/core/internal/frame":   {},
 	"node/core/internal/gc":      {"crdt", "crdt/state"},
@@ -188,6 +189,7 @@ var imports = map[string][]string{
 	"node/internal/transfer":          {"p2p"},
 	"node/internal/rebind":            {"crdt", "crdt/state", "node/core"},
 	"node/internal/backupcheck":       {"crdt/state", "node/api", "node/api/cache"},
+	"node/internal/saver":             {"crdt/state", "node/core", "runtime"},
 	"node/internal/vault":             {"crdt/state", "node/api", "node/api/cache", "p2p"},
 	"node/internal/relocation":        {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
 	"node/internal/volumes":           {"crdt/state", "node/api", "node/core", "runtime"},
@@ -281,10 +283,10 @@ var imports = map[string][]string{
 // core, this is also the order in which settle runs them. Other imports need a row in the table above.
 var parts = map[string][]string{
 	"node/core/internal": {
-		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "services", "scale", "snapshots", "report",
+		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "services", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "keys", "vault", "backupcheck", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "explain",
+		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "keys", "vault", "backupcheck", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "saver", "explain",
 	},
 }
 

@@ -32,6 +32,7 @@ type batch struct {
 	hooks   []core.Hook
 	copies  []core.CopyOrder
 	moves   []core.Relocation
+	backups []core.BackupOrder
 	facts   []core.Fact
 }
 
@@ -60,11 +61,12 @@ func (b *batch) add(r core.Ready) {
 	b.hooks = append(b.hooks, r.Hook...)
 	b.copies = append(b.copies, r.Copies...)
 	b.moves = append(b.moves, r.Relocate...)
+	b.backups = append(b.backups, r.Backups...)
 	b.facts = append(b.facts, r.Facts...)
 }
 
 func (b *batch) empty() bool {
-	return len(b.persist)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.moves)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil
+	return len(b.persist)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.moves)+len(b.backups)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil
 }
 
 // diskState says whether the store takes writes. While it does not, nothing is
@@ -203,6 +205,9 @@ func (n *Node) release(ctx context.Context, b batch) {
 	}
 	for _, o := range b.moves {
 		n.mover.Order(ctx, o)
+	}
+	for _, o := range b.backups {
+		n.saver.Order(ctx, o)
 	}
 	for _, f := range b.facts {
 		n.events.Record(f)

@@ -27,6 +27,7 @@ import (
 	"holon/node/internal/projection"
 	"holon/node/internal/rebind"
 	"holon/node/internal/relocation"
+	"holon/node/internal/saver"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
 	"holon/node/internal/vault"
@@ -138,6 +139,7 @@ type Node struct {
 	ingresses  *ingresses.Controller
 	worker     *worker.Worker
 	mover      *relocation.Mover
+	saver      *saver.Saver
 	explain    *explain.Explainer
 	projection *projection.Projection
 
@@ -245,7 +247,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	close(n.ready)
 	for _, run := range []func(context.Context){
 		n.loop, n.commit, n.watchTokens, n.watchEviction,
-		n.host.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run,
+		n.host.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
 	} {
 		n.group.Go(func() { run(ctx) })
 	}

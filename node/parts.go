@@ -22,6 +22,7 @@ import (
 	"holon/node/internal/projection"
 	"holon/node/internal/rebind"
 	"holon/node/internal/relocation"
+	"holon/node/internal/saver"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
 	"holon/node/internal/vault"
@@ -76,6 +77,10 @@ func (n *Node) makeParts() (err error) {
 	n.mover = relocation.New(relocation.Config{
 		Node: name, Epoch: cfg.Core.Epoch, Scratch: cfg.DataDir, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache,
 		Ask: n.ask, Tell: n.tell, Observe: n.worker.Observe, Go: n.group.Go,
+	})
+	n.saver = saver.New(saver.Config{
+		Node: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, DiskFree: cfg.DiskFree, Runtime: cfg.Runtime, Volumes: cfg.Volumes,
+		Open: n.vault.OpenSpec, Objects: n.backup.Snapshot, DataKeys: n.keys.Held, Tell: n.tell,
 	})
 	n.explain = explain.New(explain.Config{
 		Node: name, Cluster: cfg.Identity.Cluster, Peer: cfg.Identity.Peer(), PodRange: cfg.Core.PodRange, Now: cfg.Clock, View: view,

@@ -3,6 +3,7 @@ package state
 import (
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"holon/crdt"
 	"holon/crdt/state/valid"
@@ -77,6 +78,25 @@ func (c *Claim) BackupPolicy() valid.BackupPolicy {
 		}
 	}
 	return valid.BackupPolicyOf(notes)
+}
+
+// Created is when a claim was created, by the clock of the node that took the write; zero if it had none.
+func (c *Claim) Created() time.Time {
+	meta, _ := c.Object["metadata"].(map[string]any)
+	text, _ := meta["creationTimestamp"].(string)
+	created, _ := time.Parse(time.RFC3339, text)
+	return created
+}
+
+// Dir is the path of a volume on its node; empty if there is no volume.
+func (v *Volume) Dir() string {
+	switch {
+	case v != nil && v.Spec.Local != nil:
+		return v.Spec.Local.Path
+	case v != nil && v.Spec.HostPath != nil:
+		return v.Spec.HostPath.Path
+	}
+	return ""
 }
 
 // Manifest is the claim as users wrote it, with its UID, in JSON.

@@ -8,6 +8,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/core/clock"
 	"holon/node/core/edits"
+	"holon/node/core/internal/backups"
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/gc"
 	"holon/node/core/internal/move"
@@ -48,6 +49,7 @@ type Core struct {
 	services  *services.Controller
 	scale     *scale.Controller
 	snapshots *snapshots.Controller
+	backups   *backups.Controller
 	report    *report.Reporter
 
 	// The core's own share of the next Ready.
@@ -100,6 +102,9 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	}
 	c.scale = scale.New(c.cluster, c.plan, c.show.Board())
 	c.snapshots = snapshots.New(c.env, c.roster, c.show.Board())
+	if c.backups, err = backups.New(c.env, c.roster, c.storage, c.run, c.relocate.Moving, c.show.Board(), load); err != nil {
+		return err
+	}
 	c.report = report.New(c.cluster, c.storage, c.plan, c.run, c.scale, c.snapshots, report.Config{
 		Epoch: cfg.Epoch, Profile: cfg.Swim.Name, Level: cfg.Level, ServiceRange: cfg.ServiceRange,
 	})
@@ -131,6 +136,7 @@ func (c *Core) settle() {
 	c.services.Step()
 	c.scale.Step()
 	c.snapshots.Step()
+	c.backups.Step()
 	c.report.Step()
 	c.apply(c.replica.Save(c.env.Now))
 	if c.follow(); c.storage.Pending() || c.plan.Pending() {
@@ -142,7 +148,7 @@ func (c *Core) settle() {
 func (c *Core) follow() {
 	for read := 0; read < c.env.Journal.Len(); { // a part may note more while it reads
 		read = c.env.Journal.Len()
-		for _, p := range [...]interface{ Follow() }{c.roster, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.scale, c.snapshots, c.report} {
+		for _, p := range [...]interface{ Follow() }{c.roster, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.scale, c.snapshots, c.backups, c.report} {
 			p.Follow()
 		}
 	}
@@ -156,7 +162,7 @@ func (c *Core) ready() Ready {
 		Persist: shared.Persist, Members: c.roster.TakeSpeakers(), Send: shared.Send, Changed: c.changed,
 		Services: c.services.Take(), View: c.report.Take(), Acks: c.acks,
 		Run: ordered.Orders, Probe: ordered.Probes, Measure: ordered.Measure, Hook: ordered.Hooks,
-		Copies: c.snapshots.Take(), Relocate: c.relocate.Take(), Facts: shared.Facts, Wake: shared.Wake,
+		Copies: c.snapshots.Take(), Relocate: c.relocate.Take(), Backups: c.backups.Take(), Facts: shared.Facts, Wake: shared.Wake,
 	}
 	if r.Derived, r.Explained = c.show.Take(); c.scale.TakeSurvey() {
 		r.Survey = &Survey{}
@@ -174,7 +180,7 @@ func (c *Core) AuditPlan() (bad []string) {
 	}
 	say := func(format string, args ...any) { bad = append(bad, fmt.Sprintf(format, args...)) }
 	for _, p := range [...]interface{ Audit(step.Say) }{
-		c.roster, c.catalog, c.gc, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.scale, c.snapshots, c.report,
+		c.roster, c.catalog, c.gc, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.scale, c.snapshots, c.backups, c.report,
 	} {
 		if p.Audit(say); len(bad) > 0 {
 			break

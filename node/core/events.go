@@ -78,6 +78,11 @@ type (
 		Failure  string
 		Hopeless bool // another try would fail too
 	}
+	// BackupStepped answers a BackupOrder.
+	BackupStepped struct {
+		Order BackupOrder
+		BackupAnswer
+	}
 	// CopiesFound says which files of Snapshots are there when the node starts. Before that
 	// nothing is written.
 	CopiesFound struct{ Copies []state.SnapshotCopy }
@@ -89,24 +94,25 @@ type (
 	}
 )
 
-func (Received) event()    {}
-func (PeerUp) event()      {}
-func (PeerDown) event()    {}
-func (Backlog) event()     {}
-func (Observed) event()    {}
-func (Ordered) event()     {}
-func (Arrived) event()     {}
-func (HostChanged) event() {}
-func (Asked) event()       {}
-func (Woke) event()        {}
-func (Relocated) event()   {}
-func (Cloned) event()      {}
-func (Probed) event()      {}
-func (Hooked) event()      {}
-func (Measured) event()    {}
-func (Surveyed) event()    {}
-func (CopiesFound) event() {}
-func (CopyEnded) event()   {}
+func (Received) event()      {}
+func (PeerUp) event()        {}
+func (PeerDown) event()      {}
+func (Backlog) event()       {}
+func (Observed) event()      {}
+func (Ordered) event()       {}
+func (Arrived) event()       {}
+func (HostChanged) event()   {}
+func (Asked) event()         {}
+func (Woke) event()          {}
+func (Relocated) event()     {}
+func (BackupStepped) event() {}
+func (Cloned) event()        {}
+func (Probed) event()        {}
+func (Hooked) event()        {}
+func (Measured) event()      {}
+func (Surveyed) event()      {}
+func (CopiesFound) event()   {}
+func (CopyEnded) event()     {}
 
 // handle gives an event to the part that it is for.
 func (c *Core) handle(ev Event) {
@@ -142,6 +148,8 @@ func (c *Core) handle(ev Event) {
 		c.run.Measured(ev.Pods, ev.Dirs)
 	case Relocated:
 		c.relocate.Answered(ev.Order, ev.Failure, ev.Hopeless)
+	case BackupStepped:
+		c.backups.Answered(ev.Order, ev.BackupAnswer)
 	case Surveyed:
 		c.scale.Surveyed(ev.Runs)
 	case CopiesFound:

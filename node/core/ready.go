@@ -26,6 +26,7 @@ import (
 //	Hook     what containers are told that have started
 //	Copies   orders to the disk: files of Snapshots, which hold what was persisted by now
 //	Relocate orders to move the data of claims
+//	Backups  the next step of this node's backup
 //	Facts    what happened, in words
 //	Wake     replaces any earlier wake; a late or doubled one is harmless
 type Ready struct {
@@ -49,6 +50,7 @@ type Ready struct {
 	Hook      []Hook
 	Copies    []CopyOrder
 	Relocate  []Relocation
+	Backups   []BackupOrder
 	Facts     []Fact
 	Wake      Instant
 }

@@ -19,8 +19,9 @@ func (c *Core) makeReaders() map[string]reader {
 		state.Members: c.roster.ReadMember,
 		state.Claims:  c.storage.ReadClaim, state.Volumes: c.storage.ReadVolume,
 		state.Services: c.services.ReadService, state.Endpoints: c.services.ReadEndpoints, state.EndpointSlices: c.services.ReadEndpoints,
-		state.Autoscalers: c.scale.ReadAutoscaler,
-		state.Snapshots:   c.snapshots.ReadSnapshot,
+		state.Autoscalers:   c.scale.ReadAutoscaler,
+		state.BackupTargets: c.backups.ReadTarget, state.VolumeSnapshots: c.backups.ReadSnapshot,
+		state.Snapshots: c.snapshots.ReadSnapshot,
 
 		// These are read from their records when they are needed.
 		state.Namespaces: nil, state.Tokens: nil, state.DataKeys: nil,

@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"holon/node/core/internal/backups"
 	"holon/node/core/internal/move"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/relocate"
@@ -59,6 +60,9 @@ type (
 	Hook         = run.Hook
 	Measure      = run.Measure
 	Dirs         = run.Dirs
+	BackupOrder  = backups.Order
+	BackupHook   = backups.Hook
+	BackupAnswer = backups.Answer
 	CopyOrder    = snapshots.Order
 	Relocation   = relocate.Order
 	MovedVolume  = relocate.Volume
@@ -125,6 +129,27 @@ const (
 	VolumeIncoming = relocate.Incoming
 )
 
+// The kinds of BackupOrder.
+const (
+	UploadBackup  = backups.Upload
+	HooksBefore   = backups.RunBefore
+	HooksAfter    = backups.RunAfter
+	CaptureBackup = backups.Capture
+	ThawPods      = backups.Thaw
+	CommitBackup  = backups.Commit
+	SaveObjects   = backups.SaveObjects
+	ListBackups   = backups.List
+	ForgetBackups = backups.Forget
+	CloseBackup   = backups.Close
+)
+
+// The causes in a BackupAnswer.
+const (
+	FreezeTooSlow = backups.TooSlow
+	CannotFreeze  = backups.CannotFreeze
+	TargetFull    = backups.TargetFull
+)
+
 // The states of a Fate.
 const (
 	FateMoves   = plan.FateMoves
@@ -173,6 +198,9 @@ const (
 	SubnetRule   = step.SubnetRule
 	ReplacedRule = step.ReplacedRule
 	TurnRule     = step.TurnRule
+	ThawRule     = step.ThawRule
+	CommitRule   = step.CommitRule
+	FutureRule   = step.FutureRule
 	StopRule     = step.StopRule
 	AwaitRule    = step.AwaitRule
 )

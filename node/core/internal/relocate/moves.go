@@ -8,6 +8,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
+	"holon/node/core/internal/storage"
 )
 
 // Bounds of moves.
@@ -71,6 +72,9 @@ func (rl *Relocator) moveOf(claim state.Key) *move {
 	}
 	return nil
 }
+
+// Moving reports whether the data of a claim is being moved from here.
+func (rl *Relocator) Moving(claim state.Key) bool { return rl.moveOf(claim) != nil }
 
 func (rl *Relocator) latest(claim state.Key) *move {
 	for _, m := range slices.Backward(rl.moves) {
@@ -185,7 +189,7 @@ func (rl *Relocator) stopPods(m *move) {
 
 func (rl *Relocator) hold(m *move, on bool) {
 	for _, key := range m.Claims {
-		rl.storage.Hold(key, on)
+		rl.storage.Hold(key, storage.ForMove, on)
 	}
 }
 

@@ -10,7 +10,6 @@
 package relocate
 
 import (
-	"holon/crdt/state"
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/roster"
@@ -131,7 +130,7 @@ func (rl *Relocator) Audit(say step.Say) {
 	for key := range rl.storage.Claims() {
 		m := rl.moveOf(key)
 		needed := m != nil && m.Phase != Copying && rl.env.Ablate != step.StopRule
-		if held := rl.storage.Held(storage.Mounts{Uses: []state.ClaimUse{{Claim: key}}}); held != needed {
+		if held := rl.storage.HeldFor(key, storage.ForMove); held != needed {
 			say("%s is held: %v, and its move needs that: %v", key, held, needed)
 		}
 	}

@@ -36,6 +36,8 @@ func (rn *Runner) drive(r *record) {
 	}()
 	switch {
 	case r.busy || r.retryAt > rn.env.Now:
+	case rn.isPaused(r):
+		rn.blocked[r.id] = true
 	case r.kept:
 		if !here {
 			rn.drop(r)

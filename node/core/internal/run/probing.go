@@ -32,6 +32,7 @@ type Probe struct {
 	Kind   string
 	Number uint64
 	Spec   *corev1.Probe // not to be changed
+	began  step.Instant
 }
 
 // watchContainers begins to probe what runs, tells those that have just started, and ends
@@ -74,9 +75,12 @@ func (rn *Runner) probe() {
 	slices.SortStableFunc(due, func(a, b turn) int { return cmp.Compare(a.Due, b.Due) })
 	for _, t := range due[:min(len(due), max(probesMax-rn.probes, 0))] {
 		rn.probes++
-		p := Probe{Target: rn.target(t.run, t.Container, t.Attempt)}
-		p.Kind, p.Number, p.Spec = t.Begin(rn.env.Now)
-		rn.out.Probes = append(rn.out.Probes, p)
+		p := Probe{Target: rn.target(t.run, t.Container, t.Attempt), began: rn.env.Now}
+		if p.Kind, p.Number, p.Spec = t.Begin(rn.env.Now); rn.isPaused(t.run) {
+			rn.Probed(&p, false, true, "")
+		} else {
+			rn.out.Probes = append(rn.out.Probes, p)
+		}
 	}
 }
 
@@ -87,6 +91,7 @@ func (rn *Runner) Probed(p *Probe, ok, void bool, output string) {
 	if r == nil {
 		return
 	}
+	void = void || !ok && rn.pausedSince(r, p.began) // a frozen container cannot answer
 	found := r.memory.Answered(&pod.Answer{Container: p.Container, Attempt: p.Attempt, Kind: p.Kind, Number: p.Number, OK: ok, Void: void})
 	if found.Unhealthy {
 		rn.env.Warn(r.about(), "Unhealthy", "%s probe failed: %s", p.Kind, output)

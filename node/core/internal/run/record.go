@@ -48,6 +48,7 @@ type record struct {
 	created string       // RFC 3339, display only
 	stale   bool         // its files may not be what its ConfigMaps and Secrets say
 	renewAt step.Instant // when its tokens are to be made anew; 0: it has none, or they are due
+	thawed  step.Instant // when its last pause for a backup ended
 	back    step.Instant // since when the slot's home has been ready again; 0: it is not
 }
 

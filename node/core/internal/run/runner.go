@@ -66,6 +66,7 @@ type Runner struct {
 	pressure pressure.Pressure
 	resumed  resumed
 	moves    moves
+	paused   *state.Claim // whose writers are left as they are; see Pause
 
 	pending    bool                 // the next Step has something to look at
 	rejudgeAll bool                 // the gate is to be asked about every workload
@@ -75,7 +76,7 @@ type Runner struct {
 	strangers  map[state.RunID]bool // seen, without a run
 	outside    map[state.RunID]bool // not admitted
 	dirty      map[state.RunID]bool // there may be something to order
-	blocked    map[state.RunID]bool // waiting until fewer starts are under way
+	blocked    map[state.RunID]bool // waiting until fewer starts are under way, or until Unpause
 	pausing    map[state.RunID]bool // waiting for a time, or was
 	probing    map[state.RunID]bool // with a container to be probed
 

@@ -41,6 +41,9 @@ const (
 	SubnetRule   Rule = "subnet"   // of two members with one subnet the younger claims another
 	ReplacedRule Rule = "replaced" // an address is gone once there is another one in its place
 	TurnRule     Rule = "turn"     // of a workload one pod at a time is made for another address
+	ThawRule     Rule = "thaw"     // a daemon that starts thaws what the one before left frozen
+	CommitRule   Rule = "commit"   // a backup is reported once it is complete at its target
+	FutureRule   Rule = "future"   // backups that are dated in the future do not push out the others
 	StopRule     Rule = "stop"     // the last pass of a move waits until the pods have stopped
 	AwaitRule    Rule = "await"    // a staged volume waits for its binding
 )

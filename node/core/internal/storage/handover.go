@@ -7,20 +7,31 @@ import (
 	"holon/node/core/internal/step"
 )
 
+// Purpose is why a claim is held. Purposes are bits, so that one who lets go does not do so for another.
+type Purpose uint8
+
+const (
+	ForMove Purpose = 1 << iota
+	ForBackup
+)
+
 // Hold keeps the pods of a claim from running here, or lets them run again. It lasts until this daemon ends.
-func (st *Storage) Hold(key state.Key, on bool) {
-	if st.held[key] == on {
+func (st *Storage) Hold(key state.Key, why Purpose, on bool) {
+	if st.HeldFor(key, why) == on {
 		return
 	}
-	if delete(st.held, key); on {
-		st.held[key] = true
+	if st.held[key] ^= why; st.held[key] == 0 {
+		delete(st.held, key)
 	}
 	st.noteClaimants(key)
 }
 
+// HeldFor reports whether a claim is held for one purpose.
+func (st *Storage) HeldFor(key state.Key, why Purpose) bool { return st.held[key]&why != 0 }
+
 // Held reports whether one of a pod's claims is held.
 func (st *Storage) Held(m Mounts) bool {
-	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool { return st.held[use.Claim] })
+	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool { return st.held[use.Claim] != 0 })
 }
 
 // HandOver binds a claim whose data is here to a node that has confirmed its copy.

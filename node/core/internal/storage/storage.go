@@ -31,14 +31,14 @@ type Storage struct {
 	stale   bool                        // claims or volumes have changed since pairs was made
 	since   map[state.Key]step.Instant  // when each claim appeared here, or was paired differently
 
-	local    []string           // the volumes on this node, as the runtime listed them; nil before it has
-	staged   []string           // those that are not complete, or wait for their binding
-	held     map[state.Key]bool // claims whose pods must not run, because their data is being moved
-	heirs    map[string]string  // the names that undeleted volumes are yet to get
-	changing map[string]bool    // an order to remove or rename it is under way
-	freedAt  step.Instant       // when the latest removal has ended
-	failed   map[string]bool    // such an order has failed, and that has been reported
-	retryAt  step.Instant       // when failed ones are tried again; 0: none has failed
+	local    []string              // the volumes on this node, as the runtime listed them; nil before it has
+	staged   []string              // those that are not complete, or wait for their binding
+	held     map[state.Key]Purpose // claims whose pods must not run
+	heirs    map[string]string     // the names that undeleted volumes are yet to get
+	changing map[string]bool       // an order to remove or rename it is under way
+	freedAt  step.Instant          // when the latest removal has ended
+	failed   map[string]bool       // such an order has failed, and that has been reported
+	retryAt  step.Instant          // when failed ones are tried again; 0: none has failed
 }
 
 // New makes a storage without claims.
@@ -46,7 +46,7 @@ func New(env *step.Env, ro *roster.Roster, cat *catalog.Catalog, formerNames []s
 	return &Storage{
 		env: env, roster: ro, statuses: ro.Statuses, catalog: cat, formerNames: formerNames,
 		claims: map[state.Key]*state.Claim{}, uids: state.NewBearers(), volumes: map[state.Key]*state.Volume{}, stale: true,
-		since: map[state.Key]step.Instant{}, held: map[state.Key]bool{}, heirs: map[string]string{}, changing: map[string]bool{}, failed: map[string]bool{},
+		since: map[state.Key]step.Instant{}, held: map[state.Key]Purpose{}, heirs: map[string]string{}, changing: map[string]bool{}, failed: map[string]bool{},
 	}
 }
 
