@@ -40,9 +40,9 @@ GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 
 # gcc and libc6-dev are for the race detector; the rest is what Podman needs on
 # Debian 12 to run containers with a network, and busybox-static is the image.
-# restic and sftp-server prove the backups.
+# restic and sftp-server prove the backups; uidmap and e2fsprogs, volumes without root and after a power cut.
 DEBIAN := podman runc conmon catatonit netavark aardvark-dns iptables iproute2 \
-          nftables busybox-static ca-certificates gcc libc6-dev curl restic openssh-sftp-server
+          nftables busybox-static ca-certificates gcc libc6-dev curl restic openssh-sftp-server uidmap e2fsprogs
 
 # Commands of theirs, to look for where there is no dpkg.
 COMMANDS := podman busybox ip iptables nft gcc curl restic
@@ -270,8 +270,8 @@ demo: deps build web ## five nodes, a power cut, a partition, a heal; UI=1 waits
 	$(SUDO) env UI=$(UI) ./testnet/demo.sh
 
 .PHONY: bench
-bench: DEBIAN := etcd-server dnsmasq-base restic python3 chromium $(if $(shell command -v npm),,npm)
-bench: COMMANDS := etcd dnsmasq restic python3 nginx chromium npm
+bench: DEBIAN := etcd-server dnsmasq-base restic rsync python3 chromium $(if $(shell command -v npm),,npm)
+bench: COMMANDS := etcd dnsmasq restic rsync python3 nginx chromium npm
 bench: deps build web bin/backup-measure bin/nginx $(CONSOLE_TESTS)/dist ## benchmarks of the parts, then of the whole beside etcd and others: docs/benchmarks.md
 	go test $(GOTAGS) -run '^$$' -bench . -benchmem -p 1 $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
 	cd testnet/bench && go test . && go run . -bin ../../bin -manifest ../../examples/web.yaml -out ../../docs/benchmarks.md $(BENCH_FLAGS)

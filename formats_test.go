@@ -81,6 +81,9 @@ var decoders = map[string]string{
 	"node/image checkManifest":                   "- Docker's own manifest of an archive",
 	"node/image userArchive.read":                "- what is in archives of Docker and of OCI",
 	"node/image userArchive.image":               "- what is in archives of Docker and of OCI",
+	"node/internal/tree frameReader.next":        "passes",
+	"node/internal/tree fields.number":           "passes",
+	"node/internal/tree decodeSums":              "passes",
 	"p2p ReadPart":                               "session image",
 	"p2p/cert decodeBounded":                     "chain welcome joinrequest grant refusal token",
 	"p2p/cert openToken":                         "token",
@@ -154,6 +157,9 @@ var fuzzed = map[string]string{
 	"node/image FuzzFrame":                     "image",
 	"node/image FuzzNames":                     "image",
 	"node/image FuzzRequest":                   "image",
+	"node/internal/tree FuzzImport":            "-",
+	"node/internal/tree FuzzReceive":           "passes",
+	"node/internal/tree FuzzSend":              "passes",
 	"p2p/pairing FuzzExchange":                 "pairing",
 	"p2p/cert FuzzDecode":                      "token chain welcome joinrequest grant refusal",
 	"p2p/cert FuzzPublicKeyOf":                 "chain",
@@ -178,7 +184,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/keys", "node/internal/session", "node/internal/relocation", "node/image", "node/image/auth", "node/internal/transfer", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
+var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/keys", "node/internal/session", "node/internal/relocation", "node/image", "node/image/auth", "node/internal/transfer", "node/internal/tree", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {

@@ -12,6 +12,7 @@ test-long: $(RCLONE)
 .PHONY: test-volumes
 test-volumes: needs deps $(RCLONE) ## the long proofs of backups: S3, 100 kills, a million files, 20 GB; needs micromamba
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h -v ./node/internal/target ./node/internal/restic
+	go test $(GOTAGS) $(LIVE_FLAGS) ./node/internal/tree -rapid.checks 5000
 
 # What `make bench` runs beside restic.
 .PHONY: bin/backup-measure

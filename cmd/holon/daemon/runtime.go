@@ -19,6 +19,9 @@ import (
 // each container, unless it can run the embedded holon-shim.
 const ShimVerb = "shim"
 
+// RunVolumeHelper does not return if a node without root has started this process to reach the files of its containers.
+func RunVolumeHelper() { node.RunHelper() }
+
 // runtimeInfoTimeout is how long a start waits for the runtime of before, to say how it is.
 const runtimeInfoTimeout = 5 * time.Second
 

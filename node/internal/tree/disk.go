@@ -3,6 +3,7 @@ package tree
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -26,8 +27,8 @@ const (
 
 // A disk watches the free space of a Writer's file system, and makes its changes durable.
 //
-// The first sync covers the whole file system, and so also what an interrupted Writer left. Later ones cover only
-// the changed files if those are few, so that the last pass of a move does not wait for other programs' writes.
+// A sync covers only the changed files if those are few, so that the last pass of a move does not wait for other programs'
+// writes. In a directory that had content, the first one covers the whole file system, and so what an interrupted Writer left.
 type disk struct {
 	top       *os.File // syncfs reports the errors since this was opened
 	unchecked int64
@@ -40,7 +41,8 @@ func openDisk(sys system, top int) (*disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &disk{top: f, syncAll: true}, nil
+	_, err = f.Readdirnames(1)
+	return &disk{top: f, syncAll: !errors.Is(err, io.EOF)}, nil
 }
 
 // use is called before n bytes are written.

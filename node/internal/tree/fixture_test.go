@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -39,9 +40,13 @@ func needRoot(t testing.TB) {
 }
 
 // tempDir is t.TempDir for trees with read-only directories.
-func tempDir(t testing.TB) string {
-	dir := t.TempDir()
+func tempDir(t testing.TB) string { return tempDirIn(t, t.TempDir()) }
+
+func tempDirIn(t testing.TB, above string) string {
+	dir, err := os.MkdirTemp(above, "")
+	must(t, err)
 	t.Cleanup(func() {
+		defer os.RemoveAll(dir)
 		filepath.WalkDir(dir, func(path string, e fs.DirEntry, _ error) error {
 			if e != nil && e.IsDir() {
 				os.Chmod(path, 0o700)
@@ -189,4 +194,36 @@ func newWriter(t testing.TB, dir string) *Writer {
 	must(t, err)
 	t.Cleanup(w.Abort)
 	return w
+}
+
+// ownDisk mounts an ext4 that no other test writes to, so that syncs are quick. Without root it is an ordinary directory.
+func ownDisk(t testing.TB) (dir, image string) {
+	if os.Geteuid() != 0 {
+		return tempDir(t), ""
+	}
+	image = filepath.Join(smallDisk(t, t.TempDir(), "512m"), "image")
+	must(t, writeAt(image, 0, nil), os.Truncate(image, 256<<20))
+	command(t, "mkfs.ext4", "-q", "-b4096", "-I256", image)
+	return mountImage(t, image), image
+}
+
+func mountImage(t testing.TB, image string) string {
+	dir := t.TempDir()
+	command(t, "mount", "-o", "loop,commit=600", image, dir)
+	t.Cleanup(func() { unix.Unmount(dir, unix.MNT_DETACH) })
+	return dir
+}
+
+func command(t testing.TB, name string, args ...string) {
+	t.Helper()
+	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", name, err, out)
+	}
+}
+
+// pair makes the directories of an original and its copy.
+func pair(t testing.TB, dir string) (from, to string) {
+	from, to = filepath.Join(dir, "from"), filepath.Join(dir, "to")
+	must(t, os.Mkdir(from, 0o755), os.Mkdir(to, 0o755))
+	return from, to
 }

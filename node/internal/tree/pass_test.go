@@ -3,12 +3,16 @@ package tree
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"sync"
 	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // A link is a Sender and its receiver. Their stream has no buffer, so a side that does not listen blocks the other.
@@ -25,12 +29,16 @@ func connect(t testing.TB, from, to string) *link {
 
 func connectThrough(t testing.TB, from, to string, wrap func(net.Conn) io.ReadWriter) *link {
 	near, far := net.Pipe()
+	return connectOver(t, near, far, wrap(near), from, to)
+}
+
+func connectOver(t testing.TB, near, far net.Conn, stream io.ReadWriter, from, to string) *link {
 	result := make(chan error, 1)
 	go func() {
 		defer far.Close()
 		result <- Receive(context.Background(), far, to)
 	}()
-	l := &link{NewSender(wrap(near), from, os.TempDir()), t, near, sync.OnceValue(func() error { return <-result })}
+	l := &link{NewSender(stream, from, os.TempDir()), t, near, sync.OnceValue(func() error { return <-result })}
 	t.Cleanup(l.hangUp)
 	return l
 }
@@ -64,7 +72,9 @@ func wantSent(t testing.TB, p Progress, want int64) {
 }
 
 func TestPassesCopyEveryKindOfFile(t *testing.T) {
-	from, to := sample(t), tempDir(t)
+	disk, _ := ownDisk(t)
+	_, to := pair(t, disk)
+	from := sample(t)
 	l := connect(t, from, to)
 	first := l.pass()
 	wantSame(t, from, to)
@@ -86,5 +96,188 @@ func TestAFullTargetIsReportedAtBothEnds(t *testing.T) {
 	_, err := l.Pass(t.Context(), nil)
 	if !errors.Is(err, ErrFull) || !errors.Is(l.received(), ErrFull) {
 		t.Fatalf("the sender got %v, and the receiver %v", err, l.received())
+	}
+}
+
+func TestARenamedFileIsNotSentAgain(t *testing.T) {
+	disk, _ := ownDisk(t)
+	from, to := pair(t, disk)
+	at := func(path string) string { return filepath.Join(from, path) }
+	must(t, os.Mkdir(at("dir"), 0o755))
+	for i, name := range []string{"b", "dir/file", "log", "log.1", "x", "y", "z"} {
+		must(t, writeAt(at(name), 0, random(byte(i), largeSize)))
+	}
+	l := connect(t, from, to)
+	l.pass()
+	must(t,
+		os.Rename(at("b"), at("c")), os.Rename(at("z"), at("a")), os.Rename(at("dir"), at("moved")),
+		os.Rename(at("log.1"), at("log.2")), os.Remove(at("log")),
+		os.Rename(at("x"), at("swap")), os.Rename(at("y"), at("x")), os.Rename(at("swap"), at("y")),
+		writeAt(at("c"), 0, []byte("changed")),
+	)
+	wantSent(t, l.finish(), pieceSize)
+	wantSame(t, from, to)
+}
+
+// cutAfter breaks a stream once so many bytes are written.
+type cutAfter struct {
+	net.Conn
+	left int
+}
+
+func (c *cutAfter) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p[:min(len(p), c.left)])
+	if c.left -= n; c.left == 0 {
+		c.Close()
+		return n, io.ErrClosedPipe
+	}
+	return n, err
+}
+
+func connectUntil(t testing.TB, from, to string, bytes int) *link {
+	return connectThrough(t, from, to, func(c net.Conn) io.ReadWriter { return &cutAfter{c, bytes} })
+}
+
+func TestANewStreamResumesWithinAFile(t *testing.T) {
+	disk, _ := ownDisk(t)
+	from, to := pair(t, disk)
+	must(t, writeAt(from+"/file", 0, random(1, 10*chunkSize)))
+	l := connectUntil(t, from, to, 6*chunkSize+chunkSize/2)
+	if _, err := l.Pass(t.Context(), nil); err == nil || l.received() == nil {
+		t.Fatal("a broken stream is no error")
+	}
+	wantSent(t, connect(t, from, to).pass(), 4*chunkSize)
+
+	// A power cut can leave the size and time of a file without its data.
+	info, err := os.Stat(to + "/file")
+	must(t, err, writeAt(to+"/file", chunkSize, make([]byte, 2*pieceSize)), os.Chtimes(to+"/file", time.Time{}, info.ModTime()))
+	wantSent(t, connect(t, from, to).finish(), 2*pieceSize)
+	wantSame(t, from, to)
+}
+
+func TestAHugeHoleCostsNothing(t *testing.T) {
+	disk, _ := ownDisk(t)
+	from, to := pair(t, disk)
+	const size = 1 << 40
+	must(t, writeAt(from+"/file", size/2, random(1, pieceSize)), os.Truncate(from+"/file", size))
+	wantSent(t, connect(t, from, to).pass(), pieceSize)
+	if p := connect(t, from, to).finish(); p != (Progress{Bytes: size}) {
+		t.Errorf("the second stream made %+v", p)
+	}
+}
+
+// bytesRead is what this process has read so far.
+func bytesRead(t *testing.T) (n int64) {
+	text, err := os.ReadFile("/proc/self/io")
+	must(t, err)
+	_, err = fmt.Sscanf(string(text), "rchar: %d", &n)
+	must(t, err)
+	return n
+}
+
+// settle makes the files so far old enough to be Stable.
+func (l *link) settle() {
+	l.settled = 25 * time.Millisecond // more than a tick of the kernel's clock
+	time.Sleep(l.settled)
+}
+
+func TestOnlyChangedFilesAreRead(t *testing.T) {
+	needRoot(t)
+	disk, _ := ownDisk(t)
+	from, _ := pair(t, disk)
+	must(t, writeAt(from+"/quiet", 0, random(1, 8<<20)), writeAt(from+"/mapped", 0, random(2, pieceSize)))
+	f, err := os.OpenFile(from+"/mapped", os.O_RDWR, 0)
+	must(t, err)
+	defer f.Close()
+	mapped, err := unix.Mmap(int(f.Fd()), 0, pieceSize, unix.PROT_WRITE, unix.MAP_SHARED)
+	must(t, err)
+	defer unix.Munmap(mapped)
+	mapped[0]++
+
+	other, _ := ownDisk(t) // or the target's sync would clean the mapped page
+	_, to := pair(t, other)
+	l := connect(t, from, to)
+	l.settle()
+	l.pass()
+	mapped[0]++
+	before := bytesRead(t)
+	wantSent(t, l.finish(), pieceSize)
+	if read := bytesRead(t) - before; read > 1<<20 {
+		t.Errorf("the last pass has read %d bytes", read)
+	}
+	wantSame(t, from, to)
+}
+
+// TestAPassSurvivesAPowerCut copies the image of a mounted disk, and so only what was synced.
+func TestAPassSurvivesAPowerCut(t *testing.T) {
+	needRoot(t)
+	disk, image := ownDisk(t)
+	from, to := sample(t), disk+"/to"
+	must(t, os.Mkdir(to, 0o700))
+	cut := func() {
+		t.Helper()
+		left := filepath.Join(t.TempDir(), "image")
+		command(t, "cp", "--sparse=always", image, left)
+		wantSame(t, from, mountImage(t, left)+"/to")
+	}
+	l := connect(t, from, to)
+	l.pass()
+	cut()
+	must(t, writeAt(from+"/big", 0, []byte("in place")), writeAt(from+"/a/new", 0, []byte("new")), os.Remove(from+"/a.txt"))
+	l.finish()
+	cut()
+}
+
+func TestFinishNamesWhatDiffers(t *testing.T) {
+	disk, _ := ownDisk(t)
+	for path, spoil := range map[string]func(string) error{
+		"a":     func(path string) error { return os.Chmod(path, 0o600) },
+		"b":     func(path string) error { return os.Truncate(path, 1) },
+		"c":     os.Remove,
+		"extra": func(path string) error { return writeAt(path, 0, nil) },
+	} {
+		must(t, os.Mkdir(disk+"/"+path, 0o755))
+		from, to := pair(t, disk+"/"+path)
+		must(t, writeAt(from+"/a", 0, nil), writeAt(from+"/b", 0, []byte("text")), writeAt(from+"/c", 0, nil))
+		l := connect(t, from, to)
+		l.pass()
+		info, err := os.Stat(to)
+		must(t, err, spoil(to+"/"+path), os.Chtimes(to, time.Time{}, info.ModTime()))
+		_, err = l.Finish(t.Context(), nil)
+		wantError(t, err, fmt.Sprintf("differs from the original, first at %q", path))
+		wantError(t, l.received(), "differs")
+		connect(t, from, to).finish()
+		wantSame(t, from, to)
+	}
+}
+
+func TestAFailureAtTheSourceEndsBothSides(t *testing.T) {
+	from, to := pair(t, t.TempDir())
+	must(t, writeAt(from+"/file", 0, random(1, 4*chunkSize)))
+	l := connect(t, from+"/missing", to)
+	_, err := l.Pass(t.Context(), nil)
+	wantError(t, err, "missing: no such file")
+	wantError(t, l.received(), "at the source: open "+from)
+	_, err = l.Finish(t.Context(), nil)
+	wantError(t, err, "missing: no such file")
+
+	l = connect(t, from, to)
+	ctx, cancel := context.WithCancelCause(t.Context())
+	_, err = l.Finish(ctx, func(p Progress) {
+		if p.Sent > 0 {
+			cancel(errors.New("no longer wanted"))
+		}
+	})
+	wantError(t, err, "no longer wanted")
+	wantError(t, l.received(), "no longer wanted")
+}
+
+func TestAFullSourceIsNotAFullTarget(t *testing.T) {
+	from, to := pair(t, t.TempDir())
+	l := connect(t, from, to)
+	l.scratch = smallDisk(t, t.TempDir(), "4k")
+	_, err := l.Pass(t.Context(), nil)
+	if wantError(t, err, "list of copied files at the source"); errors.Is(err, ErrFull) || errors.Is(l.received(), ErrFull) {
+		t.Errorf("the sender got %v, and the receiver %v", err, l.received())
 	}
 }

@@ -30,18 +30,14 @@ type system interface {
 	close()
 }
 
-// direct makes the calls in this process.
-type direct struct {
-	uid, gid uint32
-	// why explains, for a process without root, why it has no subordinate IDs.
-	why error
-}
+// direct makes the calls in this process. Without root, it knows only its own user and group, as 0.
+type direct struct{ uid, gid uint32 }
 
 func newSystem() system {
 	if os.Geteuid() == 0 {
 		return direct{}
 	}
-	return direct{uid: uint32(os.Geteuid()), gid: uint32(os.Getegid()), why: errors.New("subordinate IDs are not supported")}
+	return &rootless{own: direct{uint32(os.Geteuid()), uint32(os.Getegid())}}
 }
 
 // procPath names the very file that a descriptor refers to, even a symbolic link. Most calls refuse an O_PATH descriptor itself.
@@ -92,7 +88,7 @@ func (d direct) describe(fd int) (*Entry, error) {
 	}
 	if d.uid != 0 {
 		if st.Uid != d.uid || st.Gid != d.gid {
-			return nil, d.foreignOwner(st.Uid, st.Gid)
+			return nil, errForeign
 		}
 		e.UID, e.GID = 0, 0
 	}
@@ -112,10 +108,6 @@ func (d direct) describe(fd int) (*Entry, error) {
 	}
 	e.Xattrs, err = readXattrs(procPath(fd))
 	return e, err
-}
-
-func (d direct) foreignOwner(uid, gid uint32) error {
-	return fmt.Errorf("its owner is %d:%d, and holon runs without root and cannot act as other users (%v); run holon as root on this node", uid, gid, d.why)
 }
 
 // xattrMax is Linux's limit for the value of an extended attribute, and for the list of their names.
@@ -192,11 +184,13 @@ func (d direct) apply(fd int, e *Entry) error {
 	uid, gid := e.UID, e.GID
 	if d.uid != 0 {
 		if uid != 0 || gid != 0 {
-			return d.foreignOwner(uid, gid)
+			return errForeign
 		}
 		uid, gid = d.uid, d.gid
 	}
-	if err := unix.Fchownat(fd, "", int(uid), int(gid), unix.AT_EMPTY_PATH|unix.AT_SYMLINK_NOFOLLOW); err != nil {
+	if err := unix.Fchownat(fd, "", int(uid), int(gid), unix.AT_EMPTY_PATH|unix.AT_SYMLINK_NOFOLLOW); errors.Is(err, unix.EINVAL) {
+		return fmt.Errorf("its owner %d:%d is beyond this user's subordinate IDs; widen the ranges in /etc/subuid and /etc/subgid, or run holon as root", e.UID, e.GID)
+	} else if err != nil {
 		return fmt.Errorf("set the owner to %d:%d: %w", e.UID, e.GID, err)
 	}
 	path := procPath(fd)

@@ -230,8 +230,7 @@ func appendEntry(b []byte, e *Entry) []byte {
 	return appendNumbers(b, uint64(e.ModTime.Nanosecond()), uint64(e.AccessTime.Unix()), uint64(e.AccessTime.Nanosecond()), bit(e.Sparse))
 }
 
-// entry decodes and checks the entry that ends a body.
-func (f *fields) entry() (*Entry, error) {
+func (f *fields) uncheckedEntry() *Entry {
 	e := &Entry{Path: f.text(pathMax), HardLink: f.text(pathMax)}
 	if e.HardLink == "" {
 		e.Mode = goMode(uint32(f.number(math.MaxUint16)))
@@ -242,6 +241,12 @@ func (f *fields) entry() (*Entry, error) {
 		}
 		e.ModTime, e.AccessTime, e.Sparse = f.time(), f.time(), f.flag()
 	}
+	return e
+}
+
+// entry decodes and checks the entry that ends a body.
+func (f *fields) entry() (*Entry, error) {
+	e := f.uncheckedEntry()
 	if err := f.end(); err != nil {
 		return nil, err
 	}
