@@ -192,6 +192,7 @@ var imports = map[string][]string{
 	"node/internal/saver":             {"crdt/state", "node/core", "runtime"},
 	"node/internal/vault":             {"crdt/state", "node/api", "node/api/cache", "p2p"},
 	"node/internal/relocation":        {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
+	"node/internal/archive":           {"crdt", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
 	"node/internal/volumes":           {"crdt/state", "node/api", "node/core", "runtime"},
 	"node/internal/worker":            {"node/core", "runtime"},
 	"node/internal/target":            {},
@@ -240,6 +241,7 @@ var imports = map[string][]string{
 	"cmd/holon/dist":   {"cmd/holon/daemon", "cmd/holon/term"},
 	"cmd/holon/update": {"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/term", "node/api"},
 	"cmd/holon/snapshot": {
+		"cmd/holon/internal/cli",
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/term", "crdt", "crdt/badger", "crdt/snapshot", "crdt/state", "node", "node/api", "node/api/kinds",
 	},
 	"cmd/holon": {
@@ -286,7 +288,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "services", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "keys", "vault", "backupcheck", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "saver", "explain",
+		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backupcheck", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "saver", "explain",
 	},
 }
 

@@ -14,6 +14,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/image"
+	"holon/node/internal/archive"
 	"holon/node/internal/backup"
 	"holon/node/internal/backupcheck"
 	"holon/node/internal/datadir"
@@ -129,6 +130,7 @@ type Node struct {
 	meter      *host.Meter
 	rebind     *rebind.Binder
 	volumes    *volumes.Service
+	archives   *archive.Porter
 	keys       *keys.Keeper
 	vault      *vault.Opener
 	checker    *backupcheck.Checker
@@ -247,7 +249,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	close(n.ready)
 	for _, run := range []func(context.Context){
 		n.loop, n.commit, n.watchTokens, n.watchEviction,
-		n.host.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
+		n.host.Run, n.archives.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
 	} {
 		n.group.Go(func() { run(ctx) })
 	}

@@ -9,6 +9,7 @@ import (
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/archive"
 	"holon/node/internal/backup"
 	"holon/node/internal/backupcheck"
 	"holon/node/internal/datadir"
@@ -44,6 +45,10 @@ func (n *Node) makeParts() (err error) {
 	n.meter = host.NewMeter(host.MeterConfig{Node: name, Log: n.log, Now: cfg.Clock, Host: cfg.HostUsage, Runtime: cfg.Runtime, Peers: n.peers, Tell: n.tell})
 	n.rebind = rebind.New(rebind.Config{Ask: n.ask, Observe: func(ctx context.Context) { n.worker.Observe(ctx) }})
 	n.volumes = volumes.New(volumes.Config{Node: name, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache, Ask: n.ask})
+	n.archives = archive.New(archive.Config{
+		Node: name, Log: n.log, Cache: cfg.Cache, Access: access.New(cfg.Cache, n.ClusterTime), Store: cfg.Volumes, Peers: n.peers,
+		Binder: n.rebind, Ask: n.ask, Record: n.events.Record,
+	})
 	n.keys, err = keys.New(keys.Config{Identity: cfg.Identity, Save: cfg.SaveDataKeys, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Ask: n.ask})
 	if err != nil {
 		return err
@@ -111,7 +116,7 @@ type Backend interface {
 
 // Backend hands each request of the API to the part that serves it.
 func (n *Node) Backend() Backend {
-	return backend{n, n.events, n.meter, n.volumes, n.keys, n.checker, n.backup, n.sessions, n.images, n.mover, n.explain}
+	return backend{n, n.events, n.meter, n.volumes, n.archives, n.keys, n.checker, n.backup, n.sessions, n.images, n.mover, n.explain}
 }
 
 type backend struct {
@@ -119,6 +124,7 @@ type backend struct {
 	*events.Journal
 	*host.Meter
 	*volumes.Service
+	*archive.Porter
 	*keys.Keeper
 	*backupcheck.Checker
 	*backup.Archive
@@ -131,6 +137,7 @@ type backend struct {
 var _ api.ImageFinder = backend{} // the server asks for it at run time
 
 var _ api.BackupInspector = backend{}
+var _ api.VolumeArchiver = backend{}
 
 // requests are those that the Node serves itself: writes, admission and leaving.
 type requests interface {

@@ -32,6 +32,10 @@ var sessions = []string{"attach", "exec", "portforward"}
 
 // rightOf is what RBAC calls what a request is about; t is its target, if it has one.
 func rightOf(r *http.Request, t *target) rbac.Request {
+	if claim, ok := strings.CutPrefix(r.URL.Path, archivesPath); ok {
+		namespace, _, _ := strings.Cut(claim, "/")
+		return access.ExecIn(namespace) // the backend asks for the rest, see access.Files
+	}
 	if rest, ok := strings.CutPrefix(r.URL.Path, holonPath); ok && rest != "" && t == nil {
 		return commandRight(r.Method, rest)
 	}

@@ -93,6 +93,7 @@ type Progress struct {
 //	POST   images/pull                     an ImagePull; JSON lines, see Progress
 //	GET    volumes                         a VolumeList
 //	POST   volumes/persistentvolumeclaims/NAMESPACE/NAME    a VolumeAbandonment
+//	GET    volumes/archives/NAMESPACE/NAME    a tar archive; PUT takes one, see ArchiveRequest and ArchiveNote
 //	DELETE volumes/NODE/VOLUME             one that is unused
 //	POST   volumes/undelete                a VolumeUndeletion; the answer is a VolumeUndeleted
 //	POST   volumes/moves/NAMESPACE/NAME    a VolumeMoveRequest; the answer is a VolumeMove
@@ -132,6 +133,11 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 	handle("POST "+holonPath+"leave", withProgress(b.Leave))
 	handle("POST "+holonPath+"evict/{name}", s.credentials.evictMember)
 	handle("POST "+holonPath+"links", s.credentials.createLink)
+	if archiver, ok := b.(VolumeArchiver); ok {
+		archives := archiveHandlers{archiver}
+		handle("GET "+archivesPath+"{namespace}/{name}", archives.export)
+		handle("PUT "+archivesPath+"{namespace}/{name}", archives.load)
+	}
 	if mover, ok := b.(VolumeMover); ok {
 		moves := moveHandlers{mover}
 		handle("POST "+holonPath+"volumes/moves/{namespace}/{name}", moves.begin)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -43,6 +44,11 @@ type VolumeInfo struct {
 	Deleted     *DeletedVolume `json:"deleted,omitempty"`
 	// Path is the directory on its node, if that has answered and runs Podman.
 	Path string `json:"path,omitempty"`
+}
+
+// HoldsClaim reports whether the volume is the one to which its claim is bound, in reach or not.
+func (v VolumeInfo) HoldsClaim() bool {
+	return slices.Contains([]string{"bound", "node unreachable", "lost", "missing"}, v.State)
 }
 
 // VolumeList is the answer to a list of volumes. Missing are the nodes that did not answer.

@@ -121,6 +121,9 @@ func lasts(r *http.Request, t *target) bool {
 		return isTrue(r, "watch") || slices.Contains(lasting, t.sub)
 	}
 	path := r.URL.Path
+	if strings.HasPrefix(path, archivesPath) {
+		return true
+	}
 	if path == holonPath+"status" || path == holonPath+"view" {
 		return isTrue(r, "watch")
 	}

@@ -42,6 +42,8 @@ type Request struct {
 	// Stream is a body of any length; trailer, if any, is complete once it was read.
 	Stream  io.Reader
 	Trailer http.Header
+	// Answered gets a good answer before its body is read, for its headers and trailers.
+	Answered func(*http.Response)
 }
 
 // Do sends a request and returns the body of a good answer. A bad one is an
@@ -96,6 +98,9 @@ func (c *Client) Open(ctx context.Context, r Request) (io.ReadCloser, error) {
 	if resp.StatusCode >= 300 {
 		defer resp.Body.Close()
 		return nil, statusError(resp, c.Server)
+	}
+	if r.Answered != nil {
+		r.Answered(resp)
 	}
 	return resp.Body, nil
 }

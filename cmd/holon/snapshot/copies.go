@@ -17,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/node/api/kinds"
 )
@@ -240,7 +241,7 @@ func (a *app) fetchFile(ctx context.Context, k copyRef) (file string, remove fun
 	wait := a.StartProgress("fetching a copy of snapshot %s through %s", k.of, c.Server)
 	defer wait.Stop()
 	file = dir + "/" + k.of + ".snap"
-	if err := writeFile(file, func(out io.Writer) error { _, err := fetchTo(ctx, c, k, out, wait); return err }); err != nil {
+	if err := cli.WriteFile(file, func(out io.Writer) error { _, err := fetchTo(ctx, c, k, out, wait); return err }); err != nil {
 		remove()
 		return "", nil, err
 	}

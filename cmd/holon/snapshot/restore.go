@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/daemon"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt"
 	"holon/crdt/badger"
@@ -274,7 +275,7 @@ func (a *app) fillDatabase(
 	if err := os.Rename(partial, filepath.Join(dir, node.StateDir)); err != nil {
 		return 0, err
 	}
-	return restored, syncDir(dir)
+	return restored, cli.SyncDir(dir)
 }
 
 func (a *app) fill(

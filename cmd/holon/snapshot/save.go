@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/snapshot"
 )
@@ -169,7 +170,7 @@ func (a *app) save(file string, wait *term.Progress, write func(io.Writer) (summ
 		words, where = a.Err, "to stdout"
 		err = fill(term.Exact(a.Out))
 	} else {
-		err = writeFile(file, fill)
+		err = cli.WriteFile(file, fill)
 	}
 	if err != nil {
 		return fmt.Errorf("no snapshot was saved: %w", err)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
 	"holon/node"
@@ -201,7 +202,7 @@ func (a *app) saveFromAny(ctx context.Context, path string) (info summary, err e
 	for _, at := range a.SameClusterContexts() {
 		c, err := at.Connect()
 		if err == nil {
-			err = writeFile(path, func(out io.Writer) (err error) {
+			err = cli.WriteFile(path, func(out io.Writer) (err error) {
 				wait := a.StartProgress("saving the state of the cluster from %s", c.Server)
 				defer wait.Stop()
 				info, err = saveTo(ctx, c, out, wait)

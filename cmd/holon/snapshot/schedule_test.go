@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/local"
 	"holon/crdt/snapshot"
 )
@@ -41,7 +42,7 @@ func newRig(t *testing.T, dir string, every time.Duration, keep int) *scheduleRi
 			}
 			r.saves = append(r.saves, r.clock)
 			var info summary
-			err := writeFile(path, func(out io.Writer) (err error) {
+			err := cli.WriteFile(path, func(out io.Writer) (err error) {
 				w, err := snapshot.NewWriter(out, snapshot.Header{Cluster: fmt.Sprint(len(r.saves))})
 				if err != nil {
 					return err

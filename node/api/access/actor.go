@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -58,6 +59,21 @@ func (a *Access) Read(ctx context.Context, who Actor, snapshot string) (_ contex
 	u, of := who.acting(), schema.ParseGroupResource(state.Snapshots)
 	ask := rbac.Request{Verb: "get", Group: of.Group, Resource: of.Resource, Subresource: "data", Name: snapshot}
 	return a.Hold(ctx, u, func() error { return a.Allows(u, ask) })
+}
+
+// ExecIn is the right to run commands in every pod of a namespace.
+func ExecIn(namespace string) rbac.Request {
+	return rbac.Request{Verb: "create", Resource: state.Pods, Subresource: "exec", Namespace: namespace}
+}
+
+// Files is Use of the files of a claim. They are open to whoever may exec in the pods that mount it,
+// so that right is needed, besides the right to get the claim, or to update it for replacing them.
+func (a *Access) Files(ctx context.Context, who Actor, namespace, claim string, replace bool) (_ context.Context, over func(), err error) {
+	u, ask := who.acting(), rbac.Request{Verb: "get", Resource: state.Claims, Namespace: namespace, Name: claim}
+	if replace {
+		ask.Verb = "update"
+	}
+	return a.Hold(ctx, u, func() error { return cmp.Or(a.Allows(u, ExecIn(namespace)), a.Allows(u, ask)) })
 }
 
 // What a request says whose rights it is to be judged by.

@@ -23,7 +23,8 @@ func NewVolumeCommand(a *client.App) *cobra.Command {
 node, and pods that use the claim can only run there. For the claims themselves
 use 'holon get pvc'.`,
 		"  holon volume ls\n  holon volume abandon shop/store-db-0\n  holon volume rm n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
-		volumeListCommand(a), volumeMoveCommand(a), volumeAbandonCommand(a), volumeUndeleteCommand(a), volumeRemoveCommand(a))
+		volumeListCommand(a), volumeMoveCommand(a), volumeExportCommand(a), volumeImportCommand(a),
+		volumeAbandonCommand(a), volumeUndeleteCommand(a), volumeRemoveCommand(a))
 }
 
 func volumeListCommand(a *client.App) *cobra.Command {

@@ -1,4 +1,4 @@
-package snapshot
+package cli
 
 import (
 	"bufio"
@@ -14,9 +14,9 @@ import (
 // partialSuffix marks a file that is not whole yet.
 const partialSuffix = ".partial"
 
-// writeFile makes a file that only its owner can read, whole or not at all: it is
+// WriteFile makes a file that only its owner can read, whole or not at all: it is
 // written beside its place, synced and renamed. One writer at a time.
-func writeFile(path string, fill func(io.Writer) error) (err error) {
+func WriteFile(path string, fill func(io.Writer) error) (err error) {
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
 		return fmt.Errorf("%s exists and is not a regular file; choose another one, or - for stdout", path)
 	}
@@ -47,11 +47,11 @@ func writeFile(path string, fill func(io.Writer) error) (err error) {
 	if err := os.Rename(partial, path); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
+	return SyncDir(filepath.Dir(path))
 }
 
-// syncDir makes the names in a directory durable.
-func syncDir(dir string) error {
+// SyncDir makes the names in a directory durable.
+func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
 		return err
