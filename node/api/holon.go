@@ -107,7 +107,8 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 		mux.Handle(pattern, answerWith(f))
 	}
 	b := s.config.Backend
-	images, volumes, plans, tokens, keys := imageHandlers{b}, volumeHandlers{b}, planHandlers{b}, tokenHandlers{b}, keyHandlers{b}
+	ledger := func() (*backupLedger, error) { return readBackupLedger(s.config.Cache, b) }
+	images, volumes, plans, tokens, keys := imageHandlers{b}, volumeHandlers{b, ledger}, planHandlers{b, ledger}, tokenHandlers{b}, keyHandlers{b}
 	views := viewHandlers{b, s.config.Viewer, s.access}
 	handle("GET "+holonPath+"status", views.clusterStatus)
 	handle("GET "+holonPath+"why/{resource}/{namespace}/{name}", plans.why)

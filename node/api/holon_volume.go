@@ -42,6 +42,8 @@ type VolumeInfo struct {
 	// KeepSeconds is how long its node keeps it after its claim is deleted. Deleted is set while it can be undeleted.
 	KeepSeconds int64          `json:"keepSeconds,omitempty"`
 	Deleted     *DeletedVolume `json:"deleted,omitempty"`
+	// Backup is set if the volume holds the data of its claim.
+	Backup *VolumeBackup `json:"backup,omitempty"`
 	// Path is the directory on its node, if that has answered and runs Podman.
 	Path string `json:"path,omitempty"`
 }
@@ -64,7 +66,10 @@ type VolumeAbandonment struct {
 }
 
 // volumeHandlers serve `holon volume`.
-type volumeHandlers struct{ backend VolumeKeeper }
+type volumeHandlers struct {
+	backend VolumeKeeper
+	backups func() (*backupLedger, error)
+}
 
 func (h volumeHandlers) volumes(w http.ResponseWriter, r *http.Request) error {
 	list, err := h.backend.Volumes(r.Context())
@@ -73,6 +78,15 @@ func (h volumeHandlers) volumes(w http.ResponseWriter, r *http.Request) error {
 	}
 	if list.Items == nil {
 		list.Items = []VolumeInfo{}
+	}
+	backups, err := h.backups()
+	if err != nil {
+		return err
+	}
+	for i := range list.Items {
+		if v := &list.Items[i]; v.HoldsClaim() {
+			v.Backup = backups.backupOf(v)
+		}
 	}
 	writeJSON(w, r, http.StatusOK, list)
 	return nil

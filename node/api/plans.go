@@ -35,7 +35,10 @@ type RebalanceRequest struct {
 }
 
 // planHandlers serve `holon why`, `holon rebalance` and `holon what-if`.
-type planHandlers struct{ backend Planner }
+type planHandlers struct {
+	backend Planner
+	backups func() (*backupLedger, error)
+}
 
 func (h planHandlers) why(w http.ResponseWriter, r *http.Request) error {
 	key, k := objectOf(r)
@@ -75,6 +78,13 @@ func (h planHandlers) whatIf(w http.ResponseWriter, r *http.Request) error {
 	answer, err := h.backend.WhatIf(r.Context(), lose)
 	if err != nil {
 		return ofPlanning(err, "whatif")
+	}
+	backups, err := h.backups()
+	if err == nil {
+		err = backups.addLosses(&answer)
+	}
+	if err != nil {
+		return err
 	}
 	writeJSON(w, r, http.StatusOK, answer)
 	return nil
@@ -141,6 +151,9 @@ type WhatIf struct {
 	Majority bool   `json:"majorityView"`
 	Fits     bool   `json:"fits"` // every slot would run somewhere
 	Slots    []Fate `json:"slots"`
+	// Data are the claims on these nodes, and BackupTargets those that are directories on them.
+	Data          []LostData `json:"data"`
+	BackupTargets []string   `json:"backupTargets,omitempty"`
 }
 
 // Fate is what would become of a slot that a lost node runs. State is moves, waits

@@ -75,6 +75,7 @@ func (x *Explainer) sections() []view.Section {
 		view.Objects("ingresses", c, state.Ingresses, view.Fields("spec")),
 		view.Objects("claims", c, state.Claims, view.Fields("status")),
 		view.Objects("snapshots", c, state.Snapshots, view.Fields("status")),
+		view.Objects("backupTargets", c, state.BackupTargets, view.BackupTargetOf),
 		x.history.Section(),
 		x.edits.Section(x.writers),
 	}

@@ -93,11 +93,14 @@ func NewWhatIfCommand(a *client.App) *cobra.Command {
 	var lose []string
 	c := &cobra.Command{
 		Use:   "what-if --lose NODE[,NODE]",
-		Short: "Show what would happen to pods if nodes were lost",
+		Short: "Show what would happen to pods and data if nodes were lost",
 		Long: `Show where the pods of some nodes would run if those nodes were lost, and which
 pods would have to wait and why, once all delays of their workloads have passed.
 Nothing is changed. The node that you ask works this out from its own copy of
 the state.
+
+It also lists the claims whose data is on those nodes, each with the age of its
+last good backup that is somewhere else.
 
 The exit code is 0 if every pod would run, and 3 if not.`,
 		Example: `  holon what-if --lose n3
@@ -137,7 +140,13 @@ func printWhatIf(a *client.App, w api.WhatIf) {
 	term.PrintWrapped(a.Out, "", fmt.Sprintf("Without %s, as seen by %s: %s", strings.Join(w.Lose, ", "), w.Node, map[bool]string{
 		true: "a majority is left, so replicas move for good", false: "no majority is left, so other nodes only run stand-ins",
 	}[w.Majority]))
-	if len(w.Slots) == 0 {
+	defer printLostData(a, w)
+	switch {
+	case len(w.Slots) > 0:
+	case len(w.Data)+len(w.BackupTargets) > 0:
+		term.Fprintf(a.Out, "no replicas run there\n")
+		return
+	default:
 		term.Fprintf(a.Out, "nothing would change: no replicas run there\n")
 		return
 	}
@@ -147,4 +156,24 @@ func printWhatIf(a *client.App, w api.WhatIf) {
 		rows = append(rows, []string{f.Namespace, workloadName(f.Kind, f.Name), fmt.Sprint(f.Slot), f.From, cmp.Or(f.To, "-"), f.State, f.Why})
 	}
 	term.PrintTable(a.Out, []string{"NAMESPACE", "WORKLOAD", "SLOT", "FROM", "TO", "STATE", "WHY"}, rows)
+}
+
+// printLostData says what would be gone if the nodes did not come back.
+func printLostData(a *client.App, w api.WhatIf) {
+	if len(w.Data) > 0 {
+		term.Fprintf(a.Out, "\nData that would be lost with their disks:\n\n")
+		var rows [][]string
+		for _, d := range w.Data {
+			target, lost := "-", "everything"
+			if d.LastGood != nil {
+				target, lost = d.LastGood.Target, "changes since the backup"
+			}
+			rows = append(rows, []string{d.Namespace + "/" + d.Claim, d.Node, cli.BackupAge(d.LastGood), target, lost})
+		}
+		term.PrintTable(a.Out, []string{"CLAIM", "NODE", "BACKUP", "TARGET", "LOST"}, rows)
+	}
+	if len(w.BackupTargets) > 0 {
+		term.Fprintf(a.Out, "\n")
+		term.PrintWrapped(a.Out, "", "The backups at "+strings.Join(w.BackupTargets, ", ")+" would be lost too: they are in a directory there.")
+	}
 }

@@ -74,7 +74,7 @@ func undeleteVolume(ctx context.Context, a *client.App, c *client.Client, u api.
 	if len(list.Missing) > 0 && u.Volume == "" {
 		a.Warn("no answer from " + strings.Join(list.Missing, ", ") + ", where newer data of " + claim + " may wait")
 	}
-	hasData := slices.ContainsFunc(list.Items, func(v api.VolumeInfo) bool { return claimOf(v) == claim && isData(v) })
+	hasData := slices.ContainsFunc(list.Items, func(v api.VolumeInfo) bool { return claimOf(v) == claim && v.HoldsClaim() })
 	if hasData && !yes && term.IsTerminal(a.In) {
 		question := "Claim " + claim + " has data now. That is kept as an unused volume, and its pods restart with the other data. Continue? [y/N] "
 		if err := term.Confirm(ctx, a.In, a.Err, question); err != nil {
@@ -133,11 +133,6 @@ func chooseVolume(list *api.VolumeList, u api.VolumeUndeletion) (api.VolumeInfo,
 		return api.VolumeInfo{}, fmt.Errorf("no data of a deleted claim %s waits%s; there are older copies:%s", claim, silent, &choices)
 	}
 	return api.VolumeInfo{}, fmt.Errorf("no data of a deleted claim %s waits%s; see 'holon volume ls'", claim, silent)
-}
-
-// isData reports whether a volume is the one that its claim is bound to.
-func isData(v api.VolumeInfo) bool {
-	return slices.Contains([]string{core.VolumeBound, core.VolumeAway, core.VolumeLost, core.VolumeGone}, v.State)
 }
 
 // stateText is the state of a volume for people.

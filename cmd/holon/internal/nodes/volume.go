@@ -33,12 +33,14 @@ func volumeListCommand(a *client.App) *cobra.Command {
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List the volumes of all nodes",
-		Long: `List the volumes of all nodes and the disk space that they use. A volume is
-either bound to a claim or unused. It is unused if its data was given up, if the
-claim was bound to another volume when two sides of a partition merged, or if
-its claim is unknown. Unused volumes are only removed by you, with
-'holon volume rm'. The volume of a deleted claim is listed with the time that is
-left for 'holon volume undelete'.`,
+		Long: `List the volumes of all nodes, the disk space that they use, and the age of
+their last good backup. On a narrow terminal, -o wide adds their names.
+
+A volume is either bound to a claim or unused. It is unused if its data was
+given up or replaced, if the claim was bound to another volume when two sides of
+a partition merged, or if its claim is unknown. Unused volumes are only removed
+by you, with 'holon volume rm'. The volume of a deleted claim is listed with the
+time that is left for 'holon volume undelete'.`,
 		Example: "  holon volume ls\n  holon volume ls -o json",
 		Args:    term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -78,9 +80,16 @@ func printVolumes(a *client.App, list *api.VolumeList) {
 		if v.Bytes >= 0 {
 			size = term.FormatBytes(v.Bytes)
 		}
-		rows = append(rows, []string{claim, v.Node, stateText(v), size, v.Volume})
+		rows = append(rows, []string{claim, v.Node, stateText(v), size, v.Volume, backupText(v.Backup)})
 	}
-	term.PrintTable(a.Out, []string{"CLAIM", "NODE", "STATE", "USED", "VOLUME"}, rows)
+	header := []string{"CLAIM", "NODE", "STATE", "USED", "VOLUME", "BACKUP"}
+	if term.Width(a.Out) != 0 { // a terminal drops the last column if it is narrow; scripts count on the order above
+		for _, row := range append(rows, header) {
+			row[4], row[5] = row[5], row[4]
+		}
+	}
+	term.PrintTable(a.Out, header, rows)
+	adviseBackups(a, list.Items)
 }
 
 func volumeAbandonCommand(a *client.App) *cobra.Command {
@@ -120,7 +129,7 @@ func abandonVolume(ctx context.Context, a *client.App, namespace, claim string, 
 	}
 	what := "the data of claim " + namespace + "/" + claim
 	for _, v := range list.Items {
-		if v.Namespace == namespace && v.Claim == claim && isData(v) {
+		if v.Namespace == namespace && v.Claim == claim && v.HoldsClaim() {
 			what += " on " + v.Node
 			if v.Bytes >= 0 {
 				what += " (" + term.FormatBytes(v.Bytes) + ")"

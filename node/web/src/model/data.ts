@@ -3,6 +3,16 @@ import { all, isLost, memberNames, naturally } from "./view";
 import type { View } from "./view";
 import { nameOf } from "./words";
 
+export interface LastBackup {
+  target: string;
+  time: string;
+  sameNode?: boolean;
+}
+export interface Backup {
+  phase: string;
+  message?: string;
+  lastGood?: LastBackup;
+}
 export interface Volume {
   node: string;
   volume: string;
@@ -10,6 +20,8 @@ export interface Volume {
   namespace?: string;
   claim?: string;
   bytes: number;
+  /** Only the volume that holds the data of a claim has one. */
+  backup?: Backup;
 }
 export interface Image {
   id: string;
@@ -25,16 +37,28 @@ export interface Holding {
   advice: string;
 }
 
+export const volumeName = (v: Volume) => nameOf({ namespace: v.namespace, name: v.claim ?? v.volume });
+
+/** What is wrong with the backups of a claim, if anything, and how much that matters. */
+export function backupFlaw({ phase, lastGood }: Backup): { text: string; tone: "bad" | "warn" } | undefined {
+  if (phase === "Failed" || phase === "Overdue") return { text: phase, tone: "bad" };
+  if (phase === "Excluded") return { text: phase, tone: "warn" };
+  if (!lastGood) return { text: phase === "Pending" ? "No backup yet" : "No backup", tone: phase === "Pending" ? "warn" : "bad" };
+  if (lastGood.sameNode) return { text: "On the same node", tone: "warn" };
+  return phase === "None" ? { text: "Suspended", tone: "warn" } : undefined;
+}
+
+/** Volumes whose backups need attention come first, and those that hold no claim's data last. */
+export function byRisk(volumes: Volume[]): Volume[] {
+  const rank = ({ backup }: Volume) => (backup ? ["bad", "warn", undefined].indexOf(backupFlaw(backup)?.tone) : 3);
+  return volumes.toSorted((a, b) => rank(a) - rank(b) || naturally(volumeName(a), volumeName(b)));
+}
+
+export const troubledBackups = (view: View) => all(view.backupTargets).reduce((sum, target) => sum + target.troubled, 0);
+
 /** What has the fewest copies comes first. */
-export function holdings(view: View, volumes: Volume[], images: Image[]): Holding[] {
+export function holdings(view: View, images: Image[]): Holding[] {
   const found: Holding[] = [
-    ...volumes.map((v) => ({
-      kind: "Volume",
-      name: nameOf({ namespace: v.namespace, name: v.claim ?? v.volume }) + (v.state === "bound" ? "" : ` (${v.state})`),
-      nodes: v.state === "lost" ? [] : [v.node],
-      bytes: v.bytes < 0 ? undefined : v.bytes,
-      advice: "Volumes are not replicated: back it up.",
-    })),
     ...all(view.snapshots).map(({ name, status }) => {
       const kept = status?.copies?.filter((copy) => copy.state === "Kept") ?? [];
       return {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compare, contrast } from "./compare";
-import { holdings } from "./data";
+import { backupFlaw, byRisk, holdings } from "./data";
 import { divergences } from "./edits";
 import { locate } from "./field";
 import { brokenLinks, chooseWitnesses, doubledOn, islandsOf, namesOf } from "./islands";
@@ -179,14 +179,28 @@ void test("a Service says why it leaves a pod out, and links only to plain hosts
 });
 
 void test("data with the fewest copies comes first", () => {
-  const found = holdings(
-    large,
-    [{ node: "n9", volume: "v", state: "lost", bytes: -1 }],
-    [{ id: "i", names: null, size: 1, nodes: ["n1"] }],
-  );
+  const found = holdings(large, [{ id: "i", names: null, size: 1, nodes: ["n1"] }]);
   assert.deepEqual(
     found.map((h) => `${h.kind} ${h.nodes.length}`),
-    ["Volume 0", "Image 1", "State 2"],
+    ["Image 1", "State 2"],
+  );
+});
+
+void test("volumes whose backups need attention come first, and say what is wrong", () => {
+  const lastGood = { target: "nas", time: at(0) };
+  const backups = {
+    a: undefined,
+    b: { phase: "Current", lastGood },
+    c: { phase: "Current", lastGood: { ...lastGood, sameNode: true } },
+    d: { phase: "Pending" },
+    e: { phase: "None", lastGood },
+    f: { phase: "None" },
+    g: { phase: "Overdue", lastGood },
+  };
+  const volumes = Object.entries(backups).map(([volume, backup]) => ({ node: "n1", volume, state: "bound", bytes: 0, backup }));
+  assert.deepEqual(
+    byRisk(volumes).map((v) => `${v.volume}: ${(v.backup && backupFlaw(v.backup)?.text) ?? ""}`),
+    ["f: No backup", "g: Overdue", "c: On the same node", "d: No backup yet", "e: Suspended", "b: ", "a: "],
   );
 });
 

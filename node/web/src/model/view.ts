@@ -99,6 +99,11 @@ export interface Ingress extends Named {
 export interface Snapshot extends Named {
   status?: { copies?: { node: string; state: string; bytes?: number }[] };
 }
+export interface BackupTarget {
+  name: string;
+  troubled: number;
+  troubles?: { namespace?: string; claim?: string; phase: string; message?: string }[];
+}
 
 interface Entries {
   status: Status;
@@ -113,6 +118,7 @@ interface Entries {
   ingresses: Ingress;
   claims: Named;
   snapshots: Snapshot;
+  backupTargets: BackupTarget;
 }
 
 type Sections = { [S in keyof Entries]: ReadonlyMap<string, Entries[S]> };
@@ -144,6 +150,7 @@ const empty: Sections = {
   ingresses: none,
   claims: none,
   snapshots: none,
+  backupTargets: none,
 };
 
 export function applyFrame(before: View | undefined, frame: Frame, now: number): View {

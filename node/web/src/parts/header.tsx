@@ -1,5 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { call, home, session } from "../api/http";
+import { troubledBackups } from "../model/data";
 import { pages } from "../model/route";
 import type { Page, Route } from "../model/route";
 import type { View } from "../model/view";
@@ -11,6 +12,7 @@ import { switchTheme } from "./theme";
 
 export function Header({ view, route, skip }: { view?: View; route: Route; skip: () => void }) {
   const { writable, toggle } = useChanges();
+  const troubled = view ? troubledBackups(view) : 0;
   return (
     <header class="top">
       <button class="skip" onClick={skip}>
@@ -25,6 +27,11 @@ export function Header({ view, route, skip }: { view?: View; route: Route; skip:
           <a key={page} href={linkTo({ page: page as Page })} aria-current={page === route.page ? "page" : undefined}>
             {title}
             {page === "conflicts" && !!view?.conflicts.size && <span class="count">{view.conflicts.size}</span>}
+            {page === "data" && troubled > 0 && (
+              <span class="count" title="Backups that have failed or are overdue">
+                {troubled}
+              </span>
+            )}
           </a>
         ))}
       </nav>

@@ -2,12 +2,12 @@
 import { useState } from "preact/hooks";
 import { useAsk } from "../api/ask";
 import { holon } from "../api/http";
-import { holdings } from "../model/data";
-import type { Holding, Image, Volume } from "../model/data";
-import { memberNames } from "../model/view";
+import { backupFlaw, byRisk, holdings, troubledBackups, volumeName } from "../model/data";
+import type { Backup, Holding, Image, Volume } from "../model/data";
+import { all, localTime, memberNames } from "../model/view";
 import type { View } from "../model/view";
-import { bytes, list, plural } from "../model/words";
-import { Badge, Heading, Panel, Problem, Table } from "../parts/common";
+import { bytes, list, nameOf, plural } from "../model/words";
+import { Badge, Heading, Panel, Problem, Since, Table } from "../parts/common";
 import type { PageProps } from "../parts/common";
 
 const dotsMax = 12;
@@ -62,18 +62,86 @@ function Holdings({ view, title, items }: { view: View; title: string; items: Ho
   );
 }
 
+function Troubles({ view }: { view: View }) {
+  const items = all(view.backupTargets).flatMap(({ name, troubles }) => troubles?.map((t) => ({ ...t, target: name })) ?? []);
+  const more = troubledBackups(view) - items.length;
+  if (items.length === 0) return null;
+  return (
+    <Panel title="Backups that need attention">
+      <Table
+        label="Backups that need attention"
+        items={items}
+        columns={[
+          {
+            head: "Of",
+            cell: (t) => <b>{t.claim ? nameOf({ namespace: t.namespace, name: t.claim }) : "The cluster's objects"}</b>,
+          },
+          { head: "Target", cell: (t) => t.target },
+          { head: "State", cell: (t) => <Badge tone="bad">{t.phase}</Badge> },
+          { head: "Why", class: "prose", cell: (t) => t.message },
+        ]}
+      />
+      <p>
+        <small>{more > 0 && `'holon backup ls' lists ${more} more. `}'holon backup now' tries again.</small>
+      </p>
+    </Panel>
+  );
+}
+
+function LastGood({ view, backup }: { view: View; backup: Backup }) {
+  const [flaw, last] = [backupFlaw(backup), backup.lastGood];
+  return (
+    <>
+      {flaw && <Badge tone={flaw.tone}>{flaw.text}</Badge>}{" "}
+      {last ? (
+        <>
+          <Since time={localTime(view, last.time)} /> ago, at {last.target}
+        </>
+      ) : (
+        backup.phase !== "None" && backup.phase !== "Pending" && "No backup"
+      )}
+    </>
+  );
+}
+
+function Volumes({ view, items }: { view: View; items: Volume[] }) {
+  if (items.length === 0) return null;
+  return (
+    <Panel title="Volumes">
+      <Table
+        label="Volumes"
+        items={byRisk(items)}
+        columns={[
+          { head: "Claim", class: "third", cell: (v) => <b>{volumeName(v)}</b> },
+          { head: "Node", class: "tenth", cell: (v) => v.node },
+          { head: "State", class: "tenth", cell: (v) => v.state },
+          { head: "Last good backup", cell: (v) => v.backup && <LastGood view={view} backup={v.backup} /> },
+          { head: "Size", class: "number", cell: (v) => v.bytes >= 0 && bytes(v.bytes) },
+        ]}
+      />
+      {items.some((v) => v.backup?.phase === "None") && (
+        <p>
+          <small>A volume is on one node only. 'holon backup to URL' backs up all of them.</small>
+        </p>
+      )}
+    </Panel>
+  );
+}
+
 export function Data({ view }: PageProps) {
   const [round, setRound] = useState(0);
   const causes = [round, view.members, view.claims];
-  const volumes = useAsk<{ items: Volume[]; missing?: string[] }>(view.node, `${holon}/volumes`, causes);
+  const volumes = useAsk<{ items: Volume[]; missing?: string[] }>(view.node, `${holon}/volumes`, [...causes, view.backupTargets]);
   const images = useAsk<{ items: Image[] | null; silent: string[] | null }>(view.node, `${holon}/images`, causes);
   const silent = [...new Set([...(volumes.value?.missing ?? []), ...(images.value?.silent ?? [])])];
-  const found = holdings(view, volumes.value?.items ?? [], images.value?.items ?? []);
+  const found = holdings(view, images.value?.items ?? []);
   return (
     <>
       <Heading title="Where my data is" lead="What only one node has is lost with that node's disk.">
         <button onClick={() => setRound(round + 1)}>Ask the nodes again</button>
       </Heading>
+      <Troubles view={view} />
+      <Volumes view={view} items={volumes.value?.items ?? []} />
       <Holdings view={view} title="On no node" items={found.filter((h) => h.nodes.length === 0)} />
       <Holdings view={view} title="On one node only" items={found.filter((h) => h.nodes.length === 1)} />
       <Holdings view={view} title="On several nodes" items={found.filter((h) => h.nodes.length > 1)} />

@@ -1,9 +1,11 @@
 // What would run where without some nodes. The node's own scheduler answers, and nothing changes.
 import { useAsk } from "../api/ask";
 import { holon } from "../api/http";
-import { all, groupBy, isFinished, isLost, memberNames } from "../model/view";
+import type { LastBackup } from "../model/data";
+import { all, groupBy, isFinished, isLost, localTime, memberNames } from "../model/view";
+import type { View } from "../model/view";
 import { list, nameOf, plural } from "../model/words";
-import { Badge, Empty, Fact, Heading, Panel, Problem, Table, linkTo } from "../parts/common";
+import { Badge, Empty, Fact, Heading, Panel, Problem, Since, Table, linkTo } from "../parts/common";
 import type { PageProps } from "../parts/common";
 
 interface Fate {
@@ -16,14 +18,53 @@ interface Fate {
   standIn?: boolean;
   why: string;
 }
+interface LostData {
+  namespace: string;
+  claim: string;
+  node: string;
+  lastGood?: LastBackup;
+}
 interface WhatIf {
   majorityView: boolean;
   slots: Fate[];
+  /** Absent if the node runs an earlier version. */
+  data?: LostData[];
+  backupTargets?: string[];
 }
 
 const replica = (fate: Fate) => nameOf(fate) + (["DaemonSet", "Pod"].includes(fate.kind) ? "" : ` #${fate.slot}`);
 
-function Outcome({ majorityView, slots }: WhatIf) {
+const claimName = ({ namespace, claim }: LostData) => nameOf({ namespace, name: claim });
+
+function Losses({ view, data }: { view: View; data: LostData[] }) {
+  if (data.length === 0) return null;
+  return (
+    <Panel title="Data that would be lost with their disks">
+      <Table
+        label="Lost data"
+        items={data.toSorted((a, b) => Number(!!a.lastGood) - Number(!!b.lastGood))}
+        columns={[
+          { head: "Claim", cell: (lost) => <b>{claimName(lost)}</b> },
+          { head: "On", cell: (lost) => lost.node },
+          {
+            head: "Lost",
+            cell: ({ lastGood }) =>
+              lastGood ? (
+                <>
+                  The changes of the last <Since time={localTime(view, lastGood.time)} />; the rest is at {lastGood.target}
+                </>
+              ) : (
+                <Badge tone="bad">Everything: no backup is left</Badge>
+              ),
+          },
+        ]}
+      />
+    </Panel>
+  );
+}
+
+function Outcome({ view, majorityView, slots, data, backupTargets }: WhatIf & { view: View }) {
+  const gone = data?.filter((lost) => !lost.lastGood);
   const [nowhere, moving] = [slots.filter((fate) => !fate.to), slots.filter((fate) => fate.to)];
   return (
     <>
@@ -37,7 +78,16 @@ function Outcome({ majorityView, slots }: WhatIf) {
         <Fact name="Would run nowhere" value={plural(nowhere.length, "pod")}>
           {list(nowhere.map(replica))}
         </Fact>
+        {gone && (
+          <Fact name="Would be lost for good" value={plural(gone.length, "volume")}>
+            {list(gone.map(claimName))}
+          </Fact>
+        )}
       </dl>
+      <Problem
+        text={backupTargets && `The backups at ${list(backupTargets)} would be lost too: they are in a directory there.`}
+      />
+      <Losses view={view} data={data ?? []} />
       {slots.length > 0 && (
         <Panel title="Pod by pod">
           <Table
@@ -67,7 +117,7 @@ function Outcome({ majorityView, slots }: WhatIf) {
 export function Rehearsal({ view, route }: PageProps) {
   const away = route.of?.split(",").filter((name) => view.members.has(name)) ?? [];
   const path = away.length ? `${holon}/whatif?${away.map((name) => `lose=${name}`).join("&")}` : undefined;
-  const { value, error } = useAsk<WhatIf>(view.node, path, [view.workloads, view.members]);
+  const { value, error } = useAsk<WhatIf>(view.node, path, [view.workloads, view.members, view.claims, view.backupTargets]);
   const podsOn = groupBy(
     all(view.pods).filter((pod) => !isFinished(pod)),
     (pod) => pod.node ?? "",
@@ -95,7 +145,7 @@ export function Rehearsal({ view, route }: PageProps) {
         ))}
       </div>
       <Problem text={error} />
-      {value && <Outcome {...value} />}
+      {value && <Outcome view={view} {...value} />}
       {away.length === 0 && (
         <Empty title="Which nodes could you afford to lose?">
           <p>Choose one or more above.</p>
