@@ -80,15 +80,10 @@ func printVolumes(a *client.App, list *api.VolumeList) {
 		if v.Bytes >= 0 {
 			size = term.FormatBytes(v.Bytes)
 		}
-		rows = append(rows, []string{claim, v.Node, stateText(v), size, v.Volume, backupText(v.Backup)})
+		rows = append(rows, []string{claim, v.Node, stateText(v), size, backupText(v.Backup), v.Volume})
 	}
-	header := []string{"CLAIM", "NODE", "STATE", "USED", "VOLUME", "BACKUP"}
-	if term.Width(a.Out) != 0 { // a terminal drops the last column if it is narrow; scripts count on the order above
-		for _, row := range append(rows, header) {
-			row[4], row[5] = row[5], row[4]
-		}
-	}
-	term.PrintTable(a.Out, header, rows)
+	// VOLUME stays last: states and sizes have spaces, so that is how scripts find it.
+	term.PrintTable(a.Out, []string{"CLAIM", "NODE", "STATE", "USED", "BACKUP", "VOLUME"}, rows)
 	adviseBackups(a, list.Items)
 }
 
