@@ -34,6 +34,8 @@ type batch struct {
 	moves   []core.Relocation
 	backups []core.BackupOrder
 	facts   []core.Fact
+
+	expendable []core.KeptVolume
 }
 
 // batchPersistMax bounds what piles up while a disk does not answer.
@@ -46,6 +48,9 @@ func (b *batch) add(r core.Ready) {
 	b.carry = traffic.Merge(b.carry, r.Services)
 	if r.View != nil {
 		b.view = r.View
+	}
+	if r.Expendable != nil {
+		b.expendable = r.Expendable
 	}
 	b.why = append(b.why, r.Explained...)
 	if r.Members != nil {
@@ -66,7 +71,7 @@ func (b *batch) add(r core.Ready) {
 }
 
 func (b *batch) empty() bool {
-	return len(b.persist)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.moves)+len(b.backups)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil
+	return len(b.persist)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.moves)+len(b.backups)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil && b.expendable == nil
 }
 
 // diskState says whether the store takes writes. While it does not, nothing is
@@ -145,6 +150,7 @@ func (n *Node) persist(ctx context.Context, b batch) bool {
 			reshow = n.showDiskFailure(text)
 		}
 		n.asks.failAll(b.acks, fmt.Errorf("%w: %v", errNotDurable, err))
+		n.reserve.MakeRoom(ctx, b.expendable)
 		select {
 		case <-ctx.Done():
 			return false
@@ -193,6 +199,7 @@ func (n *Node) release(ctx context.Context, b batch) {
 		n.noteEviction(b.view)
 	}
 	n.explain.NoteBatch(b.why, b.changed, b.view != nil, before)
+	n.reserve.Stored(b.expendable)
 	n.asks.answer(b.acks)
 	for _, o := range b.run {
 		n.worker.Execute(ctx, o)

@@ -131,6 +131,7 @@ type Node struct {
 	rebind     *rebind.Binder
 	volumes    *volumes.Service
 	archives   *archive.Porter
+	reserve    *volumes.Reserve
 	keys       *keys.Keeper
 	vault      *vault.Opener
 	checker    *backupcheck.Checker

@@ -49,6 +49,7 @@ func (n *Node) makeParts() (err error) {
 		Node: name, Log: n.log, Cache: cfg.Cache, Access: access.New(cfg.Cache, n.ClusterTime), Store: cfg.Volumes, Peers: n.peers,
 		Binder: n.rebind, Ask: n.ask, Record: n.events.Record,
 	})
+	n.reserve = &volumes.Reserve{Node: name, Store: cfg.Volumes, Record: n.events.Record}
 	n.keys, err = keys.New(keys.Config{Identity: cfg.Identity, Save: cfg.SaveDataKeys, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Ask: n.ask})
 	if err != nil {
 		return err

@@ -167,6 +167,7 @@ func (c *Core) ready() Ready {
 	if r.Derived, r.Explained = c.show.Take(); c.scale.TakeSurvey() {
 		r.Survey = &Survey{}
 	}
+	r.Expendable = c.trash.Take()
 	c.env.Out, c.changed, c.acks = step.Output{}, nil, nil
 	return r
 }

@@ -53,6 +53,10 @@ type Ready struct {
 	Backups   []BackupOrder
 	Facts     []Fact
 	Wake      Instant
+
+	// Expendable, unless it is nil, lists the volumes of deleted claims, oldest first. Once that is durable, the
+	// shell may remove them by itself if the disk is too full to persist anything.
+	Expendable []KeptVolume
 }
 
 // Ack answers one Asked, to be given once Persist is durable.

@@ -17,7 +17,8 @@ type Instant = time.Duration
 const (
 	memoryLow    = 100 << 20
 	diskLow      = 1 << 30
-	diskLowShare = 20 // a twentieth of it
+	diskLowShare = 20       // a twentieth of it
+	diskLeast    = 80 << 20 // the store needs 64 MiB
 	// calm is for how long there has to be enough before a pressure is over.
 	calm = 30 * time.Second
 	// lookEvery is the least time between two looks at what pods use, and so between two
@@ -39,8 +40,10 @@ type Gauge struct{ Free, Total int64 }
 func (g Gauge) lowDisk() bool { return g.Free < min(diskLow, g.Total/diskLowShare) }
 
 // Tight reports whether a disk is down to twice the reserve at which there is pressure. That is the time to
-// remove what nobody needs.
-func (g Gauge) Tight() bool { return g.Free < 2*min(diskLow, g.Total/diskLowShare) }
+// remove what nobody needs. A tiny disk is tight before the store refuses writes.
+func (g Gauge) Tight() bool {
+	return g.Total > 0 && g.Free < max(2*min(diskLow, g.Total/diskLowShare), diskLeast)
+}
 
 // Pressure is what a node lacks, by the samples that it was given. The zero value has none.
 type Pressure struct {

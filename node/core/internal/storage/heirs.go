@@ -28,9 +28,9 @@ func (st *Storage) Heir(volume string) string { return st.heirs[volume] }
 
 // inherits reports whether a volume here is yet to get this name.
 func (st *Storage) inherits(name string) bool {
-	for _, heir := range st.heirs {
-		if heir == name {
-			return !slices.Contains(st.local, name)
+	for volume, heir := range st.heirs {
+		if heir == name { // a listing that is made during the renaming may have neither name
+			return !slices.Contains(st.local, name) && (st.changing[volume] || slices.Contains(st.local, volume))
 		}
 	}
 	return false

@@ -59,6 +59,9 @@ type Trash struct {
 	dueAt     step.Instant  // or at this time; 0: never
 	needsPods bool          // or when pods change, because one holds something up
 	short     bool          // the latest sample of the disk asks for room
+
+	expendable []storage.KeptVolume // see Take
+	untold     bool                 // it has changed since then
 }
 
 // New reads the notes.
@@ -120,6 +123,7 @@ func (t *Trash) review() {
 		}
 	}
 	t.makeRoom(waiting)
+	t.listExpendable()
 	if len(waiting) > 0 {
 		if t.running() >= t.saved+saveEvery {
 			t.saveRunning()
@@ -189,6 +193,26 @@ func (t *Trash) makeRoom(waiting []string) {
 		}
 	}
 	t.short = false
+}
+
+func (t *Trash) listExpendable() {
+	list := []storage.KeptVolume{}
+	for _, volume := range t.storage.Local() {
+		if n := t.notes[volume]; n.Since != 0 && n.Heir == "" {
+			list = append(list, storage.KeptVolume{Name: volume, Claim: n.Claim})
+		}
+	}
+	slices.SortStableFunc(list, func(a, b storage.KeptVolume) int { return cmp.Compare(t.notes[a.Name].Since, t.notes[b.Name].Since) })
+	t.expendable, t.untold = list, t.untold || !slices.Equal(list, t.expendable)
+}
+
+// Take lists the volumes that wait or are being removed after that, oldest first; nil if they are the same as at the last call.
+func (t *Trash) Take() []storage.KeptVolume {
+	if !t.untold {
+		return nil
+	}
+	t.untold = false
+	return t.expendable
 }
 
 func (t *Trash) endEarly(volume, why string) bool {

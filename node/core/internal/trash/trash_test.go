@@ -300,6 +300,9 @@ func TestATightDiskTakesTheOldestOneAtATime(t *testing.T) {
 	}
 	sample(2048)
 	b.removes("with enough room")
+	if list := b.Take(); len(list) != 2 || list[0].Name != old || list[1].Name != young || b.Take() != nil {
+		t.Errorf("the shell may remove %v, want %s and then %s", list, old, young)
+	}
 	sample(2047)
 	sample(2047)
 	b.removes("with too little", old)
@@ -363,6 +366,11 @@ func TestUndeletingStopsThePodsAndSurvivesACrash(t *testing.T) {
 		t.Error("the old pod must stop, a new one must wait, and the volume must count as the claim's data")
 	}
 	clear(b.mounted)
+	b.volumes = []string{}
+	if b.list(); !b.storage.Lost(b.storage.Locate(data).Claim) {
+		t.Error("the claim is not lost while its disk is unmounted")
+	}
+	b.volumes = []string{volume}
 	b.list()
 	b.carryOut()
 	if got, err := b.storage.VolumeOf(newPod, &newPod.Uses[0]); got != done.Volume || err != nil || b.storage.Arriving(newPod) || !slices.Equal(b.volumes, []string{got}) {

@@ -114,6 +114,7 @@ func (t *Trash) passOn(volume string, n note, arrived bool) {
 	case claim == nil || claim.Node != t.env.Node || claim.Volume != n.Heir: // it was deleted or bound elsewhere meanwhile
 		n.Heir, n.Since = "", 0
 		t.put(volume, n)
+	case !slices.Contains(t.storage.Local(), volume): // the claim is lost until it is back
 	case t.run.InUse(volume):
 		t.needsPods = true
 	case t.storage.MayChange(volume):
