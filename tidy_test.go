@@ -253,7 +253,7 @@ var imports = map[string][]string{
 		"crdt/snapshot", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/api/kinds", "p2p/cert", "runtime/process",
 	},
 
-	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/term", "crdt/state/defaults", "node/api", "runtime", "crdt/state", "crdt/state/valid", "cmd/holon/compose/internal/source"},
+	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/internal/cli", "cmd/holon/term", "crdt/state/defaults", "node/api", "runtime", "crdt/state", "crdt/state/valid", "cmd/holon/compose/internal/source"},
 	"cmd/holon/compose/convert": {"crdt/state/defaults", "crdt/state/valid", "node/api/fields", "runtime"}, // in its test: what a node would warn of
 
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},

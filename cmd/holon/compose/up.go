@@ -15,6 +15,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 )
 
@@ -152,7 +153,7 @@ func (c *commands) prepare(ctx context.Context, sight *sight, p *project, o upOp
 		return nil, err
 	}
 	for _, object := range plan.Objects() {
-		if convert.Find(sight.Cluster.Others, object) != nil {
+		if other := convert.Find(sight.Cluster.Others, object); other != nil && !adoptable(other) {
 			return nil, fmt.Errorf("%s in namespace %s does not belong to project %s; choose another name with 'holon compose -p NAME'",
 				itemOf(object).Name(object.GetName()), object.GetNamespace(), p.Name)
 		}
@@ -174,6 +175,11 @@ func (c *commands) prepare(ctx context.Context, sight *sight, p *project, o upOp
 		return nil, err
 	}
 	return c.plan(p, sight.Options, quiet) // it remembers the nodes that did not get an image
+}
+
+// adoptable reports whether an object is a claim that was imported ahead of the first `up`, and that no project has taken.
+func adoptable(o *unstructured.Unstructured) bool {
+	return o.GetKind() == "PersistentVolumeClaim" && o.GetAnnotations()[cli.ImportedAnnotation] != "" && o.GetLabels()[convert.ProjectLabel] == ""
 }
 
 // makeRoom does what must come before the first service is applied.

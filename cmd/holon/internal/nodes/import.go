@@ -142,8 +142,8 @@ func (m *importer) missing(ctx context.Context) ([]creation, error) {
 		return nil, err
 	}
 	missing := []creation{{claims.Name(name), client.Request{Method: http.MethodPost, Path: claims.Path(namespace, ""), Body: fmt.Appendf(nil,
-		`{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": %q},
-		"spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": %q}}}}`, name, importedClaimSize)}}}
+		`{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": %q, "annotations": {%q: "true"}},
+		"spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": %q}}}}`, name, cli.ImportedAnnotation, importedClaimSize)}}}
 	try := func() error {
 		request := missing[0].request
 		request.Query = url.Values{"dryRun": {"All"}}

@@ -8,6 +8,9 @@ import (
 	"holon/node/api"
 )
 
+// ImportedAnnotation marks a claim that `holon volume import` has created, which a Compose project may adopt.
+const ImportedAnnotation = "compose.holon.dev/imported"
+
 // BackupAge is the age of a last good backup for a table, or "none".
 func BackupAge(last *api.LastBackup) string {
 	if last == nil {
