@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // BackupOptions are all optional.
@@ -63,7 +64,8 @@ func (r *Repository) Begin(ctx context.Context, dir string, o BackupOptions) (*B
 	}
 	b.dir, b.from = dir, r.newReader(b.packer.index, cacheForTrees)
 	for _, s := range snapshots {
-		if s.Writer != "" { // restic trusts a ctime that holon would not
+		// restic trusts a ctime that holon would not, and a snapshot that a wrong clock has dated would be the latest for years.
+		if s.Writer != "" && (b.base == id{} || s.Time.Before(time.Now())) {
 			b.base = s.tree
 		}
 	}
@@ -228,6 +230,6 @@ func (p *pass) streams(ctx context.Context, m Meta, files map[string]io.Reader) 
 		}
 		p.progress.Files++
 	}
-	p.tree, err = p.finishTree(&top)
+	p.tree, err = p.finishTree(&top, packed{})
 	return err
 }

@@ -3,6 +3,7 @@ package restic
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+	"pgregory.net/rapid"
 
 	"holon/node/internal/target"
 	"holon/node/internal/tree"
@@ -178,6 +180,25 @@ func TestPiecesAreTheFileWhateverItWasBefore(t *testing.T) {
 			cuts = cuts[:len(cuts)/2]
 		}
 	}
+}
+
+func TestTheQuickEncodingIsJSONs(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		small := func() uint64 { return rapid.Uint64Range(0, 2).Draw(t, "small") }
+		at := func() time.Time {
+			return time.Unix(rapid.Int64().Draw(t, "s")>>20, rapid.Int64Range(0, 1e9).Draw(t, "ns"))
+		}
+		n, err := nodeOf(&tree.Entry{
+			Path: rapid.StringMatching(`[ -~\té]{1,3}`).Draw(t, "name"), Mode: fs.FileMode(small()), UID: uint32(small()), GID: uint32(small()),
+			ModTime: at(), ChangeTime: at(), Stable: small() > 0, Inode: small(), Links: small(),
+		})
+		n.Size, n.Content = int64(small()), make([]id, small())
+		quick, err1 := appendNode(nil, &n)
+		slow, err2 := json.Marshal(n)
+		if err := errors.Join(err, err1, err2); err != nil || !bytes.Equal(quick, slow) {
+			t.Fatalf("%v\n%s\n%s", err, quick, slow)
+		}
+	})
 }
 
 func TestSingleFilesAndSubtrees(t *testing.T) {

@@ -31,7 +31,8 @@ type openDir struct {
 	path  string
 	node  node
 	nodes treeWriter
-	old   *treeReader // what was in it before, if that is known
+	was   packed      // its tree before, if that is known
+	old   *treeReader // the rest of that
 	ahead *node       // read from old, and not reached yet
 }
 
@@ -90,7 +91,9 @@ func (d *openDir) before(name string) *node {
 func (p *pass) enter(ctx context.Context, path string, n node, old id, above *treeReader) (err error) {
 	d := &openDir{path: path, node: n}
 	if old != (id{}) {
-		if d.old, err = openTree(ctx, p.from, p.z, old, above); err != nil && !errors.Is(err, ErrDamaged) {
+		if d.old, err = openTree(ctx, p.from, p.z, old, above); err == nil {
+			d.was = d.old.packed
+		} else if !errors.Is(err, ErrDamaged) {
 			return err
 		}
 	}
@@ -102,7 +105,7 @@ func (p *pass) leave() (err error) {
 	last := len(p.open) - 1
 	d := p.open[last]
 	p.open[last], p.open = nil, p.open[:last]
-	finished, err := p.finishTree(&d.nodes)
+	finished, err := p.finishTree(&d.nodes, d.was)
 	if err != nil {
 		return err
 	}
@@ -115,10 +118,13 @@ func (p *pass) leave() (err error) {
 	return p.open[last-1].nodes.add(d.node)
 }
 
-func (p *pass) finishTree(w *treeWriter) (id, error) {
+func (p *pass) finishTree(w *treeWriter, was packed) (id, error) {
 	b, err := w.finish()
 	if err != nil {
 		return id{}, err
+	}
+	if b.id == was.id {
+		b = was // which is compressed already
 	}
 	return b.id, p.spool.add(p.packer.compress(b))
 }

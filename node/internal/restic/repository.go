@@ -322,7 +322,8 @@ func (r *Repository) sealDocument(z *zstd.Encoder, v any) ([]byte, error) {
 // Neither of these starts a goroutine, and neither fails with these options.
 
 func newCompressor(w io.Writer) *zstd.Encoder {
-	z, _ := zstd.NewWriter(w, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithWindowSize(window))
+	z, _ := zstd.NewWriter(w, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithWindowSize(window),
+		zstd.WithAllLitEntropyCompression(true))
 	return z
 }
 

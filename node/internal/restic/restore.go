@@ -50,11 +50,6 @@ type RestoreOptions struct {
 // Restore writes the files of a snapshot into a directory that exists, and
 // returns when they are on disk. It replaces files of the same name and leaves others alone.
 func (r *Repository) Restore(ctx context.Context, snapshotID, dir string, o RestoreOptions) (Progress, error) {
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return Progress{}, err
-	}
-	defer root.Close()
 	w, err := tree.NewWriter(dir)
 	if err != nil {
 		return Progress{}, err
@@ -74,7 +69,7 @@ func (r *Repository) Restore(ctx context.Context, snapshotID, dir string, o Rest
 	}
 	// A directory on the way to a path gets its old owner and mode only if it is gone.
 	pass := func(e *tree.Entry) error {
-		if _, err := root.Lstat(e.Path); !errors.Is(err, fs.ErrNotExist) {
+		if !isMissing(dir, e.Path) {
 			return nil
 		}
 		return w.Add(e, nil)
@@ -83,6 +78,17 @@ func (r *Repository) Restore(ctx context.Context, snapshotID, dir string, o Rest
 		err = w.Close()
 	}
 	return c.Progress, err
+}
+
+// isMissing is false if in doubt: without root, this process may not see into a pod's directory.
+func isMissing(dir, path string) bool {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return false
+	}
+	defer root.Close()
+	_, err = root.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 type counter struct {

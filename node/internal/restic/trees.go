@@ -9,55 +9,12 @@ import (
 	"fmt"
 	stdhash "hash"
 	"io"
-	"io/fs"
 	"math"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/klauspost/compress/zstd"
-)
-
-// A node is a name in a tree.
-type node struct {
-	Name       string      `json:"name"`
-	Type       string      `json:"type"`
-	Mode       fs.FileMode `json:"mode,omitempty"`
-	ModTime    time.Time   `json:"mtime"`
-	AccessTime time.Time   `json:"atime"`
-	// ChangeTime is left out if the file was so new that it could change again unnoticed.
-	ChangeTime    time.Time `json:"ctime,omitzero"`
-	UID           uint32    `json:"uid"`
-	GID           uint32    `json:"gid"`
-	Inode         uint64    `json:"inode,omitempty"`
-	DeviceID      uint64    `json:"device_id,omitempty"`
-	Size          int64     `json:"size,omitempty"`
-	Links         uint64    `json:"links,omitempty"`
-	LinkTarget    string    `json:"linktarget,omitempty"`
-	RawLinkTarget []byte    `json:"linktarget_raw,omitempty"` // only in JSON, for one that is not UTF-8
-	Xattrs        []xattr   `json:"extended_attributes,omitempty"`
-	Device        uint64    `json:"device,omitempty"`
-	Content       []id      `json:"content,omitzero"` // restic wants a list for an empty file too
-	Subtree       id        `json:"subtree,omitzero"`
-	Sparse        bool      `json:"holon_sparse,omitempty"` // holon's addition: the file has holes
-}
-
-type xattr struct {
-	Name  string `json:"name"`
-	Value []byte `json:"value"`
-	// RawName is holon's addition, for a name that is not UTF-8.
-	RawName []byte `json:"name_raw,omitempty"`
-}
-
-const (
-	typeFile    = "file"
-	typeDir     = "dir"
-	typeSymlink = "symlink"
-	typeFIFO    = "fifo"
-	typeSocket  = "socket"
-	typeBlock   = "dev"
-	typeChar    = "chardev"
 )
 
 const (
@@ -73,11 +30,12 @@ const (
 
 // A treeWriter makes a tree of nodes that come in the order of their names.
 type treeWriter struct {
-	buf  bytes.Buffer // the JSON, or what z has made of it
-	z    *zstd.Encoder
-	hash stdhash.Hash
-	size int64
-	last string
+	buf     bytes.Buffer // the JSON, or what z has made of it
+	z       *zstd.Encoder
+	hash    stdhash.Hash
+	size    int64
+	last    string
+	scratch []byte
 }
 
 func (w *treeWriter) add(n node) error {
@@ -94,14 +52,15 @@ func (w *treeWriter) add(n node) error {
 	if !utf8.ValidString(n.LinkTarget) {
 		n.RawLinkTarget = []byte(n.LinkTarget)
 	}
-	text, err := json.Marshal(&n)
+	text, err := appendNode(append(w.scratch[:0], separator...), &n)
 	if err != nil {
 		return err
 	}
 	if len(text) > maxNode {
 		return fmt.Errorf("%q is too large for a backup", w.last)
 	}
-	return errors.Join(w.write([]byte(separator)), w.write(text))
+	w.scratch = text
+	return w.write(text)
 }
 
 func (w *treeWriter) write(text []byte) error {
@@ -136,7 +95,7 @@ func (w *treeWriter) finish() (packed, error) {
 
 // A treeReader yields the nodes of a tree, whose names it has checked.
 type treeReader struct {
-	id     id
+	packed // as it was stored
 	json   *json.Decoder
 	budget io.LimitedReader // for the next node
 	last   string
@@ -157,7 +116,7 @@ func openTree(ctx context.Context, from treeSource, z *zstd.Decoder, i id, above
 	if err != nil {
 		return nil, err
 	}
-	t := &treeReader{id: i, memory: int64(len(b.data)) + int64(min(b.plainLength, 2*maxWindow))}
+	t := &treeReader{packed: b, memory: int64(len(b.data)) + int64(min(b.plainLength, 2*maxWindow))}
 	if above != nil {
 		t.depth, t.memory = above.depth+1, above.memory+t.memory
 	}
