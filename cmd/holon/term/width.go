@@ -26,6 +26,15 @@ func Width(w io.Writer) int {
 	if !ok || out.wide {
 		return 0
 	}
+	return Columns(out)
+}
+
+// Columns is $COLUMNS, or the width of the terminal that w is; 0 if it is none.
+func Columns(w io.Writer) int {
+	out, ok := w.(interface{ Fd() uintptr })
+	if !ok {
+		return 0
+	}
 	if columns, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && columns > 0 {
 		return max(columns, widthMin)
 	}

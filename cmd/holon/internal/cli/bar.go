@@ -26,7 +26,7 @@ func NewBar(w io.Writer) *Bar { return &Bar{w: w, terminal: term.IsTerminal(w)} 
 func (b *Bar) Show(step string, done, total int64) {
 	switch {
 	case b.terminal:
-		term.Fprintf(b.w, "\r\x1b[K%s%s", step, gauge(done, total))
+		b.draw(step, gauge(done, total))
 	case step != b.step:
 		term.Fprintf(b.w, "%s\n", step)
 	}
@@ -36,9 +36,20 @@ func (b *Bar) Show(step string, done, total int64) {
 // Clear takes the bar off a terminal.
 func (b *Bar) Clear() {
 	if b.terminal && b.step != "" {
-		term.Fprintf(b.w, "\r\x1b[K")
+		b.draw("", "")
 	}
 	b.step = ""
+}
+
+// draw replaces the line. It shortens the label to fit, since a line that has wrapped cannot be taken back.
+func (b *Bar) draw(label, gauge string) {
+	runes := []rune(strings.Join(strings.Fields(term.Escape(label)), " "))
+	if width := term.Columns(b.w); width > 0 {
+		if room := max(width-1-len(gauge), 1); len(runes) > room {
+			runes = append(runes[:room-1], '…')
+		}
+	}
+	term.Fprintf(term.Exact(b.w), "\r\x1b[K%s%s", string(runes), gauge)
 }
 
 func gauge(done, total int64) string {
