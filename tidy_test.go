@@ -189,7 +189,7 @@ var imports = map[string][]string{
 	"node/internal/transfer":          {"p2p"},
 	"node/internal/rebind":            {"crdt", "crdt/state", "node/core"},
 	"node/internal/backupcheck":       {"crdt/state", "node/api", "node/api/cache"},
-	"node/internal/saver":             {"crdt/state", "node/core", "runtime"},
+	"node/internal/saver":             {"crdt/state", "node/api", "node/core", "runtime"},
 	"node/internal/vault":             {"crdt/state", "node/api", "node/api/cache", "p2p"},
 	"node/internal/relocation":        {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
 	"node/internal/archive":           {"crdt", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
@@ -288,7 +288,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "services", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backupcheck", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "saver", "explain",
+		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "saver", "backupcheck", "explain",
 	},
 }
 

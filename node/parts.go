@@ -55,7 +55,6 @@ func (n *Node) makeParts() (err error) {
 		return err
 	}
 	n.vault = vault.New(vault.Config{Node: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, Cache: cfg.Cache, Peers: n.peers, OpenSecret: n.keys.Open})
-	n.checker = backupcheck.New(backupcheck.Config{Cluster: cfg.Identity.Cluster, Cache: cfg.Cache, Vaults: n.vault})
 	n.backup = backup.New(backup.Config{
 		Node: name, Cluster: cfg.Identity.Cluster, Version: cfg.Host.HolonVersion, DataDir: cfg.DataDir, DiskFree: cfg.DiskFree, Log: n.log, Ask: n.ask, Tell: n.tell,
 	})
@@ -87,6 +86,9 @@ func (n *Node) makeParts() (err error) {
 	n.saver = saver.New(saver.Config{
 		Node: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, DiskFree: cfg.DiskFree, Runtime: cfg.Runtime, Volumes: cfg.Volumes,
 		Open: n.vault.OpenSpec, Objects: n.backup.Snapshot, DataKeys: n.keys.Held, Tell: n.tell,
+	})
+	n.checker = backupcheck.New(backupcheck.Config{
+		Node: name, Cluster: cfg.Identity.Cluster, Cache: cfg.Cache, Vaults: n.vault, Peers: n.peers, Progress: n.saver.Progress,
 	})
 	n.explain = explain.New(explain.Config{
 		Node: name, Cluster: cfg.Identity.Cluster, Peer: cfg.Identity.Peer(), PodRange: cfg.Core.PodRange, Now: cfg.Clock, View: view,

@@ -53,11 +53,15 @@ func (f *fakeNode) CheckBackups(_ context.Context, check api.BackupCheck, report
 	return nil
 }
 
+func (f *fakeNode) BackupProgress(context.Context, string) (api.BackupProgress, error) {
+	return api.BackupProgress{}, nil
+}
+
 func fakeBackup(target, claim string) state.BackupState {
 	if claim == "broken" {
 		return state.BackupState{Phase: state.BackupFailed, Message: "the disk is full"}
 	}
-	b := &state.Backup{ID: "0123456789abcdef", Time: metav1.Now(), Target: target, Cluster: "c1", ClaimUID: "u1", Bytes: 4096, Added: 1024}
+	b := &state.Backup{ID: "0123456789abcdef", Time: metav1.Now(), Target: target, Cluster: "c1", ClaimUID: "u1", Node: "used", Bytes: 4096, Added: 1024}
 	if claim != "" {
 		b.PausedMillis = 40
 	}

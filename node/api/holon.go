@@ -101,6 +101,7 @@ type Progress struct {
 //	POST   backups/locate                  a BackupAccess with only a URL; answers a BackupPlace
 //	POST   backups/probe                   a BackupAccess; answers a BackupProbe
 //	POST   backups/check                   a BackupCheck; JSON lines, see BackupCheckLine
+//	GET    backups/progress/NODE           a BackupProgress
 //	POST   sync/confirm                    JSON lines, see Progress
 func (s *Server) holonRoutes(mux *http.ServeMux) {
 	handle := func(pattern string, f func(http.ResponseWriter, *http.Request) error) {
@@ -157,6 +158,7 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 		handle("POST "+holonPath+"backups/locate", backups.locate)
 		handle("POST "+holonPath+"backups/probe", backups.probe)
 		handle("POST "+holonPath+"backups/check", backups.check)
+		handle("GET "+holonPath+"backups/progress/{node}", backups.progress)
 	}
 	if s.config.Viewer != nil {
 		handle("GET "+holonPath+"view", views.serveView)

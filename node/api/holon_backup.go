@@ -18,6 +18,8 @@ type BackupInspector interface {
 	ProbeBackups(ctx context.Context, access BackupAccess) (BackupProbe, error)
 	// CheckBackups reads backups back. An error that concerns one repository is reported, not returned.
 	CheckBackups(ctx context.Context, check BackupCheck, report func(BackupChecked)) error
+	// BackupProgress asks a node what it is backing up.
+	BackupProgress(ctx context.Context, node string) (BackupProgress, error)
 }
 
 // BackupAccess is all that a place of backups is opened with. Secret has the keys of a BackupTarget's Secret.
@@ -72,6 +74,13 @@ type BackupCheckLine struct {
 	Error      string         `json:"error,omitempty"`
 }
 
+// BackupProgress is how much of a claim a node has been through, in the pass that is under way. It is empty between backups.
+type BackupProgress struct {
+	Namespace string `json:"namespace,omitempty"`
+	Claim     string `json:"claim,omitempty"`
+	Bytes     int64  `json:"bytes"`
+}
+
 // backupHandlers serve `holon backup`. They make the node connect to an address of the caller's choice, so no
 // built-in role but cluster-admin has their resource.
 type backupHandlers struct{ backend BackupInspector }
@@ -118,6 +127,15 @@ func (h backupHandlers) probe(w http.ResponseWriter, r *http.Request) error {
 		return ofPlace(err)
 	}
 	writeJSON(w, r, http.StatusOK, found)
+	return nil
+}
+
+func (h backupHandlers) progress(w http.ResponseWriter, r *http.Request) error {
+	progress, err := h.backend.BackupProgress(r.Context(), r.PathValue("node"))
+	if err != nil {
+		return ofBackend(err, holonResource("backups"), "")
+	}
+	writeJSON(w, r, http.StatusOK, progress)
 	return nil
 }
 

@@ -23,6 +23,10 @@ func (m *memory) CheckBackups(_ context.Context, check BackupCheck, report func(
 	return errors.New("the target went away")
 }
 
+func (m *memory) BackupProgress(context.Context, string) (BackupProgress, error) {
+	return BackupProgress{}, ErrUnreachable
+}
+
 func TestBackupRoutes(t *testing.T) {
 	f := serve(t)
 	const path = holonPath + "backups/"
@@ -32,6 +36,7 @@ func TestBackupRoutes(t *testing.T) {
 	f.do("POST", path+"probe", `{"secret":"text"}`).want(t, 400)
 	f.do("POST", path+"check", `{"target":"nas","namespace":"shop","claim":"db"}`).want(t, 200, `"claim":"db"`, `{"error":"the target went away"}`)
 	f.do("POST", path+"check", `{"target":"nas","claim":"db"}`).want(t, 400)
+	f.do("GET", path+"progress/n2", "").want(t, 503)
 
 	// Whoever administers every namespace still cannot make a node connect or write anywhere.
 	f.do("POST", rbacPath+"clusterrolebindings", `{"metadata":{"name":"eve"},"roleRef":{"kind":"ClusterRole","name":"admin"},

@@ -27,13 +27,13 @@ type app struct{ *client.App }
 
 func NewCommand(shared *client.App) *cobra.Command {
 	a := &app{shared}
-	return term.GroupCommand("snapshot", "Back up and restore the cluster state",
-		`Back up and restore the cluster state. A snapshot is a single file with the full
+	return term.GroupCommand("snapshot", "Save the cluster's objects to a file, and restore them",
+		`Save and restore the cluster state. A snapshot is a single file with the full
 state as one node has it at one moment: every object, and holon's own records.
 It is checksummed, and you can take one from any node while the cluster is
 running. It does not contain the data in volumes or any private key of the
 cluster. It does contain all ConfigMaps, so protect it as you protect the
-database.
+database. To back up the volumes too, use 'holon backup'.
 
 'create' makes the nodes keep copies on their own disks, 'save' writes one to a
 file.

@@ -1,5 +1,5 @@
-// Package backupcheck looks at backup targets for a user who waits: whether a URL works before it is stored, and
-// whether the backups there can be read back. It makes no backups and records nothing.
+// Package backupcheck looks at backup targets for a user who waits: whether a URL works before it is stored, how
+// far a backup has come, and whether the backups can be read back. It makes no backups and records nothing.
 package backupcheck
 
 import (
@@ -16,6 +16,7 @@ import (
 
 	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/internal/peers"
 	"holon/node/internal/restic"
 	"holon/node/internal/target"
 	"holon/node/internal/vault"
@@ -37,9 +38,11 @@ type Vaults interface {
 
 // Config is what a Checker needs of its node.
 type Config struct {
-	Cluster string
-	Cache   *cache.Cache
-	Vaults  Vaults
+	Node, Cluster string
+	Cache         *cache.Cache
+	Vaults        Vaults
+	Peers         *peers.Peers
+	Progress      func() api.BackupProgress // of this node's backup
 }
 
 // Checker implements api.BackupInspector.
@@ -48,8 +51,9 @@ type Checker struct {
 	probes, checks turns
 }
 
-// New returns a Checker.
+// New returns a Checker, and registers its protocol.
 func New(cfg Config) *Checker {
+	peers.Answer(cfg.Peers, progressProtocol, func(context.Context, struct{}) (api.BackupProgress, error) { return cfg.Progress(), nil })
 	return &Checker{cfg: cfg, probes: make(turns, probesMax), checks: make(turns, checksMax)}
 }
 

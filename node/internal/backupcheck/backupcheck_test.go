@@ -14,6 +14,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/internal/peers"
 	"holon/node/internal/restic"
 	"holon/node/internal/vault"
 )
@@ -28,7 +29,7 @@ type site struct {
 func newSite(t *testing.T) *site {
 	t.Parallel()
 	s := &site{t: t, dir: t.TempDir()}
-	s.Checker = New(Config{Cluster: "ours", Cache: cache.New(1, 1, nil), Vaults: s})
+	s.Checker = New(Config{Cluster: "ours", Cache: cache.New(1, 1, nil), Vaults: s, Peers: peers.New(peers.Config{})})
 	return s
 }
 

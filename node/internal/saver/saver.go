@@ -30,6 +30,7 @@ type Config struct {
 type Saver struct {
 	cfg   Config
 	queue chan queued
+	meter meter
 
 	// Of the backup that the last order was for. Only Order uses them.
 	job    uint64
@@ -65,7 +66,7 @@ func (s *Saver) Order(ctx context.Context, o core.BackupOrder) {
 
 // Run carries out the orders in turn. When it returns, no pod is left frozen by it.
 func (s *Saver) Run(ctx context.Context) {
-	open := &session{cfg: &s.cfg}
+	open := &session{cfg: &s.cfg, meter: &s.meter}
 	defer open.close()
 	for {
 		select {

@@ -28,6 +28,7 @@ const (
 // A session is what is open for one backup.
 type session struct {
 	cfg    *Config
+	meter  *meter
 	vault  *vault.Vault
 	place  vault.Place
 	repo   *restic.Repository
@@ -39,7 +40,7 @@ func (s *session) close() {
 	if s.vault != nil {
 		_ = s.vault.Close() // whatever was reported is at the target already
 	}
-	*s = session{cfg: s.cfg}
+	*s = session{cfg: s.cfg, meter: s.meter}
 }
 
 // endBackup gives up the lock that keeps a prune away.
@@ -47,6 +48,7 @@ func (s *session) endBackup() {
 	if s.backup != nil {
 		s.backup.Close()
 		s.backup = nil
+		s.meter.Store(nil)
 	}
 }
 
@@ -95,7 +97,7 @@ func (s *session) upload(ctx context.Context, o *core.BackupOrder) error {
 	if err := s.open(ctx, o); err != nil {
 		return err
 	}
-	options := restic.BackupOptions{SpoolDir: s.cfg.DataDir, MaxSpool: spoolMax}
+	options := restic.BackupOptions{SpoolDir: s.cfg.DataDir, MaxSpool: spoolMax, Progress: s.meter.follow(o.Claim)}
 	if free, err := s.cfg.DiskFree(s.cfg.DataDir); err == nil {
 		options.MaxSpool = int64(min(spoolMax, free/2+1))
 	}

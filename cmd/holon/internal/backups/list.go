@@ -46,6 +46,7 @@ failed. With a claim, list its backups, which are VolumeSnapshots.`,
 				}
 				printTarget(a.Out, &all[i])
 				printStates(a.Out, &all[i].Status)
+				warnOfSameNode(a, &all[i])
 			}
 			return nil
 		}),
@@ -94,6 +95,24 @@ func printStates(w io.Writer, status *state.BackupTargetStatus) {
 	for _, line := range troubles {
 		term.PrintWrapped(w, "- ", line)
 	}
+}
+
+// warnOfSameNode names the claims that would be lost together with their backups.
+func warnOfSameNode(a *client.App, t *state.BackupTarget) {
+	var there []claim
+	for _, c := range t.Status.Claims {
+		if c.LastGood != nil && strings.HasPrefix(t.Spec.URL, "dir:"+c.LastGood.Node+":") {
+			there = append(there, claim{c.Namespace, c.Name})
+		}
+	}
+	if len(there) == 0 {
+		return
+	}
+	names := there[0].String()
+	if len(there) > 1 {
+		names += " and " + term.Plural(len(there)-1, "other claim")
+	}
+	a.Warn(fmt.Sprintf("the target %s is on the same machine as the data of %s; if that is lost, both are", t.Name, names))
 }
 
 func ago(b *state.Backup) string {

@@ -58,12 +58,13 @@ type round struct {
 	app    *client.App
 	client *client.Client
 	bar    *cli.Bar
+	gauge  gauge
 	keep   bool
 	failed int
 }
 
 func newRound(a *client.App, c *client.Client) *round {
-	return &round{app: a, client: c, bar: cli.NewBar(a.Err)}
+	return &round{app: a, client: c, bar: cli.NewBar(a.Err), gauge: gauge{client: c}}
 }
 
 func (r *round) run(ctx context.Context, to string, args []string) error {
@@ -194,7 +195,7 @@ func (r *round) askAll(ctx context.Context, target string, due []claim) (asked [
 
 func (r *round) awaitAll(ctx context.Context, asked []request) error {
 	for i, q := range asked {
-		if err := r.await(ctx, q, fmt.Sprintf("backing up %s (%d of %d)", q.claim, i+1, len(asked))); err != nil {
+		if err := r.await(ctx, q, fmt.Sprintf("%s (%d of %d)", q.claim, i+1, len(asked))); err != nil {
 			return err
 		}
 	}
@@ -212,8 +213,11 @@ func (r *round) ask(ctx context.Context, target string, c claim) (request, error
 	if err := r.client.Get(ctx, claims.Path(c.namespace, c.name), nil, &pvc); err != nil {
 		return request{}, err
 	}
-	if pvc.Status.Phase == corev1.ClaimPending {
-		return request{}, errors.New("it has no data yet, since no pod has used it")
+	switch pvc.Status.Phase {
+	case corev1.ClaimPending:
+		return request{}, errors.New("it has no data yet")
+	case corev1.ClaimLost:
+		return request{}, errors.New("its data is missing; see 'holon status'")
 	}
 	s := state.VolumeSnapshot{Spec: state.VolumeSnapshotSpec{Source: state.VolumeSnapshotSource{Claim: c.name}, Class: target}}
 	s.APIVersion, s.Kind = snapshots.APIVersion(), snapshots.Kind
@@ -245,11 +249,24 @@ func (r *round) await(ctx context.Context, q request, step string) error {
 		case r.outOfReach(ctx, q.node):
 			r.fail(q.claim, fmt.Sprintf("its data is on %s, which is unreachable; the backup is made when that is back", q.node))
 		default:
-			r.bar.Show(strings.TrimSuffix(step+": "+s.Status.Waiting, ": "), 0, 0)
+			r.show(ctx, q, step, s.Status.Waiting)
 			return false, nil
 		}
 		return true, nil
 	})
+}
+
+// show gives a terminal a bar where there is one to be had, and else says what the backup waits for.
+func (r *round) show(ctx context.Context, q request, step, waiting string) {
+	if term.IsTerminal(r.app.Err) {
+		if done, total := r.gauge.read(ctx, q); total > 0 {
+			r.bar.Show(q.claim.String(), done, total)
+			return
+		}
+	}
+	if waiting != "" {
+		r.bar.Show(step+": "+waiting, 0, 0)
+	}
 }
 
 // outOfReach is false for a user who may not ask.

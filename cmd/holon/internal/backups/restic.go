@@ -90,10 +90,6 @@ func newestBackup(ctx context.Context, c *client.Client, which string, of claim)
 	if err != nil {
 		return nil, nil, err
 	}
-	all, err := snapshotsOf(ctx, c, of)
-	if err != nil {
-		return nil, nil, err
-	}
 	consider := func(b *state.Backup) {
 		if b == nil || newest != nil && b.Time.Before(&newest.Time) {
 			return
@@ -102,16 +98,23 @@ func newestBackup(ctx context.Context, c *client.Client, which string, of claim)
 			at, newest = &found[i], b
 		}
 	}
-	for i := range all {
-		if all[i].Status.ReadyToUse {
-			consider(all[i].Status.Backup)
-		}
-	}
-	for i := range found { // last, because times are whole seconds and this is the newest of its second
+	for i := range found {
 		for _, s := range found[i].Status.Claims {
 			if (claim{s.Namespace, s.Name}) == of {
 				consider(s.LastGood)
 			}
+		}
+	}
+	if newest != nil { // it was made last, whatever the clocks said
+		return at, newest, nil
+	}
+	all, err := snapshotsOf(ctx, c, of)
+	if err != nil {
+		return nil, nil, err
+	}
+	for i := range all {
+		if all[i].Status.ReadyToUse {
+			consider(all[i].Status.Backup)
 		}
 	}
 	if newest == nil {

@@ -235,8 +235,12 @@ func storeTarget(ctx context.Context, c *client.Client, t *state.BackupTarget, q
 // firstBackups backs up whatever is not current at a target, so that trouble shows now and not at night.
 func (s *setup) firstBackups(ctx context.Context, c *client.Client, name string) error {
 	r := newRound(s.app, c)
-	err := r.everything(ctx, name, func(b *state.BackupState) bool { return b.Phase != state.BackupCurrent })
-	if err == nil && r.failed > 0 {
+	if err := r.everything(ctx, name, func(b *state.BackupState) bool { return b.Phase != state.BackupCurrent }); err != nil {
+		return err
+	}
+	var t state.BackupTarget
+	err := c.Get(ctx, targets.Path("", name), nil, &t)
+	if warnOfSameNode(s.app, &t); r.failed > 0 {
 		return fmt.Errorf("the target is set up, but %s failed; mend the cause, and run 'holon backup now'", term.Plural(r.failed, "backup"))
 	}
 	return err

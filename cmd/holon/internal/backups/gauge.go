@@ -1,0 +1,35 @@
+package backups
+
+import (
+	"context"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/offsite"
+	"holon/node/api"
+)
+
+// A gauge finds out how far the backup of a claim has come. It shows nothing to a user who may not ask, and a
+// failure is no reason to stop waiting.
+type gauge struct {
+	client *client.Client
+	sizes  map[claim]int64 // nil until a backup is seen under way, since the nodes walk their volumes to measure them
+}
+
+// read gives a total of 0 unless the node is reading this claim.
+func (g *gauge) read(ctx context.Context, q request) (done, total int64) {
+	var p api.BackupProgress
+	if g.client.Get(ctx, offsite.Path+"/progress/"+q.node, nil, &p) != nil || (claim{p.Namespace, p.Claim}) != q.claim {
+		return 0, 0
+	}
+	if g.sizes == nil {
+		var list api.VolumeList
+		_ = g.client.Get(ctx, client.GroupPath+"/volumes", nil, &list)
+		g.sizes = map[claim]int64{}
+		for _, v := range list.Items {
+			if v.State == "bound" {
+				g.sizes[claim{v.Namespace, v.Claim}] = v.Bytes
+			}
+		}
+	}
+	return p.Bytes, max(p.Bytes, g.sizes[q.claim])
+}
