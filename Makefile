@@ -40,12 +40,12 @@ GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 
 # gcc and libc6-dev are for the race detector; the rest is what Podman needs on
 # Debian 12 to run containers with a network, and busybox-static is the image.
-# restic and sftp-server prove the backups; uidmap and e2fsprogs, volumes without root and after a power cut.
+# restic, sftp-server and sqlite3 prove the backups; uidmap and e2fsprogs, volumes without root and after a power cut.
 DEBIAN := podman runc conmon catatonit netavark aardvark-dns iptables iproute2 \
-          nftables busybox-static ca-certificates gcc libc6-dev curl restic openssh-sftp-server uidmap e2fsprogs
+          nftables busybox-static ca-certificates gcc libc6-dev curl restic openssh-sftp-server sqlite3 uidmap e2fsprogs
 
 # Commands of theirs, to look for where there is no dpkg.
-COMMANDS := podman busybox ip iptables nft gcc curl restic
+COMMANDS := podman busybox ip iptables nft gcc curl restic sqlite3
 
 .PHONY: help
 help: ## list the targets

@@ -13,6 +13,8 @@ test-long: $(RCLONE)
 test-volumes: needs deps $(RCLONE) ## the long proofs of backups: S3, 100 kills, a million files, 20 GB; needs micromamba
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h -v ./node/internal/target ./node/internal/restic
 	go test $(GOTAGS) $(LIVE_FLAGS) ./node/internal/tree -rapid.checks 5000
+	@$(MAKE) --no-print-directory build web bin/_real
+	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run 'Backup|DuringAFreeze' ./testnet/live
 
 # What `make bench` runs beside restic.
 .PHONY: bin/backup-measure
