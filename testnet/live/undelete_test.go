@@ -36,6 +36,30 @@ spec:
         volumeMounts: [{name: data, mountPath: /mnt}]
 `
 
+// finishedJob leaves a pod that has the database's volume, and is kept for its log.
+const finishedJob = `
+apiVersion: batch/v1
+kind: Job
+metadata: {name: check, namespace: shop}
+spec:
+  template:
+    spec:
+      restartPolicy: Never
+      volumes: [{name: data, persistentVolumeClaim: {claimName: data-db-0}}]
+      containers: [{name: main, image: "localhost/holon-tools:live", command: [sh, -c, ":"], volumeMounts: [{name: data, mountPath: /mnt}]}]
+`
+
+// finishedPod must not run a second time.
+const finishedPod = `
+apiVersion: v1
+kind: Pod
+metadata: {name: seed, namespace: shop}
+spec:
+  restartPolicy: Never
+  volumes: [{name: data, persistentVolumeClaim: {claimName: data-db-0}}]
+  containers: [{name: main, image: "localhost/holon-tools:live", command: [sh, -c, ":"], volumeMounts: [{name: data, mountPath: /mnt}]}]
+`
+
 type listedVolume struct {
 	Node, Volume, State, Claim string
 	InUse                      bool
@@ -101,7 +125,9 @@ func TestDeletedDataComesBack(t *testing.T) {
 			started(times)
 		}
 
-		// The claim is deleted under the running pod, and the set makes another.
+		// The claim is deleted under a running and a finished pod, and the set makes another.
+		n.apply(other, finishedJob)
+		n.awaitOutput(other, "1", "get", "job", "-n", "shop", "check", "-o", "jsonpath={.status.succeeded}")
 		do("deleted", "delete", "pvc", "-n", "shop", "data-db-0")
 		n.awaitOutput(other, "Pending", "get", "pvc", "-n", "shop", "data-db-0", "-o", "jsonpath={.status.phase}")
 		do("has its earlier data on "+holder, "volume", "undelete", "shop/data-db-0")
@@ -112,6 +138,12 @@ func TestDeletedDataComesBack(t *testing.T) {
 		awaitVolumes(t, ask, "deleted")
 		n.apply(other, diary)
 		started(1)
+		n.apply(other, finishedPod)
+		n.awaitOutput(other, "Succeeded", "get", "pod", "-n", "shop", "seed", "-o", "jsonpath={.status.phase}")
+		if r := ask("volume", "undelete", "shop/data-db-0"); r.code == 0 || !strings.Contains(r.err, "pod seed has finished") {
+			t.Fatalf("beside a finished pod: %v", r)
+		}
+		do("deleted", "delete", "pod", "-n", "shop", "seed")
 		do("is kept", "volume", "undelete", "shop/data-db-0")
 		started(5)
 		newer := awaitVolumes(t, ask, "unused")[0]

@@ -219,7 +219,7 @@ func compare(ctx context.Context, c *client.Client, p client.Item) (*change, err
 // merge is current with what users decide as the snapshot has it: labels
 // and everything outside of metadata and status. Annotations of the snapshot are
 // set and others stay: holon shows some that are stored nowhere. A pod stays where
-// it is.
+// it is, and a claim keeps its volume.
 func merge(current, saved *unstructured.Unstructured) *unstructured.Unstructured {
 	out := current.DeepCopy()
 	for field := range current.Object {
@@ -241,6 +241,9 @@ func merge(current, saved *unstructured.Unstructured) *unstructured.Unstructured
 	maps.Copy(notes, from.GetAnnotations())
 	if len(notes) > 0 {
 		out.SetAnnotations(notes)
+	}
+	if volume, bound, _ := unstructured.NestedString(current.Object, "spec", "volumeName"); bound && current.GetKind() == "PersistentVolumeClaim" {
+		_ = unstructured.SetNestedField(out.Object, volume, "spec", "volumeName")
 	}
 	node, placed, _ := unstructured.NestedString(current.Object, "spec", "nodeName")
 	if _, asked, _ := unstructured.NestedString(out.Object, "spec", "nodeName"); placed && !asked && current.GetKind() == "Pod" {

@@ -35,7 +35,7 @@ restart. The data that it had until now is kept as an unused volume.
 
 With --from you choose the volume. It can also be an unused one, which undoes an
 undelete, an import, a restore or 'holon volume abandon'.`,
-		Example: "  holon volume undelete shop/store-db-0\n  holon volume undelete shop/store-db-0 --from n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
+		Example: "  holon volume undelete shop/store-db-0\n  holon volume undelete db --from n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
 		Args:    term.Args(1, 1, "a claim as NAMESPACE/CLAIM"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.Connect()
@@ -137,13 +137,17 @@ func chooseVolume(list *api.VolumeList, u api.VolumeUndeletion) (api.VolumeInfo,
 
 // stateText is the state of a volume for people.
 func stateText(v api.VolumeInfo) string {
-	switch {
-	case v.State != core.VolumeDeleted || v.Deleted == nil:
+	if v.State != core.VolumeDeleted || v.Deleted == nil {
 		return v.State
-	case v.InUse:
-		return "deleted, in use"
 	}
-	return "deleted, " + valid.FormatKeep(time.Duration(v.Deleted.SecondsLeft)*time.Second) + " left"
+	what := "deleted"
+	if !v.Deleted.WasBound {
+		what = "old copy"
+	}
+	if v.InUse {
+		return what + ", in use"
+	}
+	return what + ", " + valid.FormatKeep(time.Duration(v.Deleted.SecondsLeft)*time.Second) + " left"
 }
 
 func sizeText(v api.VolumeInfo) string {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"holon/crdt/state"
+	"holon/node/core/internal/storage"
 	"holon/node/core/internal/workload"
 )
 
@@ -44,6 +45,9 @@ func (rn *Runner) keepEnded(w *state.Workload) {
 	left := keptMax
 	for _, a := range slices.Backward(w.Job.Attempts) {
 		if a.Node != rn.env.Node || rn.seen[a.Run].ID == "" || left == 0 {
+			continue
+		}
+		if rn.storage.Vacates(storage.Mounts{Uses: w.Claims(w.Template, a.Index), Has: rn.seen[a.Run].Claims}) {
 			continue
 		}
 		left--

@@ -34,6 +34,13 @@ func (st *Storage) Held(m Mounts) bool {
 	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool { return st.held[use.Claim] != 0 })
 }
 
+// Vacates reports whether a pod has a volume that is about to be moved away or renamed, which waits even for pods that have ended.
+func (st *Storage) Vacates(m Mounts) bool {
+	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool {
+		return st.HeldFor(use.Claim, ForMove) || st.heirs[m.Has[use.Volume]] != ""
+	})
+}
+
 // HandOver binds a claim whose data is here to a node that has confirmed its copy.
 func (st *Storage) HandOver(claim *state.Claim, to string) error {
 	return st.setBinding(claim, claim.MovedTo(to))
