@@ -41,6 +41,9 @@ type Claim struct {
 // empty: nowhere. Round counts how often the data was given up, replaced or moved, and is the rank of the
 // write, so that no side of a split goes back to a volume that another has given up.
 type Binding struct {
+	// Restore names the backup that the next volume is filled from, as a valid.BackupRef. Only an unbound claim has one.
+	Restore string `json:"restore,omitempty"`
+
 	Node   string `json:"node,omitempty"`
 	Volume string `json:"volume,omitempty"`
 	Round  uint64 `json:"round,omitempty"`
@@ -67,7 +70,7 @@ func (c *Claim) NextVolume() string {
 	if c.Round > 0 {
 		name += "-" + strconv.FormatUint(c.Round, 10)
 	}
-	return name
+	return name + c.restoredSuffix()
 }
 
 // VolumeOfRound names the volume of a round after the first.
@@ -110,7 +113,7 @@ func (c *Claim) Gave(volume string) bool {
 // of the claim; else 0.
 func (c *Claim) LaterRound(volume string) uint64 {
 	suffix, later := strings.CutPrefix(volume, volumePrefix+c.UID.String()+"-")
-	round, err := strconv.ParseUint(suffix, 10, 64)
+	round, err := parseRound(suffix)
 	if !later || err != nil || round <= c.Round {
 		return 0
 	}
@@ -306,6 +309,9 @@ func (c *Claim) Face(lost bool, v *Volume, why string) map[string]any {
 	if v != nil {
 		status["accessModes"], status["capacity"] = v.modes(), map[string]any{"storage": v.size().String()}
 		object(face, "spec")["volumeName"] = v.Name
+	}
+	if c.Restore != "" {
+		notes[RestoreFrom] = c.Restore
 	}
 	if len(notes) > 0 {
 		merge(object(object(face, "metadata"), "annotations"), notes)

@@ -41,7 +41,7 @@ func Pair(claims map[Key]*Claim, volumes map[Key]*Volume) Pairs {
 		switch {
 		case c.Written():
 			bound = append(bound, c)
-		case c.Node == "":
+		case c.Node == "" && !c.Restoring(): // a backup goes into a volume that holon makes
 			free = append(free, c)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"holon/crdt/state"
 )
 
 // How long somebody waits for a container that does not run yet.
@@ -21,7 +23,7 @@ const (
 )
 
 // onItsWay are the reasons that pass by themselves.
-var onItsWay = []string{"ContainerCreating", "PodInitializing", "Pulling"}
+var onItsWay = []string{"ContainerCreating", "PodInitializing", "Pulling", state.Restoring}
 
 // hurdle is why a container cannot be asked for something, in the words of kubelet and the API
 // server, and for how long that is worth waiting.

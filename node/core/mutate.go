@@ -45,6 +45,11 @@ func (c *Core) create(op Mutate) error {
 	if j := c.cluster.CronOf(op.Key, op.New); j != nil {
 		values[state.JobOwner] = state.EncodeRegister(j.Owner())
 	}
+	if op.Key.Resource() == state.Claims && state.TakeRestore(values) {
+		if err := c.storage.CheckRestores(); err != nil {
+			return err
+		}
+	}
 	return c.env.Edits.Create(op.Key, op.NewUID, values)
 }
 

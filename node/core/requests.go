@@ -106,6 +106,11 @@ type (
 		Claim state.Key
 		Force bool
 	}
+	// RestoreVolume gives a claim a new volume, which is filled from a backup. The old one stays, unused.
+	RestoreVolume struct {
+		Claim  state.Key
+		Backup string
+	}
 	// ListVolumes lists what this node keeps beyond pods, RemoveVolume removes some of it
 	// that is unused.
 	ListVolumes  struct{}
@@ -165,6 +170,7 @@ func (Leave) op()         {}
 func (EvictMember) op()   {}
 func (Restarting) op()    {}
 func (AbandonVolume) op() {}
+func (RestoreVolume) op() {}
 func (ListVolumes) op()   {}
 func (RemoveVolume) op()  {}
 func (ConfirmSync) op()   {}
@@ -239,6 +245,8 @@ func (c *Core) answer(id uint64, op Op) Ack {
 		c.roster.AnnounceRestart(op.For)
 	case AbandonVolume:
 		ack.Key, ack.Err = op.Claim, c.storage.Abandon(op.Claim, c.plan.UnheardUser(op.Claim), op.Force)
+	case RestoreVolume:
+		ack.Key, ack.Err = op.Claim, c.storage.Restore(op.Claim, op.Backup, c.plan.Borrower)
 	case ListVolumes:
 		ack.Volumes = append(c.trash.Describe(c.storage.List(c.run.InUse)), c.relocate.List()...)
 	case RemoveVolume:

@@ -191,6 +191,7 @@ const (
 	NameRule     = step.NameRule
 	WaitRule     = step.WaitRule
 	DataRule     = step.DataRule
+	RestoreRule  = step.RestoreRule
 	PairRule     = step.PairRule
 	UnseenRule   = step.UnseenRule
 	GreaterRule  = step.GreaterRule

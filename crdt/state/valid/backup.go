@@ -21,7 +21,7 @@ const (
 const BackupRequestAnnotation = "holon.dev/backup-request"
 
 var backupAnnotations = map[string][]string{
-	"PersistentVolumeClaim": {BackupModeAnnotation, FreezeLimitAnnotation},
+	"PersistentVolumeClaim": {BackupModeAnnotation, FreezeLimitAnnotation, RestoreFrom, RestoredFrom},
 	"BackupTarget":          {BackupRequestAnnotation},
 }
 

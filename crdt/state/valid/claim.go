@@ -59,7 +59,7 @@ func validateClaimSpec(s *corev1.PersistentVolumeClaimSpec, at *field.Path) (err
 // ClaimCreate refuses what only holon may set on a claim: that it has one of holon's own volumes.
 func ClaimCreate(c *corev1.PersistentVolumeClaim) field.ErrorList {
 	if !ownVolumeRE.MatchString(c.Spec.VolumeName) {
-		return nil
+		return validateSource(c)
 	}
 	return field.ErrorList{field.Forbidden(field.NewPath("spec", "volumeName"), "this volume was made for another claim, and each gets its own; leave the field out")}
 }
@@ -76,7 +76,7 @@ func ClaimUpdate(c, old *corev1.PersistentVolumeClaim) field.ErrorList {
 	if now.Cmp(was) < 0 {
 		return field.ErrorList{field.Forbidden(at.Child("resources", "requests", "storage"), "field can not be less than previous value")}
 	}
-	return nil
+	return keepsSource(c, old)
 }
 
 // validateClaimTemplates checks a StatefulSet's, and names the volumes that they make.
@@ -98,6 +98,7 @@ func validateClaimTemplates(templates []corev1.PersistentVolumeClaim, at *field.
 		errs = append(errs, apivalidation.ValidateAnnotations(t.Annotations, at.Child("metadata", "annotations"))...)
 		errs = append(errs, validateBackupPolicy(t.Annotations, at.Child("metadata"))...)
 		errs = append(errs, validateClaimSpec(&t.Spec, at.Child("spec"))...)
+		errs = append(errs, templateWithoutSource(t, at)...)
 	}
 	return errs, names
 }

@@ -147,6 +147,8 @@ func ServiceState(pod *corev1.Pod, service string) (state, trouble string) {
 		return fmt.Sprintf("restarting (%d)", last.ExitCode), ""
 	case now.Waiting != nil && now.Waiting.Reason == "Pulling":
 		return "pulling", ""
+	case now.Waiting != nil && now.Waiting.Reason == "Restoring":
+		return "restoring", ""
 	case now.Waiting != nil && strings.Contains(now.Waiting.Message, "hostPath "): // its reason is only ContainerCreating
 		return "FailedMount", now.Waiting.Message
 	case now.Waiting != nil && now.Waiting.Reason != "ContainerCreating" && now.Waiting.Reason != "PodInitializing":

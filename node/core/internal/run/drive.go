@@ -110,7 +110,7 @@ func (rn *Runner) ensure(r *record) {
 		return
 	}
 	if volume := rn.storage.Unmade(mounts); volume != "" {
-		rn.order(r, Order{Kind: Provision, Volume: volume})
+		rn.order(r, Order{Kind: Provision, Volume: volume, Fill: rn.storage.FillOf(volume)})
 		return
 	}
 	err := rn.storage.Check(mounts)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/core/internal/storage"
 	"holon/node/core/pod"
 	"holon/node/core/podspec"
 	"holon/runtime"
@@ -51,6 +52,8 @@ type Order struct {
 	Ends    [][]Ending
 	NewName string
 	Volume  string
+	// Fill, unless it is zero, is what Provision puts into the volume first. Until that is complete, the answer is Pulling.
+	Fill storage.Fill
 }
 
 func (rn *Runner) order(r *record, o Order) {
@@ -109,6 +112,9 @@ func (rn *Runner) Ordered(o Order, err *runtime.Error) {
 	}
 	if err.Kind == runtime.Pulling { // no failure
 		r.reason, r.message = string(err.Kind), err.Err.Error()
+		if o.Kind == Provision {
+			r.reason = state.Restoring
+		}
 		if !arrived {
 			r.pulling = min(max(2*r.pulling, pullingFirst), pullingMax)
 			r.retryAt = rn.env.Now + r.pulling
@@ -119,6 +125,9 @@ func (rn *Runner) Ordered(o Order, err *runtime.Error) {
 	r.failed++
 	r.retryAt = rn.env.Now + pod.RetryAfter(err.Kind, r.failed)
 	r.reason, r.message = string(err.Kind), err.Error()
+	if o.Fill.Claim != "" {
+		r.reason = state.RestoreFailed
+	}
 	if kind := err.Kind; (o.Kind == Ensure || o.Kind == Provision) && elsewhere(kind, r) {
 		r.refused, r.admitted, rn.outside[r.id] = string(kind), false, true
 	}

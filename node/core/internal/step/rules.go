@@ -34,6 +34,7 @@ const (
 	NameRule     Rule = "name"     // whose name is another's stops
 	WaitRule     Rule = "wait"     // the wait of a deleted volume goes on after a restart
 	DataRule     Rule = "data"     // a claim's volume that is not there any more is not made anew
+	RestoreRule  Rule = "restore"  // the volume of a claim that names a backup is filled from it
 	PairRule     Rule = "pair"     // a run ends whose written volume is another claim's
 	UnseenRule   Rule = "unseen"   // an autoscaler takes no pod for idle of which nothing is known
 	GreaterRule  Rule = "greater"  // of the replicas that autoscalers on two sides chose the greater number counts

@@ -115,6 +115,9 @@ func (st *Storage) Abandon(key state.Key, unheard string, force bool) error {
 	switch {
 	case claim == nil:
 		return step.ErrNotFound
+	case node == "" && claim.Restoring():
+		st.env.Warn(key, "VolumeAbandoned", "the restore was given up; the next pod starts with an empty volume")
+		return st.setBinding(claim, state.Binding{Round: claim.Round + 1})
 	case node == "":
 		return fmt.Errorf("%w: %s has no data yet", step.ErrInvalid, key)
 	case st.roster.Live(node) && !force && at.Waits == "" && !st.lacks(node, claim.Volume):
