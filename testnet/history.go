@@ -44,6 +44,8 @@ type Shape struct {
 	Written bool
 	// Relocations: and people move the data of claims.
 	Relocations bool
+	// Restores: and people restore claims from backups.
+	Restores bool
 	// Crons: some of it is made again and again, and clocks are wrong.
 	Crons bool
 	// Pressure: other programs use so much of hosts' memory that pods are evicted.
@@ -178,6 +180,9 @@ func (w *World) operate() {
 		return
 	case w.shape.Trash && w.rng.IntN(3) == 0:
 		w.trash.operate(n)
+		return
+	case w.shape.Restores && w.rng.IntN(5) == 0:
+		w.restores.restoreSome(n)
 		return
 	case w.shape.Volumes && w.rng.IntN(2) == 0:
 		n.operateVolumes()

@@ -70,6 +70,10 @@ var kinds = map[string]func(*Config, *Shape){
 	"trash-split": func(_ *Config, s *Shape) {
 		s.Volumes, s.Trash, s.Relocations, s.Every, s.Odds = true, true, true, 300*time.Millisecond, 3
 	},
+	"restores": func(_ *Config, s *Shape) { s.Volumes, s.Restores, s.Every = true, true, 300*time.Millisecond },
+	"restores-split": func(_ *Config, s *Shape) {
+		s.Volumes, s.Restores, s.Relocations, s.Every, s.Odds = true, true, true, 300*time.Millisecond, 3
+	},
 	"snapshots":       func(_ *Config, s *Shape) { s.Snapshots, s.Calm = true, 50*time.Second },
 	"snapshots-split": func(_ *Config, s *Shape) { s.Snapshots, s.Calm, s.Odds = true, 50*time.Second, 2 },
 	"crons": func(_ *Config, s *Shape) {
@@ -244,6 +248,16 @@ func TestTrashInHistories(t *testing.T) {
 	playKinds(t, trashPlayed, func(c Counts) bool {
 		return c.Undeleted > 0 && c.WaitsEnded > 0 && c.WaitsCut > 0 && c.PowerCuts > 0 && c.ClocksSet > 0
 	}, "trash", "trash-split")
+}
+
+// restoresPlayed is how many histories TestRestoresInHistories plays at most, of each kind.
+const restoresPlayed = 8
+
+// TestRestoresInHistories plays histories in which people restore claims, in place and as new ones.
+func TestRestoresInHistories(t *testing.T) {
+	playKinds(t, restoresPlayed, func(c Counts) bool {
+		return c.VolumesRestored > 0 && c.VolumesUnused > 0 && c.PowerCuts > 0
+	}, "restores", "restores-split")
 }
 
 // snapshotsPlayed is how many histories TestSnapshotsInHistories plays at most, of each kind.

@@ -28,6 +28,7 @@ var plantedKinds = map[Bug]string{
 	HastyCopies:  "snapshots",
 	EmptyData:    "volumes",
 	ForgetWaits:  "trash",
+	SkipFill:     "restores",
 	TwoWriters:   "written-split",
 	TwoBearers:   "returns",
 	MoveRunning:  "relocations",
@@ -49,7 +50,7 @@ func TestPlantedBugs(t *testing.T) {
 	for _, bug := range []Bug{
 		SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen,
 		ForgetWaits,
-		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged,
+		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged, SkipFill,
 	} {
 		t.Run(string(bug), func(t *testing.T) {
 			t.Parallel()

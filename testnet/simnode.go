@@ -558,7 +558,11 @@ func (n *Node) carryOut(o core.Order) {
 	case core.Discard:
 		err = n.host.RemoveVolume(n.w.now, o.Volume)
 	case core.Provision:
-		err = n.host.MakeVolume(n.w.now, o.Volume)
+		if o.Fill.Claim != "" {
+			err = n.w.restores.fill(n, o)
+		} else {
+			err = n.host.MakeVolume(n.w.now, o.Volume)
+		}
 	case core.Rename:
 		err = n.w.trash.rename(n, o)
 	case core.Kill:

@@ -158,6 +158,7 @@ func (w *World) claimTheirs() {
 func (n *Node) auditClaims(o core.Order) {
 	for volume, kept := range runtime.ClaimsOf(o.Spec.Volumes) {
 		n.w.Counts.ClaimStarts++
+		n.w.restores.auditStart(n, kept)
 		b, claim, known := n.bindingOf(o.Spec, volume)
 		if known && (b.Node != n.name || b.Volume != kept) && !n.holdsDead(o.Run, kept, claim) {
 			n.w.violate("anytime: %s starts run %s with volume %s, and claim %s is bound to %s on %s", n.name, o.Run, kept, claim.Key, b.Volume, b.Node)
@@ -279,6 +280,9 @@ func (w *World) deleted(uid crdt.UID) bool {
 // noteClaims remembers which objects ever bore the name of a claim or a Snapshot, and who lost
 // it in a merge.
 func (w *World) noteClaims(key state.Key, rec *crdt.Record) {
+	if key.Resource() == state.Claims {
+		w.restores.note(key, rec)
+	}
 	for uid, o := range crdt.Join(rec, nil).Objects {
 		w.claimUIDs[uid] = key
 		if o.Dead != nil && !w.forgotten[uid] {

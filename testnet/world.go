@@ -74,6 +74,7 @@ const (
 	LesserWish   Bug = "lesser-wish"   // of two numbers of replicas the one written last counts: TestTheGreaterWishCounts
 	ForgetWaits  Bug = "forget-waits"  // a restart ends the wait of a deleted volume: trash.auditDiscard
 	EmptyData    Bug = "empty-data"    // a volume that got lost is made anew, empty: auditProvision
+	SkipFill     Bug = "skip-fill"     // a claim that names a backup gets an empty volume: restores.auditStart
 	TwoWriters   Bug = "two-writers"   // the pods of two claims go on with one written volume: auditAway
 	KeepSubnet   Bug = "keep-subnet"   // a member keeps the subnet of an older one: judgeSubnets
 	ReuseIPs     Bug = "reuse-ips"     // a new pod gets the address of one that has just ended: connect
@@ -88,6 +89,7 @@ func (b Bug) ablates() core.Rule {
 		MoveRunning: core.StopRule, DropStaged: core.AwaitRule,
 		ForgetWaits:  core.WaitRule,
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
+		SkipFill:     core.RestoreRule,
 		EvictEagerly: core.ShortRule, EvictAll: core.PaceRule, TakeBack: core.ShunRule,
 		DropUnseen: core.UnseenRule, LesserWish: core.GreaterRule,
 		HastyMoves: core.ReplacedRule, MoveAll: core.TurnRule, ChooseAnew: core.AllotRule, KeepSubnet: core.SubnetRule,
@@ -106,6 +108,7 @@ func (b Bug) Rule() string {
 		TwoWriters:  "data is elsewhere",
 		MoveRunning: "(D4)", DropStaged: "(D5)",
 		ForgetWaits: "after its claim was deleted (D5)",
+		SkipFill:    "in place of its backup",
 		LoseCopies:  "which nobody has deleted", HastyCopies: "before it is on its disk",
 		HastyMoves: "has no address", MoveAll: "does not run again yet",
 		KeepSubnet: "the same subnet", ReuseIPs: "not behind the Service",
@@ -117,14 +120,15 @@ func (b Bug) Rule() string {
 
 // World is a cluster in one goroutine.
 type World struct {
-	cfg   Config
-	rng   *rand.Rand
-	now   time.Duration
-	queue events
-	seq   uint64
-	nodes []*Node
-	cargo *cargo
-	trash *trash
+	cfg      Config
+	rng      *rand.Rand
+	now      time.Duration
+	queue    events
+	seq      uint64
+	nodes    []*Node
+	cargo    *cargo
+	trash    *trash
+	restores *restores
 	// probesTake is how much longer than usual containers take to answer a probe.
 	probesTake time.Duration
 	// formers are machines that were replaced and may come back.
@@ -197,6 +201,7 @@ func New(cfg Config) *World {
 		away: map[awayRun]time.Duration{}, forgotten: map[crdt.UID]bool{}, nameLost: map[crdt.UID]bool{}, unwanted: map[string]bool{}, claimUIDs: map[crdt.UID]state.Key{}}
 	w.net, w.reach, w.sides = newNetwork(w), newReach(w), sides{w: w}
 	w.cargo = newCargo(w)
+	w.restores = newRestores(w)
 	w.announced = map[clusterIP]bool{}
 	w.keys = newClusterKeys(w.rng)
 	for i := range cfg.Nodes {
