@@ -181,7 +181,10 @@ var imports = map[string][]string{
 	"node/internal/object":     {"crdt", "crdt/state", "crdt/state/defaults", "node/api", "node/api/cache", "node/api/kinds", "node/core"},
 	"node/internal/peers":      {"node/api", "node/core", "p2p"},
 	"node/internal/projection": {"crdt", "crdt/state", "node/api/cache", "node/api/kinds", "node/core"},
-	"node/internal/session":    {"crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
+	"node/internal/restore": {
+		"crdt", "crdt/snapshot", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api", "node/api/cache", "node/core", "runtime",
+	},
+	"node/internal/session": {"crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
 	"node/internal/traffic": {
 		"crdt/state", "node/api/cache", "node/api/kinds", "node/core", "node/network", "node/network/agent", "node/network/policy",
 		"node/network/trunk", "p2p", "runtime",
@@ -243,6 +246,7 @@ var imports = map[string][]string{
 	"cmd/holon/snapshot": {
 		"cmd/holon/internal/cli",
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/local", "cmd/holon/term", "crdt", "crdt/badger", "crdt/snapshot", "crdt/state", "node", "node/api", "node/api/kinds",
+		"cmd/holon/internal/cli", "cmd/holon/internal/offsite",
 	},
 	"cmd/holon": {
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/dist", "cmd/holon/explain", "cmd/holon/foreign", "cmd/holon/internal/adopt",
@@ -288,7 +292,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "services", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "worker", "relocation", "saver", "backupcheck", "explain",
+		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "explain",
 	},
 }
 

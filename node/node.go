@@ -28,6 +28,7 @@ import (
 	"holon/node/internal/projection"
 	"holon/node/internal/rebind"
 	"holon/node/internal/relocation"
+	"holon/node/internal/restore"
 	"holon/node/internal/saver"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
@@ -136,6 +137,8 @@ type Node struct {
 	vault      *vault.Opener
 	checker    *backupcheck.Checker
 	backup     *backup.Archive
+	restorer   *restore.Restorer
+	filler     *restore.Filler
 	sessions   *session.Broker
 	images     *images.Fetcher
 	traffic    *traffic.Carrier
@@ -251,6 +254,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	for _, run := range []func(context.Context){
 		n.loop, n.commit, n.watchTokens, n.watchEviction,
 		n.host.Run, n.archives.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
+		n.filler.Run,
 	} {
 		n.group.Go(func() { run(ctx) })
 	}

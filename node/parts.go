@@ -23,6 +23,7 @@ import (
 	"holon/node/internal/projection"
 	"holon/node/internal/rebind"
 	"holon/node/internal/relocation"
+	"holon/node/internal/restore"
 	"holon/node/internal/saver"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
@@ -75,9 +76,14 @@ func (n *Node) makeParts() (err error) {
 		Node: name, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Host: n.host, Traffic: n.traffic,
 		Open: n.keys.Open, Mutate: n.Mutate, Record: n.events.Record,
 	})
+	restoring := restore.Config{
+		Node: name, Cluster: cfg.Identity.Cluster, Log: n.log, Store: cfg.Volumes, Cache: cfg.Cache, Vaults: n.vault, OpenSecret: n.keys.Open,
+		Ask: n.ask, Offer: (*meshEvents)(n).offer,
+	}
+	n.restorer, n.filler = restore.New(restoring), restore.NewFiller(restoring)
 	n.worker = worker.New(worker.Config{
 		Runtime: cfg.Runtime, Volumes: cfg.Volumes, Log: n.log, Host: n.host, Meter: n.meter, Keys: n.keys, Images: n.images,
-		Traffic: n.traffic, Ingresses: n.ingresses, Tell: n.tell, Record: n.events.Record, Go: n.group.Go,
+		Traffic: n.traffic, Ingresses: n.ingresses, Fill: n.filler.Fill, Tell: n.tell, Record: n.events.Record, Go: n.group.Go,
 	})
 	n.mover = relocation.New(relocation.Config{
 		Node: name, Epoch: cfg.Core.Epoch, Scratch: cfg.DataDir, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache,
@@ -119,7 +125,7 @@ type Backend interface {
 
 // Backend hands each request of the API to the part that serves it.
 func (n *Node) Backend() Backend {
-	return backend{n, n.events, n.meter, n.volumes, n.archives, n.keys, n.checker, n.backup, n.sessions, n.images, n.mover, n.explain}
+	return backend{n, n.events, n.meter, n.volumes, n.archives, n.keys, n.checker, n.backup, n.sessions, n.restorer, n.images, n.mover, n.explain}
 }
 
 type backend struct {
@@ -132,6 +138,7 @@ type backend struct {
 	*backupcheck.Checker
 	*backup.Archive
 	*session.Broker
+	*restore.Restorer
 	*images.Fetcher
 	*relocation.Mover
 	*explain.Explainer
@@ -141,6 +148,8 @@ var _ api.ImageFinder = backend{} // the server asks for it at run time
 
 var _ api.BackupInspector = backend{}
 var _ api.VolumeArchiver = backend{}
+
+var _ api.Restorer = backend{}
 
 // requests are those that the Node serves itself: writes, admission and leaving.
 type requests interface {

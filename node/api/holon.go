@@ -91,6 +91,9 @@ type Progress struct {
 //	POST   images/copy                     an ImageCopy; JSON lines, see Progress
 //	GET    images/find?name=NAME           an ImageHoldings
 //	POST   images/pull                     an ImagePull; JSON lines, see Progress
+//	GET    restores/persistentvolumeclaims/NAMESPACE/NAME?id=ID    a RestorePoint, see BackupChoice; POST restores one in place
+//	GET    restores/files/NAMESPACE/NAME?ref=REF&path=PATH         a tar archive
+//	POST   recoveries                      a RecoveryRequest; JSON lines, see RecoveryLine
 //	GET    volumes                         a VolumeList
 //	POST   volumes/persistentvolumeclaims/NAMESPACE/NAME    a VolumeAbandonment
 //	GET    volumes/archives/NAMESPACE/NAME    a tar archive; PUT takes one, see ArchiveRequest and ArchiveNote
@@ -148,6 +151,13 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 	}
 	if undeleter, ok := b.(VolumeUndeleter); ok {
 		handle("POST "+holonPath+"volumes/undelete", undeleteHandler{undeleter, s.access, s.namespaceTakes}.undelete)
+	}
+	if restorer, ok := b.(Restorer); ok {
+		restores := restoreHandlers{restorer, s.access, s.log}
+		handle("GET "+holonPath+"restores/persistentvolumeclaims/{namespace}/{name}", restores.find)
+		handle("POST "+holonPath+"restores/persistentvolumeclaims/{namespace}/{name}", restores.inPlace)
+		handle("GET "+holonPath+"restores/files/{namespace}/{name}", restores.files)
+		handle("POST "+holonPath+"recoveries", restores.plan)
 	}
 	if finder, ok := b.(ImageFinder); ok {
 		handle("GET "+holonPath+"images/find", findImage(finder))

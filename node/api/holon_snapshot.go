@@ -44,7 +44,7 @@ func (h *snapshotHandlers) snapshot(w http.ResponseWriter, r *http.Request) erro
 // stream answers with what write writes. An error before the first byte is answered in words;
 // after that the connection breaks, and the format tells the client that the end is missing.
 func (h *snapshotHandlers) stream(w http.ResponseWriter, gr schema.GroupResource, name string, write func(io.Writer) error) error {
-	out := &snapshotBody{w: w, out: timed(w, snapshotStall)}
+	out := &snapshotBody{w: w, out: timed(w, snapshotStall), mediaType: typeSnapshot}
 	err := write(out)
 	switch {
 	case err != nil && !out.began:
@@ -58,15 +58,16 @@ func (h *snapshotHandlers) stream(w http.ResponseWriter, gr schema.GroupResource
 
 // snapshotBody is the answer.
 type snapshotBody struct {
-	w     http.ResponseWriter
-	out   timedWriter
-	began bool
+	w         http.ResponseWriter
+	out       timedWriter
+	mediaType string
+	began     bool
 }
 
 func (b *snapshotBody) Write(p []byte) (int, error) {
 	if !b.began {
 		b.began = true
-		b.w.Header().Set("Content-Type", typeSnapshot)
+		b.w.Header().Set("Content-Type", b.mediaType)
 	}
 	return b.out.Write(p)
 }

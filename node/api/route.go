@@ -124,6 +124,9 @@ func lasts(r *http.Request, t *target) bool {
 	if strings.HasPrefix(path, archivesPath) {
 		return true
 	}
+	if path == holonPath+"recoveries" || strings.HasPrefix(path, holonPath+"restores/") {
+		return true // a target may be slow
+	}
 	if path == holonPath+"status" || path == holonPath+"view" {
 		return isTrue(r, "watch")
 	}

@@ -144,6 +144,9 @@ func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object,
 	if err := s.access.MayGrant(access.UserOf(ctx), t.kind.GroupResource(), t.key(), obj); err != nil {
 		return cache.Object{}, err
 	}
+	if err := s.mayRestoreInto(ctx, obj); err != nil {
+		return cache.Object{}, err
+	}
 	entries := owners.Of(value)
 	value["metadata"] = clientMetadata(value, nil)
 	if opts.applies {

@@ -4,12 +4,12 @@ package fields
 var claimRules = rules{
 	honoured: append([]string{
 		"accessModes", "resources", "resources.requests", "resources.requests.storage", "storageClassName", "volumeMode", "volumeName",
-		"selector",
+		"selector", "dataSource", "dataSource.apiGroup", "dataSource.kind", "dataSource.name",
+		"dataSourceRef", "dataSourceRef.apiGroup", "dataSourceRef.kind", "dataSourceRef.name",
 	}, selectorFields("selector")...),
 	warned: map[string]string{"resources.limits": "not enforced: a volume can use all the space on its node's disk"},
 	refused: map[string]string{
-		"dataSource":                "a new volume is always empty: fill it from a Job or from the program itself",
-		"dataSourceRef":             "a new volume is always empty: fill it from a Job or from the program itself",
+		"dataSourceRef.namespace":   "a VolumeSnapshot must be in the claim's namespace; 'holon restore --from' takes a backup of another one",
 		"volumeAttributesClassName": "a volume is a directory and has no attributes",
 	},
 }

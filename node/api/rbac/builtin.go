@@ -63,6 +63,7 @@ var edited = []rbacv1.PolicyRule{
 	on("policy", write, "poddisruptionbudgets"),
 	on("resource.k8s.io", write, "resourceclaims resourceclaimtemplates"),
 	on("snapshot.storage.k8s.io", write, "volumesnapshots"),
+	on("holon.dev", "get create", "restores"),
 }
 
 // administered lets whoever runs a namespace say who else may use it.

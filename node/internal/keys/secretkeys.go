@@ -27,7 +27,12 @@ func ReadSecretKeys(file string) (SecretKeys, error) {
 	if err != nil {
 		return SecretKeys{}, fmt.Errorf("%s is not the identity of a node: %w", file, err)
 	}
-	ring, err := newKeyring(id.DataKeys)
+	return NewSecretKeys(id.DataKeys)
+}
+
+// NewSecretKeys takes data keys as an identity or a backup stores them.
+func NewSecretKeys(dataKeys [][]byte) (SecretKeys, error) {
+	ring, err := newKeyring(dataKeys)
 	return SecretKeys{ring}, err
 }
 

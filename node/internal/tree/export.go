@@ -22,7 +22,7 @@ func Export(ctx context.Context, dir string, w io.Writer) (stats Stats, err erro
 	x := exporter{out: bufio.NewWriterSize(w, copyBufferSize), buf: make([]byte, copyBufferSize)}
 	err = Walk(ctx, dir, func(e *Entry, open Opener) error {
 		stats.Entries++
-		h := headerOfEntry(e)
+		h := Header(e)
 		if h.Size == 0 {
 			return x.header(h)
 		}
@@ -41,7 +41,8 @@ func Export(ctx context.Context, dir string, w io.Writer) (stats Stats, err erro
 	return stats, x.out.Flush()
 }
 
-func headerOfEntry(e *Entry) *tar.Header {
+// Header is an entry as Export writes it into an archive.
+func Header(e *Entry) *tar.Header {
 	h := &tar.Header{
 		Format: tar.FormatPAX, Name: "./" + e.Path, Mode: int64(unixMode(e.Mode) &^ unix.S_IFMT),
 		Uid: int(e.UID), Gid: int(e.GID), ModTime: e.ModTime, PAXRecords: map[string]string{},

@@ -56,6 +56,8 @@ func (w *Worker) carryOut(ctx context.Context, o core.Order) error {
 		return w.cfg.Volumes.Remove(ctx, o.Volume)
 	case o.Kind == core.Rename:
 		return w.cfg.Volumes.Rename(ctx, o.Volume, o.NewName)
+	case o.Kind == core.Provision && o.Fill.Claim != "":
+		return w.cfg.Fill(o)
 	case o.Kind == core.Provision:
 		return w.cfg.Volumes.Create(ctx, o.Volume)
 	case o.Kind.Ends():

@@ -29,6 +29,7 @@ type Config struct {
 	Images    *images.Fetcher
 	Traffic   *traffic.Carrier
 	Ingresses *ingresses.Controller
+	Fill      func(core.Order) error // makes a volume from a backup
 	Tell      func(context.Context, core.Event) bool
 	Record    func(core.Fact)
 	Go        func(func()) // starts a goroutine that the node waits for
