@@ -122,7 +122,7 @@ func newRootCommand(a *app) *cobra.Command {
 		cluster.NewStatusCommand(c), ui.NewCommand(c), cluster.NewWhyCommand(c), inspect.NewEventsCommand(c), inspect.NewTopCommand(c),
 		nodes.NewCordonCommand(c), nodes.NewDrainCommand(c), nodes.NewUncordonCommand(c), cluster.NewRebalanceCommand(c),
 		cluster.NewWhatIfCommand(c), images.NewCommand(c), nodes.NewVolumeCommand(c), backups.NewCommand(c),
-		snapshot.NewCommand(c), cluster.NewSecretsCommand(c),
+		snapshot.NewCommand(c), snapshot.NewRestoreCommand(c), cluster.NewSecretsCommand(c),
 		cluster.NewConflictsCommand(c), cluster.NewCompactCommand(c), cluster.NewSyncCommand(c), adopt.NewCommand(c))
 	addGrouped(root, groupTestnet, testnet.NewCommand(c))
 	root.AddCommand(newVersionCommand(a), dist.NewCommand(a.Version))

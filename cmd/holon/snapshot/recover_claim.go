@@ -1,0 +1,189 @@
+package snapshot
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/local"
+	"holon/cmd/holon/term"
+	"holon/node/api"
+)
+
+var claimResource = client.MustResource("pvc")
+
+func restoresPath(what, namespace, claim string) string {
+	return client.GroupPath + "/restores/" + what + "/" + url.PathEscape(namespace) + "/" + url.PathEscape(claim)
+}
+
+func (a *app) findBackup(ctx context.Context, c *client.Client, namespace, claim string, o recoverOptions) (point api.RestorePoint, err error) {
+	defer a.StartProgress("looking for the backups of %s/%s", namespace, claim).Stop()
+	body, err := c.Stream(ctx, client.Request{Path: restoresPath(claimResource.Plural, namespace, claim), Query: o.choice.Query()})
+	if err != nil {
+		return point, withoutBackups(c, err)
+	}
+	defer body.Close()
+	err = json.NewDecoder(body).Decode(&point)
+	return point, err
+}
+
+func withoutBackups(c *client.Client, err error) error {
+	if apierrors.IsNotFound(err) {
+		return fmt.Errorf("%s runs a version of holon without backups; update it", c.Server)
+	}
+	return err
+}
+
+func describePoint(p *api.RestorePoint) string {
+	return fmt.Sprintf("backup %.8s of %s (%s)", path.Base(p.Ref), shownTime(p.Time), term.FormatBytes(p.Bytes))
+}
+
+// recoverClaim restores a claim in place, or creates it.
+func (a *app) recoverClaim(ctx context.Context, c *client.Client, claim string, o recoverOptions) error {
+	namespace, source, qualified := strings.Cut(cmp.Or(o.from, claim), "/")
+	if !qualified {
+		namespace, source = c.Namespace, namespace
+	}
+	point, err := a.findBackup(ctx, c, namespace, source, o)
+	if err != nil {
+		return err
+	}
+	name := cmp.Or(o.as, claim)
+	var now corev1.PersistentVolumeClaim
+	err = c.Get(ctx, claimResource.Path(c.Namespace, name), nil, &now)
+	exists := err == nil
+	switch {
+	case err != nil && !apierrors.IsNotFound(err):
+		return err
+	case exists && o.as != "":
+		return fmt.Errorf("claim %s exists; choose another name, or replace its data with 'holon restore pvc/%[1]s --from %s'", name, claim)
+	case o.dryRun:
+		term.Fprintf(a.Out, "%s would be filled from %s (dry run)\n", claimResource.Name(name), describePoint(&point))
+		return nil
+	case exists:
+		err = a.ask(ctx, o, fmt.Sprintf("Stop the pods of %s/%s, and replace its data with %s? The present data is kept.", c.Namespace, name, describePoint(&point)))
+		if err == nil {
+			err = a.refill(ctx, c, &now, &point)
+		}
+	default:
+		err = createClaim(ctx, c, name, name != source || namespace != c.Namespace, point.Claim)
+	}
+	if err != nil {
+		return err
+	}
+	return a.awaitVolumes(ctx, c, []filling{{namespace: c.Namespace, name: name, from: &point, inPlace: exists}}, o)
+}
+
+func createClaim(ctx context.Context, c *client.Client, name string, copied bool, manifest map[string]any) error {
+	claim := &unstructured.Unstructured{Object: manifest}
+	claim.SetName(name)
+	claim.SetNamespace(c.Namespace)
+	if copied { // or else Helm, Compose or a StatefulSet would take the copy for their own
+		claim.SetLabels(nil)
+		notes := claim.GetAnnotations()
+		for key := range notes {
+			if !strings.HasPrefix(key, "holon.dev/") {
+				delete(notes, key)
+			}
+		}
+		claim.SetAnnotations(notes)
+	}
+	body, err := claim.MarshalJSON()
+	if err == nil {
+		_, err = c.Do(ctx, client.Request{Method: http.MethodPost, Path: claimResource.Path(c.Namespace, ""), Body: body})
+	}
+	return err
+}
+
+// refill restores a claim in place, and says how to go back.
+func (a *app) refill(ctx context.Context, c *client.Client, claim *corev1.PersistentVolumeClaim, point *api.RestorePoint) error {
+	body, err := json.Marshal(api.RestorePoint{Ref: point.Ref})
+	if err != nil {
+		return err
+	}
+	if _, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: restoresPath(claimResource.Plural, claim.Namespace, claim.Name), Body: body}); err != nil {
+		return err
+	}
+	if node := claim.Annotations[selectedNode]; node != "" {
+		term.Fprintf(a.Out, "%s/%s: the replaced data is kept; to go back to it: holon volume undelete %[1]s/%[2]s --from %s/%s\n",
+			claim.Namespace, claim.Name, node, claim.Spec.VolumeName)
+	}
+	return nil
+}
+
+// recoverFiles copies a file or directory out of a backup. It never overwrites one.
+func (a *app) recoverFiles(ctx context.Context, c *client.Client, claim string, o recoverOptions) error {
+	name := cmp.Or(strings.TrimPrefix(path.Clean("/"+o.path), "/"), ".")
+	target := filepath.Join(o.to, path.Base(name))
+	if name == "." {
+		target = filepath.Join(o.to, claim)
+	}
+	if o.to == "-" && term.IsTerminal(a.Out) {
+		return term.Usagef("a tar archive is binary: redirect stdout, or name a directory with --to")
+	} else if _, err := os.Lstat(target); o.to != "-" && !errors.Is(err, fs.ErrNotExist) {
+		return cmp.Or(err, fmt.Errorf("%s exists; move it away, or choose another directory with --to", target))
+	}
+	point, err := a.findBackup(ctx, c, c.Namespace, claim, o)
+	if err != nil {
+		return err
+	}
+	if o.dryRun {
+		term.Fprintf(a.Out, "%s would be copied from %s (dry run)\n", name, describePoint(&point))
+		return nil
+	}
+	defer a.StartProgress("copying %s from %s", name, describePoint(&point)).Stop()
+	archive, err := c.Stream(ctx, client.Request{
+		Path: restoresPath("files", c.Namespace, claim), Query: url.Values{"ref": {point.Ref}, "path": {name}}, Accept: "*/*",
+	})
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	if o.to == "-" {
+		_, err = io.Copy(term.Exact(a.Out), archive)
+		return err
+	}
+	if err := a.unpack(archive, name, target); err != nil {
+		return err
+	}
+	term.Fprintf(a.Out, "%s restored from %s\n", target, describePoint(&point))
+	return nil
+}
+
+// unpack lets the target appear only when it is complete.
+func (a *app) unpack(archive io.Reader, name, target string) error {
+	if err := os.MkdirAll(filepath.Dir(target), 0o777); err != nil {
+		return err
+	}
+	scratch, err := os.MkdirTemp(filepath.Dir(target), ".holon-restore-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	partial := filepath.Join(scratch, "files")
+	if err := local.ExtractTar(archive, name, partial, func(file string) {
+		a.Warn(file + " is a symbolic link or a special file, and is left out; '--to -' gives an archive that has it")
+	}); err != nil {
+		return err
+	}
+	err = os.Rename(partial, target)
+	if errors.Is(err, fs.ErrNotExist) {
+		return errors.New("nothing was restored")
+	}
+	return err
+}
