@@ -40,10 +40,7 @@ func TestABlogBehindUFW(t *testing.T) {
 	s.until("nginx sees the visitor's own address", s.visitor.Address().String(), shell(s.visitor, "%s http://blog.lan/client", curl))
 	s.until("WordPress installs itself", "Success!", shell(s.visitor, "%s --max-time 55 'http://blog.lan/wp-admin/install.php?step=2' "+
 		"-d weblog_title=Holonics -d user_name=admin -d admin_password=x -d admin_password2=x -d pw_weak=1 -d admin_email=admin@blog.example", curl))
-	psql := func(query string) func(context.Context) (string, error) {
-		return holon(n2, "exec", "deploy/git", "--", "psql", "--host=pg", "--username=www-data", "--dbname=postgres", "-Atc", query)
-	}
-	s.until("PostgreSQL takes a row", "INSERT 0 1", psql("CREATE TABLE IF NOT EXISTS notes (note text); INSERT INTO notes VALUES ('kept')"))
+	s.until("PostgreSQL takes a row", "INSERT 0 1", s.psql("CREATE TABLE IF NOT EXISTS notes (note text); INSERT INTO notes VALUES ('kept')"))
 
 	git := s.run(n1, "get", "service", "git", "-o", "jsonpath={.spec.clusterIP}")
 	const banner = "echo | busybox nc -w 3 %s 22"
@@ -52,7 +49,7 @@ func TestABlogBehindUFW(t *testing.T) {
 			s.until("the blog answers by "+scheme, "<title>Holonics", shell(s.visitor, "%s %s://blog.lan/?feed=rss2", curl, scheme))
 		}
 		s.until("dnsmasq answers", "192.0.2.80", shell(s.visitor, "busybox nslookup -type=a blog.lan. %s", n1.Address()))
-		s.until("PostgreSQL has its row", "kept", psql("SELECT note FROM notes"))
+		s.until("PostgreSQL has its row", "kept", s.psql("SELECT note FROM notes"))
 		s.until("a pod reaches the Service on 22", " pod", holon(n2, "exec", "pg-0", "--", "sh", "-c", "echo | busybox nc -w 3 git 22"))
 		for _, h := range s.nodes {
 			s.startSSH(h)

@@ -29,6 +29,19 @@ type site struct {
 }
 
 func newSite(t *testing.T) *site {
+	s, _ := newBareSite(t, 0)
+	for _, h := range s.nodes {
+		if err := os.CopyFS(filepath.Join(s.dir, h.Name), os.DirFS(filepath.Join(s.made, "ufw"))); err != nil {
+			t.Fatal(err)
+		}
+		s.root(h, "ufw allow 22/tcp; ufw --force enable")
+		s.startSSH(h)
+	}
+	return s
+}
+
+// newBareSite is a site whose hosts have only their images, and some more hosts that have nothing.
+func newBareSite(t *testing.T, more int) (*site, []*hosts.Host) {
 	bin, err := filepath.Abs(cmp.Or(os.Getenv("HOLON_BIN"), "../../../bin"))
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +54,7 @@ func newSite(t *testing.T) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fabric, err := hosts.New(t.Context(), hosts.Config{Dir: dir, Holon: filepath.Join(bin, "holon"), Hosts: 4})
+	fabric, err := hosts.New(t.Context(), hosts.Config{Dir: dir, Holon: filepath.Join(bin, "holon"), Hosts: 4 + more})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,20 +67,17 @@ func newSite(t *testing.T) *site {
 			t.Error(err)
 		}
 	})
+	s.loadImages()
+	return s, fabric.Hosts[4:]
+}
+
+func (s *site) loadImages() {
 	s.must("load the images", func(ctx context.Context) error {
 		return hosts.Each(s.nodes, func(h *hosts.Host) error {
 			_, err := h.Podman(ctx, "", "load", "--input", filepath.Join(s.made, "images.tar"))
 			return err
 		})
 	})
-	for _, h := range s.nodes {
-		if err := os.CopyFS(filepath.Join(s.dir, h.Name), os.DirFS(filepath.Join(s.made, "ufw"))); err != nil {
-			t.Fatal(err)
-		}
-		s.root(h, "ufw allow 22/tcp; ufw --force enable")
-		s.startSSH(h)
-	}
-	return s
 }
 
 func (s *site) showState() {
