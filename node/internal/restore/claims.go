@@ -9,11 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
@@ -24,6 +24,9 @@ import (
 	"holon/node/internal/tree"
 	"holon/node/internal/vault"
 )
+
+// aheadMax is how far in the future a backup may be dated and still count as the newest.
+const aheadMax = 24 * time.Hour
 
 // found is a backup, and where it is.
 type found struct {
@@ -50,6 +53,10 @@ func backupsIn(ctx context.Context, v *vault.Vault, p vault.Place, c api.BackupC
 		if strings.HasPrefix(s.ID, c.ID) && (c.At.IsZero() || !s.Time.After(c.At)) {
 			list = append(list, found{s, valid.BackupRef{Target: v.Name, Cluster: p.Cluster, Namespace: p.Namespace, Claim: p.Name, UID: p.UID, ID: s.ID}})
 		}
+	}
+	// One that a wrong clock has dated ahead is not the newest. If all are, it is this node's clock that is wrong.
+	if ahead := slices.IndexFunc(list, func(f found) bool { return time.Until(f.Time) > aheadMax }); ahead > 0 && c.At.IsZero() {
+		list = list[:ahead]
 	}
 	if errors.Is(err, restic.ErrDamaged) && (c.ID != "" || !c.At.IsZero()) && len(list) > 0 {
 		err = nil
@@ -152,9 +159,6 @@ func claimOf(f *found) map[string]any {
 		}}
 	}
 	claim := manifest(state.MakeKey(state.Claims, f.ref.Namespace, f.ref.Claim), value)
-	for _, field := range []string{"volumeName", "selector", "storageClassName"} { // the data goes into a volume that holon makes
-		unstructured.RemoveNestedField(value, "spec", field)
-	}
 	fillFrom(claim, f.ref.String())
 	return value
 }

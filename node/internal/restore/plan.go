@@ -56,6 +56,9 @@ func (p *planner) plan(plan api.Recovery) (api.Recovery, error) {
 				return plan, fmt.Errorf("claim %s/%s: %w", o.GetNamespace(), o.GetName(), err)
 			} else if lost {
 				empty = append(empty, o.GetNamespace()+"/"+o.GetName())
+			} else if step.Data != nil && o.claim.Written() {
+				plan.Notes = append(plan.Notes, fmt.Sprintf("claim %s/%s gets its data in a volume that holon makes, not in the PersistentVolume %s",
+					o.GetNamespace(), o.GetName(), o.claim.Volume))
 			}
 		case o.service != nil && p.wholeNew():
 			keepNodePorts(o)
@@ -142,8 +145,8 @@ func (p *planner) placeOnNodes(plan *api.Recovery) error {
 // planClaim says where a claim's data comes from. lost: it had data, has no backup, and would start empty.
 func (p *planner) planClaim(step *api.RecoveryStep, o savedObject, now *unstructured.Unstructured) (lost bool, err error) {
 	step.Write, step.Vital = now == nil, true
-	if o.claim.Written() {
-		return false, nil
+	if o.claim.Written() && now != nil {
+		return false, nil // holon does not replace what is in a user's own directory
 	}
 	if step.Data, err = p.dataOf(o); err != nil {
 		return false, err
@@ -152,7 +155,7 @@ func (p *planner) planClaim(step *api.RecoveryStep, o savedObject, now *unstruct
 	case step.Data == nil:
 		unstructured.RemoveNestedField(o.Object, "spec", "dataSource") // its pods would wait for ever
 		unstructured.RemoveNestedField(o.Object, "spec", "dataSourceRef")
-		return now == nil && (o.claim.Node != "" || o.claim.Restoring()) && valid.BackupPolicyOf(o.GetAnnotations()).Mode != valid.BackupNone, nil
+		return now == nil && !o.claim.Written() && (o.claim.Node != "" || o.claim.Restoring()) && valid.BackupPolicyOf(o.GetAnnotations()).Mode != valid.BackupNone, nil
 	case now == nil:
 		fillFrom(o.Unstructured, step.Data.Ref)
 	default:
@@ -191,6 +194,13 @@ func refOf(b *state.Backup, namespace, claim string) valid.BackupRef {
 
 // fillFrom makes the manifest of a claim ask for a backup.
 func fillFrom(claim *unstructured.Unstructured, ref string) {
+	// The data goes into a volume that holon makes, so the claim must not ask for one that a user has defined.
+	if spec, ok := claim.Object["spec"].(map[string]any); ok {
+		delete(spec, "volumeName")
+		if delete(spec, "selector"); spec["storageClassName"] == "" {
+			delete(spec, "storageClassName")
+		}
+	}
 	notes := map[string]string{}
 	maps.Copy(notes, claim.GetAnnotations())
 	notes[valid.RestoreFrom], notes[valid.RestoredFrom] = ref, ref

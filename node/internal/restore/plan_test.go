@@ -116,11 +116,12 @@ func TestClaimsComeBeforeWorkloadsAndNameTheirBackups(t *testing.T) {
 	s.saveClaim("has-waited", state.Binding{Round: 1, Restore: earlier("shop")}, "")
 	s.saveClaim("never-used", state.Binding{}, valid.RestoreFrom+": "+earlier("bank"))
 	s.saveClaim("excluded", bound, "holon.dev/backup-mode: none")
+	s.saveClaim("defined", state.Binding{Node: "n1", Volume: "disk"}, "")
 	s.save(state.Namespaces, "", "shop", "{}")
-	s.backed = map[string]time.Time{"backed": night, "waiting": night.Add(-time.Hour), "has-waited": night.Add(time.Hour)}
+	s.backed = map[string]time.Time{"defined": night, "backed": night, "waiting": night.Add(-time.Hour), "has-waited": night.Add(time.Hour)}
 	_, steps := s.steps(api.Recovery{})
 	want(t, steps, "shop: write", "backed: write from f", "not-yet-backed: write from e", "waiting: write from e", "has-waited: write from f",
-		"never-used: write", "excluded: write", "set: write")
+		"never-used: write", "excluded: write", "defined: write from f", "set: write")
 }
 
 func TestDataWithoutABackupStopsEverything(t *testing.T) {
