@@ -1,6 +1,7 @@
 package live
 
 import (
+	"bytes"
 	"fmt"
 	"net"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // madeBy is a file beside the programs under test.
@@ -28,7 +30,8 @@ const inDebian = `mount --make-rprivate /; mount --rbind /dev "$1/dev"; mount -t
 func serve(t testing.TB, address string, args ...string) (stop func()) {
 	t.Helper()
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Stderr = t.Output()
+	var said bytes.Buffer
+	cmd.Stderr, cmd.WaitDelay = &said, time.Second // sshd's sessions outlive it
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +39,11 @@ func serve(t testing.TB, address string, args ...string) (stop func()) {
 		_ = cmd.Process.Kill() // it may have been stopped before
 		_ = cmd.Wait()
 	}
-	t.Cleanup(stop)
+	t.Cleanup(func() {
+		if stop(); t.Failed() {
+			t.Logf("the server at %s said:\n%s", address, &said)
+		}
+	})
 	eventually(t, args[0]+" listens", func() error {
 		conn, err := net.Dial("tcp", address)
 		if err == nil {
@@ -57,7 +64,7 @@ func freeAddress(t testing.TB) string {
 	return l.Addr().String()
 }
 
-// sshServer is OpenSSH. Its /mnt is dir, and its /srv has room for 1 MB.
+// sshServer is OpenSSH. Its /mnt is dir, its /srv has room for 1 MB, and its root has the password sesame.
 type sshServer struct {
 	dir, address string
 	stop         func()
@@ -75,8 +82,9 @@ func (s *sshServer) startWithNewKey(t testing.TB) {
 	shell(t, `exec unshare --mount sh -ec "$3" sh "$1" "$2"`, root, s.dir, inDebian+`rm -f "$2"/host*
 		for key in host user; do [ -e "$2/$key" ] || chroot "$1" ssh-keygen -q -t ed25519 -N '' -f /mnt/$key; done`)
 	s.stop = serve(t, s.address, "unshare", "--mount", "sh", "-ec", inDebian+`mount -o remount,size=1m "$1/srv"
+		echo "root:$(openssl passwd -6 sesame):19000::::::" >"$2/shadow"; mount --bind "$2/shadow" "$1/etc/shadow"
 		exec chroot "$1" /usr/sbin/sshd -D -f /dev/null -h /mnt/host -o ListenAddress=$3 -o PidFile=none -o StrictModes=no \
-			-o AuthorizedKeysFile=/mnt/user.pub -o 'Subsystem sftp /usr/lib/openssh/sftp-server'`, "sh", root, s.dir, s.address)
+			-o PermitRootLogin=yes -o AuthorizedKeysFile=/mnt/user.pub -o 'Subsystem sftp /usr/lib/openssh/sftp-server'`, "sh", root, s.dir, s.address)
 }
 
 func (s *sshServer) fingerprint(t testing.TB) string {
@@ -223,6 +231,9 @@ func TestBackupServersInTrouble(t *testing.T) {
 	wantSoundBank(t, n.resticRestores("sftp", bankClaim, ssh.resticOptions(t)...), rows)
 
 	n.refuses("does not let root in", ssh.backupTo("/mnt/other", "--ssh-key", ssh.dir+"/host")...)
+	if r := n.feed("n1", "sesame\n", "backup", "to", "sftp://root@"+ssh.address+"//mnt/second", "--ssh-password-file", "-"); r.code != 0 {
+		t.Errorf("with an SSH password: %v", r)
+	}
 	n.awaitRowsAbove(700) // of 2,000 random bytes
 	n.refuses("the target is full", ssh.backupTo("/srv/backups")...)
 

@@ -146,6 +146,16 @@ func TestBackupTroubleIsTold(t *testing.T) {
 	password := n.at("password")
 	shell(t, `printf %s "$2" >"$1"`, password, n.on("n1", "backup", "password"))
 
+	// A user of one namespace cannot look the targets up, and must not wait for ever for a wrong one.
+	n.apply("n1", "apiVersion: rbac.authorization.k8s.io/v1\nkind: RoleBinding\nmetadata: {name: eve}\n"+
+		"roleRef: {kind: ClusterRole, name: edit}\nsubjects: [{kind: User, name: eve}]")
+	shell(t, `printf %s "$2" >"$1"`, n.at("eve"), n.on("n1", "kubeconfig", "--user", "eve"))
+	for target, code := range map[string]int{"n2": 0, "typo": 1} {
+		if r := command(t, "", "--kubeconfig", n.at("eve"), "backup", "now", bankClaim, "--target", target); r.code != code {
+			t.Errorf("eve's backup to %s: %v", target, r)
+		}
+	}
+
 	secret := strings.TrimSpace(n.on("n1", "get", "backuptarget", "n2", "-o", "jsonpath={.spec.secretRef.name}"))
 	n.on("n1", "patch", "secret", secret, "-n", "kube-system", "-p", `{"stringData": {"RESTIC_PASSWORD": "wrong"}}`)
 	n.refuses("wrong password", "backup", "now", bankClaim)

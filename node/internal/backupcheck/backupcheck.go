@@ -103,8 +103,9 @@ func (c *Checker) ProbeBackups(ctx context.Context, access api.BackupAccess) (fo
 		return found, err
 	}
 	defer v.Close()
-	if err := tryFile(ctx, v.Target, c.cfg.Cluster+"/trial-"+strings.ToLower(rand.Text())); err != nil {
-		return found, err
+	trial := c.cfg.Cluster + "/trial-" + strings.ToLower(rand.Text())
+	if err := tryFile(ctx, v.Target, trial); err != nil {
+		return found, errors.New(strings.Replace(err.Error(), " "+trial, " a trial file", 1)) // its name would only hide the cause
 	}
 	clusters, err := v.Clusters(ctx)
 	if err != nil {

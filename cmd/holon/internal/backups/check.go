@@ -24,8 +24,8 @@ func checkCommand(a *client.App) *cobra.Command {
 		Short: "Read the backups back, and verify them",
 		Long: `Read back all that this cluster has at its targets, or the backups of one claim.
 Every byte is decrypted and compared with its checksum, and every backup must
-have all of its data. The node that you ask downloads all of it, and changes
-nothing. The exit code is 1 if anything is wrong.`,
+have all of its data. The node that you ask downloads all of it, and
+repairs nothing. The exit code is 1 if anything is wrong.`,
 		Example: "  holon backup check\n  holon backup check shop/store-db-0 --target nas",
 		Args:    term.Args(0, 1, "a claim"),
 		RunE: connected(a, func(ctx context.Context, c *client.Client, args []string) (err error) {

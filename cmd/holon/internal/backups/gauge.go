@@ -13,13 +13,17 @@ import (
 type gauge struct {
 	client *client.Client
 	sizes  map[claim]int64 // nil until a backup is seen under way, since the nodes walk their volumes to measure them
+
+	of    request // that was last seen under way
+	bytes int64
+	again bool // a later pass has begun, which takes only what has changed
 }
 
 // read gives a total of 0 unless the node is reading this claim.
-func (g *gauge) read(ctx context.Context, q request) (done, total int64) {
+func (g *gauge) read(ctx context.Context, q request) (label string, done, total int64) {
 	var p api.BackupProgress
 	if g.client.Get(ctx, offsite.Path+"/progress/"+q.node, nil, &p) != nil || (claim{p.Namespace, p.Claim}) != q.claim {
-		return 0, 0
+		return "", 0, 0
 	}
 	if g.sizes == nil {
 		var list api.VolumeList
@@ -31,5 +35,10 @@ func (g *gauge) read(ctx context.Context, q request) (done, total int64) {
 			}
 		}
 	}
-	return p.Bytes, max(p.Bytes, g.sizes[q.claim])
+	g.again = g.of == q && (g.again || p.Bytes < g.bytes)
+	g.of, g.bytes, label = q, p.Bytes, q.claim.String()
+	if g.again {
+		label += " (changes)"
+	}
+	return label, p.Bytes, max(p.Bytes, g.sizes[q.claim])
 }

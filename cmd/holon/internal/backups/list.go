@@ -171,6 +171,8 @@ func listClaim(ctx context.Context, a *client.App, c *client.Client, arg, output
 			row[1] = "Ready"
 		case s.Status.ReadyToUse:
 			row[1] = "Kept"
+		case s.Status.Waiting != "":
+			troubles = append(troubles, s.Name+": "+s.Status.Waiting)
 		}
 		rows = append(rows, row)
 	}

@@ -240,12 +240,10 @@ func (r *round) await(ctx context.Context, q request, step string) error {
 			return true, err
 		case s.Status.ReadyToUse && s.Status.Backup != nil:
 			r.report(q.claim, s.Status.Backup)
-		case s.Status.Error != nil:
-			r.fail(q.claim, s.Status.Error.Message)
-			// It stands for no backup, and the target's status keeps the error.
-			if _, err := r.client.Do(ctx, client.Request{Method: http.MethodDelete, Path: q.path}); !apierrors.IsNotFound(err) {
-				return true, err
-			}
+		case s.Status.Error != nil: // the target's status keeps the error
+			return true, r.giveUp(ctx, q, s.Status.Error.Message)
+		case strings.HasPrefix(s.Status.Waiting, "there is no "): // such target or claim, which waiting will not change
+			return true, r.giveUp(ctx, q, s.Status.Waiting)
 		case r.outOfReach(ctx, q.node):
 			r.fail(q.claim, fmt.Sprintf("its data is on %s, which is unreachable; the backup is made when that is back", q.node))
 		default:
@@ -256,11 +254,20 @@ func (r *round) await(ctx context.Context, q request, step string) error {
 	})
 }
 
+// giveUp also deletes the VolumeSnapshot, which stands for no backup.
+func (r *round) giveUp(ctx context.Context, q request, why string) error {
+	r.fail(q.claim, why)
+	if _, err := r.client.Do(ctx, client.Request{Method: http.MethodDelete, Path: q.path}); !apierrors.IsNotFound(err) {
+		return err
+	}
+	return nil
+}
+
 // show gives a terminal a bar where there is one to be had, and else says what the backup waits for.
 func (r *round) show(ctx context.Context, q request, step, waiting string) {
 	if term.IsTerminal(r.app.Err) {
-		if done, total := r.gauge.read(ctx, q); total > 0 {
-			r.bar.Show(q.claim.String(), done, total)
+		if label, done, total := r.gauge.read(ctx, q); total > 0 {
+			r.bar.Show(label, done, total)
 			return
 		}
 	}

@@ -73,7 +73,6 @@ out stays as it is. Another URL adds a second target.`,
 		RunE: connected(a, func(ctx context.Context, c *client.Client, args []string) error { return s.run(ctx, c, args[0]) }),
 	}
 	s.flags = c.Flags()
-	s.flags.SortFlags = false
 	s.flags.StringVar(&s.spec.Schedule, "schedule", state.DefaultBackupSchedule, "when to back up, as a `CRON` line")
 	s.flags.StringVar(&s.spec.TimeZone, "time-zone", "", "`ZONE` of the schedule, such as Europe/Paris (default: UTC)")
 	for _, p := range periods {
