@@ -28,6 +28,8 @@ type Config struct {
 	// Images are loaded into each host's Podman: name to the one program in it,
 	// which is at /bin under its own name.
 	Images map[string]string
+	// ImageStore is a Podman storage whose images all hosts have, without a copy each. It may be empty.
+	ImageStore string
 }
 
 const (

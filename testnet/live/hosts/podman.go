@@ -95,7 +95,7 @@ network_backend = "netavark"
 network_config_dir = ` + quoted("net") + `
 default_network = "pods"
 default_subnet = ` + strconv.Quote(subnet+"0/24") + "\n",
-		"storage.conf":    "[storage]\ndriver = \"overlay\"\nrunroot = \"/run/containers/storage\"\ngraphroot = " + quoted("storage") + "\n",
+		"storage.conf":    "[storage]\ndriver = \"overlay\"\nrunroot = \"/run/containers/storage\"\ngraphroot = " + quoted("storage") + "\n" + h.sharedImages(),
 		"registries.conf": "unqualified-search-registries = []\n",
 	} {
 		if err := os.WriteFile(h.at(name), []byte(text), 0o600); err != nil {
@@ -124,4 +124,11 @@ func (h *Host) loadImage(ctx context.Context, name, program string) error {
 		return fmt.Errorf("load image %s on %s: %w", name, h.Name, err)
 	}
 	return nil
+}
+
+func (h *Host) sharedImages() string {
+	if h.fabric.cfg.ImageStore == "" {
+		return ""
+	}
+	return "[storage.options]\nadditionalimagestores = [" + strconv.Quote(h.fabric.cfg.ImageStore) + "]\n"
 }

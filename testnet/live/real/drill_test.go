@@ -31,7 +31,10 @@ func TestThreeHostsAreWipedAndTheBlogComesBack(t *testing.T) {
 	s.root(first, "cd "+project+"; mkdir tls; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "+
 		"-subj /CN=blog.lan -keyout tls/key.pem -out tls/cert.pem")
 	s.run(first, "apply", "-f", filepath.Join(project, "beside.yaml"))
-	s.run(first, "create", "secret", "generic", "mail", "--from-literal=password=sesame")
+	s.must("create a Secret", func(ctx context.Context) error {
+		_, err := first.Holon(ctx, "apiVersion: v1\nkind: Secret\nmetadata: {name: mail}\nstringData: {password: sesame}\n", "apply", "-f", "-")
+		return err
+	})
 	s.run(first, "compose", "-f", filepath.Join(project, "compose.yaml"), "up", "--wait")
 	s.until("WordPress installs itself", "Success!", s.visit("/wp-admin/install.php?step=2' "+
 		"-d weblog_title=Holonics -d user_name=admin -d admin_password=x -d admin_password2=x -d pw_weak=1 -d 'admin_email=admin@blog.example"))
@@ -44,7 +47,6 @@ func TestThreeHostsAreWipedAndTheBlogComesBack(t *testing.T) {
 	})
 	written := filesBelow(t, store)
 	s.nodes = fresh
-	s.loadImages() // as a registry would give them
 	first = s.nodes[0]
 
 	began := time.Now()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Makes, in the directory $1, what the tests of real software run. All of it is from Debian's packages.
 #
-#   images.tar   nginx, WordPress, MariaDB, dnsmasq, PostgreSQL and sshd as images that share one layer
+#   store        a Podman storage with nginx, WordPress, MariaDB, dnsmasq, PostgreSQL and sshd as images that share one layer
 #   root         that layer, unpacked: the hosts' own sshd runs there
 #   ufw          ufw, unpacked and not installed
 set -euo pipefail
@@ -50,3 +50,9 @@ rm ufw_*.deb
 cp ufw/usr/share/ufw/iptables/*.rules ufw/usr/share/ufw/ufw.conf ufw/etc/ufw
 cd - >/dev/null
 mv "$new" "$1"
+
+# Podman remembers the path of its storage, so this comes after the move.
+run=$(mktemp -d)
+podman --root "$(realpath "$1")/store" --runroot "$run" --tmpdir "$run/tmp" --storage-driver overlay load --quiet --input "$1/images.tar" || { rm -rf --one-file-system "$1"; exit 1; }
+! mountpoint -q "$1/store/overlay" || umount "$1/store/overlay"
+rm -r "$run" "$1/images.tar"

@@ -40,7 +40,7 @@ func newSite(t *testing.T) *site {
 	return s
 }
 
-// newBareSite is a site whose hosts have only their images, and some more hosts that have nothing.
+// newBareSite is a site whose hosts have only their images, and some more such hosts.
 func newBareSite(t *testing.T, more int) (*site, []*hosts.Host) {
 	bin, err := filepath.Abs(cmp.Or(os.Getenv("HOLON_BIN"), "../../../bin"))
 	if err != nil {
@@ -54,7 +54,7 @@ func newBareSite(t *testing.T, more int) (*site, []*hosts.Host) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fabric, err := hosts.New(t.Context(), hosts.Config{Dir: dir, Holon: filepath.Join(bin, "holon"), Hosts: 4 + more})
+	fabric, err := hosts.New(t.Context(), hosts.Config{Dir: dir, Holon: filepath.Join(bin, "holon"), Hosts: 4 + more, ImageStore: filepath.Join(s.made, "store")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,17 +67,7 @@ func newBareSite(t *testing.T, more int) (*site, []*hosts.Host) {
 			t.Error(err)
 		}
 	})
-	s.loadImages()
 	return s, fabric.Hosts[4:]
-}
-
-func (s *site) loadImages() {
-	s.must("load the images", func(ctx context.Context) error {
-		return hosts.Each(s.nodes, func(h *hosts.Host) error {
-			_, err := h.Podman(ctx, "", "load", "--input", filepath.Join(s.made, "images.tar"))
-			return err
-		})
-	})
 }
 
 func (s *site) showState() {
