@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// diary says at each start what it finds in its volume, and a Job beside it must not run twice.
-const diary = `
+// homeDiary says at each start what it finds in its volume, and a Job beside it must not run twice.
+const homeDiary = `
 apiVersion: v1
 kind: Namespace
 metadata: {name: home}
@@ -77,7 +77,7 @@ func newDiarist(t *testing.T, runtime string) *diarist {
 		t.Fatal(err)
 	}
 	d.loadTools("sh", "sleep", "cat", "mkdir")
-	d.apply("n1", diary)
+	d.apply("n1", homeDiary)
 	d.finds("")
 	d.home("wait", "--for=condition=Complete", "job/once")
 	d.write("monday")
@@ -149,6 +149,7 @@ func TestClaimsFilesAndNamespacesAreRestored(t *testing.T) {
 
 // TestAClusterIsRestoredOnABadDay restores onto one node of another name, whose daemon is killed while the data is out of reach.
 func TestAClusterIsRestoredOnABadDay(t *testing.T) {
+	t.Parallel()
 	d := newDiarist(t, "process")
 	d.down()
 	d.network = up(t, 1, "process")
@@ -179,4 +180,29 @@ func TestAClusterIsRestoredOnABadDay(t *testing.T) {
 	d.must("start", "n1")
 	eventually(t, "the same command completes the restore", func() error { return says(d.ask("n1", restore...), "0 objects to create") })
 	d.finds("monday")
+}
+
+func TestARestoreOntoADiskThatIsTooSmall(t *testing.T) {
+	t.Parallel()
+	old := newDiarist(t, "process")
+	old.home("exec", "diary-0", "--", "sh", "-ec", "dd if=/dev/zero of=$HOLON_POD_DIR/mnt/big bs=1048576 count=220")
+	old.on("n1", "backup", "now")
+	old.down()
+
+	dir := filepath.Join(t.TempDir(), "n2")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	d := startDaemon(t, dir, loneAddress(), onSmallDisk(dir, ""))
+	d.root = "/proc/" + itoa(d.cmd.Process.Pid) + "/root"
+	d.awaitUp()
+	if r := d.ask("restore", "dir:n2:"+old.place, "--password-file", old.password); r.code == 0 || !strings.Contains(r.err, "too full") {
+		t.Errorf("the restore: %v", r)
+	}
+	if left, _ := filepath.Glob(d.root + dir + "/*/volumes/*/big"); len(left) > 0 {
+		t.Errorf("it left %v", left)
+	}
+	d.must("volume", "abandon", "home/data-diary-0", "--yes")
+	eventually(t, "the pod starts empty, as it was told to", func() error { return logged(d.ask("-n", "home", "logs", "diary-0"), "sesame finds []") })
+	d.must("delete", "ns", "home")
 }

@@ -103,7 +103,7 @@ func want(t *testing.T, got []string, wanted ...string) {
 	}
 }
 
-var bound = state.Binding{Node: "n1", Volume: "pvc-x"}
+var bound = state.Binding{Node: "n1", Volume: (&state.Claim{UID: state.DerivedUID("x")}).NextVolume()}
 
 func earlier(namespace string) string { return "nas/older/" + namespace + "/x/uid/" + earlierID }
 
