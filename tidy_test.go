@@ -89,6 +89,7 @@ var imports = map[string][]string{
 		"scheduler",
 	},
 	"node/core/internal/relocate":  {"crdt/state"},
+	"node/core/internal/trash":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/pressure", "node/core/replica", "runtime"},
 	"node/core/internal/scale":     {"crdt", "crdt/state", "node/core/autoscale", "runtime", "scheduler"},
 	"node/core/internal/services":  {"crdt", "crdt/state", "node/core/allot", "node/core/carried", "node/network"},
 	"node/core/internal/show":      {"crdt", "crdt/state", "node/core/rollout", "p2p", "p2p/swim", "scheduler"},
@@ -196,7 +197,7 @@ var imports = map[string][]string{
 	"node/internal/vault":             {"crdt/state", "node/api", "node/api/cache", "p2p"},
 	"node/internal/relocation":        {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
 	"node/internal/archive":           {"crdt", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
-	"node/internal/volumes":           {"crdt/state", "node/api", "node/core", "runtime"},
+	"node/internal/volumes":           {"crdt", "crdt/state", "node/api", "node/api/cache", "node/core", "runtime"},
 	"node/internal/worker":            {"node/core", "runtime"},
 	"node/internal/target":            {},
 	"node/internal/target/targettest": {"node/internal/target"},
@@ -262,7 +263,7 @@ var imports = map[string][]string{
 
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
 	"testnet": {
-		"crdt", "crdt/state", "crdt/state/valid", "scheduler", "node/core", "node/network", "p2p", "p2p/cert", "p2p/swim",
+		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "scheduler", "node/core", "node/network", "p2p", "p2p/cert", "p2p/swim",
 		"runtime", "runtime/runtimetest", "testnet/check", "testnet/story",
 	},
 	"testnet/internal/compat": {},

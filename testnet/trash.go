@@ -36,7 +36,7 @@ func (w *World) keepDeleted() {
 
 // operate deletes a claim, does something to a volume that waits or is unused, fills a disk, cuts the power or sets a clock.
 func (t *trash) operate(n *Node) {
-	switch k := t.w.rng.IntN(22); {
+	switch k := t.w.rng.IntN(26); {
 	case k < 8:
 		n.removeSomeClaim()
 	case k < 16:
@@ -50,19 +50,23 @@ func (t *trash) operate(n *Node) {
 		t.w.did("the disk of %s is almost full", n.name)
 		t.tight[n.name] = true
 		t.w.after(keepFor/2, func() { delete(t.tight, n.name) })
-	case k < 20:
-		t.reboot(n)
+	case k < 24:
+		t.pick(n, t.reboot)
 	default:
 		n.setClock()
 	}
 }
 
 // reboot cuts the power for so short a time that waits are still on afterwards.
-func (t *trash) reboot(n *Node) {
-	t.w.crash(n, true)
+func (t *trash) reboot(n *Node, _ core.KeptVolume) {
 	boot := n.boot
+	t.w.after(time.Millisecond, func() {
+		if n.boot == boot {
+			t.w.crash(n, true)
+		}
+	})
 	t.w.after(time.Second, func() {
-		if n.boot == boot && !n.up && !n.rejoining {
+		if n.boot == boot+1 && !n.up && !n.rejoining {
 			n.start()
 		}
 	})
