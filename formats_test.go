@@ -34,6 +34,7 @@ var decoders = map[string]string{
 	"crdt/state DecodeStatus":                    "status",
 	"crdt/state StatusReader.Read":               "status",
 	"crdt/state DecodeRegisters":                 "registers",
+	"crdt/state TakeRestore":                     "registers",
 	"crdt/state Allocation.keepMove":             "registers",
 	"crdt/state parse":                           "registers",
 	"crdt/state identity":                        "registers",
