@@ -248,7 +248,7 @@ func (c *Controller) capture(j *job) {
 			}
 			return
 		}
-		if len(w.Running) > 0 {
+		if w.Alive {
 			freeze = append(freeze, w.Run)
 		}
 	}

@@ -18,6 +18,7 @@ type Writer struct {
 	Pod      state.Key
 	Template *corev1.PodTemplateSpec // nil if no run of this node is known for it
 	Running  []string                // its containers that run
+	Alive    bool                    // one of them runs, or is about to
 	Stays    bool                    // it is wanted and has not ended, so its containers are to run
 	Busy     bool                    // the runtime is working on it
 	Borrows  bool                    // it mounts the volume's directory as a hostPath, and does not name the claim
@@ -28,7 +29,7 @@ func (rn *Runner) Writers(claim *state.Claim) (list []Writer) {
 	add := func(id state.RunID, w Writer) {
 		w.Run = runtime.RunID(id)
 		for _, c := range rn.seen[id].Containers {
-			if c.State == runtime.Running {
+			if w.Alive = w.Alive || c.State != runtime.Exited; c.State == runtime.Running {
 				w.Running = append(w.Running, c.Name)
 			}
 		}
