@@ -84,6 +84,18 @@ func validateBackupPolicy(annotations map[string]string, at *field.Path) field.E
 	return errs
 }
 
+// BackupAnnotationProblem says what is wrong with the value of one of the annotations above; empty if nothing is.
+func BackupAnnotationProblem(name, text string) string {
+	if name == BackupBeforeAnnotation || name == BackupAfterAnnotation {
+		if _, err := parseCommand(text); err != nil {
+			return err.Error()
+		}
+	} else if errs := validateBackupPolicy(map[string]string{name: text}, nil); len(errs) > 0 {
+		return errs[0].ErrorBody()
+	}
+	return ""
+}
+
 // BackupHook is the command that BackupBeforeAnnotation or BackupAfterAnnotation has for a container; nil if there is none.
 func (e Extras) BackupHook(annotation string, pod *corev1.PodSpec, container string) []string {
 	text, ok := e[ForContainer(annotation, container)]

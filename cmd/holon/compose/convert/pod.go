@@ -182,6 +182,7 @@ func (s *service) convert() {
 	s.limits()
 	s.annotate(&s.pod.ObjectMeta, "labels", s.Labels)
 	s.annotate(&s.pod.ObjectMeta, "annotations", s.Annotations)
+	s.backupHooks()
 	s.unhealthyAfter = s.healthCheck()
 	if image := s.c.imageOf(s.Name); len(image.IDs) > 0 || image.Config != nil {
 		s.pod.memory.Images[s.Name] = image

@@ -119,8 +119,9 @@ func (s *service) claim(key string, declared types.VolumeConfig) string {
 		s.c.note(collision("volumes", key, other))
 	}
 	s.c.claims[name] = key
-	if !declared.External {
-		s.addClaim(name, map[string]string{volumeAnnotation: written})
+	if annotations := s.c.backupPolicy(key, declared); !declared.External {
+		annotations[volumeAnnotation] = written
+		s.addClaim(name, annotations)
 	}
 	return name
 }
