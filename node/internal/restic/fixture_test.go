@@ -176,7 +176,7 @@ func save(t testing.TB, r *Repository, dir string) Snapshot {
 // keepLast forgets all but the last snapshots, and prunes.
 func keepLast(ctx context.Context, r *Repository, n int) error {
 	all, err := r.Snapshots(ctx)
-	for _, s := range Expired(all, Policy{Last: n}, time.UTC) {
+	for _, s := range all[:max(0, len(all)-n)] {
 		err = errors.Join(err, r.Forget(ctx, s.ID))
 	}
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"holon/crdt/state"
 	"holon/node/internal/target"
 	"holon/node/internal/target/targettest"
 )
@@ -128,8 +129,15 @@ func TestRetentionIsRestics(t *testing.T) {
 	var groups []struct{ Remove []struct{ ID string } }
 	must(t, json.Unmarshal([]byte(resticAt(repo).run(t, "forget", "--json", "--dry-run", "-l", "2", "-H", "3", "-d", "4", "-w", "5", "-m", "6", "-y", "2")), &groups))
 	var ours, theirs []string
-	for _, s := range Expired(got(r.Snapshots(ctx))(t), Policy{2, 3, 4, 5, 6, 2}, time.UTC) {
-		ours = append(ours, s.ID)
+	all := got(r.Snapshots(ctx))(t)
+	times := make([]time.Time, len(all))
+	for i := range all {
+		times[i] = all[i].Time
+	}
+	for i, expired := range (state.Retention{Last: 2, Hourly: 3, Daily: 4, Weekly: 5, Monthly: 6, Yearly: 2}).Expired(times, time.UTC) {
+		if expired {
+			ours = append(ours, all[i].ID)
+		}
 	}
 	for _, s := range groups[0].Remove {
 		theirs = append([]string{s.ID}, theirs...)
