@@ -58,6 +58,7 @@ func (n *Node) audit(ready *core.Ready) (issued []func()) {
 	for _, o := range ready.Run {
 		n.auditOrder(o)
 	}
+	w.archive.audit(n, ready)
 	for _, f := range ready.Facts {
 		w.Counts.fact(f)
 		if f.Reason == "StoreDivergence" || f.Reason == "ReplicaForked" {
@@ -160,7 +161,7 @@ func (n *Node) auditOrder(o core.Order) {
 	}
 	if s.Home.Node != n.name {
 		w.Counts.HandBacks++
-	} else if n.runs(&s, o.Run) && !n.drains && !n.drained() && !n.halts(&s) && !n.shadowed() && !n.evicts(&spec) && n.place.anew[o.Run] != w.now && !n.lacks(&spec, o.Run) && !w.cargo.moves(n, &spec) {
+	} else if n.runs(&s, o.Run) && !n.drains && !n.drained() && !n.halts(&s) && !n.shadowed() && !n.evicts(&spec) && n.place.anew[o.Run] != w.now && !n.lacks(&spec, o.Run) && !w.cargo.moves(n, &spec) && !w.archive.stops(n, &spec) {
 		w.violate("anytime: %s stops run %s of slot %d of %s, which is at home and wanted", n.name, o.Run, s.ID.Index, s.Owner)
 	}
 }

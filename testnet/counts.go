@@ -26,6 +26,8 @@ type Counts struct {
 	VolumesMoved                                     int
 	Undeleted, WaitsEnded, WaitsCut                  int // where deleted volumes wait
 	VolumesRestored                                  int
+	BackupsMade, BackupsForgotten, BackupHooks       int // where there are backups
+	Freezes, Thaws                                   int
 	WrittenUsed, VolumesContested, VolumesFreed      int // where people write volumes
 	Squeezes, Pressed, PressedPods, Filled           int // where memory or room for files is short
 	CopiesWritten, CopiesRemoved, CopiesRefused      int // where there are Snapshots
@@ -79,6 +81,7 @@ func (c *Counts) accounts(now, before core.Counters) {
 // nobody, and what the fingerprints find is what all else has missed.
 var rare = map[string]bool{
 	"Undeleted": true, "WaitsEnded": true, "WaitsCut": true,
+	"BackupsMade": true, "BackupsForgotten": true, "BackupHooks": true, "Freezes": true, "Thaws": true,
 	"Connections": true, "Unattended": true, "Found": true, "Collisions": true, "SubnetsMoved": true,
 	"Rescales": true, "ScaledDown": true, "ScalesJudged": true, "Readdressed": true, "MadeAnew": true, "Squeezes": true, "Pressed": true, "PressedPods": true, "Filled": true, "Released": true, "Collected": true, "ClaimStarts": true, "RunsAway": true, "Abandoned": true, "VolumesRemoved": true, "VolumesMoved": true, "VolumesRestored": true, "WrittenUsed": true, "VolumesContested": true, "VolumesFreed": true, "VolumesUnused": true, "DataLost": true, "Returned": true, "CopiesWritten": true, "CopiesRemoved": true, "CopiesRefused": true, "Orphaned": true, "ProbesFailed": true, "ProbeKills": true, "Hooks": true, "InitsRun": true, "JobsDone": true, "JobsFailed": true, "CronRuns": true, "CronsTimed": true, "ClocksSet": true, "Relabels": true, "OrderedStarts": true, "SetTwice": true, "Taints": true, "Halts": true, "Evictions": true, "Rebalanced": true, "Poisoned": true, "Limited": true, "Divergences": true, "Repaired": true, "SentBack": true,
 }

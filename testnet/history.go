@@ -46,6 +46,8 @@ type Shape struct {
 	Relocations bool
 	// Restores: and people restore claims from backups.
 	Restores bool
+	// Backups: and claims are backed up, by clocks that may be wrong.
+	Backups bool
 	// Crons: some of it is made again and again, and clocks are wrong.
 	Crons bool
 	// Pressure: other programs use so much of hosts' memory that pods are evicted.
@@ -79,7 +81,7 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 	if shape.Trash {
 		w.keepDeleted()
 	}
-	if shape.Crons || shape.Trash {
+	if shape.Crons || shape.Trash || shape.Backups {
 		w.tellClocks()
 	}
 	if shape.Scales {
@@ -107,6 +109,9 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 		w.judgeCrons(from)
 	} else {
 		w.Run(shape.Calm)
+	}
+	if shape.Backups {
+		w.archive.judge()
 	}
 	w.eventually()
 	if shape.Written {
@@ -174,6 +179,9 @@ func (w *World) operate() {
 		return
 	case w.shape.Snapshots && w.rng.IntN(2) == 0:
 		n.operateSnapshots()
+		return
+	case w.shape.Backups && w.rng.IntN(2) == 0:
+		w.archive.operate(n)
 		return
 	case w.shape.Relocations && w.rng.IntN(4) == 0:
 		w.cargo.moveSome(n)

@@ -74,6 +74,10 @@ var kinds = map[string]func(*Config, *Shape){
 	"restores-split": func(_ *Config, s *Shape) {
 		s.Volumes, s.Restores, s.Relocations, s.Every, s.Odds = true, true, true, 300*time.Millisecond, 3
 	},
+	"backups": func(_ *Config, s *Shape) { s.Volumes, s.Backups, s.Every = true, true, 400*time.Millisecond },
+	"backups-split": func(_ *Config, s *Shape) {
+		s.Volumes, s.Backups, s.Relocations, s.Every, s.Odds = true, true, true, 400*time.Millisecond, 4
+	},
 	"snapshots":       func(_ *Config, s *Shape) { s.Snapshots, s.Calm = true, 50*time.Second },
 	"snapshots-split": func(_ *Config, s *Shape) { s.Snapshots, s.Calm, s.Odds = true, 50*time.Second, 2 },
 	"crons": func(_ *Config, s *Shape) {
@@ -258,6 +262,16 @@ func TestRestoresInHistories(t *testing.T) {
 	playKinds(t, restoresPlayed, func(c Counts) bool {
 		return c.VolumesRestored > 0 && c.VolumesUnused > 0 && c.PowerCuts > 0
 	}, "restores", "restores-split")
+}
+
+// backupsPlayed is how many histories TestBackupsInHistories plays at most, of each kind.
+const backupsPlayed = 12
+
+// TestBackupsInHistories plays histories in which claims are backed up, and daemons are killed meanwhile.
+func TestBackupsInHistories(t *testing.T) {
+	playKinds(t, backupsPlayed, func(c Counts) bool {
+		return c.BackupsMade > 0 && c.BackupsForgotten > 0 && c.BackupHooks > 0 && c.Freezes > 0 && c.Thaws > 0
+	}, "backups", "backups-split")
 }
 
 // snapshotsPlayed is how many histories TestSnapshotsInHistories plays at most, of each kind.

@@ -31,6 +31,9 @@ var plantedKinds = map[Bug]string{
 	SkipFill:     "restores",
 	TwoWriters:   "written-split",
 	TwoBearers:   "returns",
+	HastyBackup:  "backups",
+	StayFrozen:   "backups",
+	TrustFuture:  "backups-split",
 	MoveRunning:  "relocations",
 	DropStaged:   "relocations",
 	KeepSubnet:   "services",
@@ -50,7 +53,7 @@ func TestPlantedBugs(t *testing.T) {
 	for _, bug := range []Bug{
 		SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen,
 		ForgetWaits,
-		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged, SkipFill,
+		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged, SkipFill, HastyBackup, StayFrozen, TrustFuture,
 	} {
 		t.Run(string(bug), func(t *testing.T) {
 			t.Parallel()

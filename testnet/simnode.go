@@ -334,7 +334,7 @@ func (n *Node) step(ev core.Event) {
 	n.rewake(ready.Wake)
 	carries := w.cfg.Services && ready.Services != nil
 	if !carries && len(ready.Persist)+len(ready.Acks)+len(ready.Changed)+len(ready.Run)+len(ready.Members)+len(ready.Send)+
-		len(ready.Derived)+len(ready.Probe)+len(ready.Hook)+len(ready.Copies)+len(ready.Relocate) == 0 {
+		len(ready.Derived)+len(ready.Probe)+len(ready.Hook)+len(ready.Copies)+len(ready.Relocate)+len(ready.Backups) == 0 {
 		return
 	}
 	synced := max(n.disk.freeAt, w.now)
@@ -404,6 +404,9 @@ func (n *Node) release(ready *core.Ready) {
 	}
 	for _, o := range ready.Copies {
 		n.copyLater(o)
+	}
+	for _, o := range ready.Backups {
+		n.w.archive.carryOut(n, o)
 	}
 	for _, o := range ready.Relocate {
 		n.w.cargo.carryOut(n, o)

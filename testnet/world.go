@@ -57,6 +57,9 @@ const (
 	StrayRuns    Bug = "stray-runs"    // runs go on and start where their data is not: auditClaims, auditAway
 	MoveRunning  Bug = "move-running"  // the last pass of a move does not wait for the pods to stop: cargo.commit
 	DropStaged   Bug = "drop-staged"   // a staged volume does not wait for its binding: cargo.auditUnstage
+	HastyBackup  Bug = "hasty-backup"  // a backup is reported before it is complete: archive.auditReports
+	StayFrozen   Bug = "stay-frozen"   // a daemon that starts thaws nothing: archive.noneFrozen
+	TrustFuture  Bug = "trust-future"  // backups from a clock that was ahead count as the newest: archive.auditForget
 	TwoNames     Bug = "two-names"     // each node names the Job of a CronJob its own way: Crons
 	NoHold       Bug = "no-hold"       // finalizers hold nothing: auditLife
 	NoRelease    Bug = "no-release"    // a merge after which nothing holds an object releases nothing: Lives
@@ -86,6 +89,7 @@ const (
 func (b Bug) ablates() core.Rule {
 	return map[Bug]core.Rule{
 		EagerHomes: core.MajorityRule, RunTwice: core.SetRule, NoStalePath: core.StaleRule, NoIngestRule: core.IngestRule,
+		HastyBackup: core.CommitRule, StayFrozen: core.ThawRule, TrustFuture: core.FutureRule,
 		MoveRunning: core.StopRule, DropStaged: core.AwaitRule,
 		ForgetWaits:  core.WaitRule,
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
@@ -106,6 +110,7 @@ func (b Bug) Rule() string {
 		TwoBearers: "was replaced", DropUnseen: "does not know what some",
 		EmptyData:   "though its data was there once",
 		TwoWriters:  "data is elsewhere",
+		HastyBackup: "(D6)", StayFrozen: "(D7)", TrustFuture: "dated in the future",
 		MoveRunning: "(D4)", DropStaged: "(D5)",
 		ForgetWaits: "after its claim was deleted (D5)",
 		SkipFill:    "in place of its backup",
@@ -129,6 +134,7 @@ type World struct {
 	cargo    *cargo
 	trash    *trash
 	restores *restores
+	archive  *archive
 	// probesTake is how much longer than usual containers take to answer a probe.
 	probesTake time.Duration
 	// formers are machines that were replaced and may come back.
@@ -202,6 +208,7 @@ func New(cfg Config) *World {
 	w.net, w.reach, w.sides = newNetwork(w), newReach(w), sides{w: w}
 	w.cargo = newCargo(w)
 	w.restores = newRestores(w)
+	w.archive = newArchive(w)
 	w.announced = map[clusterIP]bool{}
 	w.keys = newClusterKeys(w.rng)
 	for i := range cfg.Nodes {
