@@ -249,6 +249,9 @@ func TestAWrongClockRemovesNoGoodBackup(t *testing.T) {
 	n.setClock(noon.Add(5 * day))
 	n.pass(2 * day)
 	n.kept(repo, "86-03-10T12 86-03-11T03 86-03-12T03 26-03-15T12 26-03-16T03 26-03-17T03")
+	n.setClock(time.Unix(0, 1e6)) // now the good ones are in the future too
+	n.pass(time.Hour)
+	n.kept(repo, "86-03-10T12 86-03-11T03 86-03-12T03 26-03-15T12 26-03-16T03 26-03-17T03 70-01-01T00")
 }
 
 func TestVolumeSnapshotsFollowTheTarget(t *testing.T) {

@@ -96,28 +96,22 @@ func (c *Controller) pinned(j *job) map[string]bool {
 // Those of a member that is out of reach are left to it. It may be backing up the same claim on the other side
 // of a split, and have VolumeSnapshots that are unknown here.
 //
-// Those that are dated in the future are judged apart from the others. Either their clock was wrong or this one
-// is, and in both cases the ones that merely look newer would push the good ones out.
+// Those that are dated in the future stay, and do not count. Either their clock was wrong or this one is, and
+// in both cases the ones that merely look newer would push the good ones out.
 func (c *Controller) expired(t *target, listed []state.Backup) (ids []string) {
-	var past, future []state.Backup
+	var judged []string
+	var times []time.Time
 	for _, b := range listed {
 		switch {
 		case b.Node != c.env.Node && c.roster.Belongs(b.Node) && (!c.roster.Statuses.Believed(b.Node) || c.env.Records.Pulling()):
 		case b.Time.Sub(c.clock.now) > time.Minute && c.env.Ablate != step.FutureRule:
-			future = append(future, b)
 		default:
-			past = append(past, b)
+			judged, times = append(judged, b.ID), append(times, b.Time.Time)
 		}
 	}
-	for _, backups := range [][]state.Backup{past, future} {
-		times := make([]time.Time, len(backups))
-		for i := range backups {
-			times[i] = backups[i].Time.Time
-		}
-		for i, expired := range t.Typed.Spec.Keep.Expired(times, t.times.In(c.clock.now).Location()) {
-			if expired {
-				ids = append(ids, backups[i].ID)
-			}
+	for i, expired := range t.Typed.Spec.Keep.Expired(times, t.times.In(c.clock.now).Location()) {
+		if expired {
+			ids = append(ids, judged[i])
 		}
 	}
 	return ids
