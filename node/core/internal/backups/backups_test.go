@@ -222,6 +222,18 @@ func TestRetentionSparesWhatIsPinnedOrOfAnAbsentMember(t *testing.T) {
 	n.kept(repo, "26-03-14T03 26-03-15T03")
 }
 
+func TestRetentionSparesWhatAClaimIsToBeFilledFrom(t *testing.T) {
+	n := backedUp(t, 1, "keep: {last: 1}")
+	_, _, name := step.SortedKeys(n.c.snapshots)[0].Split()
+	copied := parttest.Key(state.Claims, "copy")
+	n.Apply(copied, "spec: {dataSource: {kind: VolumeSnapshot, name: "+name+"}}")
+	n.pass(2 * day)
+	n.kept(n.repository(), "26-03-10T12 26-03-12T03")
+	n.Delete(copied)
+	n.pass(day)
+	n.kept(n.repository(), "26-03-13T03")
+}
+
 func TestAFullTargetIsPruned(t *testing.T) {
 	n := backedUp(t, 1, "")
 	n.pass(2 * day)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/node/core/internal/gc"
 	"holon/node/core/internal/step"
 )
@@ -85,6 +86,15 @@ func (c *Controller) pinned(j *job) map[string]bool {
 	}
 	for _, s := range c.snapshotsOf(j) {
 		if !expires(s) {
+			pinned[s.Outcome.Good.ID] = true
+		}
+	}
+	for key := range c.storage.Claims() { // a claim may be being filled from the oldest one
+		cl := c.storage.Locate(key).Claim
+		origin := cl.Origin()
+		if ref, err := valid.ParseBackupRef(origin.Backup); err == nil {
+			pinned[ref.ID] = true
+		} else if s := c.snapshots[state.MakeKey(state.VolumeSnapshots, cl.Namespace, origin.Snapshot)]; s != nil && s.Outcome.Good != nil {
 			pinned[s.Outcome.Good.ID] = true
 		}
 	}
