@@ -1,6 +1,6 @@
 // The console in Chromium. The tests share one testnet and tell one story, so they run in order.
 import assert from "node:assert/strict";
-import { readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Page } from "playwright-core";
@@ -18,7 +18,7 @@ let shortLink: string;
 
 before(async () => {
   await net.up(5);
-  [link] = await net.follow("--context n1 ui --print");
+  [link] = await net.follow("--context n1 ui --print --ttl 1h"); // a late step expects it used, not expired
   shortLink = await net.holon("ui --link --ttl 1s");
   page = await visit(browser, link);
 });
@@ -179,9 +179,10 @@ step("timeline, rehearsal, data and search", async () => {
   await turnTo(page, "Rehearsal");
   await press(page, /^n2/);
   await sees(fact("Would run nowhere"), "db #0");
+  await sees(fact("Would be lost for good"), "data-db-0");
   await inspect(page, "rehearsal");
   await turnTo(page, "Data");
-  await sees(panel("On one node only"), "data-db-0");
+  await sees(page.getByRole("row", { name: /data-db-0 n2 bound/ }), "No backup");
   await sees(panel("On several nodes"), "nightly");
   await inspect(page, "data");
   await page.keyboard.press("/");
@@ -192,6 +193,32 @@ step("timeline, rehearsal, data and search", async () => {
   await page.keyboard.press("Escape");
   await press(page, "Unlocked");
   await sees(page, "Read-only");
+});
+
+step("a backup shows with its age, and one that fails is counted on every page", async () => {
+  const [dir, password] = [join(net.root, "backups"), join(net.root, "password")];
+  writeFileSync(password, "correct horse battery");
+  await net.holon(`backup to dir:n3:${dir} --name nas --password-file ${password}`);
+  const volume = page.getByRole("row", { name: /data-db-0 n2 bound/ });
+  await sees(volume, /ago, at nas/);
+  await prints("volume ls", /data-db-0 +n2 +bound .* \d+[sm] ago +pvc-/);
+  await turnTo(page, "Rehearsal");
+  await press(page, /^n2/);
+  await sees(panel("Data that would be lost"), /The changes of the last \d+ (s|min)/);
+  await press(page, /^n3/);
+  await sees(panel("Data that would be lost"), "Everything");
+  await sees(page, "The backups at nas would be lost too");
+  await inspect(page, "losses");
+
+  rmSync(dir, { recursive: true });
+  writeFileSync(dir, "");
+  await assert.rejects(net.holon("backup now"));
+  await page.getByRole("link", { name: /^Data ?2$/ }).click();
+  await sees(panel("Backups that need attention"), "The cluster's objects");
+  await sees(volume, "Failed");
+  await inspect(page, "backups");
+  await prints("volume ls", /data-db-0 .* ago, failed +pvc-/);
+  await net.holon("delete backuptarget nas");
 });
 
 step("a stranger, a used or expired link and a forged origin get nothing", async () => {

@@ -111,7 +111,7 @@ func (m *importer) run(ctx context.Context, source io.Reader, size int64) error 
 	in := &meter{Reader: archive, bar: bar, step: "importing " + m.claim, total: size, drawn: term.IsTerminal(m.a.Err)}
 	last, err := m.upload(ctx, in, missing)
 	if in.drawn {
-		term.Fprintf(m.a.Err, "\r\x1b[K") // not bar.Clear: the transport may still be reading
+		term.Fprintf(term.Exact(m.a.Err), "\r\x1b[K") // not bar.Clear: the transport may still be reading
 	}
 	select {
 	case failed := <-unread:

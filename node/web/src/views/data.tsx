@@ -81,9 +81,9 @@ function Troubles({ view }: { view: View }) {
           { head: "Why", class: "prose", cell: (t) => t.message },
         ]}
       />
-      <p>
+      <footer>
         <small>{more > 0 && `'holon backup ls' lists ${more} more. `}'holon backup now' tries again.</small>
-      </p>
+      </footer>
     </Panel>
   );
 }
@@ -120,9 +120,9 @@ function Volumes({ view, items }: { view: View; items: Volume[] }) {
         ]}
       />
       {items.some((v) => v.backup?.phase === "None") && (
-        <p>
+        <footer>
           <small>A volume is on one node only. 'holon backup to URL' backs up all of them.</small>
-        </p>
+        </footer>
       )}
     </Panel>
   );
