@@ -83,6 +83,12 @@ func (c change) apply(dir string) {
 	}
 }
 
+// beginning gives the first changes something to act on.
+var beginning = []change{
+	{Op: "write", Path: "a/a", Length: pieceSize + 1}, {Op: "link", Path: "a/a", Other: "a-"},
+	{Op: "write", Path: "a/b", Offset: largeSize, Length: 1}, {Op: "write", Path: "c", Length: largeSize},
+}
+
 // A round is a pass with what happens before it and during it.
 type round struct {
 	Before, During []change
@@ -106,6 +112,9 @@ func TestACopyEndsUpEqual(t *testing.T) {
 		t := propertyT{t, rt}
 		must(t, os.RemoveAll(from), os.RemoveAll(to))
 		pair(t, disk)
+		for _, c := range beginning {
+			c.apply(from)
+		}
 		l := connect(t, from, to)
 		all := rapid.SliceOfN(rounds, 2, 6).Draw(rt, "rounds")
 		for i, r := range all {

@@ -8,5 +8,5 @@
 // descriptor. So nothing outside the volume is read or written, however its files change meanwhile.
 //
 // Owners are the IDs that a pod sees. Without root, this process's user is 0, and its subordinate IDs follow
-// from 1, as in rootless Podman. A file whose owner has no such ID is an error.
+// from 1, as in rootless Podman; see RunHelper. A file whose owner has no such ID is an error.
 package tree

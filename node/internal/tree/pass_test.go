@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -114,9 +115,20 @@ func TestARenamedFileIsNotSentAgain(t *testing.T) {
 		os.Rename(at("log.1"), at("log.2")), os.Remove(at("log")),
 		os.Rename(at("x"), at("swap")), os.Rename(at("y"), at("x")), os.Rename(at("swap"), at("y")),
 		writeAt(at("c"), 0, []byte("changed")),
+		writeAt(at("z"), 0, random(6, pieceSize)), // like the file that was there, which the target no longer has
 	)
-	wantSent(t, l.finish(), pieceSize)
+	wantSent(t, l.finish(), 2*pieceSize)
 	wantSame(t, from, to)
+}
+
+func TestAHardLinkFollowsAReplacedFile(t *testing.T) {
+	from, to := pair(t, memoryDir(t))
+	l := connect(t, from, to)
+	for _, target := range []string{"old", "new"} {
+		must(t, os.RemoveAll(from+"/a"), os.RemoveAll(from+"/b"), os.Symlink(target, from+"/a"), os.Link(from+"/a", from+"/b"))
+		l.pass()
+		wantSame(t, from, to)
+	}
 }
 
 // cutAfter breaks a stream once so many bytes are written.
@@ -252,7 +264,7 @@ func TestFinishNamesWhatDiffers(t *testing.T) {
 }
 
 func TestAFailureAtTheSourceEndsBothSides(t *testing.T) {
-	from, to := pair(t, t.TempDir())
+	from, to := pair(t, memoryDir(t))
 	must(t, writeAt(from+"/file", 0, random(1, 4*chunkSize)))
 	l := connect(t, from+"/missing", to)
 	_, err := l.Pass(t.Context(), nil)
@@ -280,4 +292,39 @@ func TestAFullSourceIsNotAFullTarget(t *testing.T) {
 	if wantError(t, err, "list of copied files at the source"); errors.Is(err, ErrFull) || errors.Is(l.received(), ErrFull) {
 		t.Errorf("the sender got %v, and the receiver %v", err, l.received())
 	}
+}
+
+// TestPassesStayInsideWhileADirectoryIsSwappedForALink has a pod that exchanges the two as fast as it can.
+func TestPassesStayInsideWhileADirectoryIsSwappedForALink(t *testing.T) {
+	disk, _ := ownDisk(t)
+	from, to := pair(t, disk)
+	outside := t.TempDir()
+	must(t, writeAt(outside+"/file", 0, []byte("outside")), writeAt(outside+"/secret", 0, nil))
+	must(t, os.Mkdir(from+"/a", 0o755), writeAt(from+"/a/file", 0, []byte("inside")), os.Symlink(outside, from+"/b"))
+	before := listing(t, outside)
+	ctx, stop := context.WithCancel(t.Context())
+	var pod sync.WaitGroup
+	defer pod.Wait()
+	defer stop()
+	swap := func() { unix.Renameat2(unix.AT_FDCWD, from+"/a", unix.AT_FDCWD, from+"/b", unix.RENAME_EXCHANGE) }
+	pod.Go(func() {
+		for ctx.Err() == nil {
+			swap()
+		}
+	})
+	l := connect(t, from, to)
+	for range 30 {
+		_, err := l.Pass(t.Context(), func(Progress) { swap() })
+		must(t, err, filepath.WalkDir(to, func(path string, d fs.DirEntry, err error) error {
+			if content, _ := os.ReadFile(path); err == nil && d.Type().IsRegular() && string(content) != "inside" {
+				return fmt.Errorf("%s has arrived, with %q", path, content)
+			}
+			return err
+		}))
+	}
+	stop()
+	pod.Wait()
+	l.finish()
+	wantSame(t, from, to)
+	wantListing(t, before, outside)
 }

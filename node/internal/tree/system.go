@@ -104,9 +104,10 @@ func (d direct) describe(fd int) (*Entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		e.Target = string(buf[:n])
+		// A few file systems show a mode, but Linux neither uses it nor lets a copy have it.
+		e.Target, e.Mode = string(buf[:n]), fs.ModeSymlink|fs.ModePerm
 	}
-	e.Xattrs, err = readXattrs(procPath(fd))
+	e.Xattrs, err = readXattrs(fd)
 	return e, err
 }
 
@@ -130,8 +131,14 @@ func readSized(call func([]byte) (int, error)) ([]byte, error) {
 	return buf[:n], nil
 }
 
-func listXattrs(path string) ([]string, error) {
-	list, err := readSized(func(buf []byte) (int, error) { return unix.Listxattr(path, buf) })
+// listXattrs, like chmod and setTimes, tries the descriptor itself first, which costs a fraction of a path in /proc.
+func listXattrs(fd int) ([]string, error) {
+	list, err := readSized(func(buf []byte) (int, error) {
+		if n, err := unix.Flistxattr(fd, buf); !errors.Is(err, unix.EBADF) {
+			return n, err
+		}
+		return unix.Listxattr(procPath(fd), buf)
+	})
 	if errors.Is(err, unix.ENOTSUP) {
 		return nil, nil
 	} else if err != nil {
@@ -142,10 +149,10 @@ func listXattrs(path string) ([]string, error) {
 	return names, nil
 }
 
-func readXattrs(path string) (xattrs []Xattr, err error) {
-	names, err := listXattrs(path)
+func readXattrs(fd int) (xattrs []Xattr, err error) {
+	names, err := listXattrs(fd)
 	for _, name := range names {
-		value, err := readSized(func(buf []byte) (int, error) { return unix.Getxattr(path, name, buf) })
+		value, err := readSized(func(buf []byte) (int, error) { return unix.Getxattr(procPath(fd), name, buf) })
 		if errors.Is(err, unix.ENODATA) {
 			continue
 		} else if err != nil {
@@ -156,14 +163,14 @@ func readXattrs(path string) (xattrs []Xattr, err error) {
 	return xattrs, err
 }
 
-func writeXattrs(path string, xattrs []Xattr) error {
-	present, err := listXattrs(path) // a new file inherits the default ACL of its directory
+func writeXattrs(fd int, xattrs []Xattr) error {
+	present, err := listXattrs(fd) // a new file inherits the default ACL of its directory
 	if err != nil {
 		return err
 	}
 	for _, name := range present {
 		if !slices.ContainsFunc(xattrs, func(x Xattr) bool { return x.Name == name }) {
-			if err := unix.Removexattr(path, name); err != nil {
+			if err := unix.Removexattr(procPath(fd), name); err != nil {
 				return fmt.Errorf("remove extended attribute %q: %w", name, err)
 			}
 		}
@@ -172,7 +179,7 @@ func writeXattrs(path string, xattrs []Xattr) error {
 		if !portable(x.Name) {
 			continue
 		}
-		if err := unix.Setxattr(path, x.Name, x.Value, 0); err != nil {
+		if err := unix.Setxattr(procPath(fd), x.Name, x.Value, 0); err != nil {
 			return fmt.Errorf("set extended attribute %q: %w", x.Name, err)
 		}
 	}
@@ -193,12 +200,11 @@ func (d direct) apply(fd int, e *Entry) error {
 	} else if err != nil {
 		return fmt.Errorf("set the owner to %d:%d: %w", e.UID, e.GID, err)
 	}
-	path := procPath(fd)
-	if err := writeXattrs(path, e.Xattrs); err != nil {
+	if err := writeXattrs(fd, e.Xattrs); err != nil {
 		return err
 	}
 	if e.Mode&fs.ModeSymlink == 0 {
-		if err := unix.Chmod(path, unixMode(e.Mode)&^unix.S_IFMT); err != nil {
+		if err := chmod(fd, e.Mode); err != nil {
 			return fmt.Errorf("set the mode: %w", err)
 		}
 	}
@@ -212,10 +218,25 @@ func (d direct) apply(fd int, e *Entry) error {
 			return fmt.Errorf("set the time %v: %w", t, err)
 		}
 	}
-	if err := unix.UtimesNano(path, times); err != nil {
+	if err := setTimes(fd, times); err != nil {
 		return fmt.Errorf("set the times: %w", err)
 	}
 	return nil
+}
+
+func chmod(fd int, mode fs.FileMode) error {
+	bits := unixMode(mode) &^ unix.S_IFMT
+	if err := unix.Fchmod(fd, bits); !errors.Is(err, unix.EBADF) {
+		return err
+	}
+	return unix.Chmod(procPath(fd), bits)
+}
+
+func setTimes(fd int, times []unix.Timespec) error {
+	if unix.UtimesNanoAt(fd, "", times, unix.AT_EMPTY_PATH|unix.AT_SYMLINK_NOFOLLOW) == nil { // Linux 5.8 and later
+		return nil
+	}
+	return unix.UtimesNano(procPath(fd), times)
 }
 
 func (direct) create(dir int, name string, e *Entry) error {

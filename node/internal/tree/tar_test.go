@@ -80,7 +80,7 @@ func TestImportOfOlderFormats(t *testing.T) {
 }
 
 func TestAFileWithVeryManyHoles(t *testing.T) {
-	from := t.TempDir()
+	from := memoryDir(t)
 	f, err := os.Create(from + "/file")
 	must(t, err)
 	defer f.Close()
@@ -94,7 +94,7 @@ func TestAFileWithVeryManyHoles(t *testing.T) {
 	}
 	r, w := io.Pipe()
 	go func() { _, err := Export(t.Context(), from, w); w.CloseWithError(err) }()
-	to := t.TempDir()
+	to := memoryDir(t)
 	_, err = Import(t.Context(), to, r)
 	must(t, err)
 	run(t, nil, "cmp", from+"/file", to+"/file")
@@ -150,4 +150,36 @@ func TestImportExplainsBadInput(t *testing.T) {
 	}
 	_, err := os.Stat(imported(t, []byte(archiveOf(tar.Header{Name: "/data//a"}))) + "/data/a")
 	must(t, err)
+}
+
+func TestAnArchiveStaysInside(t *testing.T) {
+	above := memoryDir(t)
+	for _, c := range []struct {
+		want    string // "": it is imported, inside
+		headers []tar.Header
+	}{
+		{"inside the volume", []tar.Header{{Name: "../outside/file"}}},
+		{"inside the volume", []tar.Header{{Name: "sub/../../outside/file"}}},
+		{"", []tar.Header{{Name: above + "/outside/file"}}},
+		{"links are not followed", []tar.Header{{Name: "new", Typeflag: tar.TypeSymlink, Linkname: above + "/outside"}, {Name: "new/file"}}},
+		{"", []tar.Header{{Name: "outfile"}, {Name: "out/", Typeflag: tar.TypeDir, Mode: 0o777}}},
+		{"inside the volume", []tar.Header{{Name: "hard", Typeflag: tar.TypeLink, Linkname: "../outside/file"}}},
+		{"hard link to", []tar.Header{{Name: "hard", Typeflag: tar.TypeLink, Linkname: "out/file"}}},
+		{"", []tar.Header{{Name: "hard", Typeflag: tar.TypeLink, Linkname: "outfile"}, {Name: "hard", Mode: 0o777}}},
+		{"must be a directory", []tar.Header{{Name: ".", Typeflag: tar.TypeSymlink, Linkname: "../outside"}}},
+	} {
+		var archive bytes.Buffer
+		w := tar.NewWriter(&archive)
+		for _, h := range c.headers {
+			must(t, w.WriteHeader(&h))
+		}
+		must(t, w.Close())
+		dir, check := fenced(t, above)
+		if _, err := Import(t.Context(), dir, &archive); c.want == "" {
+			must(t, err)
+		} else {
+			wantError(t, err, c.want)
+		}
+		check()
+	}
 }

@@ -202,13 +202,13 @@ func framed(data []byte) []byte {
 	return append(encode(frames...), data...)
 }
 
-// memoryDir is for fuzz targets, which would spend their time in syncs.
-func memoryDir(f *testing.F) string {
+// memoryDir is for tests that would spend their time in syncs.
+func memoryDir(t testing.TB) string {
 	dir, err := os.MkdirTemp("/dev/shm", "tree")
 	if err != nil {
-		return f.TempDir()
+		return t.TempDir()
 	}
-	f.Cleanup(func() { os.RemoveAll(dir) })
+	t.Cleanup(func() { os.RemoveAll(dir) })
 	return dir
 }
 

@@ -195,7 +195,7 @@ func (d *openDir) change() {
 // makeWritable is for a process without root, which a read-only mode would stop. If it fails, the write that follows says why.
 func makeWritable(fd int, mode fs.FileMode) {
 	if mode&0o200 == 0 && os.Geteuid() != 0 {
-		_ = unix.Chmod(procPath(fd), unixMode(mode|0o200)&^unix.S_IFMT)
+		_ = chmod(fd, mode|0o200)
 	}
 }
 
