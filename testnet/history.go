@@ -213,6 +213,11 @@ func (w *World) operate() {
 		w.sicken("Startup", postStart)
 		return
 	}
+	w.operateBasics(n)
+}
+
+// operateBasics performs one of the operations that every kind of history has.
+func (w *World) operateBasics(n *Node) {
 	switch k := w.rng.IntN(100); {
 	case k < 20:
 		n.putConfigMap(fmt.Sprintf("c%d", w.rng.IntN(6)))
