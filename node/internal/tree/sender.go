@@ -41,7 +41,7 @@ type Sender struct {
 func NewSender(stream io.ReadWriter, dir, scratchDir string) *Sender {
 	return &Sender{
 		dir: dir, scratch: scratchDir, in: newFrameReader(stream), out: frameWriter{to: stream},
-		hasher: newHasher(rand.Uint64()), settled: settleTime,
+		hasher: newHasher(uint64(rand.Int64())), settled: settleTime,
 	}
 }
 
