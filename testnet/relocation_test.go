@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/node/core"
 )
 
@@ -168,4 +169,23 @@ func TestTheClaimsOfOnePodMoveTogether(t *testing.T) {
 	m.within(time.Minute, "both pods run on the target", func() bool {
 		return m.runsOn(m.to)() && m.whole(web, 1)() && m.running(web)[0].node == m.to
 	})
+}
+
+// A bare Pod that has finished may have seeded or wiped a database, so it must not run again.
+func TestAFinishedPodOutlastsWhatStopsTheOthers(t *testing.T) {
+	m := newMoving(t)
+	seed, once := state.MakeKey(state.Pods, "default", "seed"), claiming("v")
+	once["restartPolicy"], once["containers"] = "Never", []any{map[string]any{"name": "app", "image": "done"}}
+	m.put(m.from, seed, map[string]any{"spec": once})
+	m.within(10*time.Second, "the pod runs", m.whole(seed, 1))
+	m.Run(5 * time.Second)
+	m.refuses(core.MoveVolume{Claim: m.claim}, "seed has finished")
+
+	m.put(m.from, m.claim, map[string]any{"metadata": map[string]any{"annotations": map[string]any{valid.BackupModeAnnotation: "stop"}}})
+	m.put(m.from, state.MakeKey(state.BackupTargets, "", "b"), targetSpec("b", false))
+	m.untilStopped()
+	m.always(30*time.Second, "the finished pod does not run", m.whole(seed, 0))
+	if !m.runsOn(m.from)() {
+		t.Error("the database has not started again after its backup")
+	}
 }

@@ -10,11 +10,12 @@ test-volumes test-long: export PATH := $(PATH):$(abspath $(RCLONE))/bin
 test-long: $(RCLONE)
 
 .PHONY: test-volumes
-test-volumes: needs deps $(RCLONE) ## the long proofs of backups: S3, 100 kills, a million files, 20 GB; needs micromamba
+test-volumes: needs deps $(RCLONE) ## the long proofs of moves and backups: PostgreSQL, S3, 100 kills, a million files, 20 GB; needs micromamba
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h -v ./node/internal/target ./node/internal/restic
 	go test $(GOTAGS) $(LIVE_FLAGS) ./node/internal/tree -rapid.checks 5000
 	@$(MAKE) --no-print-directory build web bin/_real
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run 'Backup|DuringAFreeze' ./testnet/live
+	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run Moves ./testnet/live/real
 
 # What `make bench` runs beside restic.
 .PHONY: bin/backup-measure

@@ -142,6 +142,7 @@ func (p *Porter) volumeOf(ctx context.Context, r *request) (held core.KeptVolume
 		return held, fmt.Errorf("%w: %s has data on %s; with --replace its pods start again on the imported data, and that volume is kept",
 			api.ErrStays, r.name(), held.Node)
 	case r.Import:
+		return held, object.CheckFinishedPods(p.cfg.Cache, r.Namespace, r.Claim)
 	case held.Node == "":
 		return held, fmt.Errorf("%w: %s has no data yet, because no pod has used it", api.ErrStays, r.name())
 	case held.State == core.VolumeLost || held.State == core.VolumeGone:

@@ -170,6 +170,9 @@ func (rs *Restorer) RestoreVolume(ctx context.Context, namespace, claim string, 
 		return err
 	}
 	defer leave()
+	if err := object.CheckFinishedPods(rs.cfg.Cache, namespace, claim); err != nil {
+		return err
+	}
 	// The pods stop next, so a backup that is out of reach must show now.
 	if err := rs.cfg.withBackup(ctx, from, func(*restic.Repository, restic.Snapshot) error { return nil }); err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)

@@ -4,12 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/crdt"
 	"holon/crdt/state"
@@ -38,7 +34,7 @@ type undeletion struct {
 // UndeleteVolume implements api.VolumeUndeleter.
 func (s *Service) UndeleteVolume(ctx context.Context, u api.VolumeUndeletion) (api.VolumeUndeleted, error) {
 	s.cfg.Log.Info("undeletion of a volume requested", "node", u.Node, "volume", u.Volume, "namespace", u.Namespace, "claim", u.Claim)
-	if err := checkFinishedPods(s.cfg.Cache, u.Namespace, u.Claim); err != nil {
+	if err := object.CheckFinishedPods(s.cfg.Cache, u.Namespace, u.Claim); err != nil {
 		return api.VolumeUndeleted{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, undeleteTimeout)
@@ -70,23 +66,6 @@ func (s *Service) UndeleteVolume(ctx context.Context, u api.VolumeUndeletion) (a
 		case <-time.After(agreePause):
 		}
 	}
-}
-
-// checkFinishedPods refuses while a bare Pod that has finished names the claim. Only its containers say that it has
-// finished, so it would run again when it is made anew, and it may be one that seeds or wipes a database.
-func checkFinishedPods(c *cache.Cache, namespace, claim string) error {
-	pods, err := object.Typed[corev1.Pod](c.Now().List(state.Pods, namespace))
-	for _, pod := range pods {
-		finished := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
-		names := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
-			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == claim
-		})
-		if finished && names && metav1.GetControllerOf(pod) == nil {
-			return fmt.Errorf("%w: pod %s has finished, and would run again with this data; remove it first: holon delete pod -n %s %[2]s",
-				api.ErrStays, pod.Name, namespace)
-		}
-	}
-	return err
 }
 
 func (s *Service) askHolder(ctx context.Context, node string, q *undeletion) (volumeAnswer, error) {

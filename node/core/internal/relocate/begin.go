@@ -87,6 +87,8 @@ func (rl *Relocator) prepare(first []state.Key, wish string) (claims []*state.Cl
 			return stays("the data of %s is missing on %s", key, at.Node)
 		case rl.plan.Borrower(at.Claim.Volume) != "": // it would go on writing into the old copy
 			return stays("%s mounts the directory of %s as a hostPath", rl.plan.Borrower(at.Claim.Volume), key)
+		case rl.run.FinishedPod(at.Claim.Volume) != "":
+			return stays("%s has finished, and would run again on the other node; delete it first", rl.run.FinishedPod(at.Claim.Volume))
 		default:
 			claims = append(claims, at.Claim)
 		}

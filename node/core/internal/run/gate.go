@@ -55,7 +55,7 @@ func (p permit) granted() bool { return p.assigned || p.handover }
 // ask judges one run.
 func (g *gate) ask(c *candidate) (p permit) {
 	w := c.workload
-	if !g.open(w) || c.template != nil && !g.mayMount(storage.Mounts{Uses: w.Claims(c.template, c.slot.Index), Has: c.pod.Claims}) {
+	if !g.open(w) || c.template != nil && !g.mayMount(c) {
 		return p
 	}
 	staying := c.record != nil && !c.record.stopped && c.record.refused == ""
@@ -77,7 +77,14 @@ func (g *gate) ask(c *candidate) (p permit) {
 	return p
 }
 
-func (g *gate) mayMount(m storage.Mounts) bool { return !g.storage.Held(m) && !g.storage.Misplaced(m) }
+// mayMount lets a pod that has finished keep a volume that is held but stays. It writes nothing, and would run again if it were removed.
+func (g *gate) mayMount(c *candidate) bool {
+	m := storage.Mounts{Uses: c.workload.Claims(c.template, c.slot.Index), Has: c.pod.Claims}
+	if g.storage.Held(m) && (g.storage.Vacates(m) || c.record == nil || !c.record.finished(c.pod)) {
+		return false
+	}
+	return !g.storage.Misplaced(m)
+}
 
 // open reports whether anything of a workload may run here.
 func (g *gate) open(w *state.Workload) bool {

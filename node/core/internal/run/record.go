@@ -11,6 +11,7 @@ import (
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/workload"
 	"holon/node/core/pod"
+	"holon/runtime"
 )
 
 // record is one run that this node executes, or shall, or still does.
@@ -118,3 +119,8 @@ func (r *record) goesOn() bool {
 
 // name is the name of the pod that shows the run.
 func (r *record) name() string { return workload.PodName(r.workload, r.slot.ID, r.revision, r.id) }
+
+// finished reports whether a run has come to its end by itself.
+func (r *record) finished(seen runtime.Status) bool {
+	return !r.stopped && r.template != nil && pod.Pod{Template: r.template, Seen: seen.Containers, Memory: &r.memory}.Over()
+}

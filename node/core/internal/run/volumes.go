@@ -2,6 +2,7 @@ package run
 
 import (
 	"holon/crdt/state"
+	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
 	"holon/runtime"
 )
@@ -59,4 +60,15 @@ func (rn *Runner) RemoveVolume(name string) error {
 		rn.discard(name)
 	}
 	return err
+}
+
+// FinishedPod finds a bare Pod here that has finished and has a volume; empty if there is none.
+func (rn *Runner) FinishedPod(volume string) state.Key {
+	for _, id := range step.SortedKeys(rn.runs) {
+		r, seen := rn.runs[id], rn.seen[id]
+		if r.finished(seen) && r.slot.Owner.Resource() == state.Pods && runtime.InUse(volume, []runtime.Status{seen}) {
+			return r.slot.Owner
+		}
+	}
+	return ""
 }
