@@ -158,8 +158,8 @@ func TestSlowClientsHoldLittle(t *testing.T) {
 	})
 }
 
-// restore makes the store of a new cluster out of records.
-func restore(t rapid.TB, all map[state.Key]*crdt.Record) (Identity, *memory, int) {
+// restoreCluster makes the store of a new cluster out of records.
+func restoreCluster(t rapid.TB, all map[state.Key]*crdt.Record) (Identity, *memory, int) {
 	t.Helper()
 	key, err := NewKey()
 	if err != nil {
@@ -214,7 +214,7 @@ func stored(t rapid.TB, disk *memory) map[state.Key]*crdt.Record {
 func TestRestoredObjectsAreNew(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		old := drawRecords(t)
-		_, disk, made := restore(t, old)
+		_, disk, made := restoreCluster(t, old)
 		now := stored(t, disk)
 		uids, replicas := map[crdt.UID]bool{}, map[crdt.ReplicaID]bool{}
 		want := 0
@@ -369,7 +369,7 @@ func TestARestoredClusterWorks(t *testing.T) {
 		}
 		c.close()
 		_, old := records(t, file.Bytes())
-		id, disk, _ := restore(t, old)
+		id, disk, _ := restoreCluster(t, old)
 		c.nodes = []*member{{c: c, id: id, disk: disk, dir: t.TempDir(), host: runtimetest.NewSimulated(runtimetest.HostConfig{Node: "r1", StartDelay: 100 * time.Millisecond})}}
 		r := c.nodes[0]
 		r.up()

@@ -89,7 +89,7 @@ func (h archiveHandlers) export(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Content-Type", typeTar)
 		w.Header().Set("Trailer", ArchiveResult)
 		if len(n.Pods) > 0 {
-			warningsTo(w).add(NotOnePointInTime(n.Pods))
+			warningsTo(w).add("%s", NotOnePointInTime(n.Pods))
 		}
 	})
 	switch {
