@@ -12,14 +12,19 @@ import (
 	"holon/crdt/snapshot"
 	"holon/crdt/state"
 	"holon/node/api"
+	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/internal/vault"
 )
 
 func TestABackupOfTheObjectsHasTheDataKeysAndNoOthers(t *testing.T) {
 	dir := t.TempDir()
+	ca, err := access.NewCA("test")
+	must(t, err)
+	caCert, caKey, err := ca.PEM()
+	must(t, err)
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 2)
+		c := newClusterOf(t, 2, func(m *member) { m.id.CACert, m.id.CAKey = caCert, caKey })
 		defer c.close()
 		ctx, m, key := t.Context(), c.nodes[0], cache.Key{Resource: state.BackupTargets, Name: "nas"}
 		must(t, m.create(state.Secrets, "nas", map[string]any{"data": map[string]any{state.BackupPassword: base64.StdEncoding.EncodeToString([]byte("open sesame"))}}))
@@ -59,8 +64,8 @@ func TestABackupOfTheObjectsHasTheDataKeysAndNoOthers(t *testing.T) {
 		if !bytes.Contains(all, []byte("secrets/default/nas")) {
 			t.Error("the backup lacks the Secret")
 		}
-		for _, private := range [][]byte{c.nodes[0].id.Key[:30], c.nodes[1].id.Key[:30], []byte("open sesame")} {
-			if bytes.Contains(all, []byte(base64.StdEncoding.EncodeToString(private))) {
+		for _, private := range [][]byte{c.nodes[0].id.Key[:30], c.nodes[1].id.Key[:30], c.key[:30], caKey[:90], []byte("open sesame")} {
+			if bytes.Contains(all, private) || bytes.Contains(all, []byte(base64.StdEncoding.EncodeToString(private))) {
 				t.Errorf("the backup has %q", private)
 			}
 		}
