@@ -49,7 +49,7 @@ func (f *fakeNode) ImportVolume(ctx context.Context, r api.ArchiveRequest, archi
 			last.Entries, last.Bytes = last.Entries+1, last.Bytes+h.Size
 		}
 	}
-	if err != io.EOF { //nolint:errorlint // Next returns it as it is
+	if err != io.EOF {
 		return last, fmt.Errorf("%w: nothing was imported: %v", api.ErrInvalid, err)
 	}
 	note(api.ArchiveNote{Staged: true})

@@ -115,15 +115,16 @@ func TestWantOfAnAddress(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := settledAt(t, state.Deployments, appWith(c.more))
-			for _, r := range x.run.Report() {
-				x.Step(x.now, Observed{})
-				x.Step(x.now, Ordered{Order: Order{Kind: Ensure, Run: runtime.RunID(r.Run)}, Err: &runtime.Error{Kind: runtime.NoAddress, Err: fmt.Errorf("gone")}})
-				if got := x.reportOf(r.Run).Refused; got != c.refused {
-					t.Errorf("refused for %q, want %q", got, c.refused)
-				}
-				return
+			runs := x.run.Report()
+			if len(runs) == 0 {
+				t.Fatal("no run is there")
 			}
-			t.Fatal("no run is there")
+			r := runs[0]
+			x.Step(x.now, Observed{})
+			x.Step(x.now, Ordered{Order: Order{Kind: Ensure, Run: runtime.RunID(r.Run)}, Err: &runtime.Error{Kind: runtime.NoAddress, Err: fmt.Errorf("gone")}})
+			if got := x.reportOf(r.Run).Refused; got != c.refused {
+				t.Errorf("refused for %q, want %q", got, c.refused)
+			}
 		})
 	}
 }

@@ -38,7 +38,7 @@ type session struct {
 func (s *session) close() {
 	s.endBackup()
 	if s.vault != nil {
-		_ = s.vault.Close() // whatever was reported is at the target already
+		s.vault.Close()
 	}
 	*s = session{cfg: s.cfg, meter: s.meter}
 }

@@ -61,8 +61,8 @@ func Open(a Access, cluster, node string, dial target.Dial) (*Vault, error) {
 	return &Vault{Target: t, options: restic.Options{Password: text(state.BackupPassword), Writer: cluster, Host: node}}, nil
 }
 
-// Close ends the connection to the target.
-func (v *Vault) Close() error { return v.Target.Close() }
+// Close ends the connection to the target. That cannot lose anything, since a write is at the target when it returns.
+func (v *Vault) Close() { _ = v.Target.Close() }
 
 // A Place locates one repository: that of a claim, or without one, that of the cluster's objects.
 type Place struct {
