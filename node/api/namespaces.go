@@ -92,21 +92,37 @@ func (s *Server) deleteNamespace(ctx context.Context, t *target, o cache.Object)
 		if len(content) == 0 {
 			return s.remove(ctx, t, Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value()})
 		}
-		err := eachOf(ctx, content, func(ctx context.Context, o cache.Object) error {
+		remove := func(ctx context.Context, o cache.Object) error {
 			one := &target{kind: kinds.In(now).Named(o.Resource), namespace: o.Namespace, name: o.Name}
 			_, err := s.remove(ctx, one, Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value(), Cascade: state.Background})
 			if err != nil && !apierrors.IsNotFound(err) {
 				return err
 			}
 			return nil
-		})
-		if err != nil {
-			return held, err
+		}
+		for _, group := range inDeletionOrder(content) {
+			if err := eachOf(ctx, group, remove); err != nil {
+				return held, err
+			}
 		}
 		awaitShown(ctx, s.config.Cache, t.key(), func(cache.Object, bool) bool { return len(NamespaceContent(s.config.Cache, o.Name)) == 0 })
 	}
 	return held, apierrors.NewConflict(t.kind.GroupResource(), o.Name, errors.New(
 		"objects keep appearing in this namespace: delete it again once nothing creates them"))
+}
+
+// inDeletionOrder puts the claims last. A StatefulSet that outlived its claim, however briefly, would make another one on
+// some node, and that empty claim would keep a restore from binding the old data.
+func inDeletionOrder(content []cache.Object) [][]cache.Object {
+	var claims, others []cache.Object
+	for _, o := range content {
+		if o.Resource == state.Claims {
+			claims = append(claims, o)
+		} else {
+			others = append(others, o)
+		}
+	}
+	return [][]cache.Object{others, claims}
 }
 
 // NamespaceContent lists the stored objects of a namespace: those that are not

@@ -11,6 +11,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
@@ -425,6 +426,14 @@ func TestNamespaceLifecycle(t *testing.T) {
 	d.Namespace = "team"
 	_, err = f.kube.AppsV1().Deployments("team").Create(f.ctx, d, create)
 	check(t, err)
+	_, err = f.kube.CoreV1().PersistentVolumeClaims("team").Create(f.ctx, &corev1.PersistentVolumeClaim{
+		ObjectMeta: metav1.ObjectMeta{Name: "data"},
+		Spec: corev1.PersistentVolumeClaimSpec{
+			AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
+			Resources:   corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}},
+		},
+	}, create)
+	check(t, err)
 	var refused error
 	f.backend.intervene = func(Mutation) { // while the namespace is being emptied
 		_, refused = f.kube.CoreV1().ConfigMaps("team").Create(f.ctx, configMap("late", nil), create)
@@ -432,6 +441,9 @@ func TestNamespaceLifecycle(t *testing.T) {
 	check(t, f.kube.CoreV1().Namespaces().Delete(f.ctx, "team", del))
 	if !apierrors.IsForbidden(refused) || !apierrors.HasStatusCause(refused, corev1.NamespaceTerminatingCause) {
 		t.Errorf("create in a terminating namespace: %v", refused)
+	}
+	if before := f.backend.mutated[len(f.backend.mutated)-2]; before.Resource != state.Claims {
+		t.Errorf("%s was deleted after the claim, which a StatefulSet would have made again", before.Key)
 	}
 	for _, resource := range []string{state.ConfigMaps, state.Deployments, state.Pods, state.ReplicaSets} {
 		if left, _ := f.cache.List(resource, "team"); len(left) > 0 {
