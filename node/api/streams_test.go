@@ -488,7 +488,7 @@ func TestDiscovery(t *testing.T) {
 	f := serve(t)
 	groups, resources, err := f.kube.Discovery().ServerGroupsAndResources()
 	check(t, err)
-	if own := groups[:16]; own[0].Name != "" || own[14].Name != kinds.HolonGroup || own[15].Name != metricsv1beta1.GroupName { // those of refused kinds only come last
+	if own := groups[:17]; own[0].Name != "" || own[14].Name != kinds.HolonGroup || own[16].Name != metricsv1beta1.GroupName { // those of refused kinds only come last
 		t.Errorf("groups: %v", groups)
 	}
 	names := map[string]bool{}
