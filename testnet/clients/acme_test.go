@@ -150,6 +150,13 @@ func startAdvising(t *testing.T, directory string) *advising {
 	}
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: behind.Scheme, Host: behind.Host})
 	forward.Transport = &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // it is this test's own
+	// Only an order that is accepted counts: Pebble rejects some nonces at random, and the request is then repeated.
+	forward.ModifyResponse = func(answer *http.Response) error {
+		if answer.StatusCode == http.StatusCreated && answer.Request.Context().Value(a) != nil {
+			a.replaced.Add(1)
+		}
+		return nil
+	}
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.URL.Path, "renewalInfo") && a.renewNow.Load() && a.replaced.Load() == 0 {
 			w.Header().Set("Content-Type", "application/json")
@@ -160,7 +167,7 @@ func startAdvising(t *testing.T, directory string) *advising {
 		var signed struct{ Payload string }
 		_ = json.Unmarshal(body, &signed)
 		if payload, _ := base64.RawURLEncoding.DecodeString(signed.Payload); bytes.Contains(payload, []byte(`"replaces"`)) {
-			a.replaced.Add(1)
+			r = r.WithContext(context.WithValue(r.Context(), a, true))
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		forward.ServeHTTP(w, r)
