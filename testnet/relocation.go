@@ -124,7 +124,7 @@ func (c *cargo) carryOut(n *Node, o core.Relocation) {
 // deliver ends a pass at its target.
 func (c *cargo) deliver(n *Node, o core.Relocation, found map[string]int) error {
 	at := slices.IndexFunc(c.w.nodes, func(to *Node) bool { return to.name == o.To && to.up && !to.paused && c.w.net.open(n, to) })
-	if at < 0 || c.w.rng.IntN(12) == 0 {
+	if at < 0 || c.w.shape.Relocations && c.w.rng.IntN(12) == 0 { // on a stage, only what the test does goes wrong
 		return errors.New("the stream has broken")
 	}
 	to := c.w.nodes[at]
