@@ -163,6 +163,7 @@ func TestBuiltInRolesGrantTheSame(t *testing.T) {
 	want["view"] = want["system:aggregate-to-view"] // a controller does this in Kubernetes
 	want["edit"] = slices.Concat(want["view"], want["system:aggregate-to-edit"])
 	want["admin"] = slices.Concat(want["edit"], want["system:aggregate-to-admin"])
+	addOns := []string{"holon.dev", "metrics.k8s.io", "snapshot.storage.k8s.io"} // which Kubernetes itself does not serve
 	ours := maps.Clone(rbac.BuiltIn)
 	maps.Copy(ours, rbac.System)
 	for name, rules := range ours {
@@ -171,7 +172,7 @@ func TestBuiltInRolesGrantTheSame(t *testing.T) {
 		}
 		_, more := validation.Covers(want[name], rules)
 		for _, rule := range more {
-			if !slices.Equal(rule.APIGroups, []string{"holon.dev"}) && !slices.Equal(rule.APIGroups, []string{"metrics.k8s.io"}) {
+			if len(rule.APIGroups) != 1 || !slices.Contains(addOns, rule.APIGroups[0]) {
 				t.Errorf("%s also grants %v", name, rule)
 			}
 		}
