@@ -31,7 +31,7 @@ func (d *claimData) note(key state.Key, live *crdt.Object) {
 	}
 }
 
-// assign gives each claim that is to be created its waiting volume, and says what else the user should know.
+// assign matches the claims about to be created with their deleted volumes, and returns warnings for the user.
 func (d *claimData) assign(ctx context.Context, c *client.Client, changes []*change) (warnings []string, err error) {
 	claims := slices.DeleteFunc(slices.Clone(changes), func(i *change) bool {
 		uid := d.uids[claimName(i)]

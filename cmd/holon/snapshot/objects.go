@@ -143,7 +143,7 @@ type change struct {
 	current *unstructured.Unstructured // nil: there is none
 	desired *unstructured.Unstructured
 	fields  []fieldChange
-	volume  *api.VolumeInfo // that has the data of a claim which is to be created
+	volume  *api.VolumeInfo // for a claim about to be created: the volume with its old data
 }
 
 func (c *change) verb() string {

@@ -98,7 +98,7 @@ use --replace. So you can repeat the command after an interruption.
 // needsURL marks the flags for the credentials of a place.
 const needsURL = "holon-needs-url"
 
-// restored is what the arguments name. Without a namespace and a claim, it is everything.
+// restored is what the user asked to restore. If namespace and claim are empty, that is everything.
 type restored struct{ url, namespace, claim string }
 
 func parseRestored(args []string) (what restored, err error) {

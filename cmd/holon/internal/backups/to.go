@@ -152,7 +152,7 @@ func (s *setup) target(all []state.BackupTarget, place api.BackupPlace) (*state.
 	for n := 2; taken(t.Name); n++ {
 		t.Name = fmt.Sprintf("%s-%d", nameOf(place), n)
 	}
-	// Named after the URL, the Secret is found again when a deleted target is set up anew, and is never that of another.
+	// The Secret's name comes from the URL, so setting up the same target again finds its password, and other targets never do.
 	sum := sha256.Sum256([]byte(place.URL))
 	t.Spec.URL, t.Spec.SecretRef = place.URL, corev1.SecretReference{Namespace: metav1.NamespaceSystem, Name: fmt.Sprintf("backup-%x", sum[:8])}
 	return t, nil
@@ -176,7 +176,7 @@ func (s *setup) change(spec *state.BackupTargetSpec) {
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
-// nameLengthMax leaves room for a number, and for a claim's name in that of a VolumeSnapshot.
+// nameLengthMax keeps a target's name short: it may get a number, and VolumeSnapshot names contain it and a claim's name.
 const nameLengthMax = 30
 
 func nameOf(place api.BackupPlace) string {

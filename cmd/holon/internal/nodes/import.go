@@ -23,8 +23,8 @@ import (
 	"holon/node/api"
 )
 
-// importedClaimSize is what a claim requests that an import creates. No size is enforced, but a manifest that is
-// applied over the claim later may only raise it.
+// importedClaimSize is the storage request of a claim created by an import. It is small because a manifest
+// applied later can only raise it. Sizes are not enforced.
 const importedClaimSize = "1Mi"
 
 func volumeImportCommand(a *client.App) *cobra.Command {
