@@ -304,6 +304,9 @@ func checkFormats(fsys fs.FS) (problems []string, err error) {
 func checkFuzzed(fsys fs.FS, listed map[string]bool) (problems []string, err error) {
 	there := map[string]bool{}
 	err = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && d.IsDir() && isNoSource(name) {
+			return fs.SkipDir
+		}
 		if err != nil || d.IsDir() || !strings.HasSuffix(name, "_test.go") {
 			return err
 		}

@@ -651,6 +651,11 @@ func ignoredByGo(name string) bool {
 	})
 }
 
+// isNoSource says whether a walk of the tree must stay out of a directory. Other targets of make write there while the tests run.
+func isNoSource(dir string) bool {
+	return dir == ".git" || dir == "bin" || path.Base(dir) == "node_modules"
+}
+
 // treeFiles lists what is committed or about to be; build products are not.
 func treeFiles() ([]string, error) {
 	if _, err := os.Stat(".git"); errors.Is(err, fs.ErrNotExist) {
@@ -663,7 +668,7 @@ func treeFiles() ([]string, error) {
 	// git's reads are hidden from go test, which would replay a cached pass
 	// after a file was added; walking the directories shows them to it.
 	err = fs.WalkDir(os.DirFS("."), ".", func(name string, d fs.DirEntry, err error) error {
-		if name == ".git" || name == "bin" || path.Base(name) == "node_modules" {
+		if err == nil && d.IsDir() && isNoSource(name) {
 			return fs.SkipDir
 		}
 		return err

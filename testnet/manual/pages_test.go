@@ -88,7 +88,7 @@ func (c *checker) source(name string, d fs.DirEntry, err error) error {
 	switch {
 	case err != nil:
 		return err
-	case d.IsDir() && (d.Name() == "node_modules" || name == ".git"):
+	case d.IsDir() && (d.Name() == "node_modules" || name == ".git" || name == "bin"): // other targets of make write there meanwhile
 		return fs.SkipDir
 	case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
 		return nil
