@@ -50,6 +50,7 @@ const (
 	Revocations         = "revocations.holon.dev" // of credentials, never deleted
 	IssuedCredentials   = "issuedcredentials.holon.dev"
 	Snapshots           = "snapshots.holon.dev" // that nodes keep copies for
+	AddressPools        = "addresspools.holon.dev"
 	BackupTargets       = "backuptargets.holon.dev"
 	VolumeSnapshots     = "volumesnapshots.snapshot.storage.k8s.io"
 
@@ -201,6 +202,7 @@ var kinds = []Kind{
 	{Resource: Revocations, APIVersion: "holon.dev/v1", Kind: "Revocation", Cluster: true, Source: Stored, Reader: Anybody},
 	{Resource: IssuedCredentials, APIVersion: "holon.dev/v1", Kind: "IssuedCredential", Cluster: true, Source: Stored, Reader: Anybody},
 	{Resource: Snapshots, APIVersion: "holon.dev/v1", Kind: "Snapshot", Short: "snap", Cluster: true, Source: Stored, Reader: Planners},
+	{Resource: AddressPools, APIVersion: "holon.dev/v1", Kind: "AddressPool", Cluster: true, Source: Stored, Reader: Planners},
 	{Resource: BackupTargets, APIVersion: "holon.dev/v1", Kind: "BackupTarget", Cluster: true, Source: Stored, Reader: Planners},
 	{Resource: VolumeSnapshots, APIVersion: "snapshot.storage.k8s.io/v1", Kind: "VolumeSnapshot", Short: "vs", Source: Stored, Reader: Planners},
 	{Resource: Events, APIVersion: "v1", Kind: "Event", Short: "ev", Source: Derived},

@@ -41,6 +41,7 @@ var samples = map[string]string{
 	state.NetworkPolicies:     `"spec":{"podSelector":{},"ingress":[{}]}`,
 	state.IngressClasses:      `"spec":{"controller":"holon.dev/ingress"}`,
 	state.Revocations:         `"spec":{"user":"eve"}`, state.Snapshots: `"spec":{}`,
+	state.AddressPools:     `"spec":{"addresses":["192.0.2.240"]}`,
 	state.BackupTargets:    `"spec":{"url":"dir:n1:/srv/backups","secretRef":{"namespace":"default","name":"s"}}`,
 	state.VolumeSnapshots:  `"spec":{"source":{"persistentVolumeClaimName":"data"}}`,
 	state.Events:           `"involvedObject":{"namespace":"default"},"reason":"Seen"`,

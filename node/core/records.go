@@ -19,6 +19,7 @@ func (c *Core) makeReaders() map[string]reader {
 		state.Members: c.roster.ReadMember,
 		state.Claims:  c.storage.ReadClaim, state.Volumes: c.storage.ReadVolume,
 		state.Services: c.services.ReadService, state.Endpoints: c.services.ReadEndpoints, state.EndpointSlices: c.services.ReadEndpoints,
+		state.AddressPools:  c.services.ReadPool,
 		state.Autoscalers:   c.scale.ReadAutoscaler,
 		state.BackupTargets: c.backups.ReadTarget, state.VolumeSnapshots: c.backups.ReadSnapshot,
 		state.Snapshots: c.snapshots.ReadSnapshot,

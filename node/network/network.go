@@ -26,6 +26,7 @@ type Update struct {
 	HTTP     *HTTP    `json:",omitempty"` // nil: as it was told last
 	Overlay  *Overlay `json:",omitempty"` // likewise
 	Policy   *Policy  `json:",omitempty"` // likewise
+	Floats   *Floats  `json:",omitempty"` // likewise
 }
 
 // HTTP is what is answered at the web's own ports of a node.
@@ -53,7 +54,8 @@ func (known *Services) Learn(u *Update) {
 func (known Services) SameDoors(u *Update) bool {
 	return !u.Whole && !slices.ContainsFunc(u.Services, func(s Service) bool {
 		was := known[[2]string{s.Namespace, s.Name}]
-		return s.Gone || was == nil || was.Address != s.Address || !slices.Equal(was.Ports, s.Ports)
+		return s.Gone || was == nil || was.Address != s.Address || !slices.Equal(was.Ports, s.Ports) ||
+			!slices.Equal(was.Floating, s.Floating) || !slices.Equal(was.Sources, s.Sources)
 	})
 }
 
@@ -166,6 +168,11 @@ type Service struct {
 	Ports           []Port     `json:",omitempty"`
 	Endpoints       []Endpoint `json:",omitempty"`
 
+	// Floating are the addresses of pools at which it answers, at the numbers of its Ports.
+	Floating []netip.Addr `json:",omitempty"`
+	// Sources are the only clients that are served at those addresses, and at ports with OnNodes; none: all are.
+	Sources []netip.Prefix `json:",omitempty"`
+
 	// Project is the Compose project that it is a service of, Aliases are more names by which that project's pods find it.
 	Project string   `json:",omitempty"`
 	Aliases []string `json:",omitempty"`
@@ -184,6 +191,7 @@ type Port struct {
 	Protocol string // "TCP" or "UDP"
 	Port     int32
 	NodePort int32 `json:",omitempty"` // of every node; 0: none
+	OnNodes  bool  `json:",omitempty"` // every node answers at Port on its own addresses, unless its host uses that port
 }
 
 // Endpoint is a pod behind a Service.
@@ -205,7 +213,7 @@ type Endpoint struct {
 func (s *Service) Equal(o *Service) bool {
 	return s.Namespace == o.Namespace && s.Name == o.Name && s.Gone == o.Gone && s.Address == o.Address && s.External == o.External &&
 		s.Affinity == o.Affinity && s.InternalLocal == o.InternalLocal && s.ExternalLocal == o.ExternalLocal && s.Prefer == o.Prefer &&
-		s.Project == o.Project && slices.Equal(s.Aliases, o.Aliases) &&
+		s.Project == o.Project && slices.Equal(s.Aliases, o.Aliases) && slices.Equal(s.Floating, o.Floating) && slices.Equal(s.Sources, o.Sources) &&
 		slices.Equal(s.Ports, o.Ports) && slices.EqualFunc(s.Endpoints, o.Endpoints, func(a, b Endpoint) bool {
 		return a.Pod == b.Pod && a.Node == b.Node && a.Host == b.Host && a.Address == b.Address && a.Far == b.Far && a.Routed == b.Routed &&
 			a.Near == b.Near && a.Ready == b.Ready && a.Ending == b.Ending && slices.Equal(a.Ports, b.Ports)

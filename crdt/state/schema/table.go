@@ -341,9 +341,12 @@ var (
 	t177 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// volumesnapshots.snapshot.storage.k8s.io
 	t178 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	// addresspools.holon.dev
+	t179 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 )
 
 var roots = [...]root{
+	{"addresspools.holon.dev", t179},
 	{"backuptargets.holon.dev", t177},
 	{"clusterrolebindings.rbac.authorization.k8s.io", t2},
 	{"clusterroles.rbac.authorization.k8s.io", t8},

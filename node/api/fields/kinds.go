@@ -72,6 +72,8 @@ var Service = merged(typeRules.at(""), metadataRules.at("metadata"), rules{
 	harmless: map[string][]any{"ipFamilyPolicy": {"SingleStack"}},
 }.at("spec"))
 
+var AddressPool = merged(typeRules.at(""), metadataRules.at("metadata"), rules{honoured: []string{"addresses", "autoAssign"}}.at("spec"))
+
 const noTokens = "has no effect: pods get their tokens without a Secret; 'kubectl create token' makes others"
 
 var ServiceAccount = merged(rules{

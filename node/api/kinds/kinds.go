@@ -131,7 +131,7 @@ var ScaleKind = schema.GroupVersionKind{Group: "autoscaling", Version: "v1", Kin
 
 // static is the table of kinds that never change, in the order of discovery.
 var static = slices.Concat(ordinaryKinds, grantKinds, reviewKinds, []*Kind{
-	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, networkPolicyKind,
+	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, networkPolicyKind, addressPoolKind,
 	eventsKind, serviceAccountKind, claimKind, volumeKind, storageClassKind,
 	autoscalerKind, oldAutoscalerKind, revocationKind, issuedKind, snapshotKind, backupTargetKind, volumeSnapshotKind,
 	ConflictKind, nodeMetricsKind, podMetricsKind,

@@ -23,6 +23,7 @@ func Merge(first, second *network.Update) *network.Update {
 	}
 	both := *second
 	both.HTTP, both.Overlay = cmp.Or(second.HTTP, first.HTTP), cmp.Or(second.Overlay, first.Overlay)
+	both.Floats = cmp.Or(second.Floats, first.Floats)
 	if second.Whole {
 		return &both
 	}

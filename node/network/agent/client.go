@@ -34,6 +34,7 @@ type Client struct {
 	http    *network.HTTP    // as it was told last
 	overlay *network.Overlay // likewise
 	policy  *network.Policy  // likewise
+	floats  *network.Floats  // likewise
 	path    string
 }
 
@@ -44,6 +45,7 @@ func (c *Client) Path() string { return c.path }
 // knew: a daemon that has just begun does not know as much yet.
 func (c *Client) Apply(ctx context.Context, u network.Update) ([]network.Problem, error) {
 	c.http, c.overlay, c.policy = cmp.Or(u.HTTP, c.http), cmp.Or(u.Overlay, c.overlay), cmp.Or(u.Policy, c.policy)
+	c.floats = cmp.Or(u.Floats, c.floats)
 	if c.conn != nil {
 		c.known.Learn(&u)
 		problems, err := c.tell(u)
@@ -56,7 +58,7 @@ func (c *Client) Apply(ctx context.Context, u network.Update) ([]network.Problem
 		return nil, err
 	}
 	c.known.Learn(&u)
-	u.HTTP, u.Overlay, u.Policy = c.http, c.overlay, c.policy
+	u.HTTP, u.Overlay, u.Policy, u.Floats = c.http, c.overlay, c.policy, c.floats
 	u.Whole, u.Services = true, c.known.List()
 	return c.tell(u)
 }

@@ -39,6 +39,15 @@ func (c *Controller) Service(key state.Key) *state.Service {
 	return nil
 }
 
+// Carried is a Service as the data path knows it; nil if there is none. It is shared: read only.
+func (c *Controller) Carried(key state.Key) *network.Service {
+	_, namespace, name := key.Split()
+	if s := c.byName[namespace][name]; s != nil && s.Service != nil {
+		return &s.told
+	}
+	return nil
+}
+
 // ReadService takes a changed Service.
 func (c *Controller) ReadService(key state.Key, rec *crdt.Record) error {
 	s, err := state.DecodeService(key, rec)
@@ -214,6 +223,9 @@ func (c *Controller) deriveService(key state.Key) {
 		c.api = network.Service{} // it is shown instead, or is not any more
 	}
 	if !told.Equal(&s.told) {
+		if len(told.Floating)+len(s.told.Floating) > 0 {
+			c.env.Journal.NoteKey(step.BehindChanged, key)
+		}
 		s.told = told
 		c.news = append(c.news, told)
 	}

@@ -38,6 +38,7 @@ type Controller struct {
 
 	byName  map[string]map[string]*service // by namespace and name
 	table   allot.Table
+	pools   map[state.Key]*state.Pool
 	changed map[state.Key]bool         // since they were last shown
 	delayed map[state.Key]step.Instant // changed, and shown at that time; see paceMin
 
@@ -66,7 +67,7 @@ func New(c *workload.Cluster, pl *plan.Planner, pr *show.Presenter, cfg Config) 
 		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, plan: pl, show: pr, board: pr.Board(), cfg: cfg,
 		byName: map[string]map[string]*service{}, table: allot.New(), changed: map[state.Key]bool{}, delayed: map[state.Key]step.Instant{},
 		written: map[state.Key]map[state.Key]*state.Backing{}, about: map[state.Key]state.Key{}, shown: map[state.Key]map[state.Key]bool{},
-		servers: map[string]apiServer{},
+		servers: map[string]apiServer{}, pools: map[state.Key]*state.Pool{},
 	}
 }
 

@@ -68,6 +68,10 @@ const (
 	SlotShown // {Slot, Pods} the pods of one slot
 	NodeShown // a Node looks different
 
+	// services
+	PoolChanged   // {Key} an AddressPool
+	BehindChanged // {Key} a Service that has or had a floating address, as the data path knows it
+
 	// any part
 	ReportChanged // this node's own status may be different
 )

@@ -1,0 +1,30 @@
+package network
+
+import (
+	"net/netip"
+	"slices"
+)
+
+// Floats are all floating addresses of the cluster, sorted, with what one node is to do about each.
+type Floats struct{ Addresses []Float }
+
+// Float is advice from the node's view of the cluster. The LAN has the last word: a node takes an address only if nobody answers for it.
+type Float struct {
+	Address netip.Addr
+	// Turn is how many nodes are better suited, and so go first.
+	Turn int `json:",omitempty"`
+	// Vouched: another node that is not suspected says that it holds the address, so there is no hurry to look.
+	Vouched bool `json:",omitempty"`
+	// Leave asks the holder to hand the address over to a better node.
+	Leave bool `json:",omitempty"`
+	// From are the cards of a holder that is handing it over. Their answers keep nobody from taking it.
+	From []MAC `json:",omitempty"`
+}
+
+// Equal reports whether two give the same advice.
+func (f Float) Equal(o Float) bool {
+	return f.Address == o.Address && f.Turn == o.Turn && f.Vouched == o.Vouched && f.Leave == o.Leave && slices.Equal(f.From, o.From)
+}
+
+// MAC is the hardware address of a network card, as in 02:00:5e:10:00:01.
+type MAC string
