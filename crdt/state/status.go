@@ -47,6 +47,8 @@ type NodeStatus struct {
 	Enforcement Enforcement `cbor:"32,keyasint,omitzero"`
 	// Range is that of Services that the node was started with; empty: ServiceRange.
 	Range string `cbor:"33,keyasint,omitempty"`
+	// Floating is zero for a node that cannot hold floating addresses.
+	Floating Floating `cbor:"34,keyasint,omitzero"`
 	// Replica is the ID under which the node writes records, so that its writes can
 	// be told by its name.
 	Replica crdt.ReplicaID `cbor:"24,keyasint,omitzero"`
@@ -225,6 +227,9 @@ func DecodeStatus(data []byte) (*NodeStatus, error) {
 func (s *NodeStatus) checked() (*NodeStatus, error) {
 	if s.Node == "" || len(s.Runs) > RunsMax || len(s.Copies) > SnapshotsMax || len(s.Lacks) > LacksMax || len(s.Scaled) > ScaledMax {
 		return nil, fmt.Errorf("node status of %q with %d runs, at most %d, %d copies, at most %d, %d missing volumes, at most %d, and %d autoscalers, at most %d", s.Node, len(s.Runs), RunsMax, len(s.Copies), SnapshotsMax, len(s.Lacks), LacksMax, len(s.Scaled), ScaledMax)
+	}
+	if !s.Floating.bounded() {
+		return nil, fmt.Errorf("node status of %q with more than %d subnets or %d floating addresses", s.Node, LinksMax, FloatsMax)
 	}
 	if a := s.Allocatable; a.CPU < 0 || a.Memory < 0 || a.Pods < 0 {
 		return nil, fmt.Errorf("node status of %q: allocatable %+v is negative", s.Node, a)

@@ -181,6 +181,9 @@ func (st *Statuses) replace(node string, before, after *state.NodeStatus, distru
 	if !slices.Equal(before.Lacks, after.Lacks) {
 		j.NoteNode(step.LacksChanged, node)
 	}
+	if distrusted || !before.Floating.Equal(&after.Floating) {
+		j.Note(step.FloatsReported)
+	}
 	if !slices.Equal(before.Copies, after.Copies) {
 		j.Note(step.CopiesReported)
 	}

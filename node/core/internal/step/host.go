@@ -31,4 +31,5 @@ type Host struct {
 	// NetworkError is why a node that is meant to have a data path has none; empty: it has one, or does without, as without root.
 	NetworkError string
 	Unheard      []string // see state.NodeStatus
+	Floating     state.Floating
 }

@@ -34,6 +34,7 @@ const (
 	LacksChanged     // {Node} the volumes that it reports as missing
 	CopiesReported   // what a node says of its copies of Snapshots
 	ScalingReported  // what a node says of its autoscalers
+	FloatsReported   // what a node says of its subnets and floating addresses
 	ClockChanged     // cluster time has come, gone or jumped
 	SubnetsChanged   // pod subnets may have other owners
 	OwnSubnetChanged // this node has another one
