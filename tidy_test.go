@@ -41,6 +41,7 @@ var imports = map[string][]string{
 	"crdt/snapshot":         {"crdt"},
 	"scheduler":             {"crdt", "crdt/state", "crdt/state/valid"},
 	"p2p/hostaddr":          {},
+	"p2p/ports":             {},
 	"p2p":                   {},
 	"p2p/cert":              {"p2p"},
 	"p2p/swim":              {},
