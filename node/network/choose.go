@@ -32,7 +32,8 @@ type Target struct {
 	Far            string // the node that reaches it; empty: this one does
 	Namespace, Pod string
 	UDP            bool
-	From           Party // the client, see Judge.Filter
+	From           Party      // the client, see Judge.Filter
+	As             netip.Addr // the source address that the pod is to see; zero: one of its node's
 }
 
 // Network is what a dialer calls the way there.

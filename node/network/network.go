@@ -76,6 +76,7 @@ type Problem struct {
 	Unheard         string `json:",omitempty"` // the peer to which there is no tunnel
 	Policy          bool   `json:",omitempty"` // the kernel does not enforce Update.Policy
 	Firewall        bool   `json:",omitempty"` // the host's firewall blocks something
+	Sources         bool   `json:",omitempty"` // pods see the node's address where they should see the client's
 	Text            string
 }
 
@@ -92,6 +93,8 @@ type Place struct {
 	Pods netip.Prefix `json:",omitzero"`
 	// Web is how the node answers for Ingresses.
 	Web Web `json:",omitzero"`
+	// PodSources has the proxy keep the address of a client that calls a Service's own address, as the fast path does.
+	PodSources bool `json:",omitempty"`
 }
 
 // Outside are the addresses at which others reach the node's own ports.
@@ -105,7 +108,7 @@ func (p *Place) Outside() []netip.Addr {
 // Equal reports whether two places are the same.
 func (p Place) Equal(o Place) bool {
 	return p.Range == o.Range && p.Local == o.Local && p.Pods == o.Pods && slices.Equal(p.NodePorts, o.NodePorts) && p.ProxyOnly == o.ProxyOnly &&
-		p.Web.Equal(o.Web)
+		p.Web.Equal(o.Web) && p.PodSources == o.PodSources
 }
 
 // The addresses of the API and the DNS server in a range, as in clusters made by kubeadm.
