@@ -131,7 +131,7 @@ var imports = map[string][]string{
 		"node/network/internal/firewall",
 		"runtime/join",
 	},
-	"node/ingress":   {"node/acme", "node/network", "node/network/proxy", "node/names"},
+	"node/ingress":   {"crdt/state", "node/acme", "node/network", "node/network/proxy", "node/names"},
 	"node/names":     {"node/network"},
 	"node/names/dns": {"node/names", "node/network", "node/network/listen"},
 

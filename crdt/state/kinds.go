@@ -118,7 +118,7 @@ var kinds = []Kind{
 	},
 	{
 		Resource: Services, APIVersion: "v1", Kind: "Service", Short: "svc", All: true, Status: true,
-		Source: Stored, Reader: Planners, StatusFields: []string{"loadBalancer"},
+		Source: Stored, Reader: Planners, StatusFields: []string{"loadBalancer"}, Conditions: []string{LoadBalancerAssigned, ExternalIPsAssigned},
 	},
 	{
 		Resource: Deployments, APIVersion: "apps/v1", Kind: "Deployment", Short: "deploy", All: true, Status: true,

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"holon/crdt"
+	"holon/crdt/state/valid"
 )
 
 // Service is one name for some pods.
@@ -22,6 +23,12 @@ type Service struct {
 	Spec      corev1.ServiceSpec
 	Born      crdt.Stamp
 	Given     Allocation
+
+	Wish    valid.Wish
+	BadWish error // why Wish cannot be relied on
+	Granted Grant
+	// Contested is set while Granted is the winner of concurrent writes.
+	Contested bool
 
 	selector labels.Selector
 }
@@ -54,7 +61,12 @@ func DecodeService(key Key, rec *crdt.Record) (*Service, error) {
 		Key: key, UID: obj.UID, Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec), Born: live.Birth.Stamp,
 		Spec: typed.Spec, selector: labels.SelectorFromSet(typed.Spec.Selector),
 	}
-	err = DecodeRegisters(key, live, map[string]any{ServiceAllocation: &s.Given})
+	wish, errs := valid.WishOf(&typed)
+	if s.Wish = wish; len(errs) > 0 {
+		s.BadWish = errs[0]
+	}
+	err = DecodeRegisters(key, live, map[string]any{ServiceAllocation: &s.Given, ServiceGrant: &s.Granted})
+	s.Contested = len(live.Registers[ServiceGrant].Siblings) > 0
 	s.Given.keepMove(live.Registers[ServiceAllocation].Siblings)
 	return s, err
 }

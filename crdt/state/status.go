@@ -49,6 +49,8 @@ type NodeStatus struct {
 	Range string `cbor:"33,keyasint,omitempty"`
 	// Floating is zero for a node that cannot hold floating addresses.
 	Floating Floating `cbor:"34,keyasint,omitzero"`
+	// Balancing is zero for a node that does not answer for LoadBalancer Services.
+	Balancing Balancing `cbor:"35,keyasint,omitzero" json:",omitzero"`
 	// Replica is the ID under which the node writes records, so that its writes can
 	// be told by its name.
 	Replica crdt.ReplicaID `cbor:"24,keyasint,omitzero"`
@@ -230,6 +232,9 @@ func (s *NodeStatus) checked() (*NodeStatus, error) {
 	}
 	if !s.Floating.bounded() {
 		return nil, fmt.Errorf("node status of %q with more than %d subnets or %d floating addresses", s.Node, LinksMax, FloatsMax)
+	}
+	if !s.Balancing.bounded() {
+		return nil, fmt.Errorf("node status of %q with more than 2 ports for Ingresses or %d withheld Services", s.Node, WithheldMax)
 	}
 	if a := s.Allocatable; a.CPU < 0 || a.Memory < 0 || a.Pods < 0 {
 		return nil, fmt.Errorf("node status of %q: allocatable %+v is negative", s.Node, a)

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"flag"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -66,6 +67,12 @@ func fullStatus() *NodeStatus {
 		}},
 		OS: "linux", Arch: "amd64", Kernel: "6.1", HolonVersion: "v0", Profile: "edge", Replica: crdt.ReplicaID{3, 1: 4}, Wall: 1_767_323_045_000, Level: 2, Lacks: []string{"pvc-1"},
 		Unheard: []string{"n2"}, Enforcement: Enforcement{Able: true, Reason: "r"}, Range: "10.112.0.0/12",
+		Balancing: Balancing{Able: true, Web: []uint16{8080, 8443}, Withheld: []string{"default/dns"}},
+		Floating: Floating{
+			Links: []Link{{Subnet: netip.MustParsePrefix("192.0.2.1/24"), MAC: "02:00:5e:10:00:01", Down: true}},
+			Held:  []netip.Addr{netip.MustParseAddr("192.0.2.240")}, Leaving: []netip.Addr{netip.MustParseAddr("192.0.2.240")},
+			Seen: []Sighting{{Address: netip.MustParseAddr("192.0.2.241"), MAC: "02:00:5e:10:00:02"}},
+		},
 		Scaled: []Scaled{{
 			UID: crdt.UID{7, 8}, Current: 2, Desired: 5, Readings: []Reading{{Known: true, Average: 250, Percent: 125}},
 			Conditions: []Condition{{Type: ScalingActive, True: true, Reason: "ValidMetricFound", Message: "m", Since: "2026-01-02T03:04:02Z"}}, At: "2026-01-02T03:04:05Z",

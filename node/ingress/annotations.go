@@ -12,6 +12,7 @@ import (
 
 	networkingv1 "k8s.io/api/networking/v1"
 
+	"holon/crdt/state"
 	"holon/node/acme"
 	"holon/node/network"
 )
@@ -83,7 +84,7 @@ func read(o *networkingv1.Ingress, asNginx bool) wishes {
 		case key == acme.ServerAnnotation:
 		case issuer(key):
 			w.issuers = append(w.issuers, key)
-		case className(o) != "" || said || !otherController(key):
+		case state.IngressClassOf(o) != "" || said || !otherController(key):
 			// It is for somebody else, or has been said to holon, too.
 		case guards.MatchString(key):
 			w.refused = append(w.refused, key)

@@ -76,6 +76,7 @@ type Problem struct {
 	Unheard         string `json:",omitempty"` // the peer to which there is no tunnel
 	Policy          bool   `json:",omitempty"` // the kernel does not enforce Update.Policy
 	Firewall        bool   `json:",omitempty"` // the host's firewall blocks something
+	Withheld        bool   `json:",omitempty"` // the host uses a port of the Service, which gets nothing at this node's own addresses
 	Sources         bool   `json:",omitempty"` // pods see the node's address where they should see the client's
 	Text            string
 }

@@ -20,6 +20,7 @@ const (
 	NginxRouting          Name = "nginx-routing"
 	KeepDeletedVolumes    Name = "keep-deleted-volumes"
 	PodSourceAddresses    Name = "pod-source-addresses"
+	LoadBalancersOnNodes  Name = "load-balancers-on-nodes"
 	RenewAnonymousVolumes Name = "renew-anonymous-volumes"
 	IsolateNetworks       Name = "isolate-networks"
 	ImageHealthchecks     Name = "image-healthchecks"
@@ -51,6 +52,7 @@ var All = []Default{
 	{Name: NginxRouting, Scope: Cluster, Effect: "Ingress paths, app-root and OPTIONS requests are handled as by ingress-nginx"},
 	{Name: KeepDeletedVolumes, Scope: Cluster, Effect: "the data of a deleted claim stays for 24 hours, and can be undeleted"},
 	{Name: PodSourceAddresses, Scope: Cluster, Effect: "servers see the address of a pod that calls their Service, also through the proxy"},
+	{Name: LoadBalancersOnNodes, Scope: Cluster, Effect: "LoadBalancer Services without a floating address answer on the nodes' own addresses"},
 	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
 	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
 	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},

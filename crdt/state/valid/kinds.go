@@ -32,7 +32,7 @@ var rules = map[string]Rules{
 	"secrets": {
 		New: of[corev1.Secret], Default: by(DefaultSecret), Whole: on(Secret), Update: onUpdate(SecretUpdate), Lenient: true,
 	},
-	"services":        {New: of[corev1.Service], Default: by(DefaultService), Whole: on(Service), Lenient: true},
+	"services":        {New: of[corev1.Service], Default: by(DefaultService), Whole: on(Service), Create: on(ServiceCreate), Update: onUpdate(ServiceUpdate), Lenient: true},
 	"serviceaccounts": {New: of[corev1.ServiceAccount], Whole: on(ServiceAccount), Lenient: true},
 	"endpoints":       {New: of[corev1.Endpoints], Default: by(DefaultEndpoints), Whole: on(Endpoints), Lenient: true},
 	"endpointslices.discovery.k8s.io": {
@@ -99,7 +99,8 @@ func validateMetadata(m *metav1.ObjectMeta, namespaced bool, name apivalidation.
 
 // Namespace says what is wrong with a namespace.
 func Namespace(n *corev1.Namespace) field.ErrorList {
-	return append(validateMetadata(&n.ObjectMeta, false, apivalidation.ValidateNamespaceName), validateClusterKeep(&n.ObjectMeta)...)
+	m := &n.ObjectMeta
+	return slices.Concat(validateMetadata(m, false, apivalidation.ValidateNamespaceName), validateClusterKeep(m), validateBalancerPorts(m))
 }
 
 // DrainAnnotation is holon's own, see state.DrainAnnotation; DrainOn its only value.

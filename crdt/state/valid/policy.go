@@ -191,6 +191,7 @@ func AdviseAnnotations(kind string, annotations map[string]string) (advice []str
 			known = known || policyAnnotations[name] != nil
 		}
 		known = known || name == KeepDeleted && (kind == "PersistentVolumeClaim" || kind == "Namespace")
+		known = known || name == BalancerPorts && kind == "Namespace"
 		if strings.HasPrefix(name, ownPrefix) && !known {
 			advice = append(advice, fmt.Sprintf("metadata.annotations[%s]: this version of holon does not know this annotation for a %s, so it has no effect", name, kind))
 		}

@@ -70,7 +70,7 @@ func (rp *Reporter) describe() *state.NodeStatus {
 		Runtime: h.Runtime.Name, Version: h.Runtime.Version, HostPortsOnly: h.Runtime.HostPortsOnly, Server: h.Server, HostIP: h.HostIP,
 		Allocatable: h.Allocatable, OS: h.OS, Arch: h.Arch, Kernel: h.Kernel, HolonVersion: h.HolonVersion, Unheard: h.Unheard, Enforcement: h.Enforcement,
 		Draining: runner.Draining, Runs: rp.run.Report(), Lacks: rp.storage.Report(), Scaled: rp.scale.Report(), Copies: rp.snapshots.Report(),
-		Floating: h.Floating,
+		Floating: h.Floating, Balancing: balancing(h),
 	}
 	s.Conditions = rp.since(slices.Concat(rp.run.Conditions(), rp.roster.Conditions(), networkConditions(h), []state.Condition{ready(h, runner.ShuttingDown)}))
 	if rp.cfg.ServiceRange != state.ServiceRange {
@@ -92,6 +92,15 @@ func ready(h *step.Host, shuttingDown bool) state.Condition {
 		return state.Condition{Type: "Ready", Reason: "Starting", Message: "the container runtime has not responded yet"}
 	}
 	return state.Condition{Type: "Ready", True: true, Reason: "HolonReady", Message: "holon is ready to run pods"}
+}
+
+func balancing(h *step.Host) state.Balancing {
+	b := state.Balancing{Able: h.Network.Range.IsValid() && h.NetworkError == "", Withheld: h.Withheld[:min(len(h.Withheld), state.WithheldMax)]}
+	if web := h.Network.Web; !web.Off && (web.HTTP != 0 || web.HTTPS != 0) {
+		plain, secure := web.Ports()
+		b.Web = []uint16{plain, secure}
+	}
+	return b
 }
 
 // networkConditions keep new pods away from a node on which they would find no Service and no name. Those that run there stay.

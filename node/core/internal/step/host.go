@@ -32,4 +32,5 @@ type Host struct {
 	NetworkError string
 	Unheard      []string // see state.NodeStatus
 	Floating     state.Floating
+	Withheld     []string // see state.Balancing
 }

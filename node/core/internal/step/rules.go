@@ -39,6 +39,7 @@ const (
 	UnseenRule   Rule = "unseen"   // an autoscaler takes no pod for idle of which nothing is known
 	GreaterRule  Rule = "greater"  // of the replicas that autoscalers on two sides chose the greater number counts
 	AllotRule    Rule = "allot"    // a Service keeps the address that it was given
+	GrantRule    Rule = "grant"    // of two Services with one port of a floating address the younger gives it up
 	SubnetRule   Rule = "subnet"   // of two members with one subnet the younger claims another
 	ReplacedRule Rule = "replaced" // an address is gone once there is another one in its place
 	TurnRule     Rule = "turn"     // of a workload one pod at a time is made for another address
