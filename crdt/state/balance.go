@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -70,7 +71,11 @@ func (o *Outside) AddTo(face map[string]any) {
 	}
 	for i, v := range []Verdict{o.Balancer, o.External} {
 		if list, _ := status["conditions"].([]any); v.Reason != "" {
-			status["conditions"] = append(list, condition([]string{LoadBalancerAssigned, ExternalIPsAssigned}[i], v.Met, v.Reason, v.Message))
+			c := condition([]string{LoadBalancerAssigned, ExternalIPsAssigned}[i], v.Met, v.Reason, v.Message)
+			// Generated clients refuse a condition of a Service without a time, and no other is the same on all nodes.
+			created, _ := object(face, "metadata")["creationTimestamp"].(string)
+			c["lastTransitionTime"] = cmp.Or(created, "1970-01-01T00:00:00Z")
+			status["conditions"] = append(list, c)
 		}
 	}
 }

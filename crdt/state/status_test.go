@@ -69,9 +69,9 @@ func fullStatus() *NodeStatus {
 		Unheard: []string{"n2"}, Enforcement: Enforcement{Able: true, Reason: "r"}, Range: "10.112.0.0/12",
 		Balancing: Balancing{Able: true, Web: []uint16{8080, 8443}, Withheld: []string{"default/dns"}},
 		Floating: Floating{
-			Links: []Link{{Subnet: netip.MustParsePrefix("192.0.2.1/24"), MAC: "02:00:5e:10:00:01", Down: true}},
-			Held:  []netip.Addr{netip.MustParseAddr("192.0.2.240")}, Leaving: []netip.Addr{netip.MustParseAddr("192.0.2.240")},
-			Seen: []Sighting{{Address: netip.MustParseAddr("192.0.2.241"), MAC: "02:00:5e:10:00:02"}},
+			Links: []Link{{Subnet: netip.MustParsePrefix("2001:db8::1/64"), MAC: "02:00:5e:10:00:01", Down: true}},
+			Held:  []netip.Addr{netip.MustParseAddr("2001:db8::f0")}, Leaving: []netip.Addr{netip.MustParseAddr("2001:db8::f0")},
+			Seen: []Sighting{{Address: netip.MustParseAddr("2001:db8::f1"), MAC: "02:00:5e:10:00:02"}},
 		},
 		Scaled: []Scaled{{
 			UID: crdt.UID{7, 8}, Current: 2, Desired: 5, Readings: []Reading{{Known: true, Average: 250, Percent: 125}},
