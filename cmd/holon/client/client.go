@@ -15,6 +15,7 @@ import (
 // Client talks to the API of one node.
 type Client struct {
 	Server  string        // for errors: the address and where it came from
+	Context string        // of the kubeconfig; empty with a socket
 	Timeout time.Duration // of one answer; 0: none
 	// Namespace is the one to use when none is named; NamespaceSet says that the
 	// user gave it with -n.
@@ -28,6 +29,8 @@ type Client struct {
 	config *rest.Config
 	socket string
 	warn   func(string)
+
+	members *members // nil: no other node may be asked
 }
 
 // SocketClient reaches a node on its own unix socket, where being the owner is

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 
@@ -13,6 +14,9 @@ import (
 // unix socket is dialled by SPDY alone, which lets a transport of one's own do
 // the dialling.
 func (c *Client) Executor(path string, query url.Values) (remotecommand.Executor, error) {
+	if err := c.choose(context.Background()); err != nil {
+		return nil, err
+	}
 	u := c.base.JoinPath(path)
 	u.RawQuery = query.Encode()
 	if c.socket != "" {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"net/http"
 
 	"k8s.io/apimachinery/pkg/util/httpstream"
@@ -11,6 +12,9 @@ import (
 
 // ForwardDialer opens the connection that carries forwarded ports, by the same ways as Executor.
 func (c *Client) ForwardDialer(path string) (httpstream.Dialer, error) {
+	if err := c.choose(context.Background()); err != nil {
+		return nil, err
+	}
 	u := c.base.JoinPath(path)
 	if c.socket != "" {
 		upgrader, err := spdy.NewRoundTripperWithConfig(spdy.RoundTripperConfig{UpgradeTransport: c.http.Transport})

@@ -35,6 +35,21 @@ func (a *App) kubeconfigClient() (*Client, error) {
 	if err := a.checkContext(raw, name, rules); err != nil {
 		return nil, err
 	}
+	c, err := a.clientOf(loader, name, rules)
+	if err != nil {
+		return nil, err
+	}
+	if others := otherMembers(&raw, name); a.Context == "" && len(others) > 0 {
+		c.members = &members{others: others, note: a.Warn, open: func(other string) (*Client, error) {
+			// Only the server changes. The other context's user may have more rights than the one that was chosen.
+			server := &clientcmd.ConfigOverrides{Context: clientcmdapi.Context{Cluster: raw.Contexts[other].Cluster}}
+			return a.clientOf(clientcmd.NewNonInteractiveClientConfig(*raw.DeepCopy(), name, server, rules), other, rules)
+		}}
+	}
+	return c, nil
+}
+
+func (a *App) clientOf(loader clientcmd.ClientConfig, name string, rules *clientcmd.ClientConfigLoadingRules) (*Client, error) {
 	config, err := loader.ClientConfig()
 	if err != nil {
 		return nil, fmt.Errorf("the kubeconfig %s cannot be used: %w", rules.GetDefaultFilename(), err)
@@ -58,6 +73,7 @@ func (a *App) kubeconfigClient() (*Client, error) {
 		base:      base,
 		config:    config,
 		Server:    fmt.Sprintf("%s (context %q)", base.Host, name),
+		Context:   name,
 		Namespace: namespace,
 		warn:      a.Warn,
 	}, nil

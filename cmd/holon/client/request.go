@@ -68,6 +68,9 @@ func (c *Client) Do(ctx context.Context, r Request) ([]byte, error) {
 
 // Open sends a request and returns the body of a good answer as a stream.
 func (c *Client) Open(ctx context.Context, r Request) (io.ReadCloser, error) {
+	if err := c.choose(ctx); err != nil {
+		return nil, err
+	}
 	u := c.base.JoinPath(r.Path)
 	u.RawQuery = r.Query.Encode()
 	var body io.Reader = bytes.NewReader(r.Body)

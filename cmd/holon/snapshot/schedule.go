@@ -202,6 +202,7 @@ func (a *app) saveFromAny(ctx context.Context, path string) (info summary, err e
 	for _, at := range a.SameClusterContexts() {
 		c, err := at.Connect()
 		if err == nil {
+			c.Stay() // this loop goes on to the next member itself, also if a save breaks off
 			err = cli.WriteFile(path, func(out io.Writer) (err error) {
 				wait := a.StartProgress("saving the state of the cluster from %s", c.Server)
 				defer wait.Stop()

@@ -22,7 +22,7 @@ func (h *Host) Holon(ctx context.Context, stdin string, args ...string) (string,
 // HolonAs types a command of holon on the host that goes over the wire to another one, with
 // the kubeconfig that the daemon there keeps.
 func (h *Host) HolonAs(ctx context.Context, other *Host, args ...string) (string, error) {
-	line, err := h.inside(false, append([]string{h.fabric.cfg.Holon, "--kubeconfig", other.at("data", "kubeconfig")}, args...)...)
+	line, err := h.inside(false, append([]string{h.fabric.cfg.Holon, "--kubeconfig", other.at("data", "kubeconfig"), "--context", other.Name}, args...)...)
 	if err != nil {
 		return "", err
 	}

@@ -96,6 +96,7 @@ func NewSyncCommand(a *client.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			c.Stay() // or another node would drop its objects
 			return cli.FollowProgress(cmd.Context(), a, c, syncPath)
 		},
 	}
