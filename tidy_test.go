@@ -191,6 +191,7 @@ var imports = map[string][]string{
 		"crdt/state", "node/api/cache", "node/api/kinds", "node/core", "node/network", "node/network/agent", "node/network/policy",
 		"node/network/trunk", "p2p", "runtime",
 	},
+	"node/internal/localnames":        {"node/network"},
 	"node/internal/transfer":          {"p2p"},
 	"node/internal/rebind":            {"crdt", "crdt/state", "node/core"},
 	"node/internal/backupcheck":       {"crdt/state", "node/api", "node/api/cache"},
@@ -294,7 +295,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "services", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "explain",
+		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "explain",
 	},
 }
 
@@ -312,7 +313,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument. The parts of a pure package are pure.
-var pure = []string{"cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy"}
+var pure = []string{"node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.

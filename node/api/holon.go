@@ -309,6 +309,8 @@ type ClusterStatus struct {
 	ServicePath string `json:"servicePath,omitempty"`
 	// PodRange is where the nodes' pod subnets are taken from; empty without a pod network, and before level 6.
 	PodRange string `json:"podRange,omitempty"`
+	// FloatingServer is the URL of the API at a floating address; empty if there is none that works with every holder.
+	FloatingServer string `json:"floatingServer,omitempty"`
 }
 
 // ServerOf is the URL of a member's API.

@@ -4,14 +4,10 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"holon/cmd/holon/local"
-	"holon/node"
-	"holon/node/api/access"
 	"holon/p2p/hostaddr"
 )
 
@@ -142,11 +138,16 @@ func (d *daemon) followAddresses(ctx context.Context) {
 	defer look.Stop()
 	changes := hostaddr.Watch()
 	defer changes.Close()
+	cluster := follower{daemon: d}
 	for {
 		select {
 		case <-ctx.Done():
 			return
+		case _, open := <-cluster.poolChanges(ctx):
+			cluster.poolsChanged(open)
+			continue
 		case <-look.C:
+			cluster.follow()
 		}
 		if !changes.Any() {
 			continue
@@ -183,14 +184,8 @@ func (d *daemon) certificateHosts(p addresses) []string {
 	if api := d.place.API(); api.IsValid() {
 		hosts = append(append(hosts, api.String(), d.place.Here(api).String()), serviceNames...)
 	}
-	return hosts
-}
-
-// writeKubeconfig writes the owner's, with this node as its one cluster.
-func (d *daemon) writeKubeconfig() error {
-	config, err := access.Kubeconfig(d.owner, []access.Endpoint{{Name: d.identity.Name, URL: d.server()}}, d.identity.Name)
-	if err != nil {
-		return err
+	for _, a := range d.node.FloatingAddresses() {
+		hosts = append(hosts, a.String())
 	}
-	return node.WriteFile(filepath.Join(d.options.dataDir, local.KubeconfigName), config, 0o600)
+	return hosts
 }

@@ -50,10 +50,12 @@ type daemon struct {
 	network   *agent.Client // nil: nothing carries connections to Services
 	place     network.Place // where it listens
 	node      *node.Node
+	cache     *cache.Cache
 	api       *api.Server
 	profiled  bool // this process may be profiled, see profile.go
 	addresses atomic.Pointer[addresses]
 	owner     access.Credential     // of the kubeconfig beside the data
+	contexts  []access.Endpoint     // likewise, as written last
 	listOwner func(context.Context) // tells the cluster of it
 
 	serviceRange    netip.Prefix      // a node without a network gives addresses, too
@@ -154,6 +156,7 @@ func (d *daemon) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	d.cache = cache
 	var carrier network.Network
 	var carried []network.Service
 	if d.network != nil {

@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"holon/cmd/holon/local"
+	"holon/node/api/access"
 )
 
 // issueOwner replaces the kubeconfig in the data directory.
@@ -17,7 +18,7 @@ func (d *daemon) issueOwner() error {
 	if err != nil {
 		return err
 	}
-	d.owner = owner
+	d.owner, d.contexts = owner, access.EndpointsIn(former, owner.CA)
 	d.listOwner = func(ctx context.Context) {
 		if err := list(ctx); err != nil && ctx.Err() == nil {
 			d.log.Warn("cannot list this node's kubeconfig among the issued credentials; the next start tries again", "error", err)

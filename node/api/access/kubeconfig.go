@@ -1,8 +1,10 @@
 package access
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	clientcmd "k8s.io/client-go/tools/clientcmd/api/v1"
 	"sigs.k8s.io/yaml"
@@ -41,5 +43,33 @@ func Kubeconfig(c Credential, endpoints []Endpoint, current string) ([]byte, err
 	if !found {
 		return nil, fmt.Errorf("kubeconfig: the current context %q is none of the endpoints", current)
 	}
+	return yaml.Marshal(config)
+}
+
+// AnyNode is the context that leads to a floating address. No node can have this name, because it has a dot.
+const AnyNode = "any.node"
+
+// EndpointsIn reads back what Kubeconfig wrote. It finds nothing in a file that is damaged or has another CA.
+func EndpointsIn(kubeconfig, ca []byte) (endpoints []Endpoint) {
+	var config clientcmd.Config
+	if yaml.Unmarshal(kubeconfig, &config) != nil {
+		return nil
+	}
+	for _, c := range config.Clusters {
+		if bytes.Equal(c.Cluster.CertificateAuthorityData, ca) {
+			endpoints = append(endpoints, Endpoint{Name: c.Name, URL: c.Cluster.Server})
+		}
+	}
+	return endpoints
+}
+
+// PreferAnyNode makes AnyNode the current context of a kubeconfig that has it. kubectl only ever tries that one.
+func PreferAnyNode(kubeconfig []byte) ([]byte, error) {
+	var config clientcmd.Config
+	if yaml.Unmarshal(kubeconfig, &config) != nil ||
+		!slices.ContainsFunc(config.Contexts, func(c clientcmd.NamedContext) bool { return c.Name == AnyNode }) {
+		return kubeconfig, nil
+	}
+	config.CurrentContext = AnyNode
 	return yaml.Marshal(config)
 }

@@ -24,6 +24,7 @@ func (x *Explainer) Status(context.Context) (api.ClusterStatus, error) {
 	rt := x.cfg.Host.Current().Runtime
 	s.Runtime = strings.TrimSpace(rt.Name + " " + rt.Version)
 	s.ServicePath = x.cfg.Traffic.Path()
+	s.FloatingServer = x.floatingServer(v)
 	if r := x.cfg.PodRange; r.IsValid() {
 		s.PodRange = r.String()
 	}

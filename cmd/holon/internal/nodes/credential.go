@@ -30,15 +30,10 @@ func kubeconfigFor(ctx context.Context, c *client.Client, ask access.CredentialR
 	if err := c.Get(ctx, client.StatusPath, nil, &status); err != nil {
 		return nil, made, err
 	}
-	var endpoints []access.Endpoint
-	current := ""
-	for _, m := range status.Members {
-		if m.Server == "" || m.State == "left" {
-			continue
-		}
-		endpoints = append(endpoints, access.Endpoint{Name: m.Name, URL: m.Server})
-		if m.Name == status.Node {
-			current = m.Name
+	endpoints, current := status.Endpoints(), ""
+	for _, e := range endpoints {
+		if e.Name == status.Node || e.Name == access.AnyNode { // which comes last
+			current = e.Name
 		}
 	}
 	if len(endpoints) == 0 {

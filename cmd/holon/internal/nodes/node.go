@@ -90,6 +90,10 @@ func leave(ctx context.Context, a *client.App, where daemon.Where, o leaveOption
 	if err != nil {
 		return err
 	}
+	if c.Context == access.AnyNode {
+		return term.Usagef("the context %s leads to whichever node holds a floating address; name the node that leaves with --context", c.Context)
+	}
+	c.Stay() // or another node would leave in its place
 	return askToLeave(ctx, a, c, o)
 }
 
@@ -218,13 +222,14 @@ func NewKubeconfigCommand(a *client.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "kubeconfig",
 		Short: "Print a kubeconfig for yourself or for another user",
-		Long: `Print the kubeconfig of the local node's owner, who has full access.
+		Long: `Print the kubeconfig of the local node's owner, who has full access. It has a
+context for each member. If the cluster has a floating address, the current
+context is any.node, which leads there and so outlives any one node.
 
-With --user, create a credential for another user and print a kubeconfig with it
-and the API addresses of all nodes. The user's rights come from the Roles and
-RoleBindings of that user and the groups; create them with
-'kubectl create rolebinding'. The credential's serial number, which you need to
-revoke it, is printed to stderr.
+With --user, create a credential for another user and print a kubeconfig with
+it. The user's rights come from the Roles and RoleBindings of that user and the
+groups; create them with 'kubectl create rolebinding'. The credential's serial
+number, which you need to revoke it, is printed to stderr.
 
 With --ttl the credential expires, according to the time of day that most
 reachable nodes agree on.`,
@@ -257,6 +262,9 @@ reachable nodes agree on.`,
 			}
 			if err != nil {
 				return fmt.Errorf("cannot read the node's kubeconfig: %w", err)
+			}
+			if data, err = access.PreferAnyNode(data); err != nil {
+				return err
 			}
 			_, err = term.Exact(a.Out).Write(data)
 			return err
