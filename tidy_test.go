@@ -129,6 +129,7 @@ var imports = map[string][]string{
 		"node/network/direct", "node/network/nft", "node/network/trunk", "node/network/wireguard",
 		"node/names", "node/names/dns", "node/network", "node/network/networktest", "node/network/proxy", "node/network/route",
 		"node/network/internal/firewall",
+		"node/network/internal/source",
 		"runtime/join",
 	},
 	"node/ingress":   {"crdt/state", "node/acme", "node/network", "node/network/proxy", "node/names"},
@@ -154,6 +155,7 @@ var imports = map[string][]string{
 		"node/network",
 	},
 	"node/network/internal/firewall":    {"node/network", "node/network/nft", "node/network/route"},
+	"node/network/internal/source":      {"node/network", "node/network/listen", "node/network/nft", "node/network/route"},
 	"testnet/live/real":                 {"testnet/live/hosts"},
 	"testnet/machines":                  {},
 	"testnet/upstream":                  {"node/api/rbac"},
@@ -165,7 +167,7 @@ var imports = map[string][]string{
 	"node/internal/datadir":             {"crdt", "crdt/seal", "crdt/state", "node/core", "node/network", "p2p", "p2p/cert"},
 	"node/internal/events":              {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p"},
 	"node/internal/explain": {
-		"crdt", "crdt/state", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "node/network",
+		"crdt", "crdt/state", "crdt/state/defaults", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "node/network",
 		"node/network/policy", "p2p", "runtime",
 	},
 	"node/internal/host": {"crdt/state", "node/api", "node/core", "node/names", "node/network", "runtime"},
@@ -189,7 +191,7 @@ var imports = map[string][]string{
 	"node/internal/session": {"crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
 	"node/internal/traffic": {
 		"crdt/state", "node/api/cache", "node/api/kinds", "node/core", "node/network", "node/network/agent", "node/network/policy",
-		"node/network/trunk", "p2p", "runtime",
+		"node/network/trunk", "p2p", "runtime", "crdt/state/defaults",
 	},
 	"node/internal/localnames":        {"node/network"},
 	"node/internal/transfer":          {"p2p"},

@@ -37,7 +37,7 @@ func adviseService(s *corev1.Service) (advice []string) {
 	if s.Spec.Type == corev1.ServiceTypeLoadBalancer {
 		advice = append(advice, "spec.type LoadBalancer: there is no load balancer in front of the cluster; every node answers at the node port")
 	}
-	return advice
+	return append(advice, adviseOnSources(&s.Spec)...)
 }
 
 // carryAddress leaves a Service the address that it has, if a client does not send it

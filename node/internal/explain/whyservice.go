@@ -51,6 +51,7 @@ func (x *Explainer) whyService(k cache.Key) (api.Why, error) {
 	}
 	why.Reasons = append(why.Reasons, whereItLeads(services[0], behind)...)
 	why.Reasons = append(why.Reasons, x.policiesInTheWay(k)...)
+	why.Reasons = append(why.Reasons, x.hiddenClients(k)...)
 	if services[0].Spec.ClusterIP == corev1.ClusterIPNone {
 		why.Reasons = append(why.Reasons, x.headlessObstacles(k)...)
 	}

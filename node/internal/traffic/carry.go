@@ -90,7 +90,9 @@ func (c *Carrier) carryServices(ctx context.Context) {
 		u := c.take()
 		u.Overlay = far.locate(u.Overlay)
 		u.Place = c.cfg.Host.Current().Network
+		u.Place.PodSources = c.KeepsPodSources()
 		problems, err := c.applyWithPolicy(ctx, u)
+		c.noteSources(u.Place, problems, err)
 		if err != nil {
 			problems = []network.Problem{{Text: err.Error()}}
 		}

@@ -34,7 +34,7 @@ func (c *Carrier) openTrunk(ctx context.Context, node string) (trunk.Stream, err
 // serveTrunk connects other nodes with pods of this one. A member is believed when it says who its client is.
 func (c *Carrier) serveTrunk(ctx context.Context, _ p2p.PeerID, s p2p.Stream) {
 	defer s.Close()
-	trunk.Serve(ctx, s, agent.Relay(agent.OwnPods(func(ask trunk.Ask) (network.Target, error) {
+	trunk.Serve(ctx, s, agent.Relay(agent.OwnPodsAs(func(ask trunk.Ask) (network.Target, error) {
 		policy := c.policy()
 		if policy == nil {
 			return network.Target{}, errors.New("this node does not know its pods yet")
@@ -42,7 +42,7 @@ func (c *Carrier) serveTrunk(ctx context.Context, _ p2p.PeerID, s p2p.Stream) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return trunk.Admit(ask, c.cfg.Node, c.known, policy.judge)
-	})))
+	}, c.sourcePlace)))
 }
 
 // reachFar connects this node's network agent with pods of other nodes.

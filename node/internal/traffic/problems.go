@@ -20,6 +20,9 @@ func problemFact(node string, p network.Problem) core.Fact {
 	if p.Firewall {
 		f.Reason, f.Message = "FirewallBlocks", "the firewall on "+node+": "+p.Text
 	}
+	if p.Sources {
+		f.Reason, f.Message = "ClientAddressHidden", "on "+node+": "+p.Text
+	}
 	if p.Policy {
 		f.Reason, f.Message = "NetworkPolicyNotEnforced", "NetworkPolicies are not in force on "+node+": "+p.Text
 	}

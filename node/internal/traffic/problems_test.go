@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/internal/host"
 	"holon/node/internal/peers"
@@ -49,7 +50,8 @@ func TestAProblemIsRecordedOnceAndTriedAgain(t *testing.T) {
 		var path refusing
 		var facts atomic.Int64
 		monitor := host.NewMonitor(host.MonitorConfig{})
-		c := New(Config{Node: "n1", Network: &path, Peers: peers.New(peers.Config{}), Host: monitor, Record: func(core.Fact) { facts.Add(1) }})
+		c := New(Config{Node: "n1", Network: &path, Peers: peers.New(peers.Config{}), Host: monitor, Record: func(core.Fact) { facts.Add(1) },
+			Cache: cache.New(1, 1, nil)})
 		go c.carryServices(t.Context())
 		time.Sleep(3 * carryEvery)
 		synctest.Wait()

@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"holon/node/api/cache"
 	"holon/node/core"
@@ -40,6 +41,7 @@ type Carrier struct {
 	news     chan struct{} // wakes carryServices
 	begun    chan struct{} // closed once the first Services are known
 	start    sync.Once
+	sources  atomic.Pointer[network.Place] // see noteSources
 
 	mu       sync.Mutex
 	next     *network.Update // what the data path has not heard yet

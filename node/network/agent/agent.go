@@ -136,6 +136,8 @@ type path struct {
 
 	policy *network.Policy // as it was told last
 	filter nft.Policies
+
+	sources sources
 }
 
 func (p *path) serve(ctx context.Context, c net.Conn, socket *control) {
@@ -192,9 +194,10 @@ func (p *path) Apply(ctx context.Context, u network.Update) ([]network.Problem, 
 	if err := p.settle(u.Place); err != nil {
 		return nil, err
 	}
-	unenforced := p.enforce(&u)
+	unmet := p.enforce(&u)
+	unmet = append(unmet, p.sources.apply(&u, p.doors.lacks)...)
 	problems, err := p.proxy.Apply(ctx, u)
-	problems = append(unenforced, problems...)
+	problems = append(unmet, problems...)
 	p.fast.Apply(&u)
 	problems = append(problems, p.pages.apply(ctx, &u, &p.place)...)
 	problems = append(problems, p.applyPods(&u)...)

@@ -1,7 +1,9 @@
 package agent
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net"
 	"path/filepath"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"holon/node/network"
 	"holon/node/network/datagram"
 	"holon/node/network/direct"
+	"holon/node/network/internal/source"
 	"holon/node/network/proxy"
 	"holon/node/network/trunk"
 	"holon/runtime/join"
@@ -27,7 +30,7 @@ const directMax = 8192
 // dial reaches a pod, through its node if that is on another host.
 func (p *path) dial(ctx context.Context, to network.Target) (net.Conn, error) {
 	if to.Far == "" {
-		return proxy.Direct(ctx, to)
+		return source.Dial(ctx, p.sources.place(), to)
 	}
 	c, err := p.toNode(ctx, to.Far)
 	if err != nil {
@@ -62,7 +65,7 @@ func (p *path) toNode(ctx context.Context, node string) (net.Conn, error) {
 
 // serveDirect connects the agents of other hosts with pods of this node.
 func (p *path) serveDirect(own string) func(context.Context, net.Conn) {
-	handle := Relay(OwnPods(func(ask trunk.Ask) (network.Target, error) { return p.proxy.Admit(ask, own) }))
+	handle := Relay(OwnPodsAs(func(ask trunk.Ask) (network.Target, error) { return p.proxy.Admit(ask, own) }, p.sources.place))
 	handle = trunk.Share(directMax, directMax, handle)
 	return func(ctx context.Context, c net.Conn) {
 		join.Watch(c, func() time.Duration { return join.DeadAfter })
@@ -73,14 +76,26 @@ func (p *path) serveDirect(own string) func(context.Context, net.Conn) {
 // Connect gives the connection that somebody asks for.
 type Connect func(context.Context, trunk.Ask) (net.Conn, error)
 
-// OwnPods connects to pods of this node, where admit lets it.
+// OwnPods connects to pods of this node, where admit lets it. They see the node's address.
 func OwnPods(admit func(trunk.Ask) (network.Target, error)) Connect {
+	return OwnPodsAs(admit, func() *network.Place { return &network.Place{} })
+}
+
+// OwnPodsAs is OwnPods that keeps the address of a pod that calls. place is that of this node's running agent: zero if that
+// cannot keep addresses, and nil while this is not known.
+func OwnPodsAs(admit func(trunk.Ask) (network.Target, error), place func() *network.Place) Connect {
 	return func(ctx context.Context, ask trunk.Ask) (net.Conn, error) {
 		to, err := admit(ask)
 		if err != nil {
 			return nil, err
 		}
-		return (&net.Dialer{Timeout: FarTimeout}).DialContext(ctx, to.Network(), to.String())
+		here := place()
+		if here == nil && to.As.IsValid() {
+			return nil, errors.New("this node does not know yet whether it can keep the client's address")
+		}
+		ctx, cancel := context.WithTimeout(ctx, FarTimeout)
+		defer cancel()
+		return source.DialForPeer(ctx, cmp.Or(here, &network.Place{}), to)
 	}
 }
 
@@ -98,7 +113,7 @@ func Relay(connect Connect) func(context.Context, trunk.Ask, net.Conn) {
 			return
 		}
 		defer context.AfterFunc(ctx, func() { proxy.Abort(pod); proxy.Abort(client) })() // they may never end by themselves
-		if _, datagrams := pod.(*net.UDPConn); datagrams {
+		if _, datagrams := pod.(net.PacketConn); datagrams {
 			datagram.Join(datagram.Over(client), pod)
 		} else {
 			proxy.Join(client, pod)

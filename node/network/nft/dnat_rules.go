@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/google/nftables"
@@ -28,6 +29,11 @@ import (
 // podBridges are the prefixes of bridges with pods: a node's own, Podman's default, and that of a private Podman service.
 // What comes in by other devices is left to the proxy.
 var podBridges = []string{network.Bridge, "podman", "hln"}
+
+// IsPodBridge reports whether pods whose only way out is this host are behind a device.
+func IsPodBridge(device string) bool {
+	return slices.ContainsFunc(podBridges, func(prefix string) bool { return strings.HasPrefix(device, prefix) })
+}
 
 // Priorities of the chains, relative to the standard ones of NAT, -100 and 100.
 const (

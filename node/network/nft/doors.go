@@ -22,7 +22,7 @@ import (
 //
 //	to-doors   from the hooks of NAT; looks a new connection up in the maps tcp and udp
 //	refuse     from the hooks of filters, for what was not redirected
-//	admit      marks what was redirected
+//	admit      marks what was redirected, and the replies to connections that the proxy has made with a client's address
 
 // DoorMark is the bit in the firewall mark of packets that were redirected to a door. It is set after all other chains.
 //
@@ -130,7 +130,8 @@ func (d *Doors) begin(place network.Place, table *nftables.Table, guarded bool) 
 	d.addRefuse(place.Local, guarded)
 
 	bit := binary.NativeEndian.AppendUint32(nil, DoorMark)
-	addRule(d.conn, d.hook("admit", nftables.ChainTypeFilter, nftables.ChainHookInput, afterAll), daddr.in(only(d.door)), translated, clause{
+	eitherEnd := ctBits(expr.CtKeySTATUS, statusDNAT|statusSNAT, expr.CmpOpNeq, 0)
+	addRule(d.conn, d.hook("admit", nftables.ChainTypeFilter, nftables.ChainHookInput, afterAll), daddr.in(only(d.door)), eitherEnd, clause{
 		&expr.Meta{Key: expr.MetaKeyMARK, Register: 1},
 		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: binary.NativeEndian.AppendUint32(nil, ^uint32(DoorMark)), Xor: bit},
 		&expr.Meta{Key: expr.MetaKeyMARK, Register: 1, SourceRegister: true},

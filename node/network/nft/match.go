@@ -48,6 +48,7 @@ func tcpFlags(mask, set byte) clause {
 // Bits in the status of a conntrack entry.
 const (
 	statusSeenReply = 1 << 1
+	statusSNAT      = 1 << 4
 	statusDNAT      = 1 << 5
 	statusDying     = 1 << 9
 )

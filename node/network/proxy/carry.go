@@ -98,7 +98,14 @@ func (p *Proxy) first(ctx context.Context, s *network.Service, port int, by netw
 	if err != nil {
 		return nil, network.Target{}, err
 	}
-	pod, at, err := p.race(ctx, pods[:min(len(pods), triesMax)])
+	pods = pods[:min(len(pods), triesMax)]
+	// As in Kubernetes, an outside client keeps its address only with the policy Local.
+	if by.NodePort && s.ExternalLocal || !by.NodePort && p.podSources.Load() {
+		for i := range pods {
+			pods[i].As = by.Client
+		}
+	}
+	pod, at, err := p.race(ctx, pods)
 	if err != nil {
 		return nil, at, err
 	}

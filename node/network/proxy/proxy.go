@@ -49,6 +49,8 @@ type Proxy struct {
 	sessions network.Sessions
 	judge    atomic.Pointer[network.Judge]
 
+	podSources atomic.Bool // that of the place, for connections
+
 	mu       sync.Mutex
 	place    network.Place
 	services network.Services
@@ -86,7 +88,7 @@ func New(dial Dial, log *slog.Logger) *Proxy {
 	return p
 }
 
-// Direct reaches pods whose addresses this host has a way to.
+// Direct reaches pods whose addresses this host has a way to. They see the host's address, whatever Target.As says.
 func Direct(ctx context.Context, to network.Target) (net.Conn, error) {
 	if to.Far != "" {
 		return nil, fmt.Errorf("only %s reaches %s", to.Far, to)
@@ -180,6 +182,7 @@ func (p *Proxy) Apply(_ context.Context, u network.Update) ([]network.Problem, e
 	}
 	same := p.settled && p.place.Equal(u.Place) && p.services.SameDoors(&u)
 	p.place = u.Place
+	p.podSources.Store(u.Place.PodSources)
 	p.services.Learn(&u)
 	if same {
 		for _, s := range u.Services {

@@ -66,24 +66,41 @@ func Trust(within netip.Prefix) error {
 
 // beLiberal writes its own message, because the library cannot set flags.
 func beLiberal(f Flow) error {
+	_, err := askConntrack(nl.IPCTNL_MSG_CT_NEW, 0, tuple(nl.CTA_TUPLE_ORIG, f.Client, f.Called, false), liberalTCP())
+	return err
+}
+
+func liberalTCP() *nl.RtAttr {
 	const liberal = 0x08 // IP_CT_TCP_FLAG_BE_LIBERAL
-	tuple := nl.NewRtAttr(unix.NLA_F_NESTED|nl.CTA_TUPLE_ORIG, nil)
-	addresses := tuple.AddRtAttr(unix.NLA_F_NESTED|nl.CTA_TUPLE_IP, nil)
-	addresses.AddRtAttr(nl.CTA_IP_V4_SRC, f.Client.Addr().AsSlice())
-	addresses.AddRtAttr(nl.CTA_IP_V4_DST, f.Called.Addr().AsSlice())
-	ports := tuple.AddRtAttr(unix.NLA_F_NESTED|nl.CTA_TUPLE_PROTO, nil)
-	ports.AddRtAttr(nl.CTA_PROTO_NUM, []byte{unix.IPPROTO_TCP})
-	ports.AddRtAttr(nl.CTA_PROTO_SRC_PORT, nl.BEUint16Attr(f.Client.Port()))
-	ports.AddRtAttr(nl.CTA_PROTO_DST_PORT, nl.BEUint16Attr(f.Called.Port()))
 	info := nl.NewRtAttr(unix.NLA_F_NESTED|nl.CTA_PROTOINFO, nil)
 	tcp := info.AddRtAttr(unix.NLA_F_NESTED|nl.CTA_PROTOINFO_TCP, nil)
 	tcp.AddRtAttr(nl.CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, []byte{liberal, liberal}) // flags and mask
 	tcp.AddRtAttr(nl.CTA_PROTOINFO_TCP_FLAGS_REPLY, []byte{liberal, liberal})
+	return info
+}
 
-	r := nl.NewNetlinkRequest(unix.NFNL_SUBSYS_CTNETLINK<<8|nl.IPCTNL_MSG_CT_NEW, unix.NLM_F_ACK)
+// tuple describes one direction of a flow.
+func tuple(direction int, from, to netip.AddrPort, udp bool) *nl.RtAttr {
+	protocol := byte(unix.IPPROTO_TCP)
+	if udp {
+		protocol = unix.IPPROTO_UDP
+	}
+	t := nl.NewRtAttr(unix.NLA_F_NESTED|direction, nil)
+	addresses := t.AddRtAttr(unix.NLA_F_NESTED|nl.CTA_TUPLE_IP, nil)
+	addresses.AddRtAttr(nl.CTA_IP_V4_SRC, from.Addr().AsSlice())
+	addresses.AddRtAttr(nl.CTA_IP_V4_DST, to.Addr().AsSlice())
+	ports := t.AddRtAttr(unix.NLA_F_NESTED|nl.CTA_TUPLE_PROTO, nil)
+	ports.AddRtAttr(nl.CTA_PROTO_NUM, []byte{protocol})
+	ports.AddRtAttr(nl.CTA_PROTO_SRC_PORT, nl.BEUint16Attr(from.Port()))
+	ports.AddRtAttr(nl.CTA_PROTO_DST_PORT, nl.BEUint16Attr(to.Port()))
+	return t
+}
+
+func askConntrack(verb, flags int, attributes ...*nl.RtAttr) ([][]byte, error) {
+	r := nl.NewNetlinkRequest(unix.NFNL_SUBSYS_CTNETLINK<<8|verb, unix.NLM_F_ACK|flags)
 	r.AddData(&nl.Nfgenmsg{NfgenFamily: unix.AF_INET})
-	r.AddData(tuple)
-	r.AddData(info)
-	_, err := r.Execute(unix.NETLINK_NETFILTER, 0)
-	return err
+	for _, a := range attributes {
+		r.AddData(a)
+	}
+	return r.Execute(unix.NETLINK_NETFILTER, 0)
 }

@@ -1,6 +1,7 @@
 package trunk
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -46,5 +47,32 @@ func TestAdmit(t *testing.T) {
 	}
 	if _, err := Admit(Ask{Namespace: "shop", Pod: "db", Port: 5432}, "n1", known, nil); err != nil {
 		t.Errorf("without policies: %v", err)
+	}
+}
+
+func TestAPeerCannotLendAnAllowedNameToADeniedAddress(t *testing.T) {
+	pod := func(node, name, address string) network.Party {
+		return network.Party{Node: node, Namespace: "shop", Pod: name, Address: netip.MustParseAddr(address)}
+	}
+	db, api, front := pod("n1", "db", "10.244.1.2"), pod("n2", "api", "10.244.2.2"), pod("n3", "front", "10.244.3.2")
+	known := network.Services{{"shop", "db"}: {Endpoints: []network.Endpoint{{Pod: "db", Node: "n1", Address: db.Address, Ports: []int32{5432}}}}}
+	judge := network.NewJudge(&network.Policy{Node: "n1", Groups: []network.Group{{Pods: []int{1}}}, Pods: []network.Pod{
+		{Party: db, Routed: true, Ingress: network.Isolation{By: []string{"db"}, Allows: []network.PolicyRule{{}}}},
+		{Party: api, Routed: true}, {Party: front, Routed: true},
+	}}, network.Place{})
+	admit := func(from network.Party, as netip.Addr) (network.Target, error) {
+		at := netip.AddrPortFrom(db.Address, 5432)
+		return Admit(AskFor(network.Target{AddrPort: at, Far: "n1", Namespace: "shop", Pod: "db", From: from, As: as}), "n1", known, judge)
+	}
+	if to, err := admit(api, api.Address); err != nil || to.As != api.Address {
+		t.Errorf("an allowed pod is admitted as %s: %v", to.As, err)
+	}
+	if to, err := admit(api, netip.Addr{}); err != nil || to.As.IsValid() {
+		t.Errorf("a client whose address is not to be kept is admitted as %s: %v", to.As, err)
+	}
+	for _, from := range []network.Party{pod("n2", "api", "10.244.3.2"), pod("n3", "front", "10.244.2.2")} {
+		if to, err := admit(from, from.Address); !errors.Is(err, network.ErrDenied) {
+			t.Errorf("%s with the address of another pod is admitted as %s: %v", from.Pod, to.As, err)
+		}
 	}
 }

@@ -47,6 +47,8 @@ type Ask struct {
 	Framed bool `json:",omitempty"`
 	// From is the client. An older node names none, which only rules for all peers allow.
 	From network.Party `json:",omitzero"`
+	// KeepSource asks that the pod see the address of From. An older node ignores it.
+	KeepSource bool `json:",omitempty"`
 }
 
 // Trunks are those to other nodes, made when they are needed.

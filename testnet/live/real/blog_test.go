@@ -69,4 +69,6 @@ func TestABlogBehindUFW(t *testing.T) {
 	s.startSSH(n1)
 	s.must("start n1 again", func(ctx context.Context) error { return n1.Start(ctx, "") })
 	allAnswer()
+
+	s.serversSeeTheirClients(filepath.Join(project, "clients.yaml"))
 }
