@@ -198,8 +198,8 @@ test-world:
 test-race:
 	$(RACE) go test $(GOTAGS) -vet=off $(TEST_FLAGS) -skip $(NO_RACE) $(CONCURRENT)
 
-# These two take as long as the rest of their package, and have hosts of their own.
-ON_HOSTS := '^(TestHosts|TestBadDaysOfAHost)$$'
+# These take as long as the rest of their package, and have hosts of their own.
+ON_HOSTS := '^(TestHosts|TestHostsBehindRouters|TestBadDaysOfAHost)$$'
 test-live:
 	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -skip $(ON_HOSTS) ./testnet/live
 

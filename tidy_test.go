@@ -46,7 +46,7 @@ var imports = map[string][]string{
 	"p2p/cert":              {"p2p"},
 	"p2p/swim":              {},
 	"p2p/p2ptest":           {"p2p"},
-	"p2p/libp2p":            {"p2p/hostaddr", "p2p", "p2p/cert", "p2p/pairing"},
+	"p2p/libp2p":            {"p2p/hostaddr", "p2p", "p2p/cert", "p2p/pairing", "p2p/ports"},
 	"p2p/pairing":           {"p2p/cert"},
 	"runtime":               {"runtime/termlog", "runtime/unmount"},
 	"runtime/runtimetest":   {"runtime"},
@@ -244,7 +244,7 @@ var imports = map[string][]string{
 	"cmd/holon/daemon": {
 		"node/web",
 		"cmd/holon/local", "cmd/holon/term", "crdt/badger", "crdt/state", "node", "node/api", "node/api/cache", "node/api/access", "node/core", "p2p", "p2p/cert", "p2p/hostaddr",
-		"cmd/holon/client", "node/network", "node/network/agent", "p2p/libp2p", "p2p/pairing", "p2p/swim", "runtime", "runtime/podman", "runtime/process",
+		"cmd/holon/client", "node/network", "node/network/agent", "p2p/libp2p", "p2p/pairing", "p2p/ports", "p2p/swim", "runtime", "runtime/podman", "runtime/process",
 	},
 	"cmd/holon/dist":   {"cmd/holon/daemon", "cmd/holon/term"},
 	"cmd/holon/update": {"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/term", "node/api"},

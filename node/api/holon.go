@@ -340,6 +340,8 @@ type MemberInfo struct {
 	Server  string   `json:"server,omitempty"`
 	Addrs   []string `json:"addrs,omitempty"`
 	Level   int      `json:"level,omitempty"` // what it understands, see state.Level; 0: not heard from
+	// Advertised is Server at the name or address that the member advertises to other sites, if it does.
+	Advertised string `json:"advertised,omitempty"`
 	// NoPolicies says why it cannot enforce NetworkPolicies. It is empty if it can, or if that is not known.
 	NoPolicies string `json:"noPolicies,omitempty"`
 	// SinceTime is Since by this node's clock. LastHeard is when the member stopped answering, if it has.

@@ -76,6 +76,9 @@ func (m *Mesh) allow(id peer.ID) {
 		if !m.gate.isMember(id) {
 			return nil
 		}
+		if r := m.remote(id); r != nil {
+			return append(m.whereabouts(id), r.resolved(r.advertised())...)
+		}
 		return m.whereabouts(id)
 	}
 	if err := m.places.set(id, addrs); err != nil {

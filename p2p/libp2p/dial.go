@@ -56,6 +56,7 @@ func (r *remote) admit(hints []ma.Multiaddr) bool {
 // Under m.mu.
 func (r *remote) soon() {
 	r.tries = 0
+	r.punching.pause, r.punching.next = 0, time.Time{}
 	r.next = time.Now()
 	if r.m.self > r.id {
 		r.next = r.next.Add(headStart)
@@ -195,12 +196,14 @@ func (r *remote) dialOnce() {
 	defer cancel()
 	began := time.Now()
 	err := r.connect(ctx)
+	took := time.Since(began)
 	if err != nil {
 		m.log.Debug("dial failed", "peer", r.name, "try", tries+1, "error", err)
 	}
+	r.punchIfDue()
 	m.mu.Lock()
 	r.dialling = false
-	if conns, took := m.directConns(r.id), time.Since(began); err == nil {
+	if conns := m.directConns(r.id); err == nil {
 		if took > usual/2 && len(conns) > 0 && isTCP(conns[0].RemoteMultiaddr()) {
 			took -= usual / 2 // a firewall that drops UDP is no overload
 		}
@@ -237,10 +240,10 @@ func backoff(tries int, most time.Duration) time.Duration {
 
 // connect dials wherever the peer may be.
 func (r *remote) connect(ctx context.Context) error {
-	m := r.m
+	m, addrs := r.m, r.dialAddrs(ctx)
 	// libp2p has a back-off and a memory of its own: neither should be in the way.
 	m.end.store.ClearAddrs(r.id)
-	m.end.store.AddAddrs(r.id, m.whereabouts(r.id), addrTTL)
+	m.end.store.AddAddrs(r.id, addrs, addrTTL)
 	m.end.net.Backoff().Clear(r.id)
 	if r.isConnected() && !r.isDirect() {
 		return m.dialPastRelay(ctx, r.id)
@@ -290,7 +293,7 @@ func (m *Mesh) lookAround() {
 }
 
 // pruneDuplicates closes all but one connection to a peer. Only the lower peer
-// ID does so, and it keeps its oldest own one, a direct one before any circuit;
+// ID does so, and it keeps its oldest own one, one on the LAN before one through a router, and that before any circuit;
 // a connection that carries streams of the owner, or circuits, stays until they end.
 func (m *Mesh) pruneDuplicates() {
 	for _, id := range m.end.net.Peers() {
@@ -299,7 +302,7 @@ func (m *Mesh) pruneDuplicates() {
 			continue
 		}
 		slices.SortStableFunc(conns, func(a, b network.Conn) int {
-			return cmp.Or(keepRank(a)-keepRank(b), a.Stat().Opened.Compare(b.Stat().Opened))
+			return cmp.Or(m.keepRank(a)-m.keepRank(b), a.Stat().Opened.Compare(b.Stat().Opened))
 		})
 		for _, c := range conns[1:] {
 			if time.Since(c.Stat().Opened) > duplicateAge && !carriesStreams(c) {
@@ -310,14 +313,17 @@ func (m *Mesh) pruneDuplicates() {
 }
 
 // keepRank is lower for the connection that is better to keep.
-func keepRank(c network.Conn) int {
+func (m *Mesh) keepRank(c network.Conn) (rank int) {
 	switch {
 	case isRelayed(c):
-		return 2
-	case dialledHere(c):
-		return 0
+		return 4
+	case !m.atOwnAddress(c):
+		rank = 2
 	}
-	return 1
+	if !dialledHere(c) {
+		rank++
+	}
+	return rank
 }
 
 // pruneExcess closes the oldest connections that this node dialled for an errand

@@ -6,6 +6,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"holon/p2p"
@@ -30,8 +31,10 @@ func (m *Mesh) directConns(id peer.ID) []network.Conn {
 	return slices.DeleteFunc(m.end.net.ConnsToPeer(id), func(c network.Conn) bool { return c.IsClosed() || isRelayed(c) })
 }
 
-func remoteIP(c network.Conn) netip.Addr {
-	ip, _ := manet.ToIP(c.RemoteMultiaddr()) // without one the result is zero
+func remoteIP(c network.Conn) netip.Addr { return ipOf(c.RemoteMultiaddr()) }
+
+func ipOf(a ma.Multiaddr) netip.Addr {
+	ip, _ := manet.ToIP(a) // without one the result is zero
 	addr, _ := netip.AddrFromSlice(ip)
 	return addr.Unmap()
 }

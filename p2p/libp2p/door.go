@@ -1,7 +1,6 @@
 package libp2p
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -111,7 +110,7 @@ func (m *Mesh) DoorAddrs() []string {
 		return nil
 	}
 	var out []string
-	for _, a := range listenAddrs(d.end) {
+	for _, a := range m.withAdvertised(listenAddrs(d.end), d.end) {
 		out = append(out, a+"/p2p/"+string(m.name))
 	}
 	return out
@@ -122,7 +121,7 @@ const doorPrefix = "door "
 
 func newDoor(m *Mesh, admit Admit) (_ *door, err error) {
 	d := &door{m: m, admit: admit}
-	if d.end, err = newEndpoint(endpointConfig{key: m.cfg.Key, gater: doorGate{}, limits: doorLimits}); err != nil {
+	if d.end, err = newEndpoint(endpointConfig{key: m.cfg.Key, gater: doorGate{}, limits: doorLimits, ownPorts: true}); err != nil {
 		return nil, err
 	}
 	d.ctx, d.cancel = context.WithCancel(m.ctx)
@@ -133,13 +132,10 @@ func newDoor(m *Mesh, admit Admit) (_ *door, err error) {
 	var errs []error
 	listening := false
 	for _, addr := range doorListen(m.cfg.Listen) {
-		key := doorPrefix + addr
-		got, err := d.end.listen(addr, cmp.Or(m.book.port(key), m.portOfTwin(doorPrefix, addr)))
-		if err != nil {
+		if err := m.listenAtDoor(d.end, addr); err != nil {
 			errs = append(errs, err)
 			continue
 		}
-		m.book.setPort(key, got.String())
 		listening = true
 	}
 	if !listening {

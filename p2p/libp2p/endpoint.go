@@ -53,7 +53,7 @@ const (
 
 // endpoint is a libp2p host put together by hand: a swarm and a protocol switch,
 // and nothing that would speak to a stranger by itself (no identify, ping,
-// public relay, AutoNAT, hole punching or DHT).
+// public relay, AutoNAT or DHT).
 type endpoint struct {
 	host  *blankhost.BlankHost
 	net   *swarm.Swarm
@@ -70,6 +70,7 @@ type endpointConfig struct {
 	gater    connmgr.ConnectionGater
 	limits   limits
 	quic     bool
+	ownPorts bool // no SO_REUSEPORT, which only an endpoint that dials needs
 	dialling []swarm.Option
 	idle     func() time.Duration // of a QUIC connection that is dialled now; nil: idleTimeout
 	// certTemplate is what QUIC certificates are made from; nil for certTemplate().
@@ -152,7 +153,11 @@ func (e *endpoint) addTCP(cfg endpointConfig, key crypto.PrivKey) error {
 		up = queueing{up, cfg.limits.served}
 	}
 	e.upgrader = up
-	transport, err := tcp.NewTCPTransport(up, e.rcmgr, nil)
+	var options []tcp.Option
+	if cfg.ownPorts {
+		options = append(options, tcp.DisableReuseport())
+	}
+	transport, err := tcp.NewTCPTransport(up, e.rcmgr, nil, options...)
 	if err != nil {
 		return err
 	}
@@ -210,13 +215,13 @@ func (e *endpoint) admitQUIC(ctx context.Context, info *quic.ClientInfo) (contex
 
 // listen opens each address and returns what it became; wanted are tried first
 // in its place, for a port that should survive a restart.
-func (e *endpoint) listen(addr string, wanted string) (ma.Multiaddr, error) {
+func (e *endpoint) listen(addr string, wanted ...string) (ma.Multiaddr, error) {
 	before := map[string]bool{}
 	for _, a := range e.net.ListenAddresses() {
 		before[a.String()] = true
 	}
 	var errs []error
-	for _, try := range []string{wanted, addr} {
+	for _, try := range append(slices.Clip(wanted), addr) {
 		if try == "" {
 			continue
 		}

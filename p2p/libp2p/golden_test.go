@@ -78,7 +78,34 @@ func TestGoldenFormats(t *testing.T) {
 			},
 			Read: func(b []byte) (string, error) {
 				note, err := decodeRelayNote(b)
+				if err != nil {
+					return "", err
+				}
+				return fmt.Sprintf("&{Seeks:%v Offers:%v}", note.Seeks, note.Offers), nil
+			},
+		},
+		{
+			Name: "relaynote-sees.v1",
+			Make: func(*testing.T) []byte {
+				return must(recordEnc.Marshal(relayNote{Offers: []peer.ID{must(record.verify(cluster))}, Sees: record.Addrs}))
+			},
+			Read: func(b []byte) (string, error) {
+				note, err := decodeRelayNote(b)
 				return fmt.Sprintf("%+v", note), err
+			},
+		},
+		{
+			Name: "punch.v1",
+			Make: func(t *testing.T) []byte {
+				var b bytes.Buffer
+				if err := writePunchOffer(&b, record.Addrs); err != nil {
+					t.Fatal(err)
+				}
+				return b.Bytes()
+			},
+			Read: func(b []byte) (string, error) {
+				addrs, err := readPunchOffer(bytes.NewReader(b))
+				return fmt.Sprint(addrs), err
 			},
 		},
 		{
@@ -219,6 +246,18 @@ func FuzzEnvelope(f *testing.F) {
 		}
 		if len(e.frame) != len(b)-envelopeMin || len(e.frame) > p2p.BroadcastBytesMax {
 			t.Fatalf("a frame of %d bytes in an envelope of %d", len(e.frame), len(b))
+		}
+	})
+}
+
+func FuzzPunchOffer(f *testing.F) {
+	f.Add(must(os.ReadFile("testdata/golden/punch.v1")))
+	var many bytes.Buffer
+	_ = writePunchOffer(&many, append([]string{"/dns/example.org/tcp/1"}, slices.Repeat([]string{"/ip4/192.0.2.1/tcp/1"}, 2*punchAddrsMax)...))
+	f.Add(many.Bytes())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if addrs, _ := readPunchOffer(bytes.NewReader(b)); len(addrs) > punchAddrsMax || slices.ContainsFunc(addrs, isAdvertised) {
+			t.Fatalf("it would dial %v", addrs)
 		}
 	})
 }

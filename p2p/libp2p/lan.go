@@ -167,6 +167,7 @@ func (m *Mesh) keepOnLAN() {
 
 func (m *Mesh) lanSession() error {
 	a := announcement{cluster: m.cfg.Cluster, peer: m.self, addrs: parseAddrs(m.ownAddrs()), door: parseAddrs(m.DoorAddrs())}
+	a.addrs, a.door = slices.DeleteFunc(a.addrs, isAdvertised), slices.DeleteFunc(a.door, isAdvertised)
 	stop, err := a.publish()
 	if err != nil {
 		return err

@@ -7,7 +7,8 @@
 // the members' certificates of address (addrRecord: signed by their peer,
 // ordered by boot and sequence), from hints, and from mDNS. A peer whose
 // addresses all changed finds the others and tells them. Two members that cannot
-// dial each other are connected through a third one (relay.go, circuit.go).
+// dial each other are connected through a third one (relay.go, circuit.go),
+// until they have punched a hole (punch.go). One behind a port forward says so (advertise.go).
 // A large mesh does all this less eagerly (pace.go).
 //
 // # How peers speak
@@ -33,8 +34,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
+	"net"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -46,6 +47,7 @@ import (
 
 	"holon/p2p"
 	"holon/p2p/cert"
+	"holon/p2p/ports"
 )
 
 // Config says how a node takes part. Key and Cluster are required.
@@ -56,8 +58,13 @@ type Config struct {
 	Cluster string
 	// Listen are multiaddrs to listen on. The default is DefaultListen. Port 0 means
 	// any port the first time, and that one afterwards; of one protocol it is the same
-	// for both families if it can be.
+	// for both families if it can be. DefaultListen begins with ports.Mesh if that is free.
 	Listen []string
+	// DoorPort is the TCP port of the door. With 0 it is that of the last run, or ports.Door if that is free, or any.
+	DoorPort uint16
+	// Advertise is the name or address of a router that forwards this node's ports to it, as ParseAdvertised
+	// returns it; empty: there is none.
+	Advertise string
 	// Dir is where known peers and ports are kept; empty keeps nothing.
 	Dir string
 	// Members are the first members; SetMembers replaces them.
@@ -82,6 +89,9 @@ type tuning struct {
 	certTemplate *x509.Certificate // of QUIC
 	addrPoll     time.Duration     // how often own addresses are looked at
 	addrs        func() []string   // instead of the listeners' own
+	meshPort     uint16
+	noPunch      bool
+	lookup       func(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
 // DefaultListen is QUIC and TCP on every IPv4 and IPv6 address.
@@ -148,6 +158,9 @@ func New(ctx context.Context, cfg Config, events p2p.Events) (*Mesh, error) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	cfg.tune.addrPoll, cfg.tune.smallMax = cmp.Or(cfg.tune.addrPoll, addrPoll), cmp.Or(cfg.tune.smallMax, smallMax)
+	if cfg.tune.meshPort = cmp.Or(cfg.tune.meshPort, ports.Mesh); cfg.tune.lookup == nil {
+		cfg.tune.lookup = net.DefaultResolver.LookupNetIP
+	}
 	m := &Mesh{
 		cfg: cfg, life: newLife(), began: time.Now(), events: events, log: cfg.Logger, gate: newGate(),
 		kick: make(chan struct{}, 1), lan: make(chan struct{}, 1), reroute: make(chan struct{}, 1),
@@ -189,6 +202,7 @@ func (m *Mesh) start() (err error) {
 	}
 	m.end.host.SetStreamHandler(hopProtocol, m.serveHop)
 	m.end.host.SetStreamHandler(stopProtocol, m.serveStop)
+	m.end.host.SetStreamHandler(punchProtocol, m.servePunch)
 	if m.gossip, err = newGossip(m); err != nil {
 		return err
 	}
@@ -205,50 +219,6 @@ func (m *Mesh) start() (err error) {
 		m.spawn(m.keepOnLAN)
 	}
 	return nil
-}
-
-// listen opens every configured address; one that works is enough.
-func (m *Mesh) listen() error {
-	var errs []error
-	level := slog.LevelWarn
-	if slices.Equal(m.cfg.Listen, DefaultListen) {
-		level = slog.LevelDebug // a host may have one family only
-	}
-	for _, addr := range m.cfg.Listen {
-		before := m.book.port(addr)
-		got, err := m.end.listen(addr, cmp.Or(before, m.portOfTwin("", addr)))
-		if err != nil {
-			errs = append(errs, err)
-			m.log.Log(m.ctx, level, "cannot listen", "address", addr, "error", err)
-			continue
-		}
-		if before != "" && got.String() != before {
-			m.log.Warn("the port of the last run is in use; peers will be told the new one", "was", before, "is", got)
-		}
-		m.book.setPort(addr, got.String())
-	}
-	if len(errs) == len(m.cfg.Listen) {
-		return fmt.Errorf("no address to listen on: %w", errors.Join(errs...))
-	}
-	return m.book.save()
-}
-
-// every are all addresses of a host, by family.
-var every = []string{"/ip4/0.0.0.0/", "/ip6/::/"}
-
-// portOfTwin is a listen address with the port that the same one of the other family got, so
-// that a firewall needs one rule for both; empty: there is none. The book has what both got
-// under their configured addresses, after a prefix.
-func (m *Mesh) portOfTwin(prefix, addr string) string {
-	for i, own := range every {
-		other := every[1-i]
-		if rest, ok := strings.CutPrefix(addr, own); ok {
-			if got, ok := strings.CutPrefix(m.book.port(prefix+other+rest), other); ok {
-				return own + got
-			}
-		}
-	}
-	return ""
 }
 
 // LogLibrary sends what libp2p itself logs to h; without it libp2p writes errors
@@ -282,12 +252,12 @@ func (m *Mesh) Addrs() []string {
 	return out
 }
 
-// ownAddrs are the addresses of the listeners, the best known one first.
+// ownAddrs are the addresses of the listeners, the best known one first, and then the advertised ones.
 func (m *Mesh) ownAddrs() []string {
 	if m.cfg.tune.addrs != nil {
-		return m.cfg.tune.addrs()
+		return m.withAdvertised(m.cfg.tune.addrs(), m.end)
 	}
-	return listenAddrs(m.end)
+	return m.withAdvertised(listenAddrs(m.end), m.end)
 }
 
 // refreshOwn makes a new own record if the addresses changed.

@@ -51,6 +51,7 @@ func (m *Mesh) idleTimeout() time.Duration {
 // rankAddrs orders the addresses of one dial. A large mesh gives QUIC longer before it tries TCP as well.
 func (m *Mesh) rankAddrs(addrs []ma.Multiaddr) []network.AddrDelay {
 	ranked := swarm.DefaultDialRanker(addrs)
+	m.delayAdvertised(ranked)
 	if m.pace().chatty {
 		return ranked
 	}

@@ -27,10 +27,11 @@ const (
 type relayNote struct {
 	Seeks  []peer.ID `cbor:"1,keyasint,omitempty"` // members that the sender cannot dial
 	Offers []peer.ID `cbor:"2,keyasint,omitempty"` // those that the receiver seeks and the sender relays to
+	Sees   []string  `cbor:"3,keyasint,omitempty"` // with offers: where the receiver's packets come from, for punch.go
 }
 
 func (n *relayNote) equal(o *relayNote) bool {
-	return slices.Equal(n.Seeks, o.Seeks) && slices.Equal(n.Offers, o.Offers)
+	return slices.Equal(n.Seeks, o.Seeks) && slices.Equal(n.Offers, o.Offers) && slices.Equal(n.Sees, o.Sees)
 }
 
 func decodeRelayNote(b []byte) (*relayNote, error) {
@@ -38,7 +39,7 @@ func decodeRelayNote(b []byte) (*relayNote, error) {
 	if err := recordDec.Unmarshal(b, &n); err != nil {
 		return nil, fmt.Errorf("%w: %w", errMessage, err)
 	}
-	if count := max(len(n.Seeks), len(n.Offers)); count > notePeersMax {
+	if count := max(len(n.Seeks), len(n.Offers), len(n.Sees)); count > notePeersMax {
 		return nil, fmt.Errorf("%w: a relay note lists %d peers", errMessage, count)
 	}
 	return &n, nil
@@ -155,6 +156,9 @@ func (m *Mesh) planRelays(tick bool) {
 		out, note := m.peers[id].out, &relayNote{Offers: near.offersTo(id)}
 		if ask[id] {
 			note.Seeks = sought
+		}
+		if len(note.Offers) > 0 {
+			note.Sees = m.peers[id].seenAt()
 		}
 		for _, offered := range note.Offers {
 			if !slices.Contains(out.lastNote().Offers, offered) {

@@ -17,8 +17,8 @@ import (
 	"holon/p2p/p2ptest"
 )
 
-// hidden keeps the addresses of a mesh from others: it dials, and cannot be dialled.
-func hidden(c *Config) { c.tune.addrs = func() []string { return nil } }
+// hidden keeps the addresses of a mesh from others: it dials, and cannot be dialled, not through a hole either.
+func hidden(c *Config) { c.tune.addrs, c.tune.noPunch = func() []string { return nil }, true }
 
 // behindNAT makes two members that reach each other only through one of some relays.
 func behindNAT(t *testing.T, count int) (a, b p2ptest.Fixture, relays []p2ptest.Fixture) {

@@ -49,6 +49,8 @@ type remote struct {
 	livesAt  time.Time  // last look for a clone of it
 	note     *relayNote // its last one; nil from an older version
 	detour   detour
+	punching punching
+	site     site
 	spliced  int             // circuits from or to it that this node relays
 	absence  context.Context // ends with the next connection
 	arrive   context.CancelFunc
@@ -97,8 +99,8 @@ func (m *Mesh) connected(id peer.ID) {
 func (r *remote) met() {
 	r.arrive()
 	r.absence, r.arrive = context.WithCancel(context.Background())
-	if r.isDirect() {
-		r.detour.until = time.Time{}
+	if conns := r.m.directConns(r.id); len(conns) > 0 {
+		r.detour.until, r.site.metAt = time.Time{}, remoteIP(conns[0])
 	}
 	r.m.wakeRelays()
 	if !r.writing {

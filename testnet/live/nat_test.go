@@ -52,16 +52,20 @@ func (p *performer) pinnedPod(from, on *hosts.Host) (pod, error) {
 	return pods[0], nil
 }
 
-// nat puts two hosts behind a NAT each, so that neither can dial the other.
+// nat puts two hosts behind a symmetric NAT each, so that neither can dial the other and they stay on a relay.
 func (p *performer) nat() error {
 	if err := p.Do(story.Command{Verb: "nodes", Args: []string{"5"}}); err != nil {
 		return err
 	}
 	ctx, a, b := p.t.Context(), p.fabric.Hosts[3], p.fabric.Hosts[4]
+	holes := p.said(punched)
 	if err := errors.Join(a.BehindNAT(ctx), b.BehindNAT(ctx), p.pin("apply", a, b)); err != nil {
 		return err
 	}
 	err := p.Until(answeredWithin, "hosts behind NAT reach each other", func() error { return errors.Join(p.reaches(a, b), p.reaches(b, a)) })
+	if err == nil && p.said(punched) > holes {
+		err = errors.New("a daemon claims a hole in a symmetric NAT")
+	}
 	return errors.Join(err, p.pin("delete", a, b))
 }
 

@@ -180,7 +180,7 @@ var serviceNames = []string{"kubernetes", "kubernetes.default", "kubernetes.defa
 
 // certificateHosts are where the API may be called besides loopback.
 func (d *daemon) certificateHosts(p addresses) []string {
-	hosts := append([]string{d.identity.Name, p.hostIP}, p.all...)
+	hosts := append([]string{d.identity.Name, p.hostIP, d.options.advertise}, p.all...)
 	if api := d.place.API(); api.IsValid() {
 		hosts = append(append(hosts, api.String(), d.place.Here(api).String()), serviceNames...)
 	}

@@ -131,6 +131,8 @@ const sampleHead = `# Settings of this machine's holon node. The keys are the fl
 
 // sampleValues are shown for the flags that have no fixed default.
 var sampleValues = map[string]string{
+	"advertise":       "shop.example.org",
+	"door-port":       "6475",
 	"data-dir":        local.SystemDataDir,
 	"host-ip":         "192.0.2.10",
 	"ingress-ports":   "[80, 443]",

@@ -18,6 +18,9 @@ func contexts(own access.Endpoint, cluster *api.ClusterStatus, before []access.E
 	for i, m := range cluster.Members {
 		if at := slices.IndexFunc(before, func(e access.Endpoint) bool { return e.Name == m.Name }); at >= 0 && m.Server == "" {
 			cluster.Members[i].Server = before[at].URL
+			if at = slices.IndexFunc(before, func(e access.Endpoint) bool { return e.Name == access.Advertised(m.Name) }); at >= 0 {
+				cluster.Members[i].Advertised = before[at].URL
+			}
 		}
 	}
 	all := []access.Endpoint{own}
@@ -31,6 +34,9 @@ func contexts(own access.Endpoint, cluster *api.ClusterStatus, before []access.E
 
 func (d *daemon) currentContexts() []access.Endpoint {
 	cluster := d.node.Servers()
+	// The node knows its own addresses before its status has them.
+	cluster.Members = slices.DeleteFunc(cluster.Members, func(m api.MemberInfo) bool { return m.Name == d.identity.Name })
+	cluster.Members = slices.Insert(cluster.Members, 0, api.MemberInfo{Name: d.identity.Name, Server: d.server(), Advertised: d.advertisedServer()})
 	return contexts(access.Endpoint{Name: d.identity.Name, URL: d.server()}, &cluster, d.contexts)
 }
 

@@ -139,11 +139,13 @@ func (d *daemon) newMesh(ctx context.Context, members []p2p.Member, blocked func
 	}
 	m, err := libp2p.New(ctx, libp2p.Config{
 		Key: d.identity.Key, Cluster: d.identity.Cluster, Listen: d.options.listen, Dir: dir,
+		Advertise: d.options.advertise, DoorPort: d.options.doorPort,
 		Members: members, ClusterKey: d.identity.ClusterKey, Chain: chain, Blocked: blocked, MDNS: !d.options.local(), Logger: d.log,
 	}, events)
 	if err != nil {
 		return nil, err
 	}
+	d.printForwards(m.Ports())
 	return meshOf{m}, nil
 }
 

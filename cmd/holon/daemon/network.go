@@ -17,6 +17,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/network"
 	"holon/node/network/agent"
+	"holon/p2p/ports"
 	"holon/runtime/podman"
 )
 
@@ -80,7 +81,7 @@ func (o *options) place() (p network.Place, err error) {
 const (
 	noServices = "none" // as --service-path
 	noPodRange = "none"
-	tunnelPort = 6473
+	tunnelPort = ports.Tunnel
 )
 
 // pods is the range of the pod network; zero: this node takes no part. Nodes that share a host need none.

@@ -35,6 +35,8 @@ type options struct {
 	dataDir     string
 	name        string
 	listen      []string
+	advertise   string
+	doorPort    uint16
 	apiListen   string
 	runtime     string
 	profile     string
@@ -89,6 +91,7 @@ another one.`,
   holon up --join holon1.AAAA...         # another node, with a token from 'holon token create'
   holon up --name shop3 --no-introduce   # a less trusted node that cannot admit others
   holon up --profile edge                # for nodes far apart; use it on all of them
+  holon up --advertise shop.example.org  # behind a router that forwards ports 6473-6475 to it
   holon up --install                     # as a systemd service that starts at boot`,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -108,7 +111,10 @@ func newOptions(version string) *options {
 		" for root, ~/.local/share/holon for others)")
 	f.StringVar(&o.name, "name", "", "name of the node, a DNS label (default: the hostname)")
 	f.StringArrayVar(&o.listen, "listen", nil, "multiaddr to listen on for other nodes; can be repeated (default: QUIC and TCP on every IPv4 "+
-		"and IPv6 address)")
+		"and IPv6 address, at port 6474 for a new node if that is free)")
+	f.StringVar(&o.advertise, "advertise", "", "DNS name or public address at which other sites reach this node, through a port forward "+
+		"or a cloud's 1:1 NAT")
+	f.Uint16Var(&o.doorPort, "door-port", 0, "TCP port at which new machines join (default: the one used before, or 6475 if that is free)")
 	f.StringVar(&o.apiListen, "api-listen", ":6443", "address to serve the API on, with TLS and client certificates; without a host, "+
 		"every IPv4 and IPv6 address")
 	f.StringVar(&o.runtime, "runtime", "auto", "container runtime: podman, process (plain host processes) or auto, which keeps the "+
@@ -177,6 +183,9 @@ func (o *options) complete() error {
 		if !libp2p.ValidAddr(addr) {
 			return term.Usagef("--listen %q is not a multiaddr such as /ip4/0.0.0.0/tcp/7946", addr)
 		}
+	}
+	if err := o.checkAdvertise(); err != nil {
+		return err
 	}
 	var err error
 	if o.dataDir, o.name, err = DirAndName(cmp.Or(o.dataDir, local.DefaultDataDir()), o.name); err != nil {

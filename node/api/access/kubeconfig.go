@@ -63,13 +63,20 @@ func EndpointsIn(kubeconfig, ca []byte) (endpoints []Endpoint) {
 	return endpoints
 }
 
-// PreferAnyNode makes AnyNode the current context of a kubeconfig that has it. kubectl only ever tries that one.
-func PreferAnyNode(kubeconfig []byte) ([]byte, error) {
+// Advertised is the context that leads to a node from other sites.
+func Advertised(node string) string { return node + ".advertised" }
+
+// ForElsewhere picks the current context of a kubeconfig that leaves its node, because kubectl only ever tries that one:
+// AnyNode, or else the address that the node advertises.
+func ForElsewhere(kubeconfig []byte) ([]byte, error) {
 	var config clientcmd.Config
-	if yaml.Unmarshal(kubeconfig, &config) != nil ||
-		!slices.ContainsFunc(config.Contexts, func(c clientcmd.NamedContext) bool { return c.Name == AnyNode }) {
-		return kubeconfig, nil
+	if yaml.Unmarshal(kubeconfig, &config) == nil {
+		for _, name := range []string{AnyNode, Advertised(config.CurrentContext)} {
+			if slices.ContainsFunc(config.Contexts, func(c clientcmd.NamedContext) bool { return c.Name == name }) {
+				config.CurrentContext = name
+				return yaml.Marshal(config)
+			}
+		}
 	}
-	config.CurrentContext = AnyNode
-	return yaml.Marshal(config)
+	return kubeconfig, nil
 }

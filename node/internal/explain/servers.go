@@ -18,6 +18,7 @@ func (x *Explainer) Servers() (s api.ClusterStatus) {
 		info := api.MemberInfo{Name: m.Name, State: m.State}
 		if m.Status != nil {
 			info.Server = m.Status.Server
+			info.Advertised = advertisedServer(info.Server, x.cfg.Peers.Advertised(m.Peer))
 		}
 		s.Members = append(s.Members, info)
 	}

@@ -106,3 +106,15 @@ func (p *Peers) RemoteAddr(name string) (at netip.Addr) {
 	}
 	return at
 }
+
+// Advertised is the name or address at which other sites reach a member; empty if it has none, and before Connect.
+func (p *Peers) Advertised(peer p2p.PeerID) string {
+	select {
+	case <-p.connected:
+		if mesh, knows := p.mesh.(interface{ Advertised(p2p.PeerID) string }); knows {
+			return mesh.Advertised(peer)
+		}
+	default:
+	}
+	return ""
+}

@@ -41,6 +41,7 @@ func (h *Host) Start(ctx context.Context, token string) error {
 		return fmt.Errorf("the daemon of %s runs already", h.Name)
 	}
 	args := []string{h.fabric.cfg.Holon, "up", "--data-dir", h.at("data"), "--runtime", "podman", "--podman-url", podmanURL}
+	args = append(args, h.Flags...)
 	if !h.joined && token != "" {
 		args = append(args, "--join", token)
 	}

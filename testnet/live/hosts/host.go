@@ -12,7 +12,8 @@ import (
 
 // Host is one of them. Its files outlive its power.
 type Host struct {
-	Name string
+	Name  string
+	Flags []string // more for `holon up`
 
 	fabric *Fabric
 	number int

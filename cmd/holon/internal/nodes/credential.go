@@ -32,7 +32,7 @@ func kubeconfigFor(ctx context.Context, c *client.Client, ask access.CredentialR
 	}
 	endpoints, current := status.Endpoints(), ""
 	for _, e := range endpoints {
-		if e.Name == status.Node || e.Name == access.AnyNode { // which comes last
+		if e.Name == status.Node || e.Name == access.Advertised(status.Node) || e.Name == access.AnyNode { // they come in this order
 			current = e.Name
 		}
 	}

@@ -224,7 +224,8 @@ func NewKubeconfigCommand(a *client.App) *cobra.Command {
 		Short: "Print a kubeconfig for yourself or for another user",
 		Long: `Print the kubeconfig of the local node's owner, who has full access. It has a
 context for each member. If the cluster has a floating address, the current
-context is any.node, which leads there and so outlives any one node.
+context is any.node, which leads there and so outlives any one node. Otherwise,
+on a node with --advertise, it is NODE.advertised, which other sites can reach.
 
 With --user, create a credential for another user and print a kubeconfig with
 it. The user's rights come from the Roles and RoleBindings of that user and the
@@ -263,7 +264,7 @@ reachable nodes agree on.`,
 			if err != nil {
 				return fmt.Errorf("cannot read the node's kubeconfig: %w", err)
 			}
-			if data, err = access.PreferAnyNode(data); err != nil {
+			if data, err = access.ForElsewhere(data); err != nil {
 				return err
 			}
 			_, err = term.Exact(a.Out).Write(data)
