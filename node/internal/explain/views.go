@@ -73,6 +73,7 @@ func (x *Explainer) sections() []view.Section {
 		view.Objects("services", c, state.Services, view.Fields("spec")),
 		view.Objects("endpointSlices", c, state.EndpointSlices, view.Fields("endpoints", "ports")),
 		view.Objects("ingresses", c, state.Ingresses, view.Fields("spec")),
+		view.Objects("addressPools", c, state.AddressPools, view.Fields("status")),
 		view.Objects("claims", c, state.Claims, view.Fields("status")),
 		view.Objects("snapshots", c, state.Snapshots, view.Fields("status")),
 		view.Objects("backupTargets", c, state.BackupTargets, view.BackupTargetOf),

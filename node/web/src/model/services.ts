@@ -1,5 +1,5 @@
 // Where a Service leads, and where it does not.
-import { all } from "./view";
+import { all, naturally } from "./view";
 import type { Pod, Service, View } from "./view";
 import { podState } from "./words";
 
@@ -62,4 +62,12 @@ export function entrancesOf(view: View, service: Service): { text: string; url?:
           }));
       }),
     );
+}
+
+/** The floating addresses, those that nobody holds first. Two pools may list the same one after a split. */
+export function floatsOf(view: View) {
+  const found = all(view.addressPools).flatMap((pool) => pool.status?.addresses ?? []);
+  return all(new Map(found.map((f) => [f.address, f]))).sort(
+    (a, b) => Number(!!a.node) - Number(!!b.node) || naturally(a.address, b.address),
+  );
 }

@@ -96,6 +96,9 @@ export interface Ingress extends Named {
     rules?: { host?: string; http?: { paths: { path?: string; backend: { service?: { name: string } } }[] } }[];
   };
 }
+export interface AddressPool extends Named {
+  status?: { addresses?: { address: string; node?: string; message: string; services?: string[] }[] };
+}
 export interface Snapshot extends Named {
   status?: { copies?: { node: string; state: string; bytes?: number }[] };
 }
@@ -116,6 +119,7 @@ interface Entries {
   services: Service;
   endpointSlices: EndpointSlice;
   ingresses: Ingress;
+  addressPools: AddressPool;
   claims: Named;
   snapshots: Snapshot;
   backupTargets: BackupTarget;
@@ -148,6 +152,7 @@ const empty: Sections = {
   services: none,
   endpointSlices: none,
   ingresses: none,
+  addressPools: none,
   claims: none,
   snapshots: none,
   backupTargets: none,

@@ -3,6 +3,7 @@ import { call, home, session } from "../api/http";
 import { troubledBackups } from "../model/data";
 import { pages } from "../model/route";
 import type { Page, Route } from "../model/route";
+import { floatsOf } from "../model/services";
 import type { View } from "../model/view";
 import { useChanges } from "./changes";
 import { linkTo } from "./common";
@@ -13,6 +14,7 @@ import { switchTheme } from "./theme";
 export function Header({ view, route, skip }: { view?: View; route: Route; skip: () => void }) {
   const { writable, toggle } = useChanges();
   const troubled = view ? troubledBackups(view) : 0;
+  const unheld = view ? floatsOf(view).filter((f) => !f.node).length : 0;
   return (
     <header class="top">
       <button class="skip" onClick={skip}>
@@ -27,6 +29,11 @@ export function Header({ view, route, skip }: { view?: View; route: Route; skip:
           <a key={page} href={linkTo({ page: page as Page })} aria-current={page === route.page ? "page" : undefined}>
             {title}
             {page === "conflicts" && !!view?.conflicts.size && <span class="count">{view.conflicts.size}</span>}
+            {page === "services" && unheld > 0 && (
+              <span class="count" title="Floating addresses that no node holds">
+                {unheld}
+              </span>
+            )}
             {page === "data" && troubled > 0 && (
               <span class="count" title="Backups that have failed or are overdue">
                 {troubled}

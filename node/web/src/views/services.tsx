@@ -1,7 +1,7 @@
 // Where connections go from this node.
 import { useAsk } from "../api/ask";
 import { holon } from "../api/http";
-import { endpointsOf, entrancesOf, leftOut } from "../model/services";
+import { endpointsOf, entrancesOf, floatsOf, leftOut } from "../model/services";
 import { groupBy, naturally } from "../model/view";
 import type { Service, View } from "../model/view";
 import { nameOf, plural } from "../model/words";
@@ -18,8 +18,13 @@ function Addresses({ view, service }: Props) {
   const hosts = [
     `${service.name}.${service.namespace}`,
     ...(clusterIP && clusterIP !== "None" ? [clusterIP] : []),
-    ...externalIPs,
-  ];
+    ...new Set([
+      ...externalIPs,
+      ...floatsOf(view)
+        .filter((f) => f.services?.includes(`${service.namespace}/${service.name}`))
+        .map((f) => f.address),
+    ]),
+  ].map((host) => (host.includes(":") ? `[${host}]` : host));
   const addresses = ports.flatMap(({ port, nodePort, protocol = "TCP" }) =>
     [...hosts.map((host) => `${host}:${port}`), ...(nodePort ? [`every node:${nodePort}`] : [])].map((text) =>
       protocol === "TCP" ? text : `${text}/${protocol}`,
@@ -110,6 +115,34 @@ function Card({ view, service, alone }: Props & { alone: boolean }) {
   );
 }
 
+function Floats({ view }: { view: View }) {
+  const floats = floatsOf(view);
+  if (floats.length === 0) return null;
+  return (
+    <Panel title="Floating addresses">
+      <Table
+        label="Floating addresses"
+        items={floats}
+        step={8}
+        columns={[
+          { head: "Address", cell: (f) => <code>{f.address}</code> },
+          { head: "Held by", cell: (f) => (f.node ? <b>{f.node}</b> : <Badge tone="warn">nobody</Badge>) },
+          { head: "Why", class: "prose", cell: (f) => f.message },
+          {
+            head: "Services",
+            cell: (f) =>
+              f.services?.map((key) => (
+                <p key={key}>
+                  <a href={linkTo({ page: "services", of: key })}>{key}</a>
+                </p>
+              )),
+          },
+        ]}
+      />
+    </Panel>
+  );
+}
+
 export function Services({ view, route }: PageProps) {
   const isAPI = (key: string) => Number(key === "default/kubernetes");
   const matching = [...view.services].filter(([key]) => !route.of || key === route.of);
@@ -123,6 +156,7 @@ export function Services({ view, route }: PageProps) {
         title="Services"
         lead={`Where a connection goes that starts on ${view.node}. Each node leads only to the pods that it reaches.`}
       />
+      {!route.of && <Floats view={view} />}
       {services.map(([key, service]) => (
         <Card key={key} view={view} service={service} alone={!!route.of} />
       ))}
