@@ -142,6 +142,7 @@ var fuzzed = map[string]string{
 	"crdt/state FuzzDecodeStatus":              "status",
 	"crdt/state FuzzSealedWith":                "sealed",
 	"node/internal/datadir FuzzChoice":         "choice",
+	"node/network/internal/mdns FuzzPackets":   "-",
 	"node/internal/vault FuzzKeys":             "backupkeys",
 	"node/internal/vault FuzzText":             "backupdir",
 	"node/internal/keys FuzzDataKeyRecord":     "datakey",

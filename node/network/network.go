@@ -30,7 +30,11 @@ type Update struct {
 }
 
 // HTTP is what is answered at the web's own ports of a node.
-type HTTP struct{ Ingresses []Ingress }
+type HTTP struct {
+	Ingresses []Ingress
+	// At are the floating addresses whose web ports no Service has, the best first. mDNS answers with the first of each subnet.
+	At []netip.Addr `json:",omitempty"`
+}
 
 // Services are those that are known, by namespace and name. What is behind a pointer never changes.
 type Services map[[2]string]*Service

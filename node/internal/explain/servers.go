@@ -9,6 +9,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/core"
+	"holon/node/internal/traffic"
 )
 
 // Servers is the part of the status that says where the API answers. It is cheap enough to ask for often.
@@ -33,7 +34,7 @@ func (x *Explainer) floatingServer(v *core.View) string {
 		return ""
 	}
 	port := host.API.Port()
-	a := floatForAPI(x.cfg.Traffic.Vacant(int32(port)), port, x.cfg.Node, v.Members)
+	a := floatForAPI(x.cfg.Traffic.Vacant(traffic.PoolAddresses(x.cfg.Cache.Now()), int32(port)), port, x.cfg.Node, v.Members)
 	if !a.IsValid() {
 		return ""
 	}

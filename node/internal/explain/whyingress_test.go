@@ -25,7 +25,7 @@ func nodeWith(t *testing.T, specs map[[2]string]map[string]any, problems ...netw
 	carrier := traffic.New(traffic.Config{Network: somePath{}, Problems: problems, Peers: others})
 	n := New(Config{
 		Node: "n1", View: func() *core.View { return &core.View{} }, Cache: objects, Peers: others, Host: monitor, Traffic: carrier,
-		Ingresses: ingresses.New(ingresses.Config{Node: "n1", Cache: objects, Host: monitor, Traffic: carrier}),
+		Ingresses: ingresses.New(ingresses.Config{Node: "n1", View: func() *core.View { return &core.View{} }, Cache: objects, Host: monitor, Traffic: carrier}),
 	})
 	for key, spec := range specs {
 		value := map[string]any{"metadata": map[string]any{"name": key[1], "namespace": "shop"}, "spec": spec}
@@ -49,7 +49,7 @@ func TestWhyAnIngress(t *testing.T) {
 		{state.Ingresses, "web"}: leadsTo("web.example", "web"), {state.Services, "web"}: ports,
 		{state.Ingresses, "empty"}: leadsTo("empty.example", "empty"), {state.Services, "empty"}: ports,
 		{state.Ingresses, "lost"}: leadsTo("lost.example", "none"), {state.Ingresses, "foreign"}: {"ingressClassName": "traefik"},
-		{state.ConfigMaps, "settings"}: nil,
+		{state.ConfigMaps, "settings"}: nil, {state.Ingresses, "lan"}: leadsTo("web.local", "web"),
 	})
 	tcp := []network.Port{{Protocol: "TCP", Port: 80}}
 	n.cfg.Traffic.Tell(&network.Update{Services: []network.Service{
@@ -65,6 +65,7 @@ func TestWhyAnIngress(t *testing.T) {
 		{state.Ingresses, "empty"}:     "has no ready endpoint: see 'holon why -n shop service/empty'",
 		{state.Ingresses, "lost"}:      "is not served: there is no Service none",
 		{state.Ingresses, "foreign"}:   "there is no IngressClass traefik",
+		{state.Ingresses, "lan"}:       "mDNS does not answer for web.local, because the cluster has no floating address: give holon",
 		{state.ConfigMaps, "settings"}: "it exists",
 	} {
 		if got, err := ask(key[0], key[1]); err != nil || !strings.Contains(got, want) {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"net/netip"
 	"reflect"
 	"slices"
 	"sync"
@@ -83,17 +84,20 @@ func ingressMarksOf(now *cache.State) (marks ingressMarks) {
 func (ic *Controller) followIngresses(ctx context.Context) {
 	var told ingressMarks
 	var served []network.Ingress
+	var toldAt []netip.Addr
 	var shownAt []string // nil: their status is due
 	var complaints complaints
 	for {
 		changed := ic.cfg.Cache.Changed()
 		now := ic.cfg.Cache.Now()
-		if marks := ingressMarksOf(now); marks != told {
+		vacant := ic.vacant(now)
+		if marks := ingressMarksOf(now); marks != told || !slices.Equal(vacant, toldAt) {
 			all, problems, err := ic.ingressesIn(now)
 			if err == nil {
-				if marks[0] != told[0] || told == (ingressMarks{}) || !reflect.DeepEqual(all, served) { // most Services and Secrets change nothing
-					ic.cfg.Traffic.Tell(&network.Update{HTTP: &network.HTTP{Ingresses: all}})
-					served, shownAt = all, nil
+				// Most Services and Secrets change nothing.
+				if marks[0] != told[0] || told == (ingressMarks{}) || !reflect.DeepEqual(all, served) || !slices.Equal(vacant, toldAt) {
+					ic.cfg.Traffic.Tell(&network.Update{HTTP: &network.HTTP{Ingresses: all, At: vacant}})
+					served, toldAt, shownAt = all, vacant, nil
 				}
 				told = marks
 				complaints.learn(problems, ic.cfg.Now())
@@ -104,7 +108,7 @@ func (ic *Controller) followIngresses(ctx context.Context) {
 		}
 		due, pause := complaints.due(ic.cfg.Now())
 		ic.sayOfIngresses(due)
-		if at := addressesInReach(ic.cfg.View()); !slices.Equal(at, shownAt) {
+		if at := ic.addresses(vacant); !slices.Equal(at, shownAt) {
 			ic.showIngresses(served, at)
 			shownAt = at
 		}

@@ -36,7 +36,7 @@ func (ic *Controller) Why(k cache.Key) ([]string, error) {
 	} else if at < 0 {
 		return say, nil
 	}
-	say = slices.Concat(ic.whereIngressesAreServed(now), say, ic.ingressProblems(k.Namespace, k.Name))
+	say = slices.Concat(ic.whereIngressesAreServed(now), ic.whereItIsFound(now, &all[at]), say, ic.ingressProblems(k.Namespace, k.Name))
 	for i := range all[at].Rules {
 		say = append(say, whereARuleLeads(&all[at], &all[at].Rules[i], ic.cfg.Traffic.Service))
 	}

@@ -3,7 +3,6 @@
 package localnames
 
 import (
-	"iter"
 	"net/netip"
 	"slices"
 	"strings"
@@ -11,34 +10,11 @@ import (
 	"holon/node/network"
 )
 
-// WebPorts must be free at a floating address for Ingresses to be found there.
-var WebPorts = []int32{80, 443}
-
-// Vacant are the floating addresses at which no Service has any of these TCP ports.
-func Vacant(floats []netip.Addr, services iter.Seq[*network.Service], ports ...int32) []netip.Addr {
-	if len(floats) == 0 {
-		return nil
-	}
-	vacant := slices.Clone(floats)
-	for s := range services {
-		if len(s.Floating) > 0 && slices.ContainsFunc(s.Ports, func(p network.Port) bool { return p.Protocol == "TCP" && slices.Contains(ports, p.Port) }) {
-			vacant = slices.DeleteFunc(vacant, func(a netip.Addr) bool { return slices.Contains(s.Floating, a) })
-		}
-	}
-	return vacant
-}
-
-// Choose picks the lowest vacant address of each subnet, so one for each LAN and family. The result is sorted.
-func Choose(vacant []netip.Addr, subnets []netip.Prefix) (chosen []netip.Addr) {
+// Choose picks the first candidate of each subnet, so one for each LAN and family. The result is sorted.
+func Choose(candidates []netip.Addr, subnets []netip.Prefix) (chosen []netip.Addr) {
 	for _, subnet := range subnets {
-		var lowest netip.Addr
-		for _, a := range vacant {
-			if subnet.Contains(a) && (!lowest.IsValid() || a.Less(lowest)) {
-				lowest = a
-			}
-		}
-		if lowest.IsValid() {
-			chosen = append(chosen, lowest)
+		if at := slices.IndexFunc(candidates, subnet.Contains); at >= 0 {
+			chosen = append(chosen, candidates[at])
 		}
 	}
 	slices.SortFunc(chosen, netip.Addr.Compare)

@@ -1,32 +1,45 @@
 package traffic
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
-	"holon/node/internal/localnames"
+	"holon/node/network"
 )
 
-// PoolAddresses are the addresses of all AddressPools, sorted.
-func PoolAddresses(now *cache.State) (all []netip.Addr) {
+// Pools are the AddressPools by name, with their addresses.
+func Pools(now *cache.State) (all []*state.Pool) {
 	for _, o := range now.List(state.AddressPools, "") {
 		var pool state.AddressPool
 		if kinds.IntoGo(o.Value(), &pool) == nil {
-			all = append(all, pool.Spec.Floats()...)
+			all = append(all, &state.Pool{Name: o.Name, Addresses: pool.Spec.Floats(), AutoAssign: pool.Spec.AutoAssign == nil || *pool.Spec.AutoAssign})
 		}
 	}
-	slices.SortFunc(all, netip.Addr.Compare)
-	return slices.Compact(all)
+	return all
 }
 
-// Vacant are the floating addresses at which no Service has any of these TCP ports, sorted.
-func (c *Carrier) Vacant(ports ...int32) []netip.Addr {
-	floats := PoolAddresses(c.cfg.Cache.Now())
+// PoolAddresses are the addresses of all AddressPools, in the order of the pools.
+func PoolAddresses(now *cache.State) (all []netip.Addr) {
+	for _, pool := range Pools(now) {
+		all = append(all, pool.Addresses...)
+	}
+	return all
+}
+
+// Vacant removes the floating addresses at which a Service has one of these TCP ports.
+func (c *Carrier) Vacant(floats []netip.Addr, ports ...int32) []netip.Addr {
+	if len(floats) == 0 {
+		return nil
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return localnames.Vacant(floats, maps.Values(c.known), ports...)
+	for _, s := range c.known {
+		if len(s.Floating) > 0 && slices.ContainsFunc(s.Ports, func(p network.Port) bool { return p.Protocol == "TCP" && slices.Contains(ports, p.Port) }) {
+			floats = slices.DeleteFunc(floats, func(a netip.Addr) bool { return slices.Contains(s.Floating, a) })
+		}
+	}
+	return floats
 }

@@ -26,6 +26,7 @@ import (
 	"holon/node/names"
 	"holon/node/names/dns"
 	"holon/node/network"
+	"holon/node/network/internal/mdns"
 	"holon/node/network/nft"
 	"holon/node/network/proxy"
 )
@@ -86,7 +87,7 @@ func Run(ctx context.Context, cfg Config) error {
 		}
 	})
 	err = l.await(ctx)
-	replaced := err != nil || watch(ctx, cfg.Socket, l.file, func() { p.keepEnforcing(); p.keepDoors(l); p.resetLost() })
+	replaced := err != nil || watch(ctx, cfg.Socket, l.file, func() { p.keepEnforcing(); p.keepDoors(l); p.resetLost(); p.tendNames() })
 	_ = l.Close()
 	if replaced {
 		stop()
@@ -129,6 +130,7 @@ type path struct {
 	doors doors
 	dns   *dns.Server
 	pages pages
+	local mdns.Names
 	fast  nft.Services
 	pods  pods
 	owned net.Listener // see own
@@ -200,6 +202,7 @@ func (p *path) Apply(ctx context.Context, u network.Update) ([]network.Problem, 
 	problems = append(unmet, problems...)
 	p.fast.Apply(&u)
 	problems = append(problems, p.pages.apply(ctx, &u, &p.place)...)
+	problems = append(problems, p.local.Apply(&u)...)
 	problems = append(problems, p.applyPods(&u)...)
 	p.table = p.table.Apply(u)
 	p.dns.Know(p.table)
@@ -254,6 +257,7 @@ func (p *path) end() {
 	done, cancel := context.WithCancel(context.Background())
 	cancel()
 	p.pages.end(done)
+	p.local.Close()
 	if err := p.fast.Close(); err != nil {
 		p.cfg.Log.Warn("the kernel goes on translating the addresses of Services", "error", err)
 	}
@@ -278,6 +282,7 @@ func (p *path) drain() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.ended = true
+	p.local.Close()
 	p.fast.HandOver()
 	p.doors.table.HandOver()
 	disown(&p.owned)

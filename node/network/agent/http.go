@@ -84,6 +84,13 @@ func (p *pages) end(ctx context.Context) {
 	p.requests.Close()
 }
 
+// tendNames lets mDNS follow the floating addresses that this host has.
+func (p *path) tendNames() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.local.Tend()
+}
+
 // outside is a listener on all addresses of the host but those of Services: who asks one of them for a port that it
 // has not must not be answered.
 type outside struct {
