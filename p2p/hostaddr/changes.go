@@ -11,7 +11,7 @@ const (
 	anywayEvery = 30   // calls of Any, of which one says yes regardless: the last Look may have failed
 )
 
-// Changes tells whether another Look is worth its cost, which grows with the square of the interfaces.
+// Changes tells whether another Look is worth its cost, which grows with the number of interfaces.
 // It belongs to one goroutine.
 type Changes struct {
 	socket int // negative: the kernel does not tell

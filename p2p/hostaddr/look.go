@@ -9,9 +9,13 @@ import (
 	"strings"
 )
 
-// Look lists the addresses that this host has now, in the order of Order.
+// Look lists the addresses that this host has now, in the order of Order. Floating addresses that it holds are not its own.
 func Look() ([]Address, error) {
 	interfaces, err := net.Interfaces()
+	if err != nil {
+		return nil, err
+	}
+	own, err := assigned()
 	if err != nil {
 		return nil, err
 	}
@@ -25,19 +29,12 @@ func Look() ([]Address, error) {
 	islands := islands(known)
 	var cards []Card
 	for _, i := range interfaces {
-		addrs, err := i.Addrs()
-		if err != nil || i.Flags&net.FlagUp == 0 {
-			continue // it has just gone, or carries nothing
+		if i.Flags&net.FlagUp == 0 {
+			continue // it carries nothing
 		}
-		card := Card{Name: i.Name, Island: islands[i.Index]}
+		card := Card{Name: i.Name, Island: islands[i.Index], Addrs: own[i.Index]}
 		card.Metric, card.Gateway = gateways[i.Name]
-		for _, a := range addrs {
-			prefix, err := netip.ParsePrefix(a.String())
-			if err != nil {
-				continue
-			}
-			addr := prefix.Addr().Unmap()
-			card.Addrs = append(card.Addrs, addr)
+		for _, addr := range card.Addrs {
 			if slices.Contains(passing, addr) {
 				card.Passing = append(card.Passing, addr)
 			}
