@@ -133,6 +133,7 @@ var fuzzed = map[string]string{
 	"crdt FuzzDecodeContext":                   "context",
 	"crdt/badger FuzzScanLog":                  "-",
 	"crdt/badger FuzzUnseal":                   "stored",
+	"node/network/internal/lan FuzzPackets":    "-",
 	"crdt/seal FuzzOpen":                       "sealed",
 	"crdt/seal FuzzUnwrap":                     "wrappedkey",
 	"crdt/snapshot FuzzChunk":                  "snapshot",

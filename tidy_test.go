@@ -92,6 +92,7 @@ var imports = map[string][]string{
 	"node/core/internal/relocate":  {"crdt/state"},
 	"node/core/internal/trash":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/pressure", "node/core/replica", "runtime"},
 	"node/core/internal/scale":     {"crdt", "crdt/state", "node/core/autoscale", "runtime", "scheduler"},
+	"node/core/internal/floats":    {"crdt/state", "node/network", "p2p/swim"},
 	"node/core/internal/services":  {"crdt", "crdt/state", "node/core/allot", "node/core/carried", "node/network"},
 	"node/core/internal/show":      {"crdt", "crdt/state", "node/core/rollout", "p2p", "p2p/swim", "scheduler"},
 	"node/core/internal/snapshots": {"crdt", "crdt/state"},
@@ -131,6 +132,7 @@ var imports = map[string][]string{
 		"node/network/internal/mdns",
 		"node/network/internal/firewall",
 		"node/network/internal/source",
+		"node/network/internal/lan", "crdt/state",
 		"runtime/join",
 	},
 	"node/ingress":   {"crdt/state", "node/acme", "node/network", "node/network/proxy", "node/names"},
@@ -155,6 +157,8 @@ var imports = map[string][]string{
 		"runtime",
 		"node/network",
 	},
+	"node/network/float":                {"crdt/state", "node/network"},
+	"node/network/internal/lan":         {"crdt/state", "node/network", "node/network/float", "p2p/hostaddr"},
 	"node/network/internal/firewall":    {"node/network", "node/network/nft", "node/network/route"},
 	"node/network/internal/source":      {"node/network", "node/network/listen", "node/network/nft", "node/network/route"},
 	"node/network/internal/mdns":        {"node/internal/localnames", "node/network"},
@@ -210,6 +214,7 @@ var imports = map[string][]string{
 	"node/internal/restic":            {"crdt/state"}, // in its tests: retention is compared with restic's
 	"node/internal/restic/measure":    {"node/internal/restic", "node/internal/target"},
 	"node/internal/tree":              {},
+	"cmd/holon/internal/addresses":    {"cmd/holon/client", "cmd/holon/term", "crdt/state"},
 	"cmd/holon/internal/adopt":        {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
 	"cmd/holon/internal/backups":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/offsite", "cmd/holon/term", "crdt/state", "node/api"},
 	"cmd/holon/internal/offsite":      {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
@@ -256,7 +261,7 @@ var imports = map[string][]string{
 		"cmd/holon/internal/cli", "cmd/holon/internal/offsite",
 	},
 	"cmd/holon": {
-		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/dist", "cmd/holon/explain", "cmd/holon/foreign", "cmd/holon/internal/adopt",
+		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/dist", "cmd/holon/explain", "cmd/holon/foreign", "cmd/holon/internal/adopt", "cmd/holon/internal/addresses",
 		"cmd/holon/internal/backups",
 		"cmd/holon/internal/cli", "cmd/holon/internal/cluster", "cmd/holon/internal/images", "cmd/holon/internal/inspect",
 		"cmd/holon/internal/manifests", "cmd/holon/internal/nodes", "cmd/holon/internal/pods", "cmd/holon/internal/workloads",
@@ -269,6 +274,7 @@ var imports = map[string][]string{
 
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
 	"testnet": {
+		"node/network/float",
 		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "scheduler", "node/core", "node/network", "p2p", "p2p/cert", "p2p/swim",
 		"runtime", "runtime/runtimetest", "testnet/check", "testnet/story",
 	},
@@ -296,7 +302,7 @@ var imports = map[string][]string{
 // core, this is also the order in which settle runs them. Other imports need a row in the table above.
 var parts = map[string][]string{
 	"node/core/internal": {
-		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "services", "scale", "snapshots", "backups", "report",
+		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
 		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "explain",
@@ -317,7 +323,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument. The parts of a pure package are pure.
-var pure = []string{"node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy"}
+var pure = []string{"node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.
@@ -404,7 +410,8 @@ var owners = []struct {
 	{[]string{"golang.org/x/crypto/acme", "github.com/mholt/acmez"}, []string{"node/acme"}, "everybody else asks node/acme"},
 	{[]string{"github.com/google/nftables"}, []string{"node/network/nft", "runtime/podman"}, "one package programs the host's packet filter, the other one rule inside a pod"},
 	{[]string{"golang.zx2c4.com"}, []string{"node/network/wireguard", "testnet/bench"}, "one package has the tunnel, but for its yardstick"},
-	{[]string{"github.com/vishvananda"}, []string{"node/network/route", "runtime/podman"}, "one package changes this host's routes, the other its own bridge and pods"},
+	{[]string{"github.com/vishvananda"}, []string{"node/network/route", "node/network/internal/lan", "runtime/podman"},
+		"they change this host's routes, its floating addresses, and the bridge of its pods"},
 	{
 		[]string{"k8s.io/client-go", "k8s.io/apimachinery/pkg/util/httpstream"},
 		// crdt/state/schema: its test compares with the schemas in there; testnet/kube and clients are clients like any other.

@@ -70,7 +70,7 @@ func (n *Node) makeParts() (err error) {
 	n.traffic = traffic.New(traffic.Config{
 		Node: name, DataDir: cfg.DataDir, Network: cfg.Network, Problems: cfg.NetworkProblems, PodNetwork: cfg.Core.PodRange.IsValid(),
 		Secret: datadir.TunnelSecret(&cfg.Identity), Runtime: cfg.Runtime, Log: n.log, Cache: cfg.Cache, Peers: n.peers, Host: n.host,
-		MeshAddrs: func() (nodes, joins []string) { return n.mesh.Addrs(), n.mesh.DoorAddrs() }, Record: n.events.Record,
+		MeshAddrs: func() (nodes, joins []string) { return n.mesh.Addrs(), n.mesh.DoorAddrs() }, Record: n.events.Record, Tell: n.tell,
 	})
 	n.ingresses = ingresses.New(ingresses.Config{
 		Node: name, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Host: n.host, Traffic: n.traffic,

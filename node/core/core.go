@@ -10,6 +10,7 @@ import (
 	"holon/node/core/edits"
 	"holon/node/core/internal/backups"
 	"holon/node/core/internal/catalog"
+	"holon/node/core/internal/floats"
 	"holon/node/core/internal/gc"
 	"holon/node/core/internal/move"
 	"holon/node/core/internal/plan"
@@ -47,6 +48,7 @@ type Core struct {
 	trash     *trash.Trash
 	show      *show.Presenter
 	services  *services.Controller
+	floats    *floats.Adviser
 	scale     *scale.Controller
 	snapshots *snapshots.Controller
 	backups   *backups.Controller
@@ -100,6 +102,7 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	if c.trash, err = trash.New(c.env, c.roster, c.storage, c.run, load); err != nil {
 		return err
 	}
+	c.floats = floats.New(c.cluster, c.services, c.show.Board())
 	c.scale = scale.New(c.cluster, c.plan, c.show.Board())
 	c.snapshots = snapshots.New(c.env, c.roster, c.show.Board())
 	if c.backups, err = backups.New(c.env, c.roster, c.storage, c.run, c.relocate.Moving, c.show.Board(), load); err != nil {
@@ -134,6 +137,7 @@ func (c *Core) settle() {
 	c.storage.Step() // a run may have bound a claim
 	c.show.Step()
 	c.services.Step()
+	c.floats.Step()
 	c.scale.Step()
 	c.snapshots.Step()
 	c.backups.Step()
@@ -148,7 +152,7 @@ func (c *Core) settle() {
 func (c *Core) follow() {
 	for read := 0; read < c.env.Journal.Len(); { // a part may note more while it reads
 		read = c.env.Journal.Len()
-		for _, p := range [...]interface{ Follow() }{c.roster, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.scale, c.snapshots, c.backups, c.report} {
+		for _, p := range [...]interface{ Follow() }{c.roster, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.floats, c.scale, c.snapshots, c.backups, c.report} {
 			p.Follow()
 		}
 	}
@@ -160,7 +164,7 @@ func (c *Core) ready() Ready {
 	shared, ordered := c.env.Out, c.run.Take()
 	r := Ready{
 		Persist: shared.Persist, Members: c.roster.TakeSpeakers(), Send: shared.Send, Changed: c.changed,
-		Services: c.services.Take(), View: c.report.Take(), Acks: c.acks,
+		Services: c.floats.Take(c.services.Take()), View: c.report.Take(), Acks: c.acks,
 		Run: ordered.Orders, Probe: ordered.Probes, Measure: ordered.Measure, Hook: ordered.Hooks,
 		Copies: c.snapshots.Take(), Relocate: c.relocate.Take(), Backups: c.backups.Take(), Facts: shared.Facts, Wake: shared.Wake,
 	}
@@ -181,7 +185,7 @@ func (c *Core) AuditPlan() (bad []string) {
 	}
 	say := func(format string, args ...any) { bad = append(bad, fmt.Sprintf(format, args...)) }
 	for _, p := range [...]interface{ Audit(step.Say) }{
-		c.roster, c.catalog, c.gc, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.scale, c.snapshots, c.backups, c.report,
+		c.roster, c.catalog, c.gc, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.floats, c.scale, c.snapshots, c.backups, c.report,
 	} {
 		if p.Audit(say); len(bad) > 0 {
 			break

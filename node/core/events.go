@@ -41,6 +41,8 @@ type (
 	Arrived struct{ Run runtime.RunID }
 	// HostChanged tells what the shell knows of its host.
 	HostChanged struct{ Host Host }
+	// Floated tells of this host's network cards, and the floating addresses on them.
+	Floated struct{ Report state.Floating }
 	// Asked is a request of a user or of the shell itself; its Ack carries ID.
 	Asked struct {
 		ID uint64
@@ -102,6 +104,7 @@ func (Observed) event()      {}
 func (Ordered) event()       {}
 func (Arrived) event()       {}
 func (HostChanged) event()   {}
+func (Floated) event()       {}
 func (Asked) event()         {}
 func (Woke) event()          {}
 func (Relocated) event()     {}
@@ -131,6 +134,9 @@ func (c *Core) handle(ev Event) {
 		c.roster.Cloned(ev.At)
 	case HostChanged:
 		c.hostChanged(ev.Host)
+	case Floated:
+		c.env.Floating = ev.Report
+		c.env.Journal.Note(step.ReportChanged)
 	case Observed:
 		if c.storage.Observe(ev.Volumes); ev.Volumes != nil {
 			c.storage.ObserveStaged(ev.Staged)

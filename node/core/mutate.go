@@ -18,6 +18,9 @@ func (c *Core) mutate(op Mutate) (crdt.UID, error) {
 	if err := edits.CheckSealed(op.Key, op.New); err != nil {
 		return crdt.UID{}, err
 	}
+	if err := c.floats.Check(op.Key, op.New); err != nil {
+		return crdt.UID{}, err
+	}
 	rec := c.env.Records.Record(op.Key)
 	live := rec.Live()
 	if op.Token != 0 && rec != nil && c.env.Token(op.Key) != op.Token {

@@ -82,6 +82,7 @@ type Problem struct {
 	Firewall        bool   `json:",omitempty"` // the host's firewall blocks something
 	Withheld        bool   `json:",omitempty"` // the host uses a port of the Service, which gets nothing at this node's own addresses
 	Sources         bool   `json:",omitempty"` // pods see the node's address where they should see the client's
+	Floating        bool   `json:",omitempty"` // it is about holding floating addresses
 	Text            string
 }
 

@@ -44,7 +44,7 @@ func (x *Explainer) Status(context.Context) (api.ClusterStatus, error) {
 		s.Members = append(s.Members, info)
 	}
 	s.Sentences = slices.Concat(sentences(v, lost, x.cfg.DiskError()), unsteady(v, x.cfg.Now()), pressed(v), awaiting(v), clockOff(v), otherProfiles(v, x.cfg.Node), otherRanges(v), strayCopies(v), lackedData(v), doubles(v), x.cfg.Traffic.Troubles(),
-		x.unprotected(), sharedForwards(s.Members), backupTroubles(x.cfg.Cache.Now()), rt.Notes, x.adviser.Advice(x.cfg.Cache.Now()))
+		x.unprotected(), addressLines(x.cfg.Cache.Now()), sharedForwards(s.Members), backupTroubles(x.cfg.Cache.Now()), rt.Notes, x.adviser.Advice(x.cfg.Cache.Now()))
 	return s, nil
 }
 

@@ -50,6 +50,7 @@ func (x *Explainer) whyService(k cache.Key) (api.Why, error) {
 		}
 	}
 	why.Reasons = append(why.Reasons, whereItLeads(services[0], behind)...)
+	why.Reasons = append(why.Reasons, whoHolds(now, k)...)
 	why.Reasons = append(why.Reasons, x.policiesInTheWay(k)...)
 	why.Reasons = append(why.Reasons, x.hiddenClients(k)...)
 	if services[0].Spec.ClusterIP == corev1.ClusterIPNone {

@@ -23,6 +23,9 @@ func problemFact(node string, p network.Problem) core.Fact {
 	if p.Sources {
 		f.Reason, f.Message = "ClientAddressHidden", "on "+node+": "+p.Text
 	}
+	if p.Floating {
+		f.Reason, f.Message = "AddressNotHeld", "floating addresses on "+node+": "+p.Text
+	}
 	if p.Policy {
 		f.Reason, f.Message = "NetworkPolicyNotEnforced", "NetworkPolicies are not in force on "+node+": "+p.Text
 	}
@@ -59,6 +62,8 @@ func (c *Carrier) Troubles() (say []string) {
 			about = "The pod network"
 		case p.Firewall:
 			about = "The firewall"
+		case p.Floating:
+			about = "Floating addresses"
 		case p.Policy:
 			about = "NetworkPolicies"
 		}

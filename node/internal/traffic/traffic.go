@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/internal/host"
@@ -31,6 +32,7 @@ type Config struct {
 	Host       *host.Monitor
 	MeshAddrs  func() (nodes, joins []string) // where the mesh listens for members and for newcomers
 	Record     func(core.Fact)
+	Tell       func(context.Context, core.Event) bool
 }
 
 // Carrier feeds the data path of one node.
@@ -50,6 +52,11 @@ type Carrier struct {
 	path     string
 }
 
+// floatHolder is a data path that can hold floating addresses.
+type floatHolder interface {
+	WatchFloats(context.Context, func(state.Floating))
+}
+
 // New returns a Carrier that connects other nodes with this node's pods.
 func New(cfg Config) *Carrier {
 	c := &Carrier{cfg: cfg, problems: cfg.Problems, news: make(chan struct{}, 1), begun: make(chan struct{})}
@@ -66,6 +73,11 @@ func (c *Carrier) Run(ctx context.Context) {
 	all.Go(func() { c.carryServices(ctx) })
 	all.Go(func() { c.reachFar(ctx) })
 	all.Go(func() { c.followPolicies(ctx) })
+	if holder, ok := c.cfg.Network.(floatHolder); ok {
+		all.Go(func() {
+			holder.WatchFloats(ctx, func(report state.Floating) { c.cfg.Tell(ctx, core.Floated{Report: report}) })
+		})
+	}
 	if c.cfg.PodNetwork {
 		all.Go(func() { c.exposure.follow(ctx, c.cfg.Cache, c.cfg.Node, func() { c.Tell(&network.Update{}) }) })
 	}

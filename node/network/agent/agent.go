@@ -54,6 +54,7 @@ type (
 		HTTP    *network.HTTP     `json:",omitempty"`
 		Overlay *network.Overlay  `json:",omitempty"`
 		Policy  *network.Policy   `json:",omitempty"`
+		Floats  *network.Floats   `json:",omitempty"`
 	}
 	answer struct {
 		Problems []network.Problem `json:",omitempty"`
@@ -86,6 +87,7 @@ func Run(ctx context.Context, cfg Config) error {
 			conns.Go(func() { p.serve(ctx, c, l) })
 		}
 	})
+	conns.Go(func() { p.followHeld(ctx) })
 	err = l.await(ctx)
 	replaced := err != nil || watch(ctx, cfg.Socket, l.file, func() { p.keepEnforcing(); p.keepDoors(l); p.resetLost(); p.tendNames() })
 	_ = l.Close()
@@ -124,17 +126,18 @@ type path struct {
 	cfg   Config
 	proxy *proxy.Proxy
 
-	mu    sync.Mutex
-	place network.Place
-	table *names.Table
-	doors doors
-	dns   *dns.Server
-	pages pages
-	local mdns.Names
-	fast  nft.Services
-	pods  pods
-	owned net.Listener // see own
-	ended bool
+	mu     sync.Mutex
+	place  network.Place
+	table  *names.Table
+	doors  doors
+	dns    *dns.Server
+	pages  pages
+	local  mdns.Names
+	fast   nft.Services
+	pods   pods
+	floats floats
+	owned  net.Listener // see own
+	ended  bool
 
 	policy *network.Policy // as it was told last
 	filter nft.Policies
@@ -150,11 +153,15 @@ func (p *path) serve(ctx context.Context, c net.Conn, socket *control) {
 		return
 	}
 	for {
-		var u network.Update
-		if in.Decode(&u) != nil {
+		var r request
+		if in.Decode(&r) != nil {
 			return
 		}
-		problems, err := p.Apply(ctx, u)
+		if r.Floating {
+			p.floats.stream(ctx, c)
+			return
+		}
+		problems, err := p.Apply(ctx, r.Update)
 		if errors.Is(err, errEnds) {
 			return // who has something to say finds the next agent, or starts one
 		}
@@ -172,7 +179,7 @@ func (p *path) serve(ctx context.Context, c net.Conn, socket *control) {
 func (p *path) greeting() hello {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return hello{p.cfg.Version, p.table.Services(), p.pages.told, p.pods.told(), p.policy}
+	return hello{p.cfg.Version, p.table.Services(), p.pages.told, p.pods.told(), p.policy, p.floats.told()}
 }
 
 func (p *path) describe() string {
@@ -187,6 +194,10 @@ var errEnds = errors.New("this network agent ends")
 func (p *path) Apply(ctx context.Context, u network.Update) ([]network.Problem, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	return p.apply(ctx, u)
+}
+
+func (p *path) apply(ctx context.Context, u network.Update) ([]network.Problem, error) {
 	if p.ended {
 		return nil, errEnds
 	}
@@ -204,6 +215,7 @@ func (p *path) Apply(ctx context.Context, u network.Update) ([]network.Problem, 
 	problems = append(problems, p.pages.apply(ctx, &u, &p.place)...)
 	problems = append(problems, p.local.Apply(&u)...)
 	problems = append(problems, p.applyPods(&u)...)
+	problems = append(problems, p.floats.apply(&u)...)
 	p.table = p.table.Apply(u)
 	p.dns.Know(p.table)
 	// Last, because the former agent gets no new connections from then on.
@@ -217,6 +229,7 @@ func (p *path) settle(place network.Place) (err error) {
 		p.dns = nil
 		disown(&p.owned)
 		p.stopEnforcing()
+		p.floats.end(true)
 		_ = p.doors.release()
 	}
 	if p.owned == nil {
@@ -254,6 +267,7 @@ func (p *path) end() {
 	defer p.mu.Unlock()
 	p.ended = true
 	defer disown(&p.owned)
+	p.floats.end(true) // first, so that clients wait for the next holder and are not refused
 	done, cancel := context.WithCancel(context.Background())
 	cancel()
 	p.pages.end(done)
@@ -283,6 +297,7 @@ func (p *path) drain() {
 	defer p.mu.Unlock()
 	p.ended = true
 	p.local.Close()
+	p.floats.end(false)
 	p.fast.HandOver()
 	p.doors.table.HandOver()
 	disown(&p.owned)

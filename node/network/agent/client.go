@@ -136,6 +136,7 @@ func (c *Client) greet(ctx context.Context, socket string) error {
 	}
 	if err == nil {
 		c.http, c.overlay, c.policy = cmp.Or(c.http, first.HTTP), cmp.Or(c.overlay, first.Overlay), cmp.Or(c.policy, first.Policy)
+		c.floats = cmp.Or(c.floats, first.Floats)
 	}
 	if err == nil && first.Version != c.Version {
 		err = fmt.Errorf("it is of version %s", first.Version)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"holon/node/network"
+	"holon/node/network/internal/lan"
 	"holon/node/network/nft"
 	"holon/node/network/route"
 )
@@ -59,7 +60,7 @@ func removeLeftovers(socket string) error {
 	}
 	err := c.releaseRange(socket)
 	if c.Pods {
-		err = errors.Join(err, unlessTaken(podNetwork, socket, removeOverlay))
+		err = errors.Join(err, unlessTaken(podNetwork, socket, func() error { return errors.Join(removeOverlay(), lan.RemoveAll()) }))
 	}
 	if err != nil {
 		return err
@@ -72,7 +73,7 @@ func removeLeftovers(socket string) error {
 
 func (c claim) releaseRange(socket string) error {
 	return unlessTaken(c.Range.String(), socket, func() error {
-		return errors.Join(nft.RemoveServices(c.Range), nft.RemoveDoors(c.Range), nft.RemovePolicies(c.Range), route.Release(c.Range))
+		return errors.Join(nft.RemoveServices(c.Range), nft.RemoveDoors(c.Range), nft.RemovePolicies(c.Range), nft.Pause(c.Range, nil), route.Release(c.Range))
 	})
 }
 

@@ -17,7 +17,7 @@ const (
 )
 
 // NodeShutdown is why a node is not Ready whose machine shuts down.
-const NodeShutdown = "NodeShutdown"
+const NodeShutdown = step.NodeShutdown
 
 // publishStatus tells every live peer what this node is and runs, if that has changed, or once in a while.
 func (rp *Reporter) publishStatus() {
@@ -70,7 +70,7 @@ func (rp *Reporter) describe() *state.NodeStatus {
 		Runtime: h.Runtime.Name, Version: h.Runtime.Version, HostPortsOnly: h.Runtime.HostPortsOnly, Server: h.Server, HostIP: h.HostIP,
 		Allocatable: h.Allocatable, OS: h.OS, Arch: h.Arch, Kernel: h.Kernel, HolonVersion: h.HolonVersion, Unheard: h.Unheard, Enforcement: h.Enforcement,
 		Draining: runner.Draining, Runs: rp.run.Report(), Lacks: rp.storage.Report(), Scaled: rp.scale.Report(), Copies: rp.snapshots.Report(),
-		Floating: h.Floating, Balancing: balancing(h),
+		Floating: rp.env.Floating, Balancing: balancing(h),
 	}
 	s.Conditions = rp.since(slices.Concat(rp.run.Conditions(), rp.roster.Conditions(), networkConditions(h), []state.Condition{ready(h, runner.ShuttingDown)}))
 	if rp.cfg.ServiceRange != state.ServiceRange {

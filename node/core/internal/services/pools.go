@@ -26,3 +26,6 @@ func (c *Controller) Pools() (all []*state.Pool) {
 	}
 	return all
 }
+
+// Told reports whether the data path has heard of all Services since this node booted.
+func (c *Controller) Told() bool { return c.told }

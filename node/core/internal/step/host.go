@@ -31,6 +31,8 @@ type Host struct {
 	// NetworkError is why a node that is meant to have a data path has none; empty: it has one, or does without, as without root.
 	NetworkError string
 	Unheard      []string // see state.NodeStatus
-	Floating     state.Floating
 	Withheld     []string // see state.Balancing
 }
+
+// NodeShutdown is why a node is not Ready whose machine shuts down.
+const NodeShutdown = "NodeShutdown"
