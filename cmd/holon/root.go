@@ -11,6 +11,7 @@ import (
 	"holon/cmd/holon/dist"
 	"holon/cmd/holon/explain"
 	"holon/cmd/holon/foreign"
+	"holon/cmd/holon/internal/addresses"
 	"holon/cmd/holon/internal/adopt"
 	"holon/cmd/holon/internal/backups"
 	"holon/cmd/holon/internal/cli"
@@ -121,7 +122,7 @@ func newRootCommand(a *app) *cobra.Command {
 	addGrouped(root, groupCluster,
 		cluster.NewStatusCommand(c), ui.NewCommand(c), cluster.NewWhyCommand(c), inspect.NewEventsCommand(c), inspect.NewTopCommand(c),
 		nodes.NewCordonCommand(c), nodes.NewDrainCommand(c), nodes.NewUncordonCommand(c), cluster.NewRebalanceCommand(c),
-		cluster.NewWhatIfCommand(c), images.NewCommand(c), nodes.NewVolumeCommand(c), backups.NewCommand(c),
+		cluster.NewWhatIfCommand(c), addresses.NewCommand(c), images.NewCommand(c), nodes.NewVolumeCommand(c), backups.NewCommand(c),
 		snapshot.NewCommand(c), snapshot.NewRestoreCommand(c), cluster.NewSecretsCommand(c),
 		cluster.NewConflictsCommand(c), cluster.NewCompactCommand(c), cluster.NewSyncCommand(c), adopt.NewCommand(c))
 	addGrouped(root, groupTestnet, testnet.NewCommand(c))
