@@ -36,6 +36,7 @@ type Counts struct {
 	Readdressed, MadeAnew                            int // hosts; pods for that
 	Connections, Unattended                          int // to Services; those made while the daemon was down
 	Found, Collisions                                int // ready pods in reach; addresses given to two Services
+	AddressesTaken, Handovers                        int // of floating addresses
 	SubnetsMoved                                     int // after a collision
 	Ended, Released, Collected                       int // deleted; finalizers taken; deleted with their owners
 	Torn                                             int // crashes between a drop and what follows from it

@@ -69,6 +69,7 @@ func (w *World) crash(n *Node, power bool) {
 		n.powerCuts++
 		clear(n.running)
 		n.path = dataPath{}
+		w.lan.powerOff(n)
 		n.host.Crash(w.now)
 	} else {
 		w.Counts.Crashes++
@@ -197,6 +198,7 @@ func (w *World) burn(n *Node) {
 		w.setAside(n)
 	}
 	n.host.Burn()
+	w.lan.powerOff(n)
 	n.path = dataPath{}
 	n.powerCuts++
 	w.did("%s loses its disk", n.name)

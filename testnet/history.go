@@ -130,6 +130,7 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 		w.judgeClusterIPs()
 		w.judgeSubnets()
 	}
+	w.lan.judge()
 	if shape.Pressure {
 		w.auditPressed()
 	}
@@ -164,6 +165,9 @@ func (w *World) operate() {
 	switch {
 	case w.cfg.Moves && w.rng.IntN(12) == 0:
 		w.readdress()
+		return
+	case w.cfg.LAN && w.rng.IntN(6) == 0:
+		w.lan.operate(n)
 		return
 	case w.cfg.Services && w.rng.IntN(3) == 0:
 		n.operateServices()

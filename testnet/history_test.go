@@ -54,6 +54,7 @@ var kinds = map[string]func(*Config, *Shape){
 		c.Services, s.Probes, s.Every, s.Odds, s.Calm = true, true, 500*time.Millisecond, 8, time.Minute
 	},
 	"services-split": func(c *Config, s *Shape) { c.Services, s.Odds = true, 2 },
+	"lan":            func(c *Config, s *Shape) { c.LAN, s.Every, s.Odds, s.Calm = true, 500*time.Millisecond, 4, time.Minute },
 	"lives":          func(_ *Config, s *Shape) { s.Lives = true },
 	"volumes":        func(_ *Config, s *Shape) { s.Volumes = true },
 	"returns": func(_ *Config, s *Shape) {
@@ -315,6 +316,14 @@ func TestServicesInHistories(t *testing.T) {
 	playKinds(t, servicesPlayed, func(c Counts) bool {
 		return c.Connections > 0 && c.Unattended > 0 && c.Found > 0 && c.Collisions > 0 && c.SubnetsMoved > 0
 	}, "services", "services-split")
+}
+
+// lanPlayed is how many histories TestFloatingAddressesInHistories plays at most.
+const lanPlayed = 20
+
+// TestFloatingAddressesInHistories plays histories in which the LAN and the mesh fail apart from each other.
+func TestFloatingAddressesInHistories(t *testing.T) {
+	playKinds(t, lanPlayed, func(c Counts) bool { return c.AddressesTaken > 0 && c.Handovers > 0 }, "lan")
 }
 
 // livesPlayed is how many histories TestLivesInHistories plays at most.

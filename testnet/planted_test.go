@@ -36,6 +36,7 @@ var plantedKinds = map[Bug]string{
 	TrustFuture:  "backups-split",
 	MoveRunning:  "relocations",
 	DropStaged:   "relocations",
+	KeepAddress:  "lan",
 	KeepSubnet:   "services",
 	ReuseIPs:     "services-split",
 	DeafPath:     "services",
@@ -52,7 +53,7 @@ func TestPlantedBugs(t *testing.T) {
 	onceWithoutRace(t)
 	for _, bug := range []Bug{
 		SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen,
-		ForgetWaits,
+		ForgetWaits, KeepAddress,
 		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged, SkipFill, HastyBackup, StayFrozen, TrustFuture,
 	} {
 		t.Run(string(bug), func(t *testing.T) {

@@ -389,6 +389,7 @@ func (n *Node) release(ready *core.Ready) {
 	if n.w.cfg.Services {
 		n.carry(ready)
 	}
+	n.w.lan.advise(n, ready.Services)
 	for _, e := range ready.Explained {
 		n.why[e.Key] = e
 	}

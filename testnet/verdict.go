@@ -21,6 +21,7 @@ func (w *World) calm() {
 	w.calmMemory()
 	w.calmAddresses()
 	w.calmClocks()
+	w.lan.calm()
 	for _, n := range w.nodes {
 		n.clear()
 		n.full = false
@@ -209,7 +210,7 @@ func crashesInSet(key state.Key, rec *crdt.Record) bool {
 func (w *World) deleteAll() {
 	n := w.nodes[0]
 	for _, key := range slices.Sorted(maps.Keys(n.seen)) {
-		if state.Plans(key.Resource()) && !w.goesAlong(n.seen[key], key) {
+		if key == lanPool || state.Plans(key.Resource()) && !w.goesAlong(n.seen[key], key) {
 			n.remove(key)
 		}
 	}

@@ -30,6 +30,8 @@ type Config struct {
 	Moves bool
 	// Services: clients make some, and connect to them through a data path on every node. Nodes claim subnets.
 	Services bool
+	// LAN: nodes have cards on a LAN, and hold floating addresses there.
+	LAN bool
 	// Bug plants a known bug, to show that a checker catches it.
 	Bug Bug
 }
@@ -79,6 +81,7 @@ const (
 	EmptyData    Bug = "empty-data"    // a volume that got lost is made anew, empty: auditProvision
 	SkipFill     Bug = "skip-fill"     // a claim that names a backup gets an empty volume: restores.auditStart
 	TwoWriters   Bug = "two-writers"   // the pods of two claims go on with one written volume: auditAway
+	KeepAddress  Bug = "keep-address"  // the holder of a floating address ignores another: lan.judge
 	KeepSubnet   Bug = "keep-subnet"   // a member keeps the subnet of an older one: judgeSubnets
 	ReuseIPs     Bug = "reuse-ips"     // a new pod gets the address of one that has just ended: connect
 	DeafPath     Bug = "deaf-path"     // the data path keeps its first table: auditRoute
@@ -116,7 +119,8 @@ func (b Bug) Rule() string {
 		SkipFill:    "in place of its backup",
 		LoseCopies:  "which nobody has deleted", HastyCopies: "before it is on its disk",
 		HastyMoves: "has no address", MoveAll: "does not run again yet",
-		KeepSubnet: "the same subnet", ReuseIPs: "not behind the Service",
+		KeepAddress: "the holders of",
+		KeepSubnet:  "the same subnet", ReuseIPs: "not behind the Service",
 		DeafPath: "does not find", ChooseAnew: "no Event tells of a collision",
 		NoHold: "holds", NoRelease: "nothing holds", NoProof: "may be alive",
 		NoStalePath: "", NoIngestRule: "takes in again", KeepReplica: "", NoOrphanRule: "is not here", TwoNames: "several Jobs", StrayRuns: "data is elsewhere", KeepRuns: "eventually: slot", OpenDoor: "with room for", EagerHomes: "moved the home", RunTwice: "in sight, says that it has it", AllAtOnce: "has begun before",
@@ -135,6 +139,7 @@ type World struct {
 	trash    *trash
 	restores *restores
 	archive  *archive
+	lan      *lan
 	// probesTake is how much longer than usual containers take to answer a probe.
 	probesTake time.Duration
 	// formers are machines that were replaced and may come back.
@@ -209,6 +214,9 @@ func New(cfg Config) *World {
 	w.cargo = newCargo(w)
 	w.restores = newRestores(w)
 	w.archive = newArchive(w)
+	if cfg.LAN {
+		w.lan = newLAN(w)
+	}
 	w.announced = map[clusterIP]bool{}
 	w.keys = newClusterKeys(w.rng)
 	for i := range cfg.Nodes {
