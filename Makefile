@@ -202,6 +202,7 @@ test-race:
 ON_HOSTS := '^(TestHosts|TestHostsBehindRouters|TestBadDaysOfAHost)$$'
 test-live:
 	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -skip $(ON_HOSTS) ./testnet/live
+	$(if $(SUDO),go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -run '^TestPublic' ./node/network/agent) # BPF needs the real root
 
 test-hosts:
 	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -run $(ON_HOSTS) ./testnet/live

@@ -144,6 +144,7 @@ var fuzzed = map[string]string{
 	"crdt/state FuzzSealedWith":                "sealed",
 	"node/internal/datadir FuzzChoice":         "choice",
 	"node/network/internal/mdns FuzzPackets":   "-",
+	"node/network/internal/hostports FuzzFile": "hostports",
 	"node/internal/vault FuzzKeys":             "backupkeys",
 	"node/internal/vault FuzzText":             "backupdir",
 	"node/internal/keys FuzzDataKeyRecord":     "datakey",

@@ -7,6 +7,7 @@ ignore node_modules
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0
+	github.com/cilium/ebpf v0.20.0
 	github.com/cockroachdb/datadriven v1.0.2
 	github.com/compose-spec/compose-go/v2 v2.16.2
 	github.com/containers/podman/v5 v5.8.2

@@ -116,10 +116,11 @@ func (c *Carrier) carryServices(ctx context.Context) {
 	}
 }
 
-// report has the core tell other nodes whether the data path took its last update, and to which of them it has no
-// tunnel, so that both ends can find a relay.
+// report has the core tell other nodes whether the data path took its last update, which Services it has refused a port,
+// and to which nodes it has no tunnel, so that both ends can find a relay.
 func (c *Carrier) report(problems []network.Problem, err error) {
-	why, unheard := "", []string(nil)
+	var why string
+	var unheard, withheld []string
 	if err != nil {
 		why = err.Error()
 	}
@@ -127,8 +128,14 @@ func (c *Carrier) report(problems []network.Problem, err error) {
 		if p.Unheard != "" {
 			unheard = append(unheard, p.Unheard)
 		}
+		if p.Withheld {
+			withheld = append(withheld, p.Namespace+"/"+p.Name)
+		}
 	}
-	if before := c.cfg.Host.Current(); why != before.NetworkError || !slices.Equal(unheard, before.Unheard) {
-		c.cfg.Host.Update(func(h *core.Host) { h.NetworkError, h.Unheard = why, unheard })
+	slices.Sort(withheld)
+	withheld = slices.Compact(withheld)
+	before := c.cfg.Host.Current()
+	if why != before.NetworkError || !slices.Equal(unheard, before.Unheard) || !slices.Equal(withheld, before.Withheld) {
+		c.cfg.Host.Update(func(h *core.Host) { h.NetworkError, h.Unheard, h.Withheld = why, unheard, withheld })
 	}
 }

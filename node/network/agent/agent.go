@@ -18,6 +18,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -26,6 +27,7 @@ import (
 	"holon/node/names"
 	"holon/node/names/dns"
 	"holon/node/network"
+	"holon/node/network/internal/hostports"
 	"holon/node/network/internal/mdns"
 	"holon/node/network/nft"
 	"holon/node/network/proxy"
@@ -72,6 +74,7 @@ func Run(ctx context.Context, cfg Config) error {
 	p := &path{cfg: cfg, table: &names.Table{}}
 	p.proxy = proxy.New(p.dial, cfg.Log)
 	p.proxy.Sockets = &p.doors
+	p.public.ports = hostports.New(portsFile(cfg.Socket))
 	p.fast.Reaches = p.pods.inKernel
 	p.pages.listeners = map[netip.AddrPort]net.Listener{}
 	p.pages.requests = ingress.NewLogFile(filepath.Join(filepath.Dir(cfg.Socket), accessLogName), cfg.Log)
@@ -89,7 +92,7 @@ func Run(ctx context.Context, cfg Config) error {
 	})
 	conns.Go(func() { p.followHeld(ctx) })
 	err = l.await(ctx)
-	replaced := err != nil || watch(ctx, cfg.Socket, l.file, func() { p.keepEnforcing(); p.keepDoors(l); p.resetLost(); p.tendNames() })
+	replaced := err != nil || watch(ctx, cfg.Socket, l.file, func() { p.keepEnforcing(); p.keepDoors(l); p.keepPublic(ctx, l); p.resetLost(); p.tendNames() })
 	_ = l.Close()
 	if replaced {
 		stop()
@@ -143,6 +146,7 @@ type path struct {
 	filter nft.Policies
 
 	sources sources
+	public  public
 }
 
 func (p *path) serve(ctx context.Context, c net.Conn, socket *control) {
@@ -209,17 +213,18 @@ func (p *path) apply(ctx context.Context, u network.Update) ([]network.Problem, 
 	}
 	unmet := p.enforce(&u)
 	unmet = append(unmet, p.sources.apply(&u, p.doors.lacks)...)
+	p.settlePublic(&u)
 	problems, err := p.proxy.Apply(ctx, u)
 	problems = append(unmet, problems...)
 	p.fast.Apply(&u)
-	problems = append(problems, p.pages.apply(ctx, &u, &p.place)...)
+	problems = append(problems, p.pages.apply(ctx, &u, &p.place, p.webAt)...)
 	problems = append(problems, p.local.Apply(&u)...)
 	problems = append(problems, p.applyPods(&u)...)
 	problems = append(problems, p.floats.apply(&u)...)
 	p.table = p.table.Apply(u)
 	p.dns.Know(p.table)
 	// Last, because the former agent gets no new connections from then on.
-	return append(problems, p.doors.problems()...), errors.Join(err, p.doors.commit())
+	return slices.Concat(problems, p.commitPublic(), p.doors.problems()), errors.Join(err, p.doors.commit())
 }
 
 // settle claims the range, and answers names there.
@@ -227,6 +232,7 @@ func (p *path) settle(place network.Place) (err error) {
 	if p.dns != nil && p.place.Local != place.Local {
 		p.dns.Close()
 		p.dns = nil
+		p.public.steering.pending = true
 		disown(&p.owned)
 		p.stopEnforcing()
 		p.floats.end(true)
@@ -283,6 +289,7 @@ func (p *path) end() {
 	if !p.place.Local.IsValid() {
 		return
 	}
+	p.endPublic()
 	if exists(p.cfg.Socket) != nil { // else a signal ends this process, and the pods run on
 		p.stopEnforcing()
 	}
@@ -300,6 +307,9 @@ func (p *path) drain() {
 	p.floats.end(false)
 	p.fast.HandOver()
 	p.doors.table.HandOver()
+	p.public.table.HandOver()
+	p.public.steering.table.Close()
+	defer p.public.steering.close()
 	disown(&p.owned)
 	if p.dns != nil {
 		p.dns.Close()

@@ -1,9 +1,13 @@
 package agent
 
-import "path/filepath"
+import (
+	"path/filepath"
+
+	"holon/node/network/internal/hostports"
+)
 
 // Files names what an agent may leave in the directory of its socket.
 func Files(socket string) []string {
 	socket = filepath.Base(socket)
-	return []string{socket, freshSocket(socket), claimFile(socket), FarSocketName, accessLogName, accessLogName + ".1"}
+	return append(hostports.Files(portsFile(socket)), socket, freshSocket(socket), claimFile(socket), FarSocketName, accessLogName, accessLogName+".1")
 }

@@ -147,9 +147,13 @@ func (h *host) servePod() {
 }
 
 // connect plays a daemon of a version that has just started.
-func (h *host) connect(socket, version string) {
+func (h *host) connect(socket, version string) { h.connectVia(socket, version) }
+
+// connectVia starts its agents through another program.
+func (h *host) connectVia(socket, version string, via ...string) {
 	h.client = &Client{Socket: socket, Version: version, Start: func() error {
-		agent := exec.Command("/proc/self/exe", version)
+		line := append(via, fmt.Sprintf("/proc/%d/exe", os.Getpid()), version)
+		agent := exec.Command(line[0], line[1:]...)
 		agent.Env, agent.Stderr = append(os.Environ(), "HOLON_TEST_AGENT="+socket, "GORACE=halt_on_error=1"), os.Stderr
 		h.agent = agent
 		h.t.Cleanup(func() { agent.Process.Kill(); agent.Wait() })

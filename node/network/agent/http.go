@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -29,7 +30,7 @@ type pages struct {
 }
 
 // apply makes it answer by what it is told. A port that cannot be had is tried again with each call.
-func (p *pages) apply(ctx context.Context, u *network.Update, place *network.Place) []network.Problem {
+func (p *pages) apply(ctx context.Context, u *network.Update, place *network.Place, also func(port uint16) []netip.AddrPort) []network.Problem {
 	p.server.Settle(*place)
 	if u.HTTP != nil {
 		p.told, p.problems = u.HTTP, nil
@@ -37,12 +38,13 @@ func (p *pages) apply(ctx context.Context, u *network.Update, place *network.Pla
 			p.problems = append(p.problems, network.Problem{Namespace: said.Namespace, Name: said.Name, Ingress: true, Text: said.Text})
 		}
 	}
-	plain, secure := place.Web.Ports()
+	_, secure := place.Web.Ports()
 	var wanted []netip.AddrPort
-	if p.told != nil && len(p.told.Ingresses) > 0 && !place.Web.Off {
+	for _, port := range p.ports(u) {
 		for _, a := range place.Outside() {
-			wanted = append(wanted, netip.AddrPortFrom(a, plain), netip.AddrPortFrom(a, secure))
+			wanted = append(wanted, netip.AddrPortFrom(a, port))
 		}
+		wanted = append(wanted, also(port)...)
 	}
 	for at, l := range p.listeners {
 		if !slices.Contains(wanted, at) || l.(outside).secure != (at.Port() == secure) {
@@ -67,6 +69,15 @@ func (p *pages) apply(ctx context.Context, u *network.Update, place *network.Pla
 		p.running.Go(func() { _ = serve(from) })
 	}
 	return problems
+}
+
+// ports are those at which it listens once it has an update.
+func (p *pages) ports(u *network.Update) []uint16 {
+	if told := cmp.Or(u.HTTP, p.told); told == nil || len(told.Ingresses) == 0 || u.Place.Web.Off {
+		return nil
+	}
+	plain, secure := u.Place.Web.Ports()
+	return []uint16{plain, secure}
 }
 
 func cannotListen(at netip.AddrPort, reason error) string {

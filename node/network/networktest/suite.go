@@ -46,6 +46,8 @@ func Run(t *testing.T, make func(t *testing.T) network.Network) {
 		"an address may lead to pods of the node alone":   (*world).staysInside,
 		"a node port may lead to pods of the node alone":  (*world).staysInsideFromOutside,
 		"near pods may come first":                        (*world).prefersTheNear,
+		"a Service may have its port on the node":         (*world).answersOnTheNode,
+		"only its sources are served there":               (*world).servesItsSources,
 		"datagrams of a client get to one pod":            (*world).carriesDatagrams,
 		"an answer comes from where the client asked":     (*world).answersFromWhereItWasAsked,
 	} {

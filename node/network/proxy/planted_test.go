@@ -36,6 +36,9 @@ var planted = map[string]func(*network.Update){
 	"a node port leads to all nodes": func(u *network.Update) {
 		eachService(u, func(s *network.Service) { s.ExternalLocal = false })
 	},
+	"every source is served": func(u *network.Update) {
+		eachService(u, func(s *network.Service) { s.Sources = nil })
+	},
 	"near is as good as far": func(u *network.Update) {
 		eachService(u, func(s *network.Service) { s.Prefer = network.Elsewhere })
 	},

@@ -56,6 +56,9 @@ type Proxy struct {
 	services network.Services
 	doors    map[network.Entry]door
 	settled  bool // all that is wanted is there
+	host     Host
+
+	floating, onNodes []network.Entry // see Public
 
 	open sync.WaitGroup // connections and listeners
 	ctx  context.Context
@@ -144,8 +147,10 @@ func (s shut) Close() error {
 // target is where the connections of one listener go.
 type target struct {
 	service  *network.Service
-	port     int // which of its ports
-	nodePort bool
+	port     int  // which of its ports
+	nodePort bool // or a public entry
+	public   entrance
+	clients  *[]netip.Prefix // the only ones that are served; nil: all are
 }
 
 // aim is what a door leads to, read by many while it changes.
@@ -176,8 +181,7 @@ func (p *Proxy) Apply(_ context.Context, u network.Update) ([]network.Problem, e
 	var problems []network.Problem
 	lead := func(at network.Entry, to target) {
 		if err := p.lead(at, to); err != nil {
-			text := fmt.Sprintf("cannot listen on %s: %v", at.AddrPort, listen.Reason(err))
-			problems = append(problems, network.Problem{Namespace: to.service.Namespace, Name: to.service.Name, Text: text})
+			problems = append(problems, problemAt(at, to, err))
 		}
 	}
 	same := p.settled && p.place.Equal(u.Place) && p.services.SameDoors(&u)
@@ -198,6 +202,7 @@ func (p *Proxy) Apply(_ context.Context, u network.Update) ([]network.Problem, e
 		for at, to := range wanted {
 			lead(at, to)
 		}
+		p.notePublic(wanted)
 	}
 	p.settled = len(problems) == 0
 	slices.SortFunc(problems, func(a, b network.Problem) int {
@@ -207,10 +212,18 @@ func (p *Proxy) Apply(_ context.Context, u network.Update) ([]network.Problem, e
 }
 
 // lead makes an entry lead to a target, and opens or shuts its door if it has to.
-func (p *Proxy) lead(at network.Entry, to target) (err error) {
+func (p *Proxy) lead(at network.Entry, to target) error {
+	if to.public != notPublic {
+		return p.leadPublic(at, to)
+	}
+	return p.leadPlain(at, to)
+}
+
+func (p *Proxy) leadPlain(at network.Entry, to target) (err error) {
 	nobody := to.service.Candidates(to.port, to.nodePort) == 0 && (!at.UDP || !to.nodePort)
 	d := p.doors[at]
-	if _, isShut := d.(shut); d != nil && isShut == nobody {
+	_, isSteered := d.(steered)
+	if _, isShut := d.(shut); d != nil && isShut == nobody && !isSteered {
 		d.lead(to)
 		return nil
 	}
@@ -266,10 +279,11 @@ func (p *Proxy) doorsOf(s *network.Service, each func(network.Entry, target)) {
 		if here := p.place.Here(s.Address); here.IsValid() && here != p.place.DNS() {
 			each(network.Entry{AddrPort: netip.AddrPortFrom(here, uint16(port.Port)), UDP: udp}, target{service: s, port: i})
 		}
+		p.publicDoorsOf(s, i, each)
 		if port.NodePort == 0 {
 			continue
 		}
-		for _, a := range p.place.Outside() {
+		for _, a := range p.nodeAddresses() {
 			each(network.Entry{AddrPort: netip.AddrPortFrom(a, uint16(port.NodePort)), UDP: udp}, target{service: s, port: i, nodePort: true})
 		}
 	}
@@ -280,11 +294,15 @@ func (p *Proxy) listen(sockets Sockets, at netip.AddrPort, to target) (door, err
 	if err != nil {
 		return nil, err
 	}
+	return p.serve(inner, to), nil
+}
+
+func (p *Proxy) serve(inner net.Listener, to target) door {
 	l := &listener{Listener: inner}
 	l.turn.Store(rand.Uint32()) // or all nodes would begin with the same pod
 	l.target.set(to)
 	p.open.Go(func() { p.accept(l) })
-	return l, nil
+	return l
 }
 
 func (p *Proxy) accept(l *listener) {
@@ -299,9 +317,14 @@ func (p *Proxy) accept(l *listener) {
 			continue
 		}
 		client, to := c.(*net.TCPConn), l.target.Load()
+		from := client.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
+		if !to.admits(from) {
+			Abort(client)
+			continue
+		}
 		ctx, evict := context.WithCancel(p.ctx)
 		guest := share.Guest{Idle: func() time.Duration { return join.Idle(client) }, Patience: patience, Evict: evict}
-		leave, crowded := p.conns.Take(to.servicePort(), client.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap(), guest)
+		leave, crowded := p.conns.Take(to.servicePort(), from, guest)
 		if crowded && time.Since(warned) > warnEvery {
 			warned = time.Now()
 			p.log.Warn("too many connections: the clients with the most lose some; check whether the pods answer",

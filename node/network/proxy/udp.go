@@ -29,9 +29,16 @@ const (
 	smallDatagram   = 2 << 10
 )
 
+// Packets is a socket for UDP. The control message that came with a datagram says where its answers have to come from.
+type Packets interface {
+	ReadMsgUDPAddrPort(b, oob []byte) (n, oobn, flags int, client netip.AddrPort, err error)
+	WriteMsgUDPAddrPort(b, oob []byte, client netip.AddrPort) (n, oobn int, err error)
+	Close() error
+}
+
 // socket is where datagrams for a Service come in.
 type socket struct {
-	*net.UDPConn
+	Packets
 	target aim
 	turn   atomic.Uint32
 	flows  sync.Map // by caller, *flow
@@ -80,17 +87,21 @@ func (p *Proxy) listenUDP(sockets Sockets, at netip.AddrPort, to target) (door, 
 	if err != nil {
 		return nil, err
 	}
-	s := &socket{UDPConn: packets}
 	if at.Addr().IsUnspecified() {
-		if err := tellCalled(s.UDPConn); err != nil {
-			_ = s.Close()
+		if err := tellCalled(packets); err != nil {
+			_ = packets.Close()
 			return nil, err
 		}
 	}
+	return p.serveUDP(packets, to), nil
+}
+
+func (p *Proxy) serveUDP(packets Packets, to target) door {
+	s := &socket{Packets: packets}
 	s.turn.Store(rand.Uint32())
 	s.target.set(to)
 	p.open.Go(func() { p.hear(s) })
-	return s, nil
+	return s
 }
 
 // tellCalled has the kernel say to which address a datagram was sent.
@@ -122,7 +133,9 @@ func (p *Proxy) hear(s *socket) {
 			}
 			continue // a client that does not want its answer any more
 		}
-		p.flowOf(ctx, s, caller{from, string(called[:k])}).queue(s, b[:n])
+		if s.target.Load().admits(from.Addr()) {
+			p.flowOf(ctx, s, caller{from, string(called[:k])}).queue(s, b[:n])
+		}
 	}
 }
 

@@ -35,6 +35,7 @@ type Keeper struct {
 	place    network.Place
 	told     func() *network.Overlay
 	findings atomic.Pointer[[]string]
+	expected atomic.Pointer[[]network.OpenPort]
 
 	// These belong to Run.
 	published []network.OpenPort
@@ -54,11 +55,31 @@ type Keeper struct {
 func New(place network.Place, told func() *network.Overlay) *Keeper {
 	k := &Keeper{place: place, told: told}
 	k.findings.Store(new([]string))
+	k.expected.Store(new([]network.OpenPort))
 	return k
 }
 
 // Findings are sentences about what the firewall blocks, and about what could not be done.
 func (k *Keeper) Findings() []string { return *k.findings.Load() }
+
+// Expect adds the entries at which Services answer the outside to the ports that are probed. The daemon cannot name those: it
+// does not know which of them a program of the host keeps, and nobody should be told to open that one's port.
+func (k *Keeper) Expect(entries []network.Entry) {
+	var ports []network.OpenPort
+	for _, at := range entries {
+		port := network.OpenPort{Use: network.Listening, Protocol: "TCP", Port: at.Port()}
+		if at.UDP {
+			port.Protocol = "UDP"
+		}
+		if !at.Addr().IsUnspecified() {
+			port.HostIP = at.Addr()
+		}
+		ports = append(ports, port)
+	}
+	if !slices.Equal(ports, *k.expected.Load()) {
+		k.expected.Store(&ports)
+	}
+}
 
 // Run works until ctx ends. The rules stay, for the next keeper or for Remove.
 func (k *Keeper) Run(ctx context.Context) {
@@ -67,15 +88,17 @@ func (k *Keeper) Run(ctx context.Context) {
 	defer ticks.Stop()
 	var (
 		last       *network.Overlay
+		expected   *[]network.OpenPort
 		looked     time.Time
 		generation uint32
 	)
 	for {
 		o, since := k.told(), time.Since(looked)
 		now, _ := nft.Generation() // if it fails, so does the look, which says why
-		newPorts := last == nil || !slices.Equal(o.Exposure.Ports, last.Exposure.Ports)
+		newPorts := last == nil || expected != k.expected.Load() || !slices.Equal(o.Exposure.Ports, last.Exposure.Ports)
 		flushed := now != generation && !nft.IsPublished()
 		if newPorts || flushed || since >= lookPause && (o != last || now != generation) || since >= listEvery {
+			expected = k.expected.Load()
 			findings := k.look(o)
 			k.findings.Store(&findings)
 			last, looked = o, time.Now()
@@ -139,7 +162,9 @@ func (k *Keeper) keepPasses(o *network.Overlay, walls []nft.Wall) error {
 
 // probe does nothing while neither the paths nor the firewall have changed.
 func (k *Keeper) probe(o *network.Overlay, adviser *adviser) (err error) {
-	all, was := paths(k.place, o, lookAround(o)), &k.probed
+	probed := *o
+	probed.Exposure.Ports = slices.Concat(*k.expected.Load(), o.Exposure.Ports)
+	all, was := paths(k.place, &probed, lookAround(o)), &k.probed
 	if generation, _ := nft.Generation(); generation == was.generation && k.listing == was.listing &&
 		reflect.DeepEqual(all, was.paths) && time.Since(was.at) < probeEvery {
 		return nil

@@ -48,13 +48,23 @@ func (s *surroundings) linkOf(address netip.Addr) (link, bool) {
 	return s.links[i], true
 }
 
+// lanOf finds the link with the neighbours of an address. A floating address is a network of its own on its holder.
+func (s *surroundings) lanOf(address netip.Addr) (link, bool) {
+	own, found := s.linkOf(address)
+	i := slices.IndexFunc(s.links, func(l link) bool { return !l.address.IsSingleIP() && l.address.Contains(address) })
+	if i < 0 || found && !own.address.IsSingleIP() {
+		return own, found
+	}
+	return s.links[i], true
+}
+
 // stranger stands for the internet. It is reserved for documentation, and probes do not leave the host anyway.
 var stranger = netip.MustParseAddr("198.51.100.1")
 
-// neighbour is another address on the link, so that rules such as "allow from my LAN" apply to a probe.
-func (l link) neighbour() netip.Addr {
+// neighbourOn is another address on the link, so that rules such as "allow from my LAN" apply to a probe.
+func (s *surroundings) neighbourOn(l link) netip.Addr {
 	for _, a := range []netip.Addr{l.address.Addr().Next(), l.address.Addr().Prev()} {
-		if l.address.Contains(a.Next()) && l.address.Contains(a.Prev()) { // neither the first nor the last
+		if _, own := s.linkOf(a); !own && l.address.Contains(a.Next()) && l.address.Contains(a.Prev()) { // neither the first nor the last
 			return a
 		}
 	}
@@ -84,12 +94,15 @@ func paths(place network.Place, o *network.Overlay, s *surroundings) []path {
 		case p.Use == network.ForNodes && s.toPeer.IsValid():
 			own, from = s.toPeer, s.peer.Address
 		}
-		l, found := s.linkOf(own)
+		l, found := s.lanOf(own)
 		if !found || own.IsLoopback() {
 			continue
 		}
+		if _, held := s.linkOf(own); !held { // a floating address that may come here; the firewall should be ready for that
+			own = l.address.Addr()
+		}
 		if !from.IsValid() {
-			from = l.neighbour()
+			from = s.neighbourOn(l)
 		}
 		all = append(all, path{port: p, packets: []packet{{l.device, from, netip.AddrPortFrom(own, p.Port), p.Protocol}}})
 	}
@@ -106,7 +119,7 @@ func podPaths(place network.Place, o *network.Overlay, s *surroundings) []path {
 	fromPod := func(to netip.Addr) packet { return packet{network.Bridge, pod, netip.AddrPortFrom(to, https), "TCP"} }
 	out := []packet{fromPod(stranger)}
 	if l, found := s.linkOf(o.Exposure.Address); found {
-		out = append(out, fromPod(l.neighbour()))
+		out = append(out, fromPod(s.neighbourOn(l)))
 	}
 	all := []path{
 		{what: "from pods to DNS", packets: []packet{{network.Bridge, pod, netip.AddrPortFrom(place.DNS(), dns), "UDP"}}},

@@ -1,0 +1,138 @@
+package hostports
+
+import (
+	"bufio"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// socket is one that waits for clients.
+type socket struct {
+	Port
+	link string // as /proc/PID/fd calls it
+}
+
+func listening() (all []socket, err error) {
+	for _, table := range []string{"tcp", "tcp6", "udp", "udp6"} {
+		some, err := readTable(table)
+		if err != nil && (!strings.HasSuffix(table, "6") || !errors.Is(err, fs.ErrNotExist)) { // a host may lack IPv6
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	return all, nil
+}
+
+func readTable(table string) (sockets []socket, err error) {
+	file, err := os.Open("/proc/net/" + table)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	const address, state, inode, listens, unconnected = 1, 3, 9, "0A", "07"
+	udp, lines := strings.HasPrefix(table, "udp"), bufio.NewScanner(file)
+	for lines.Scan(); lines.Scan(); { // after the heading
+		f := strings.Fields(lines.Text())
+		if len(f) <= inode || !udp && f[state] != listens {
+			break // listeners come first, and the connections of a busy host take seconds to read
+		}
+		_, digits, _ := strings.Cut(f[address], ":")
+		if number, err := strconv.ParseUint(digits, 16, 16); err == nil && (!udp || f[state] == unconnected) {
+			sockets = append(sockets, socket{Port{uint16(number), udp}, "socket:[" + f[inode] + "]"})
+		}
+	}
+	return sockets, lines.Err()
+}
+
+// owner is the program that has a socket.
+type owner struct {
+	name string
+	kind kind
+}
+
+type kind int
+
+const (
+	hostProgram    kind = iota
+	pod                 // its port is free again once it is gone
+	networkProcess      // of any version; it knows its own ports
+)
+
+// ownersOf leaves out the sockets that were closed meanwhile.
+func ownersOf(sockets []socket) map[socket]*owner {
+	owners, missing := map[socket]*owner{}, map[string]socket{}
+	if len(sockets) == 0 {
+		return owners
+	}
+	for _, s := range sockets {
+		missing[s.link] = s
+	}
+	processes, _ := filepath.Glob("/proc/[0-9]*")
+	for _, process := range append([]string{self}, processes...) { // most new sockets are this one's
+		descriptors, _ := os.ReadDir(process + "/fd")
+		for _, fd := range descriptors {
+			link, _ := os.Readlink(process + "/fd/" + fd.Name())
+			if s, wanted := missing[link]; wanted {
+				owners[s] = identify(process)
+				delete(missing, link)
+			}
+		}
+		if len(missing) == 0 {
+			return owners
+		}
+	}
+	still, _ := listening()
+	for _, s := range still {
+		if missing[s.link] == s { // such as the kernel's own, for WireGuard or NFS
+			owners[s] = &owner{name: plainName("")}
+		}
+	}
+	return owners
+}
+
+const (
+	self         = "/proc/self"
+	ancestorsMax = 16
+)
+
+// identify returns nil if the process has ended.
+func identify(process string) *owner {
+	name, args, parent := describe(process)
+	if name == "" {
+		return nil
+	}
+	// Versions are told by their first argument, since the program's file may have any name.
+	if _, own, _ := describe(self); process == self || len(own) > 1 && len(args) > 1 && args[1] == own[1] {
+		return &owner{kind: networkProcess}
+	}
+	for ancestor, i := name, 0; ancestor != "" && i < ancestorsMax; i++ {
+		if runsPod(ancestor, args) {
+			return &owner{name: "a pod", kind: pod}
+		}
+		ancestor, args, parent = describe("/proc/" + parent)
+	}
+	return &owner{name: plainName(name)}
+}
+
+// runsPod knows the supervisors of both runtimes. Podman names the first container of a pod itself.
+func runsPod(name string, args []string) bool {
+	if at := slices.Index(args, "-n"); name == "conmon" && at >= 0 && at+1 < len(args) {
+		return strings.HasPrefix(args[at+1], "holon-") || strings.HasSuffix(args[at+1], "-infra")
+	}
+	return strings.HasPrefix(name, "holon") && (strings.HasPrefix(name, "holon-shim") || len(args) > 1 && args[1] == "shim")
+}
+
+func describe(process string) (name string, args []string, parent string) {
+	line, _ := os.ReadFile(process + "/cmdline")
+	stat, _ := os.ReadFile(process + "/stat") // PID (NAME) STATE PARENT ...
+	from, to := strings.IndexByte(string(stat), '('), strings.LastIndexByte(string(stat), ')')
+	if rest := strings.Fields(string(stat[to+1:])); from >= 0 && from < to && len(rest) > 1 {
+		return string(stat[from+1 : to]), strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00"), rest[1]
+	}
+	return "", nil, ""
+}
