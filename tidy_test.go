@@ -163,7 +163,7 @@ var imports = map[string][]string{
 	"node/network/internal/hostports":   {},
 	"node/network/internal/steer":       {"node/network"},
 	"node/network/internal/firewall":    {"node/network", "node/network/nft", "node/network/route"},
-	"node/network/internal/source":      {"node/network", "node/network/listen", "node/network/nft", "node/network/route"},
+	"node/network/internal/source":      {"node/network", "node/network/listen", "node/network/networktest", "node/network/nft", "node/network/route"},
 	"node/network/internal/mdns":        {"node/internal/localnames", "node/network"},
 	"testnet/live/real":                 {"testnet/live/hosts"},
 	"testnet/machines":                  {},

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"holon/node/network"
-	"holon/node/network/internal/source"
 )
 
 const (
@@ -194,58 +192,4 @@ func TestPodsSeeThePodsThatCallTheirService(t *testing.T) {
 	if seen, _ := neighbour.ask(whoAddress); seen != "" {
 		t.Errorf("a pod that the policy denies gets through as %s", seen)
 	}
-}
-
-func TestAPeerNamesOnlyPodsOfOtherNodes(t *testing.T) {
-	t.Parallel()
-	h := newHosts(t, 1)[0]
-	h.place.PodSources = true
-	h.pod.tellsWho(":81")
-	h.tell(network.Update{})
-	h.sh("ip route add local 10.244.9.9 dev lo")
-	for named, want := range map[string]string{
-		"10.244.2.2": "10.244.2.2", "10.244.1.3": "10.244.1.1", "10.244.9.9": "10.244.1.1", "192.0.2.7": "10.244.1.1", "127.0.0.1": "10.244.1.1",
-	} {
-		if seen := h.seenAs(source.DialForPeer, netip.MustParseAddr(named), false); seen != want {
-			t.Errorf("a client that a peer names %s is seen as %s, want %s", named, seen, want)
-		}
-	}
-}
-
-// Conntrack remembers a connection after its end, and the proxy has only some thousand ports.
-func TestNoClientGetsTheAddressOfTheOneBefore(t *testing.T) {
-	t.Parallel()
-	h := newHosts(t, 1)[0]
-	h.pod.tellsWho(":81")
-	h.tell(network.Update{})
-	h.sh("echo 40000 40003 >/proc/sys/net/ipv4/ip_local_port_range")
-	for i := range 1000 {
-		client := netip.AddrFrom4([4]byte{198, 51, 100, byte(1 + i%250)})
-		if seen := h.seenAs(source.Dial, client, i%10 == 0); seen != client.String() {
-			t.Fatalf("connection %d, of %s, is seen as %s", i, client, seen)
-		}
-	}
-}
-
-func (h *host) seenAs(dial func(context.Context, *network.Place, network.Target) (net.Conn, error), client netip.Addr, udp bool) (seen string) {
-	h.t.Helper()
-	err := h.do(func() error {
-		ctx, cancel := context.WithTimeout(h.t.Context(), time.Minute)
-		defer cancel()
-		c, err := dial(ctx, &h.place, network.Target{AddrPort: netip.AddrPortFrom(h.podIP, 81), Pod: "who", UDP: udp, As: client})
-		if err != nil {
-			return err
-		}
-		defer c.Close()
-		c.SetDeadline(time.Now().Add(time.Minute))
-		c.Write([]byte("?"))
-		b := make([]byte, 41)
-		n, err := io.ReadAtLeast(c, b, 40)
-		seen = strings.TrimSpace(string(b[:min(n, 40)]))
-		return err
-	})
-	if err != nil {
-		h.t.Fatal(err)
-	}
-	return seen
 }

@@ -2,11 +2,9 @@ package route
 
 import (
 	"errors"
-	"fmt"
 	"net/netip"
 	"time"
 
-	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
@@ -106,14 +104,14 @@ type entry struct {
 }
 
 func (d Disguise) find() (e entry, err error) {
-	answers, err := d.ask(nl.IPCTNL_MSG_CT_GET, 0)
+	answer, err := d.ask(nl.IPCTNL_MSG_CT_GET, 0)
 	if err != nil {
 		return e, err
 	}
-	if len(answers) != 1 || len(answers[0]) < nl.SizeofNfgenmsg {
+	if len(answer) < nl.SizeofNfgenmsg {
 		return e, errors.New("conntrack gives no entry and no error")
 	}
-	all := answers[0][nl.SizeofNfgenmsg:]
+	all := answer[nl.SizeofNfgenmsg:]
 	e.id = attribute(all, nl.CTA_ID)
 	e.as, _ = netip.AddrFromSlice(attribute(all, nl.CTA_TUPLE_REPLY, nl.CTA_TUPLE_IP, nl.CTA_IP_V4_DST))
 	state := attribute(all, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
@@ -136,30 +134,6 @@ func attribute(within []byte, path ...uint16) []byte {
 	return within
 }
 
-func (d Disguise) ask(verb, flags int, more ...*nl.RtAttr) ([][]byte, error) {
-	return askConntrack(verb, flags, append(more, tuple(nl.CTA_TUPLE_ORIG, d.From, d.To, d.UDP))...)
-}
-
-// A Way is where this host sends packets for an address.
-type Way struct {
-	Own    bool // the address is the host's
-	Device int
-}
-
-// WayTo fails if there is no route.
-func WayTo(a netip.Addr) (Way, error) {
-	routes, err := netlink.RouteGet(a.AsSlice())
-	if err != nil || len(routes) == 0 {
-		return Way{}, fmt.Errorf("no route to %s: %v", a, err)
-	}
-	return Way{Own: routes[0].Type == unix.RTN_LOCAL, Device: routes[0].LinkIndex}, nil
-}
-
-// DeviceName asks for one device, where net.InterfaceByIndex would list them all.
-func (w Way) DeviceName() (string, error) {
-	link, err := netlink.LinkByIndex(w.Device)
-	if err != nil {
-		return "", fmt.Errorf("the device with the index %d: %w", w.Device, err)
-	}
-	return link.Attrs().Name, nil
+func (d Disguise) ask(verb, flags int, more ...*nl.RtAttr) ([]byte, error) {
+	return conntrackLine.ask(conntrackRequest(verb, flags, append(more, tuple(nl.CTA_TUPLE_ORIG, d.From, d.To, d.UDP))...))
 }

@@ -66,7 +66,8 @@ func Trust(within netip.Prefix) error {
 
 // beLiberal writes its own message, because the library cannot set flags.
 func beLiberal(f Flow) error {
-	_, err := askConntrack(nl.IPCTNL_MSG_CT_NEW, 0, tuple(nl.CTA_TUPLE_ORIG, f.Client, f.Called, false), liberalTCP())
+	r := conntrackRequest(nl.IPCTNL_MSG_CT_NEW, 0, tuple(nl.CTA_TUPLE_ORIG, f.Client, f.Called, false), liberalTCP())
+	_, err := r.Execute(unix.NETLINK_NETFILTER, 0)
 	return err
 }
 
@@ -96,11 +97,11 @@ func tuple(direction int, from, to netip.AddrPort, udp bool) *nl.RtAttr {
 	return t
 }
 
-func askConntrack(verb, flags int, attributes ...*nl.RtAttr) ([][]byte, error) {
+func conntrackRequest(verb, flags int, attributes ...*nl.RtAttr) *nl.NetlinkRequest {
 	r := nl.NewNetlinkRequest(unix.NFNL_SUBSYS_CTNETLINK<<8|verb, unix.NLM_F_ACK|flags)
 	r.AddData(&nl.Nfgenmsg{NfgenFamily: unix.AF_INET})
 	for _, a := range attributes {
 		r.AddData(a)
 	}
-	return r.Execute(unix.NETLINK_NETFILTER, 0)
+	return r
 }
