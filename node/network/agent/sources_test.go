@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -151,6 +152,21 @@ func TestPodsSeeOutsideClientsWithThePolicyLocal(t *testing.T) {
 	}
 }
 
+func TestPublicPortsShowTheClient(t *testing.T) {
+	h := newHolder(t)
+	h.pod.tellsWho(":81")
+	floating, onNodes := h.balancer(53, false), h.balancer(8053, true)
+	for _, s := range []*network.Service{&floating, &onNodes} {
+		s.ExternalLocal, s.Endpoints[0].Ports = true, []int32{81, 81}
+	}
+	if said := fmt.Sprint(h.tell(network.Update{Services: []network.Service{floating, onNodes}})); !strings.Contains(said, "an IPv6 client's") {
+		t.Errorf("of an IPv6 address it says %s", said)
+	}
+	h.lan.isSeen("at a floating address, a client", "192.0.2.240:53", "192.0.2.2")
+	h.lan.isSeen("at a port of the node, a client", "192.0.2.1:8053", "192.0.2.2")
+	h.lan.isSeen("an IPv6 client", "[2001:db8::240]:53", "10.244.1.1")
+}
+
 func TestPodsSeeThePodsThatCallTheirService(t *testing.T) {
 	a, b := pair(t)
 	a.place.ProxyOnly, b.place.ProxyOnly = true, true
@@ -175,6 +191,22 @@ func TestPodsSeeThePodsThatCallTheirService(t *testing.T) {
 	if exists(setting) == nil {
 		a.sh("echo 1 >" + setting)
 		neighbour.isSeen("a neighbour", whoAddress, "10.244.1.3")
+		// The kernel's first try soon hits the pod that refuses, and from then on this client goes through the proxy.
+		a.place.ProxyOnly = false
+		half := who(a.podIP, false)
+		half.Endpoints = append(half.Endpoints, network.Endpoint{Pod: "deaf", Node: "n1", Address: a.podIP, Ready: true, Ports: []int32{82, 0}})
+		a.carry(half)
+		soon(t, "a detour", func() error {
+			if seen, err := seenBy(neighbour.mustDial("tcp", whoAddress)); seen != "10.244.1.3" {
+				t.Fatalf("beside a pod that refuses, a neighbour is seen as %q: %v", seen, err)
+			}
+			if !strings.Contains(a.sh("ss -Htn state established src 10.96.0.0 dst %s", a.podIP), ":81") {
+				return errors.New("the proxy has no connection to the pod")
+			}
+			return nil
+		})
+		a.place.ProxyOnly = true
+		a.carry(near)
 		a.sh("echo 0 >" + setting)
 	}
 	neighbour.isSeen("on a bridge that conntrack does not see, a neighbour", whoAddress, "10.244.1.1")
