@@ -71,6 +71,7 @@ var imports = map[string][]string{
 		"node/core/pressure", "node/core/replica", "node/core/steady", "node/network", "p2p", "p2p/cert", "p2p/swim", "runtime", "scheduler",
 	},
 	"node/core/internal/backups": {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "runtime", "scheduler"},
+	"node/core/internal/balance": {"crdt/state", "crdt/state/defaults", "crdt/state/valid", "p2p/ports"},
 	"node/core/internal/catalog": {"crdt", "crdt/state", "p2p/swim", "scheduler"},
 	"node/core/internal/frame":   {},
 	"node/core/internal/gc":      {"crdt", "crdt/state"},
@@ -93,7 +94,7 @@ var imports = map[string][]string{
 	"node/core/internal/trash":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/pressure", "node/core/replica", "runtime"},
 	"node/core/internal/scale":     {"crdt", "crdt/state", "node/core/autoscale", "runtime", "scheduler"},
 	"node/core/internal/floats":    {"crdt/state", "node/network", "p2p/swim"},
-	"node/core/internal/services":  {"crdt", "crdt/state", "node/core/allot", "node/core/carried", "node/network"},
+	"node/core/internal/services":  {"crdt", "crdt/state", "crdt/state/defaults", "node/core/allot", "node/core/carried", "node/network"},
 	"node/core/internal/show":      {"crdt", "crdt/state", "node/core/rollout", "p2p", "p2p/swim", "scheduler"},
 	"node/core/internal/snapshots": {"crdt", "crdt/state"},
 	"node/core/internal/step": {
@@ -176,7 +177,7 @@ var imports = map[string][]string{
 	"node/internal/datadir":             {"crdt", "crdt/seal", "crdt/state", "node/core", "node/network", "p2p", "p2p/cert"},
 	"node/internal/events":              {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p"},
 	"node/internal/explain": {
-		"crdt", "crdt/state", "crdt/state/defaults", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "node/network",
+		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "node/network",
 		"node/network/policy", "p2p", "runtime",
 	},
 	"node/internal/host": {"crdt/state", "node/api", "node/core", "node/names", "node/network", "runtime"},
@@ -305,7 +306,7 @@ var imports = map[string][]string{
 // core, this is also the order in which settle runs them. Other imports need a row in the table above.
 var parts = map[string][]string{
 	"node/core/internal": {
-		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "services", "floats", "scale", "snapshots", "backups", "report",
+		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
 		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "explain",

@@ -74,6 +74,9 @@ func (n *Node) audit(ready *core.Ready) (issued []func()) {
 		if f.Reason == "ClusterIPReallocated" {
 			n.auditReallocation(f)
 		}
+		if f.Reason == "LoadBalancerReallocated" {
+			w.Counts.Regranted++
+		}
 		if f.Reason == "SyncHeld" {
 			n.confirmLater()
 		}

@@ -41,6 +41,7 @@ func (n *Node) carry(ready *core.Ready) {
 	}
 	if u != nil && n.current() {
 		n.auditClusterIPs()
+		n.auditBalancers()
 	}
 }
 

@@ -36,6 +36,8 @@ type Shape struct {
 	Probes bool
 	// Inits: pods have init containers, sidecars and hooks, some of which fail for a while.
 	Inits bool
+	// Balancers: clients make LoadBalancer Services, and change the pool that these get addresses from.
+	Balancers bool
 	// Volumes: some of it has claims, and data is given up.
 	Volumes bool
 	// Trash: and the volumes of deleted claims wait, and are undeleted.
@@ -131,6 +133,9 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 		w.judgeSubnets()
 	}
 	w.lan.judge()
+	if shape.Balancers {
+		w.judgeBalancers()
+	}
 	if shape.Pressure {
 		w.auditPressed()
 	}
@@ -165,6 +170,9 @@ func (w *World) operate() {
 	switch {
 	case w.cfg.Moves && w.rng.IntN(12) == 0:
 		w.readdress()
+		return
+	case w.shape.Balancers && w.rng.IntN(4) > 0:
+		n.operateBalancers()
 		return
 	case w.cfg.LAN && w.rng.IntN(6) == 0:
 		w.lan.operate(n)

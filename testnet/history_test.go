@@ -53,6 +53,7 @@ var kinds = map[string]func(*Config, *Shape){
 	"services": func(c *Config, s *Shape) { // faults last for longer than the detection time
 		c.Services, s.Probes, s.Every, s.Odds, s.Calm = true, true, 500*time.Millisecond, 8, time.Minute
 	},
+	"balancers":      func(c *Config, s *Shape) { c.Services, c.LAN, s.Balancers, s.Odds = true, true, true, 2 },
 	"services-split": func(c *Config, s *Shape) { c.Services, s.Odds = true, 2 },
 	"lan":            func(c *Config, s *Shape) { c.LAN, s.Every, s.Odds, s.Calm = true, 500*time.Millisecond, 4, time.Minute },
 	"lives":          func(_ *Config, s *Shape) { s.Lives = true },

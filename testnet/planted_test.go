@@ -41,11 +41,12 @@ var plantedKinds = map[Bug]string{
 	ReuseIPs:     "services-split",
 	DeafPath:     "services",
 	ChooseAnew:   "services",
+	KeepGrant:    "balancers",
 	NoOrphanRule: "blackouts", // who dropped a workload buries what is left of it, if he lives
 }
 
 // plantedFirst is where to begin with a bug that few histories show: at one that has.
-var plantedFirst = map[Bug]uint64{EmptyData: 11, NoOrphanRule: 174, NoRelease: 28, TwoWriters: 116}
+var plantedFirst = map[Bug]uint64{EmptyData: 11, KeepGrant: 7, NoOrphanRule: 174, NoRelease: 28, TwoWriters: 116}
 
 // TestPlantedBugs shows that every rule is needed: each bug is caught, by the
 // rule that is there for it, within a few histories.
@@ -53,7 +54,7 @@ func TestPlantedBugs(t *testing.T) {
 	onceWithoutRace(t)
 	for _, bug := range []Bug{
 		SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen,
-		ForgetWaits, KeepAddress,
+		ForgetWaits, KeepAddress, KeepGrant,
 		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged, SkipFill, HastyBackup, StayFrozen, TrustFuture,
 	} {
 		t.Run(string(bug), func(t *testing.T) {

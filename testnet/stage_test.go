@@ -21,7 +21,13 @@ type stage struct {
 
 func newStage(t *testing.T, nodes int) *stage {
 	t.Helper()
-	s := &stage{t: t, World: New(Config{Seed: 7, Nodes: nodes, DelayMax: 2 * time.Millisecond, SyncMax: 2 * time.Millisecond})}
+	return newStageOf(t, Config{Nodes: nodes})
+}
+
+func newStageOf(t *testing.T, cfg Config) *stage {
+	t.Helper()
+	cfg.Seed, cfg.DelayMax, cfg.SyncMax = 7, 2*time.Millisecond, 2*time.Millisecond
+	s := &stage{t: t, World: New(cfg)}
 	s.facts.keep = true
 	s.Run(5 * time.Second)
 	t.Cleanup(func() {

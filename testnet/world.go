@@ -85,6 +85,7 @@ const (
 	KeepSubnet   Bug = "keep-subnet"   // a member keeps the subnet of an older one: judgeSubnets
 	ReuseIPs     Bug = "reuse-ips"     // a new pod gets the address of one that has just ended: connect
 	DeafPath     Bug = "deaf-path"     // the data path keeps its first table: auditRoute
+	KeepGrant    Bug = "keep-grant"    // a Service keeps the port of a floating address that an older one has: judgeBalancers
 	ChooseAnew   Bug = "choose-anew"   // a Service gets the best address that is free now: auditClusterIPs
 )
 
@@ -95,6 +96,7 @@ func (b Bug) ablates() core.Rule {
 		HastyBackup: core.CommitRule, StayFrozen: core.ThawRule, TrustFuture: core.FutureRule,
 		MoveRunning: core.StopRule, DropStaged: core.AwaitRule,
 		ForgetWaits:  core.WaitRule,
+		KeepGrant:    core.GrantRule,
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
 		SkipFill:     core.RestoreRule,
 		EvictEagerly: core.ShortRule, EvictAll: core.PaceRule, TakeBack: core.ShunRule,
@@ -116,6 +118,7 @@ func (b Bug) Rule() string {
 		HastyBackup: "(D6)", StayFrozen: "(D7)", TrustFuture: "dated in the future",
 		MoveRunning: "(D4)", DropStaged: "(D5)",
 		ForgetWaits: "after its claim was deleted (D5)",
+		KeepGrant:   "is granted",
 		SkipFill:    "in place of its backup",
 		LoseCopies:  "which nobody has deleted", HastyCopies: "before it is on its disk",
 		HastyMoves: "has no address", MoveAll: "does not run again yet",

@@ -115,3 +115,15 @@ func (s *Server) holderWords(ctx context.Context, holder cache.Key) string {
 	}
 	return fmt.Sprintf(" to the Service %s/%s", holder.Namespace, holder.Name)
 }
+
+// warnPending tells whoever has written a Service what it has not got outside the cluster. That is no reason to refuse it: an
+// administrator may add the address later.
+func warnPending(stored cache.Object, warn *warnings) {
+	var service corev1.Service
+	if stored.Resource != state.Services || kinds.IntoGo(stored.Value(), &service) != nil {
+		return
+	}
+	for _, text := range kinds.Pending(&service) {
+		warn.add("service %s: %s", service.Name, text)
+	}
+}

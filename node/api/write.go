@@ -174,7 +174,11 @@ func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object,
 		m["uid"], m["creationTimestamp"] = randomUID(), time.Now().UTC().Format(time.RFC3339)
 		return cache.Object{Key: named.key(), Source: untried{value}}, nil
 	}
-	return s.mutate(ctx, &named, Mutation{Key: named.key(), New: value})
+	stored, err := s.mutate(ctx, &named, Mutation{Key: named.key(), New: value})
+	if err == nil {
+		warnPending(stored, warn)
+	}
+	return stored, err
 }
 
 // prepare reviews an object as the client sent it, completes it, checks it and
@@ -409,6 +413,9 @@ func (s *Server) replace(
 		mutation.Token = current.Token
 	}
 	stored, err := s.mutate(ctx, t, mutation)
+	if err == nil {
+		warnPending(stored, warn)
+	}
 	if apierrors.IsNotFound(err) && cache.MetaString(oldValue, "deletionTimestamp") != "" {
 		// A pod is shown until its program has ended; by then there is nothing to write.
 		err = apierrors.NewConflict(t.kind.GroupResource(), t.name, errors.New("it is being deleted and has not ended: write it again when it is gone"))

@@ -196,6 +196,7 @@ const (
 	UnseenRule   = step.UnseenRule
 	GreaterRule  = step.GreaterRule
 	AllotRule    = step.AllotRule
+	GrantRule    = step.GrantRule
 	SubnetRule   = step.SubnetRule
 	ReplacedRule = step.ReplacedRule
 	TurnRule     = step.TurnRule

@@ -48,8 +48,6 @@ var NewEvent = merged(
 )
 
 const (
-	noBalancer  = "has no effect: holon sets up nothing outside the cluster; every node answers at the node port"
-	oneFamily   = "has no effect: Services only have IPv4 addresses"
 	healthCheck = "has no effect: check the node port itself, which resets connections while its node has no pod for them"
 	unchanged   = "has no effect: traffic is forwarded unchanged"
 )
@@ -60,16 +58,15 @@ var Service = merged(typeRules.at(""), metadataRules.at("metadata"), rules{
 	honoured: []string{
 		"type", "selector", "externalName", "clusterIP", "publishNotReadyAddresses",
 		"ports", "ports[].name", "ports[].port", "ports[].protocol", "ports[].targetPort", "ports[].nodePort",
-		"allocateLoadBalancerNodePorts",
+		"allocateLoadBalancerNodePorts", "externalIPs", "loadBalancerIP", "loadBalancerSourceRanges", "loadBalancerClass",
+		"ipFamilies", "ipFamilyPolicy", // of floating addresses; kinds.adviseService warns where there are none
 		"sessionAffinity", "sessionAffinityConfig", "sessionAffinityConfig.clientIP", "sessionAffinityConfig.clientIP.timeoutSeconds",
 		"trafficDistribution", "internalTrafficPolicy", "externalTrafficPolicy",
 	},
 	warned: map[string]string{
 		"ports[].appProtocol": unchanged,
-		"externalIPs":         noBalancer, "loadBalancerIP": noBalancer, "loadBalancerSourceRanges": noBalancer, "loadBalancerClass": noBalancer,
-		"healthCheckNodePort": healthCheck, "ipFamilies": oneFamily, "ipFamilyPolicy": oneFamily,
+		"healthCheckNodePort": healthCheck,
 	},
-	harmless: map[string][]any{"ipFamilyPolicy": {"SingleStack"}},
 }.at("spec"))
 
 var AddressPool = merged(typeRules.at(""), metadataRules.at("metadata"), rules{honoured: []string{"addresses", "autoAssign"}}.at("spec"))

@@ -86,6 +86,7 @@ func (c *Controller) AllocateNow(key state.Key) {
 			c.allocate(s, next)
 		}
 	}
+	c.balancer.grantNow(key)
 }
 
 // allot says what a Service is to have.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"holon/crdt"
@@ -67,6 +68,7 @@ func (c *Controller) put(key state.Key, s *state.Service) {
 	}
 	next := &service{Service: s}
 	c.table.Follow(c.Service(key), s)
+	c.balancer.put(key, c.Service(key), s)
 	if before != nil {
 		next.told = before.told
 	}
@@ -201,10 +203,6 @@ func (c *Controller) deriveService(key state.Key) {
 		if s.parts == nil {
 			c.lookBehind(s)
 		}
-		token := c.env.Token(key)
-		if c.board.Outdated(key, token) {
-			c.board.Publish(key, state.ServiceFace(s.Service, s.Given.Address), token)
-		}
 		endpoints := s.endpoints()
 		if len(endpoints) > paceMin {
 			s.next = c.env.Now + min(time.Duration(len(endpoints))*pacePerEndpoint, paceMax)
@@ -218,6 +216,9 @@ func (c *Controller) deriveService(key state.Key) {
 			told.Endpoints[i].Routed = c.routed(&told.Endpoints[i])
 			told.Endpoints[i].Near = c.near(told.Endpoints[i].Node, told.Prefer)
 		}
+		outcome := c.balancer.outcomes[key]
+		outcome.open(s.Service, &told)
+		c.showService(s.Service, c.balancer.outside(s.Service, &told))
 	}
 	if key == apiKey {
 		c.api = network.Service{} // it is shown instead, or is not any more
@@ -230,4 +231,18 @@ func (c *Controller) deriveService(key state.Key) {
 		c.news = append(c.news, told)
 	}
 	c.showBehind(key, made)
+}
+
+func (c *Controller) showService(s *state.Service, outside state.Outside) {
+	type inputs struct {
+		token              uint64
+		addresses          string
+		balancer, external state.Verdict
+	}
+	token := c.env.Token(s.Key)
+	if c.board.Outdated(s.Key, inputs{token, strings.Join(outside.Addresses, ","), outside.Balancer, outside.External}) {
+		face := state.ServiceFace(s, s.Given.Address)
+		outside.AddTo(face)
+		c.board.Publish(s.Key, face, token)
+	}
 }

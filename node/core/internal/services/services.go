@@ -1,4 +1,4 @@
-// Package services gives Services their addresses and node ports, finds their endpoints among the pods that
+// Package services gives Services their addresses, node ports and floating addresses, finds their endpoints among the pods that
 // are shown, and tells the data path about both and about the pod network.
 package services
 
@@ -42,6 +42,8 @@ type Controller struct {
 	changed map[state.Key]bool         // since they were last shown
 	delayed map[state.Key]step.Instant // changed, and shown at that time; see paceMin
 
+	balancer balancer
+
 	// The Endpoints and EndpointSlices that users wrote, and those that are shown.
 	written map[state.Key]map[state.Key]*state.Backing // by Service, which need not exist, and own key
 	about   map[state.Key]state.Key                    // the Service of each
@@ -63,12 +65,14 @@ type Controller struct {
 
 // New makes a controller without Services.
 func New(c *workload.Cluster, pl *plan.Planner, pr *show.Presenter, cfg Config) *Controller {
-	return &Controller{
+	ct := &Controller{
 		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, plan: pl, show: pr, board: pr.Board(), cfg: cfg,
 		byName: map[string]map[string]*service{}, table: allot.New(), changed: map[state.Key]bool{}, delayed: map[state.Key]step.Instant{},
 		written: map[state.Key]map[state.Key]*state.Backing{}, about: map[state.Key]state.Key{}, shown: map[state.Key]map[state.Key]bool{},
 		servers: map[string]apiServer{}, pools: map[state.Key]*state.Pool{},
 	}
+	ct.balancer = balancer{env: c.Env, given: newGiven(c.Env, c.Roster, ct.Pools), services: map[state.Key]*state.Service{}}
+	return ct
 }
 
 // Take returns what the data path has to hear since the last call; nil if there is nothing.
@@ -80,6 +84,7 @@ func (c *Controller) Take() (out *network.Update) {
 // Follow reads the journal.
 func (c *Controller) Follow() {
 	for ch := range c.env.Journal.Read(&c.changes) {
+		c.balancer.given.follow(ch)
 		switch ch.Kind {
 		case step.HostChanged:
 			c.apiDue = true
@@ -114,6 +119,7 @@ func (c *Controller) Step() {
 	c.allocateDue()
 	c.endDelays()
 	c.Follow()
+	c.balance()
 	for _, key := range step.SortedKeys(c.changed) {
 		c.deriveService(key)
 	}
@@ -142,11 +148,12 @@ func (c *Controller) Audit(say step.Say) {
 			}
 		}
 	}
-	again := allot.New()
+	again, all := allot.New(), []*state.Service(nil)
 	for _, of := range c.byName {
 		for _, s := range of {
 			if s.Service != nil {
 				again.Follow(nil, s.Service)
+				all = append(all, s.Service)
 			}
 			fresh := service{Service: s.Service}
 			c.lookBehind(&fresh)
@@ -155,6 +162,7 @@ func (c *Controller) Audit(say step.Say) {
 			}
 		}
 	}
+	c.balancer.audit(say, all)
 	if !maps.EqualFunc(again.Addresses, c.table.Addresses, maps.Equal) || !maps.EqualFunc(again.Ports, c.table.Ports, maps.Equal) {
 		say("addresses and node ports are of %v %v, kept is %v %v", again.Addresses, again.Ports, c.table.Addresses, c.table.Ports)
 	}

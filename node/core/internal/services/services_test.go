@@ -20,12 +20,13 @@ var web = parttest.Key(state.Services, "web")
 // node has the Service web, and a Deployment that it selects and that has no pods.
 type node struct {
 	*parttest.Node
-	c *Controller
-	w *state.Workload
+	c     *Controller
+	w     *state.Workload
+	shown map[state.Key]map[string]any
 }
 
 func newNode(t *testing.T) *node {
-	n := &node{Node: parttest.New(t, 2)}
+	n := &node{Node: parttest.New(t, 2), shown: map[state.Key]map[string]any{}}
 	collector, st := gc.New(n.Env, n.Roster, n.Catalog), storage.New(n.Env, n.Roster, n.Catalog, nil)
 	pl := plan.New(n.Cluster, collector, st, plan.Config{LostAfter: time.Hour})
 	pr := show.New(n.Cluster, collector, st, pl)

@@ -52,7 +52,8 @@ func (c *Controller) leadsBack(e *state.Endpoint) bool {
 	}
 	return slices.ContainsFunc(e.Ports, func(port int32) bool {
 		to := c.Service(c.table.Ports.By(port))
-		return to != nil && !to.Selecting() && c.isNode(e.Address)
+		onNodes := to != nil && !to.Selecting() || c.balancer.listed(netip.Addr{}, port)
+		return onNodes && c.isNode(e.Address) || c.balancer.listed(e.Address, port)
 	})
 }
 
