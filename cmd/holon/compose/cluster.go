@@ -30,6 +30,7 @@ const policyKind = "networkpolicies"
 var (
 	workloadKinds = []string{"deployments", "daemonsets", "jobs"}
 	serviceKinds  = slices.Concat(workloadKinds, []string{"services", "secrets", "configmaps", policyKind})
+	balancerKinds = []string{"services"}
 	claimKinds    = []string{"persistentvolumeclaims"}
 	allKinds      = slices.Concat(serviceKinds, claimKinds)
 )

@@ -50,7 +50,7 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 	case err != nil:
 		return nil, err
 	case record != nil:
-		s.Defaults = record.GetAnnotations()
+		s.Defaults, s.Address = record.GetAnnotations(), record.GetAnnotations()[convert.AddressAnnotation]
 	case len(live) == 0:
 		s.Defaults, s.New = defaults.New(defaults.Project), true
 	}
@@ -68,6 +68,13 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 	}
 	if s.Cluster.Pods, err = k.podsThatMatter(ctx, p); err != nil {
 		return nil, err
+	}
+	if p.publishes() {
+		var all corev1.ServiceList
+		if err := k.Get(ctx, client.MustResource("services").Path("", ""), nil, &all); err != nil && !apierrors.IsForbidden(err) {
+			return nil, err
+		}
+		s.Cluster.Services = all.Items
 	}
 	if s.Elsewhere, err = c.elsewhere(ctx, k, p); err != nil {
 		return nil, err
@@ -137,10 +144,13 @@ func hasPolicies(live convert.Live) bool {
 	return slices.ContainsFunc(live, func(o *unstructured.Unstructured) bool { return o.GetKind() == "NetworkPolicy" })
 }
 
+func (p *project) publishes() bool {
+	return slices.ContainsFunc(p.selected, func(name string) bool { return len(p.Services[name].Ports) > 0 })
+}
+
 // podsThatMatter are the project's own and, if it publishes ports, all that may have these. With networks, all show where pods are.
 func (k *cluster) podsThatMatter(ctx context.Context, p *project) ([]corev1.Pod, error) {
-	publishes := slices.ContainsFunc(p.selected, func(name string) bool { return len(p.Services[name].Ports) > 0 })
-	if publishes || len(p.Networks) > 1 {
+	if p.publishes() || len(p.Networks) > 1 {
 		var all corev1.PodList
 		if err := k.Get(ctx, client.MustResource("pods").Path("", ""), nil, &all); !apierrors.IsForbidden(err) {
 			return all.Items, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/term"
@@ -60,6 +61,11 @@ func (c *commands) ps(ctx context.Context, k *cluster, services []string, output
 	if output == "wide" {
 		header = append(header, "POD", "IMAGE")
 	}
+	live, err := k.list(ctx, balancerKinds)
+	if err != nil && !apierrors.IsForbidden(err) {
+		return err
+	}
+	balancers := live.Balancers()
 	var rows [][]string
 	for _, one := range containers {
 		pod, spec := one.pod, convert.ContainerOf(&one.pod.Spec, one.service)
@@ -72,7 +78,11 @@ func (c *commands) ps(ctx context.Context, k *cluster, services []string, output
 		}
 		row := []string{one.service, state, pod.Spec.NodeName, "", pod.Name, spec.Image}[:len(header)]
 		rows = append(rows, row)
-		for n, port := range publishedPorts(pod, spec) { // one to a line, to fit a terminal
+		ports := publishedPorts(pod, spec)
+		if one.service == serviceOf(pod) { // the others have joined its network
+			ports = append(floatingPorts(pod, balancers), ports...)
+		}
+		for n, port := range ports { // one to a line, to fit a terminal
 			if n > 0 {
 				row = make([]string, len(header))
 				rows = append(rows, row)
@@ -87,9 +97,12 @@ func (c *commands) ps(ctx context.Context, k *cluster, services []string, output
 func publishedPorts(pod *corev1.Pod, c corev1.Container) (ports []string) {
 	for _, p := range c.Ports {
 		if p.HostPort != 0 {
-			address := net.JoinHostPort(cmp.Or(p.HostIP, pod.Status.HostIP), strconv.Itoa(int(p.HostPort)))
-			ports = append(ports, fmt.Sprintf("%s->%d/%s", address, p.ContainerPort, strings.ToLower(string(p.Protocol))))
+			ports = append(ports, portWords(cmp.Or(p.HostIP, pod.Status.HostIP), p.HostPort, p.ContainerPort, p.Protocol))
 		}
 	}
 	return ports
+}
+
+func portWords(address string, published, target int32, protocol corev1.Protocol) string {
+	return fmt.Sprintf("%s->%d/%s", net.JoinHostPort(address, strconv.Itoa(int(published))), target, strings.ToLower(string(protocol)))
 }

@@ -22,7 +22,7 @@ import (
 type upOptions struct {
 	build, wait, removeOrphans, dryRun bool
 	recreate, renew, noDeps            bool
-	node                               string
+	node, address                      string
 	pull                               string // empty: as the file says
 	scale                              []string
 	timeout                            time.Duration
@@ -39,15 +39,20 @@ and return when all have started. Services that have not changed keep running.
 A new image under the old name is a change.
 
 Bind mounts, volumes and published ports go to the project's node: the one that
-you asked first, or the one that --node names.`,
+you asked first, or the one that --node names. With --address, the ports are
+published on a floating address instead, which outlives any one node.`,
 		Example: `  holon compose up
   holon compose up --build web
   holon compose up --pull always --no-deps web
+  holon compose up --address 192.168.1.240
   holon compose --profile debug up --wait`,
 		RunE: func(cmd *cobra.Command, services []string) error {
 			o.timeout = time.Duration(seconds) * time.Second
 			if !slices.Contains([]string{"", "policy", pullAlways, pullMissing, pullNever}, o.pull) {
 				return term.Usagef("--pull %q is not always, missing or never", o.pull)
+			}
+			if _, err := convert.ParseAddress(o.address); err != nil && cmd.Flags().Changed("address") {
+				return term.Usagef("--address %v", err)
 			}
 			k, err := c.up(cmd.Context(), o, services)
 			if err != nil {
@@ -66,6 +71,7 @@ you asked first, or the one that --node names.`,
 	f.BoolVarP(&o.renew, "renew-anon-volumes", "V", false, "start on new anonymous volumes; the old ones are kept")
 	f.BoolVar(&o.noDeps, "no-deps", false, "leave the services that these depend on as they are")
 	f.StringArrayVar(&o.scale, "scale", nil, "SERVICE=N: replicas, in place of the file's")
+	f.StringVar(&o.address, "address", "", "floating address for published ports; later runs keep it until you say none")
 	f.BoolP("detach", "d", false, "no effect: services always run in the background")
 	c.addNodeFlag(cmd, &o.node)
 	return cmd
@@ -92,6 +98,10 @@ func (c *commands) up(ctx context.Context, o upOptions, services []string) (*clu
 	if err != nil {
 		return nil, err
 	}
+	remembered := sight.Address
+	if sight.Address = cmp.Or(o.address, remembered); sight.Address == convert.NoAddress {
+		sight.Address = ""
+	}
 	plan, err := c.prepare(ctx, sight, p, o)
 	if err != nil {
 		return nil, err
@@ -106,6 +116,11 @@ func (c *commands) up(ctx context.Context, o upOptions, services []string) (*clu
 	}
 	if err := s.makeRoom(ctx, p, sight, o.removeOrphans); err != nil {
 		return nil, err
+	}
+	if sight.Address != remembered {
+		if err := k.rememberAddress(ctx, sight.Address); err != nil {
+			return nil, err
+		}
 	}
 	if err := cmp.Or(s.run(ctx, o), s.isolate(ctx, p, sight)); err != nil {
 		return nil, err
@@ -204,6 +219,9 @@ func (s *starter) makeRoom(ctx context.Context, p *project, sight *sight, remove
 		}
 	} else if len(orphans) > 0 {
 		s.Warn("no longer in the file: " + strings.Join(servicesOf(orphans), ", ") + "; 'holon compose up --remove-orphans' deletes them")
+	}
+	if err := s.publish(ctx); err != nil {
+		return err
 	}
 	s.before = s.before.Without(evicted)
 	return s.remove(ctx, s.cluster, evicted)

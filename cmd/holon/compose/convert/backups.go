@@ -12,7 +12,7 @@ import (
 	"holon/crdt/state/valid"
 )
 
-// extension holds what a Compose file says to holon alone. Each of its keys stands for the annotation of that name.
+// extension holds what a Compose file says to holon alone. Its keys about backups stand for the annotations of that name.
 const (
 	extension       = "x-holon"
 	extensionPrefix = "holon.dev/"
@@ -20,7 +20,7 @@ const (
 
 // backupHooks gives the pod the hooks of a service.
 func (s *service) backupHooks() {
-	for name, text := range s.c.extension(s.Extensions, s.path(""), valid.BackupBeforeAnnotation, valid.BackupAfterAnnotation) {
+	for name, text := range s.c.extension(s.Extensions, s.path(""), addressKey, clientAddressKey, valid.BackupBeforeAnnotation, valid.BackupAfterAnnotation) {
 		metav1.SetMetaDataAnnotation(&s.pod.ObjectMeta, s.ownAnnotation(name), text)
 	}
 }
@@ -36,10 +36,11 @@ func (c *converter) backupPolicy(key string, declared types.VolumeConfig) map[st
 }
 
 // extension reads the annotations in an x-holon, and refuses what is not among the known ones: a misspelt
-// key would show only on the day when a backup is needed.
+// key would show only on the day when a backup is needed. Known keys that are no annotations are read elsewhere.
 func (c *converter) extension(all types.Extensions, at []string, known ...string) map[string]string {
 	annotations := map[string]string{}
-	keys := strings.ReplaceAll(strings.Join(known, " and "), extensionPrefix, "")
+	last := len(known) - 1
+	keys := strings.ReplaceAll(strings.Join(known[:last], ", ")+" and "+known[last], extensionPrefix, "")
 	settings, ok := all[extension].(map[string]any)
 	if !ok && all[extension] != nil {
 		c.noteOnce(Note{Path: append(at, extension), Text: "must be a mapping with the keys " + keys, Fatal: true})
@@ -47,6 +48,9 @@ func (c *converter) extension(all types.Extensions, at []string, known ...string
 	for _, key := range sortedKeys(settings) {
 		name, text := extensionPrefix+key, annotationText(settings[key])
 		path := slices.Concat(at, []string{extension, key})
+		if slices.Contains(known, key) && !strings.HasPrefix(key, extensionPrefix) {
+			continue
+		}
 		if !slices.Contains(known, name) {
 			c.noteOnce(Note{Path: path, Text: "unknown; here holon knows " + keys, Fatal: true})
 		} else if problem := valid.BackupAnnotationProblem(name, text); problem != "" {

@@ -34,6 +34,7 @@ const (
 type Options struct {
 	Namespace string
 	Node      Node
+	Address   string            // of --address, now or earlier; empty: none
 	Files     fs.FS             // the root of the file system that the project was loaded from
 	Built     map[string]string // images by service, for those with a build section; BuiltImage if absent
 	// Defaults are the project's choices. New asks for their record in the plan.
@@ -125,6 +126,7 @@ func Project(project *types.Project, o Options) *Plan {
 		}
 	}
 	c.reviewNetworks()
+	c.reviewAddress()
 	for _, name := range sortedKeys(project.Jobs) {
 		c.note(Note{Path: []string{"jobs", name}, Text: "ignored: write a Job or a CronJob"})
 	}

@@ -40,7 +40,9 @@ func (s *service) ports() {
 		port := corev1.ContainerPort{
 			ContainerPort: clamp(p.Target), HostPort: int32(published), Protocol: protocolOf(p.Protocol),
 		}
-		if p.HostIP != "0.0.0.0" {
+		if floats(&p, s.c.addressOf(s.Name)) {
+			port.HostPort = 0
+		} else if p.HostIP != "0.0.0.0" {
 			port.HostIP = p.HostIP
 		}
 		if !slices.Contains(s.container.Ports, port) {

@@ -176,6 +176,7 @@ func (s *service) convert() {
 	} else {
 		s.join()
 	}
+	s.float()
 	s.mounts()
 	s.warnLeftBehind()
 	s.secretsAndConfigs()

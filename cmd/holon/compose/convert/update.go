@@ -39,10 +39,11 @@ func memoryOf(workload *unstructured.Unstructured) (m memory, ok bool) {
 
 // Cluster is what a conversion knows of the cluster. The zero value is an empty one that can do everything.
 type Cluster struct {
-	Live   Live          // the project's objects
-	Others Live          // what else its namespace has
-	Pods   []corev1.Pod  // of the namespace, and those of others that publish ports
-	Nodes  []corev1.Node // nil: nothing is known, and nothing is checked
+	Live     Live             // the project's objects
+	Others   Live             // what else its namespace has
+	Pods     []corev1.Pod     // of the namespace, and those of others that publish ports
+	Services []corev1.Service // of all namespaces, if the project publishes ports
+	Nodes    []corev1.Node    // nil: nothing is known, and nothing is checked
 
 	Outdated   []string // the nodes that do not know tuning
 	NoPopulate []string // the nodes that cannot fill a volume from an image
