@@ -120,3 +120,17 @@ func TestEveryLineOfTheSampleWorks(t *testing.T) {
 		t.Errorf("%+v, %v from\n%s", o, err, all)
 	}
 }
+
+func TestAdvertiseSettings(t *testing.T) {
+	if o, err := configured(t, "advertise: Shop.Example.org.\ndoor-port: 6485"); err != nil || o.advertise != "shop.example.org" || o.doorPort != 6485 {
+		t.Errorf("%+v, %v", o, err)
+	}
+	for text, want := range map[string]string{
+		"advertise: shop.example.org:7000":                          `:1: advertise "shop.example.org:7000" has a port`,
+		"listen: /ip4/127.0.0.1/tcp/1\nadvertise: shop.example.org": ":2: advertise has no effect",
+	} {
+		if _, err := configured(t, text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q gives %v", text, err)
+		}
+	}
+}

@@ -89,8 +89,13 @@ func (h *Host) Redial(ctx context.Context) error {
 	if h.router == nil || h.moves == movesMax {
 		return fmt.Errorf("%s has no router, or no address is left for it", h.Name)
 	}
+	old := h.Address()
 	h.moves++
-	_, err := h.router.script(ctx, fmt.Sprintf("ip -4 address flush dev eth0; ip address add %s/16 dev eth0", h.Address()))
+	// The router keeps its flows, as Linux does. But nothing arrives at the old address, and the provider drops what comes from it.
+	const script = `ip -4 address flush dev eth0; ip address add %[1]s/16 dev eth0
+nft 'add chain inet router in { type filter hook prerouting priority -300; }; add rule inet router in ip daddr %[2]s drop'
+nft 'add chain inet router out { type filter hook postrouting priority 200; }; add rule inet router out ip saddr %[2]s drop'`
+	_, err := h.router.script(ctx, fmt.Sprintf(script, h.Address(), old))
 	return err
 }
 
