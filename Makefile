@@ -181,7 +181,7 @@ SIDE_BY_SIDE = --no-print-directory --jobs=$(JOBS) --keep-going --output-sync=li
 test: DEBIAN += python3-kubernetes $(CONSOLE_DEBIAN) $(REAL_DEBIAN) $(if $(shell command -v npm),,npm)
 test: COMMANDS += chromium npm
 test: needs deps build web ## every kind of test: vet, unit, properties, simulation, scripts, live testnet, kubectl, console
-	@$(MAKE) $(SIDE_BY_SIDE) bin/_real test-console clients released test-pure
+	@$(MAKE) $(SIDE_BY_SIDE) bin/_real bin/_avahi test-console clients released test-pure
 	@$(MAKE) $(SIDE_BY_SIDE) test-world test-live test-race test-hosts test-kube test-real test-modules
 
 # The parts of `make test`, which builds what they need. They leave vet to test-pure and test-modules.
@@ -239,7 +239,7 @@ quick: ## a minute's check while you work: format, vet, the pure packages, a few
 	go test ./testnet -run '^TestHistories$$' -histories=20
 
 .PHONY: test-long
-test-long: needs deps build web clients released bin/_real ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
+test-long: needs deps build web clients released bin/_real bin/_avahi ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
 	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v -e /testnet/live -e /internal/restic)
 	HOLON_TEST_LONG=1 go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
