@@ -238,7 +238,10 @@ func (r *Responder) hearRecord(now time.Duration, record Record) []Message {
 }
 
 func (c *claim) yield(now time.Duration, to Record) []Message {
-	c.sent, c.due, c.rival, c.borrowed = 0, now+retryEvery, &to, true
+	c.sent, c.due, c.borrowed = 0, now+retryEvery, true
+	if c.rival == nil || to.Address.Is4() { // people know a device by that address, and not by its link-local one
+		c.rival = &to
+	}
 	return c.withdraw(to.Name, nil)
 }
 

@@ -16,7 +16,7 @@ var (
 	printer            = Record{Name: web, Address: netip.MustParseAddr("192.0.2.9"), TTL: TTL}
 	askA, askAAAA      = Message{Questions: []Question{{Name: web, A: true}}}, Message{Questions: []Question{{Name: web, AAAA: true}}}
 	printerProbes      = Message{Questions: []Question{{Name: web, A: true, AAAA: true}}, Proposed: []Record{printer}}
-	printerAnswers     = Message{Response: true, Answers: []Record{printer}}
+	printerAnswers     = Message{Response: true, Answers: []Record{printer, {Name: web, Address: netip.MustParseAddr("fe80::9"), TTL: TTL}}}
 )
 
 // link plays a network on which the responder also hears itself, as it does on a real one.
