@@ -31,8 +31,9 @@ func (s *site) startAvahi(h *hosts.Host) {
 func (s *site) avahi() string { return filepath.Join(filepath.Dir(s.made), "_avahi") }
 
 // resolve asks as any program on the visitor does: through libnss-mdns and avahi.
-func (s *site) resolve(name string) func(context.Context) (string, error) {
-	return shell(s.visitor, `echo "<$(LD_LIBRARY_PATH=$(echo %s/lib/*-linux-*) getent -s mdns4_minimal ahostsv4 %s | sed -n '1s/ .*//p')>"`, s.avahi(), name)
+func (s *site) resolve(family int, name string) func(context.Context) (string, error) {
+	return shell(s.visitor, `echo "<$(LD_LIBRARY_PATH=$(echo %s/lib/*-linux-*) getent -s mdns%[2]d_minimal ahostsv%[2]d %s | sed -n '1s/ .*//p')>"`,
+		s.avahi(), family, name)
 }
 
 func TestNamesAndKubectlOutliveTheHolder(t *testing.T) {
@@ -44,7 +45,8 @@ func TestNamesAndKubectlOutliveTheHolder(t *testing.T) {
 	s.must("the first node starts", func(ctx context.Context) error { return nodes[0].Start(ctx, "") })
 	token := s.run(nodes[0], "token", "create")
 	s.must("the second joins", func(ctx context.Context) error { return nodes[1].Start(ctx, token) })
-	for _, h := range []*hosts.Host{nodes[0], nodes[1], s.visitor} {
+	for i, h := range []*hosts.Host{nodes[0], nodes[1], s.visitor} {
+		s.root(h, fmt.Sprintf("ip address add fd00:77::%d/64 dev eth0 nodad", i+1))
 		s.startAvahi(h)
 	}
 	for _, name := range []string{"web", s.visitor.Name} {
@@ -59,20 +61,28 @@ func TestNamesAndKubectlOutliveTheHolder(t *testing.T) {
 	float := fmt.Sprintf("%d.%d.200.240", address[0], address[1])
 	s.run(nodes[0], "address", "add", float)
 	s.until("the Ingress shows it", "<"+float+">", holon(nodes[1], "get", "ingress/web", "-o", "jsonpath=<{.status.loadBalancer.ingress[*].ip}>"))
-	s.until("the name leads there", "<"+float+">", s.resolve("web.local"))
+	s.until("the name leads there", "<"+float+">", s.resolve(4, "web.local"))
+	s.until("an IPv6 address is added", "fd00:77::f0", func(ctx context.Context) (string, error) {
+		if _, err := nodes[0].Holon(ctx, "", "address", "add", "fd00:77::f0"); err != nil {
+			return "", err // the node has not seen its new subnet yet
+		}
+		return "fd00:77::f0", nil
+	})
+	s.until("the name leads there too", "<fd00:77::f0>", s.resolve(6, "web.local"))
 	s.until("a plain resolver gets an answer", "<"+float+">", shell(s.visitor, `ip route replace 224.0.0.0/4 dev eth0; python3 -c '
 import socket
 s = socket.socket(type=socket.SOCK_DGRAM)
 s.settimeout(2)
 s.sendto(b"id\0\0\0\1\0\0\0\0\0\0\3web\5local\0\0\1\0\1", ("224.0.0.251", 5353))
 answer = s.recv(512)
-print("<%%s>" %% socket.inet_ntoa(answer[-4:]) if answer[:2] == b"id" else answer)'`))
+print("<%%s>" %% socket.inet_ntoa(answer[39:43]) if answer[:2] == b"id" else answer)'`))
 	s.until("the visitor keeps its name", "the device at "+s.visitor.Address().String()+" has that name", holon(nodes[0], "events"))
+	s.script(s.visitor, "its avahi has seen no rival", `! grep -i 'conflict' "$0/avahi.log" >&2`)
 	holder, other := nodes[0], nodes[1]
 	if has, _ := shell(other, "ip -o address")(t.Context()); strings.Contains(has, float+"/") {
 		holder, other = other, holder
 	}
-	s.until("the holder's avahi still answers", "<"+holder.Address().String()+">", s.resolve(holder.Name+".local"))
+	s.until("the holder's avahi still answers", "<"+holder.Address().String()+">", s.resolve(4, holder.Name+".local"))
 
 	config := filepath.Join(s.dir, "kubeconfig")
 	for _, words := range []string{"current-context: any.node", "name: " + other.Name} {
@@ -87,6 +97,7 @@ print("<%%s>" %% socket.inet_ntoa(answer[-4:]) if answer[:2] == b"id" else answe
 	s.until("kubectl reaches the holder", `"node":"`+holder.Name+`"`, client("kubectl", "get --raw /apis/holon.dev/v1/status"))
 	version := s.run(holder, "get", "ingress/web", "-o", "jsonpath={.metadata.resourceVersion}")
 
+
 	s.must("the holder loses power", holder.PowerCut)
 	s.until("kubectl reaches the next holder", `"node":"`+other.Name+`"`, client("kubectl", "get --raw /apis/holon.dev/v1/status"))
 	s.until("a watch has to list again", "was not issued by this process",
@@ -97,11 +108,11 @@ print("<%%s>" %% socket.inet_ntoa(answer[-4:]) if answer[:2] == b"id" else answe
 	s.must("the daemon is killed", other.Kill)
 	s.script(s.visitor, "avahi forgets all", `kill "$(cat /run/avahi-daemon/pid)"; while [ -e /run/avahi-daemon/pid ]; do sleep 0.1; done; rm "$0/avahi.log"`)
 	s.startAvahi(s.visitor)
-	s.until("the name is still answered", "<"+float+">", s.resolve("web.local"))
+	s.until("the name is still answered", "<"+float+">", s.resolve(4, "web.local"))
 	s.until("and so is the page", "http://web.example/", shell(s.visitor, "curl -sI --max-time 5 -H 'Host: web.local' http://%s/", float))
 
 	s.must("the daemon is back", func(ctx context.Context) error { return other.Start(ctx, "") })
 	s.until("its kubeconfig keeps the silent member", "name: "+holder.Name, holon(other, "kubeconfig"))
 	s.run(other, "delete", "ingress/web")
-	s.until("the name is gone", "<>", s.resolve("web.local"))
+	s.until("the name is gone", "<>", s.resolve(4, "web.local"))
 }
