@@ -76,6 +76,8 @@ step("an empty cluster says what to type, and pods appear by themselves", async 
   await inspect(page, "empty");
   await net.holon("apply -f shop.yaml");
   await sees(page, "8 of 8 pods");
+  const node = await net.holon("get node n1 -o", "jsonpath={.status.addresses[0].address}");
+  await net.holon("address add", node.replace(/\d+\.\d+$/, "200.240"));
   await net.holon("snapshot create nightly --nodes n1,n3 --wait");
   await inspect(page, "calm");
 });
@@ -114,6 +116,7 @@ step("the same page is one click away on the other side", async () => {
   await turnTo(page, "Services");
   await sees(page, "its node is out of reach");
   await page.locator('a[href="http://shop.example/"]').waitFor();
+  await sees(panel("Floating addresses"), /^n[45]$/);
   await inspect(page, "services");
   await turnTo(page, "Compare");
   await sees(page, /n4 and n1 differ/);
