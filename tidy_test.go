@@ -297,7 +297,7 @@ var imports = map[string][]string{
 	"testnet/clients":         {},
 	"testnet/bench": { // a module of its own, for the sake of what holon is compared with
 		"crdt", "crdt/badger", "crdt/state", "node", "node/api", "node/api/cache", "node/api/access", "node/core", "node/network", "node/network/agent", "p2p", "p2p/cert", "p2p/libp2p", "p2p/swim", "runtime",
-		"scheduler/schedulertest",
+		"scheduler/schedulertest", "testnet/live/hosts",
 	},
 }
 

@@ -30,7 +30,7 @@ func addressLines(now *cache.State) (say []string) {
 		say = append(say, fmt.Sprintf("Floating address %s: %s.", a.Address, a.Message))
 	}
 	if more := len(all) - addressesNamedMax; more > 0 {
-		say = append(say, fmt.Sprintf("%d more floating addresses: holon address ls", more))
+		say = append(say, fmt.Sprintf("More floating addresses (%d): holon address ls", more))
 	}
 	return say
 }

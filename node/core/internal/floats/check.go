@@ -1,7 +1,7 @@
 package floats
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -14,11 +14,15 @@ import (
 // Check refuses the write of an AddressPool that adds an address which no node can hold. What the pool has already may stay.
 // A core that restores a snapshot knows no nodes, and takes all.
 func (ad *Adviser) Check(key state.Key, registers map[string][]byte) error {
-	var spec state.AddressPoolSpec
-	if key.Resource() != state.AddressPools || ad.env.Passive || json.Unmarshal(registers["/spec/addresses"], &spec.Addresses) != nil {
+	if key.Resource() != state.AddressPools || ad.env.Passive || len(registers) == 0 {
 		return nil
 	}
-	given, wanted := map[netip.Addr]*state.Pool{}, spec.Floats()
+	var next state.AddressPool
+	value, err := state.BuildObject(state.Written(nil, registers))
+	if err := cmp.Or(err, state.Convert(value, &next)); err != nil {
+		return fmt.Errorf("%w: %w", step.ErrInvalid, err)
+	}
+	given, wanted := map[netip.Addr]*state.Pool{}, next.Spec.Floats()
 	total := len(wanted)
 	for _, pool := range ad.services.Pools() {
 		for _, a := range pool.Addresses {

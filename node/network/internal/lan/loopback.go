@@ -18,7 +18,7 @@ import (
 const sharedBits = 16
 
 // sharedWire is where all nodes of a host hear each other.
-var sharedWire = net.UDPAddrFromAddrPort(netip.MustParseAddrPort("127.255.255.255:6474"))
+var sharedWire = net.UDPAddrFromAddrPort(netip.MustParseAddrPort("127.255.255.255:6472"))
 
 // loopback is the wire of nodes that share a host. It carries ARP in UDP broadcasts, so a testnet plays by the rules of a LAN.
 // Every loopback address is the host's already, so holding one only means that this node listens on it.
