@@ -10,9 +10,11 @@ import (
 // PostgreSQL on n1 admit one pod.
 func (s *site) serversSeeTheirClients(manifest string) {
 	n1, n2, n3 := s.nodes[0], s.nodes[1], s.nodes[2]
+	const floating = "10.77.0.240"
+	s.run(n1, "address", "add", floating)
 	s.run(n1, "apply", "-f", manifest)
 	s.run(n1, "rollout", "status", "deploy/who")
-	s.root(n2, "ufw allow 30080/tcp; ufw allow 30053/udp; ufw allow 80/tcp")
+	s.root(n2, "ufw allow 30080/tcp; ufw allow 30053/udp; ufw allow 80/tcp; ufw allow 81/tcp; ufw allow 53/udp")
 	s.root(n3, "ufw allow 80/tcp")
 	address := func(app string) string {
 		return s.run(n1, "get", "pods", "-l", "app="+app, "-o", "jsonpath={.items[0].status.podIP}")
@@ -42,9 +44,11 @@ func (s *site) serversSeeTheirClients(manifest string) {
 	}
 	logged("nginx", "/node-port", visitor, shell(s.visitor, curl+":30080/node-port", n2.Address()))
 	logged("dnsmasq", "node-port.lan", visitor, shell(s.visitor, "busybox nslookup -type=a node-port.lan. %s:30053", n2.Address()))
+	logged("nginx", "/floating", visitor, shell(s.visitor, curl+":81/floating", floating))
+	logged("dnsmasq", "floating.lan", visitor, shell(s.visitor, "busybox nslookup -type=a floating.lan. %s", floating))
 	logged("nginx", "/ingress", visitor, shell(s.visitor, curl+"/ingress", n2.Address()))
 	logged("nginx", "/far-ingress", visitor, shell(s.visitor, curl+"/far-ingress", n3.Address()))
-	logged("nginx", "/service", pg, inPostgres("busybox wget -qO- http://who/service"))
+	logged("nginx", "/service", pg, inPostgres("busybox wget -qO- http://who:81/service"))
 	logged("dnsmasq", "service.lan", pg, inPostgres("busybox nslookup -type=a service.lan. %s", s.run(n1, "get", "service", "who", "-o", "jsonpath={.spec.clusterIP}")))
 
 	admit := func(client string) {

@@ -36,11 +36,11 @@ apiVersion: v1
 kind: Service
 metadata: {name: who}
 spec:
-  type: NodePort
+  type: LoadBalancer
   externalTrafficPolicy: Local
   selector: {app: who}
   ports:
-  - {name: web, port: 80, nodePort: 30080}
+  - {name: web, port: 81, targetPort: 80, nodePort: 30080}
   - {name: dns, port: 53, nodePort: 30053, protocol: UDP}
   - {name: behind, port: 8080}
 ---
