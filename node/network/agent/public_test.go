@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -34,7 +35,7 @@ func newHolder(t *testing.T) holder {
 		ip address add 192.0.2.240/32 dev eth0; ip address add 2001:db8::240/128 dev eth0 nodad preferred_lft 0`)
 	lan.sh("ip address add 2001:db8::2/64 dev eth0 nodad")
 	h.pod.serve(":2222", func(c net.Conn) { io.WriteString(c, "pod"); io.Copy(c, c) })
-	h.pod.answerUDP(":2222", "pod")
+	h.pod.answerUDP("udp4", ":2222", "pod")
 	return holder{h, lan}
 }
 
@@ -60,11 +61,11 @@ func (h holder) has(services ...network.Service) {
 	}
 }
 
-// answerUDP answers each datagram with a word and what was said, in both families.
-func (n *netns) answerUDP(address, word string) io.Closer {
+// answerUDP answers each datagram with a word and what was said.
+func (n *netns) answerUDP(protocol, address, word string) io.Closer {
 	n.t.Helper()
 	var c net.PacketConn
-	if err := n.do(func() (err error) { c, err = net.ListenPacket("udp", address); return err }); err != nil {
+	if err := n.do(func() (err error) { c, err = net.ListenPacket(protocol, address); return err }); err != nil {
 		n.t.Fatal(err)
 	}
 	n.t.Cleanup(func() { c.Close() })
@@ -80,18 +81,25 @@ func (n *netns) answerUDP(address, word string) io.Closer {
 // runDaemon says "own" at a port on all addresses, by TCP and UDP.
 func (h holder) runDaemon(port int) (end func()) {
 	h.t.Helper()
-	var l net.Listener
-	if err := h.do(func() (err error) { l, err = net.Listen("tcp", fmt.Sprint(":", port)); return err }); err != nil {
-		h.t.Fatal(err)
-	}
-	go func() {
-		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-			io.WriteString(c, "own")
-			c.Close()
+	var sockets []io.Closer
+	for _, version := range []string{"4", "6"} {
+		var l net.Listener
+		if err := h.do(func() (err error) { l, err = net.Listen("tcp"+version, fmt.Sprint(":", port)); return err }); err != nil {
+			h.t.Fatal(err)
 		}
-	}()
-	packets := h.answerUDP(fmt.Sprint(":", port), "own")
-	end = func() { l.Close(); packets.Close() }
+		go func() {
+			for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+				io.WriteString(c, "own")
+				c.Close()
+			}
+		}()
+		sockets = append(sockets, l, h.answerUDP("udp"+version, fmt.Sprint(":", port), "own"))
+	}
+	end = func() {
+		for _, s := range sockets {
+			s.Close()
+		}
+	}
 	h.t.Cleanup(end)
 	return end
 }
@@ -255,13 +263,17 @@ func TestPublicPortsOfTheNodeYieldToTheHost(t *testing.T) {
 func TestPublicPortsOutliveAFlushAnUpdateAndACrash(t *testing.T) {
 	h := newHolder(t)
 	h.runDaemon(22)
-	h.has(h.balancer(22, false))
+	h.runDaemon(53)
+	empty := h.balancer(53, false)
+	empty.Endpoints = nil
+	h.has(h.balancer(22, false), empty)
 	hasTable := func() bool { return strings.Contains(h.sh("nft list tables"), "holon-public") }
 	open := h.lan.mustDial("tcp", "192.0.2.240:22")
 	io.ReadFull(open, make([]byte, 3))
 
 	h.agent.Process.Signal(syscall.SIGSTOP)
 	h.sh("nft flush ruleset")
+	h.expect("without pods, during a flush", refused, 53, floatingAddresses, h.netns)
 	during := h.lan.mustDial("tcp", "192.0.2.240:22")
 	h.agent.Process.Signal(syscall.SIGCONT)
 	if word, _ := io.ReadAll(io.LimitReader(during, 3)); string(word) != "pod" {
@@ -346,4 +358,42 @@ func TestPublicPortsWithoutSteering(t *testing.T) {
 		t.Errorf("it says %+v", problems)
 	}
 	says(t, h.pod.mustDial("tcp", "192.0.2.1:22"), "hello")
+}
+
+// In a testnet, listening at a floating address is what holding it means.
+func TestASharedHostAnswersAtHeldAddresses(t *testing.T) {
+	floating := netip.MustParseAddr("127.77.200.1")
+	place := network.Place{
+		Range: netip.MustParsePrefix("10.96.0.0/16"), Local: netip.MustParsePrefix("127.236.0.0/16"), NodePorts: []netip.Addr{netip.MustParseAddr("127.77.0.1")},
+	}
+	pod := echo(t)
+	c := begin(t, filepath.Join(t.TempDir(), "net.sock"), "1")
+	u := network.Update{
+		Place: place, HTTP: &network.HTTP{Ingresses: []network.Ingress{{Namespace: "default", Name: "web"}}},
+		Services: []network.Service{{
+			Namespace: "default", Name: "proxy", Floating: []netip.Addr{floating},
+			Ports: []network.Port{{Protocol: "TCP", Port: 443, NodePort: 30443}}, Endpoints: []network.Endpoint{pod},
+		}},
+	}
+	for _, held := range [][]network.Float{nil, {{Address: floating}}, nil} {
+		u.Floats = &network.Floats{Addresses: held}
+		if problems, err := c.Apply(t.Context(), u); err != nil || len(problems) > 0 {
+			t.Fatal(problems, err)
+		}
+		for _, port := range []uint16{80, 30443, 443} {
+			soon(t, fmt.Sprint("port ", port, " follows ", held), func() error {
+				conn, err := net.Dial("tcp", netip.AddrPortFrom(floating, port).String())
+				if (err == nil) != (held != nil) {
+					return fmt.Errorf("a connection gives %v", err)
+				}
+				if err == nil {
+					defer conn.Close()
+					if port != 80 { // the Service has 443, not the Ingress
+						says(t, conn, "hello")
+					}
+				}
+				return nil
+			})
+		}
+	}
 }

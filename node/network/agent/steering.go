@@ -66,6 +66,7 @@ func (s *steering) commit(place network.Place) error {
 	if !s.pending {
 		return nil
 	}
+	s.sockets.Rewind()
 	err := s.table.Set(slices.Collect(maps.Values(s.routes)), place.Door())
 	s.pending = err != nil
 	return err

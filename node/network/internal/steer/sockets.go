@@ -24,11 +24,15 @@ const (
 // Sockets opens those of routes, each for clients of both families. It is used by one goroutine at a time.
 type Sockets struct {
 	answers *answers
+	tried   map[int]int // how many private ports, by the type of socket
 }
 
+// Rewind has the search for private ports begin at the top again, where some may be free by now. Until then, each search goes on from the last.
+func (s *Sockets) Rewind() { s.tried = nil }
+
 // Listen opens a listener. Its connections have the address and port that their client has called.
-func (*Sockets) Listen() (*net.TCPListener, error) {
-	file, _, err := open(unix.SOCK_STREAM)
+func (s *Sockets) Listen() (*net.TCPListener, error) {
+	file, _, err := s.open(unix.SOCK_STREAM)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +46,7 @@ func (*Sockets) Listen() (*net.TCPListener, error) {
 
 // ListenUDP opens a socket whose answers come from a port.
 func (s *Sockets) ListenUDP(port uint16) (*Packets, error) {
-	file, family, err := open(unix.SOCK_DGRAM)
+	file, family, err := s.open(unix.SOCK_DGRAM)
 	if err != nil {
 		return nil, err
 	}
@@ -67,8 +71,11 @@ func (s *Sockets) Close() {
 	}
 }
 
-func open(kind int) (file *os.File, family int, err error) {
-	for port := portMax; port >= portMin; {
+func (s *Sockets) open(kind int) (file *os.File, family int, err error) {
+	if s.tried == nil {
+		s.tried = map[int]int{}
+	}
+	for port := portMax - s.tried[kind]; port >= portMin; {
 		family = unix.AF_INET6
 		fd, err := unix.Socket(family, kind|unix.SOCK_CLOEXEC, 0)
 		if errors.Is(err, unix.EAFNOSUPPORT) {
@@ -79,6 +86,7 @@ func open(kind int) (file *os.File, family int, err error) {
 			return nil, 0, err
 		}
 		if port, err = bind(fd, family, kind, port); err == nil {
+			s.tried[kind] = portMax - port + 1
 			return os.NewFile(uintptr(fd), "private socket"), family, nil
 		}
 		_ = unix.Close(fd)
