@@ -180,6 +180,9 @@ var imports = map[string][]string{
 		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "node/network",
 		"node/network/policy", "p2p", "runtime",
 	},
+	"node/internal/problems": {
+		"crdt/state", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/view", "node/core",
+	},
 	"node/internal/host": {"crdt/state", "node/api", "node/core", "node/names", "node/network", "runtime"},
 	"node/internal/images": {
 		"crdt", "crdt/state", "node/api", "node/api/cache", "node/core", "node/image", "node/image/auth", "p2p", "runtime", "scheduler",
@@ -309,7 +312,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "explain",
+		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain",
 	},
 }
 

@@ -43,6 +43,8 @@ type NodeStatus struct {
 	Scaled []Scaled `cbor:"30,keyasint,omitempty"`
 	// Unheard are the nodes in its reach from which nothing arrives through the tunnel of the pod network.
 	Unheard []string `cbor:"31,keyasint,omitempty"`
+	// Troubles are what is wrong there and other nodes cannot see: at most TroublesMax.
+	Troubles []Trouble `cbor:"40,keyasint,omitempty" json:",omitempty"`
 	// Enforcement is whether it can enforce NetworkPolicies.
 	Enforcement Enforcement `cbor:"32,keyasint,omitzero"`
 	// Range is that of Services that the node was started with; empty: ServiceRange.
@@ -229,6 +231,9 @@ func DecodeStatus(data []byte) (*NodeStatus, error) {
 func (s *NodeStatus) checked() (*NodeStatus, error) {
 	if s.Node == "" || len(s.Runs) > RunsMax || len(s.Copies) > SnapshotsMax || len(s.Lacks) > LacksMax || len(s.Scaled) > ScaledMax {
 		return nil, fmt.Errorf("node status of %q with %d runs, at most %d, %d copies, at most %d, %d missing volumes, at most %d, and %d autoscalers, at most %d", s.Node, len(s.Runs), RunsMax, len(s.Copies), SnapshotsMax, len(s.Lacks), LacksMax, len(s.Scaled), ScaledMax)
+	}
+	if len(s.Troubles) > TroublesMax {
+		return nil, fmt.Errorf("node status of %q with %d troubles, at most %d", s.Node, len(s.Troubles), TroublesMax)
 	}
 	if !s.Floating.bounded() {
 		return nil, fmt.Errorf("node status of %q with more than %d subnets or %d floating addresses", s.Node, LinksMax, FloatsMax)

@@ -41,6 +41,7 @@ type Explainer struct {
 	reasons   sync.Map // state.Key -> the newest core.Explanation of a workload
 	conflicts sync.Map // state.Key -> []state.Conflict that nobody has settled
 	adviser   adoption.Adviser
+	problems  problemMemo
 
 	// For those who follow the view.
 	feed                           view.Feed

@@ -66,6 +66,7 @@ func (x *Explainer) sections() []view.Section {
 	c := x.cfg.Cache
 	return []view.Section{
 		{Name: "status", Basis: func() any { return x.cfg.Now() }, Build: x.statusEntries}, // it has too many sources to track
+		{Name: "problems", Basis: func() any { return x.problemList() }, Build: x.problemEntries},
 		{Name: "members", Basis: func() any { return x.cfg.View() }, Build: x.memberEntries},
 		{Name: "workloads", Basis: func() any { return x.reasonChanges.Load() }, Build: x.workloadEntries},
 		{Name: "conflicts", Basis: func() any { return [2]any{x.conflictChanges.Load(), x.cfg.View()} }, Build: x.conflictEntries},

@@ -43,8 +43,9 @@ type Monitor struct {
 	cfg   MonitorConfig
 	again chan struct{}
 
-	mu      sync.Mutex
-	current core.Host
+	mu       sync.Mutex
+	current  core.Host
+	troubles map[string][]state.Trouble // by source
 }
 
 // NewMonitor returns a Monitor that knows only cfg.Facts until it runs.

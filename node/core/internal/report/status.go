@@ -72,6 +72,7 @@ func (rp *Reporter) describe() *state.NodeStatus {
 		Draining: runner.Draining, Runs: rp.run.Report(), Lacks: rp.storage.Report(), Scaled: rp.scale.Report(), Copies: rp.snapshots.Report(),
 		Floating: rp.env.Floating, Balancing: balancing(h),
 	}
+	s.Troubles = h.Troubles[:min(len(h.Troubles), state.TroublesMax)]
 	s.Conditions = rp.since(slices.Concat(rp.run.Conditions(), rp.roster.Conditions(), networkConditions(h), []state.Condition{ready(h, runner.ShuttingDown)}))
 	if rp.cfg.ServiceRange != state.ServiceRange {
 		s.Range = rp.cfg.ServiceRange.String()

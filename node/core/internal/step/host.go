@@ -26,6 +26,8 @@ type Host struct {
 	Spare        pressure.Spare
 	Enforcement  state.Enforcement
 	Resolver     runtime.DNS // what its resolv.conf says
+	// Troubles go into the node's status as they are.
+	Troubles []state.Trouble
 	// Network is where its data path listens for Services; zero: it has none.
 	Network network.Place
 	// NetworkError is why a node that is meant to have a data path has none; empty: it has one, or does without, as without root.

@@ -1,0 +1,93 @@
+package explain
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"holon/node/api/cache"
+	"holon/node/api/view"
+	"holon/node/core"
+	"holon/node/internal/problems"
+)
+
+// After deriving the list, one who follows it rests for restFactor times as long as that took, and at least for restMin.
+// However busy the cluster is, it then takes a small share of a core.
+const (
+	restMin    = time.Second
+	restFactor = 100
+)
+
+// problemMemo keeps the list until something changes that it is derived from.
+type problemMemo struct {
+	mu     sync.Mutex
+	finder problems.Finder
+	basis  problemBasis
+	again  time.Time
+	list   *[]view.Problem // another pointer only for another list
+}
+
+type problemBasis struct {
+	view               *core.View
+	cache              *cache.State
+	reasons, conflicts uint64
+}
+
+// Problems lists all that is wrong, the worst first. Do not change the slice.
+func (x *Explainer) Problems() []view.Problem { return *x.problemList() }
+
+func (x *Explainer) problemList() *[]view.Problem {
+	list, _ := x.currentProblems()
+	return list
+}
+
+func (x *Explainer) currentProblems() (list *[]view.Problem, again time.Time) {
+	m := &x.problems
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := time.Now()
+	basis := problemBasis{x.cfg.View(), x.cfg.Cache.Now(), x.reasonChanges.Load(), x.conflictChanges.Load()}
+	if m.list != nil && basis == m.basis && (m.again.IsZero() || now.Before(m.again)) {
+		return m.list, m.again
+	}
+	found, again := m.finder.Find(problems.Input{Now: now, Node: x.cfg.Node, View: basis.view, Cache: basis.cache})
+	if m.basis, m.again = basis, again; m.list == nil || !slices.Equal(*m.list, found) {
+		m.list = &found
+	}
+	return m.list, again
+}
+
+// AwaitProblems returns the list as soon as it differs from last, or the error of ctx. Do not change the slice.
+func (x *Explainer) AwaitProblems(ctx context.Context, last []view.Problem) ([]view.Problem, error) {
+	for {
+		changed, began := x.signal.Changed(), time.Now()
+		list, again := x.currentProblems()
+		if !slices.Equal(*list, last) {
+			return *list, nil
+		}
+		select {
+		case <-time.After(max(restFactor*time.Since(began), restMin)):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		var due <-chan time.Time
+		if !again.IsZero() {
+			due = time.After(time.Until(again))
+		}
+		select {
+		case <-changed:
+		case <-due:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func (x *Explainer) problemEntries(view.Entries) view.Entries {
+	all := view.Entries{}
+	for _, p := range x.Problems() {
+		all[p.ID] = view.NewEntry(p.Right(), p)
+	}
+	return all
+}
