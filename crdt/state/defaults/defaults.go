@@ -21,6 +21,7 @@ const (
 	KeepDeletedVolumes    Name = "keep-deleted-volumes"
 	PodSourceAddresses    Name = "pod-source-addresses"
 	LoadBalancersOnNodes  Name = "load-balancers-on-nodes"
+	RemoveUnusedImages    Name = "remove-unused-images"
 	RenewAnonymousVolumes Name = "renew-anonymous-volumes"
 	IsolateNetworks       Name = "isolate-networks"
 	ImageHealthchecks     Name = "image-healthchecks"
@@ -53,6 +54,7 @@ var All = []Default{
 	{Name: KeepDeletedVolumes, Scope: Cluster, Effect: "the data of a deleted claim stays for 24 hours, and can be undeleted"},
 	{Name: PodSourceAddresses, Scope: Cluster, Effect: "servers see the address of a pod that calls their Service, also through the proxy"},
 	{Name: LoadBalancersOnNodes, Scope: Cluster, Effect: "LoadBalancer Services without a floating address answer on the nodes' own addresses"},
+	{Name: RemoveUnusedImages, Scope: Cluster, Effect: "a node whose disk is short removes unused images that holon brought and can get again"},
 	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
 	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
 	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},
