@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -83,7 +84,7 @@ func nodeStatus(n NodeView, s *NodeStatus) map[string]any {
 	if s.Runtime != "" {
 		runtime = s.Runtime + "://" + s.Version
 	}
-	return map[string]any{
+	status := map[string]any{
 		"capacity": s.Allocatable.list(), "allocatable": s.Allocatable.list(), "addresses": addresses, "conditions": append(nodeConditions(n, s), mergeConditions(n.Node.Conflicts, "")...),
 		"nodeInfo": map[string]any{
 			"kubeletVersion": s.HolonVersion, "containerRuntimeVersion": runtime, "operatingSystem": s.OS,
@@ -91,6 +92,11 @@ func nodeStatus(n NodeView, s *NodeStatus) map[string]any {
 			"bootID": strconv.FormatUint(s.Epoch, 10),
 		},
 	}
+	// Prometheus looks for the kubelet's metrics at this port, and the API serves them.
+	if port, err := strconv.ParseUint(s.Server[strings.LastIndex(s.Server, ":")+1:], 10, 16); err == nil {
+		status["daemonEndpoints"] = map[string]any{"kubeletEndpoint": map[string]any{"Port": int64(port)}}
+	}
+	return status
 }
 
 // list spells an amount as a Kubernetes ResourceList.
