@@ -26,6 +26,8 @@ tidy_up() {
   local code=$?
   trap - EXIT
   trap '' INT TERM
+  touch "$dir/enough"
+  [ -z "${visiting:-}" ] || wait "$visiting" 2>/dev/null || true
   [ -z "${console:-}" ] || kill "$console" 2>/dev/null || true
   if [ -e "$dir/net/testnet.json" ]; then
     case $code in
@@ -119,23 +121,30 @@ wait_name() {
   printf "\$ holon testnet exec %s -- curl http://web/\n%s\n" "$1" "$page"
 }
 
-# node_ports NODE: where the nodes besides this one answer for the Service.
-node_ports() {
-  holon testnet status --dir "$dir/net" -o json | awk -F'"' -v but="$1" '
-    $2 == "name" { name = $4 }
-    $2 == "server" && name != but { sub(/:[0-9]+$/, "", $4); sub(/^https/, "http", $4); print $4 ":30080/" }'
+# visit: fetch pages from the floating address until there is enough. Count the answers, and note the longest time without one.
+visit() {
+  local asked=0 answered=0 longest=0 last
+  last=$(now)
+  while [ ! -e "$dir/enough" ]; do
+    asked=$((asked + 1))
+    if curl --silent --fail --max-time 2 "http://$address/" >/dev/null; then
+      answered=$((answered + 1))
+      [ $(($(now) - last)) -le "$longest" ] || longest=$(($(now) - last))
+      last=$(now)
+    fi
+    sleep 0.05
+  done
+  echo "$answered of $asked, longest pause $(seconds_since $(($(now) - longest))) s" >"$dir/asked"
 }
 
-# ask_around URL...: fetch pages from each in turn until there is enough, and count the answers.
-ask_around() {
-  local asked=0 answered=0 url
-  while [ ! -e "$dir/enough" ]; do
-    for url; do
-      asked=$((asked + 1))
-      ! curl --silent --max-time 2 "$url" >/dev/null || answered=$((answered + 1))
-    done
+# wait_address: until a page comes from the floating address, and show it.
+wait_address() {
+  local page='' deadline=$((SECONDS + patience))
+  until page=$(curl --silent --fail --max-time 0.5 "http://$address/"); do
+    [ "$SECONDS" -lt "$deadline" ] || fail "http://$address/ does not answer within $patience s"
+    sleep 0.05
   done
-  echo "$answered of $asked" >"$dir/asked"
+  printf '$ curl http://%s/\n%s\n' "$address" "$page"
 }
 
 # open_console NODE: serve the console until the demo ends, and print its link.
@@ -178,6 +187,13 @@ title "One name for all of them, on every node"
 run apply -f "$root/examples/web-service.yaml"
 for n in n1 n2 n3 n4 n5; do wait_name "$n"; done
 
+title "One address for them that outlives every node"
+address=$(holon get node n1 -o 'jsonpath={.status.addresses[0].address}' | cut -d. -f1,2).200.1
+run address add "$address"
+run patch service web --patch '{"spec":{"type":"LoadBalancer"}}'
+wait_address
+visit & visiting=$!
+
 title "More of them, asked of another node"
 at=$(now)
 run --context n3 scale deploy/web --replicas "$scaled"
@@ -197,15 +213,9 @@ title "Power cut of the node that schedules web"
 lost=$(ready_pods "$witness" | awk -v n="$victim" '$3 == n' | wc -l)
 echo "$victim schedules web and runs $lost of its pods"
 at=$(now)
-mapfile -t others < <(node_ports "$victim")
-ask_around "${others[@]}" & asking=$!
 run testnet kill "$victim" --dir "$dir/net"
 wait_pages "$witness" "$scaled"
-took=$(seconds_since "$at")
-touch "$dir/enough"
-wait "$asking"
-figure "pages through the other four nodes meanwhile" "$(cat "$dir/asked")"
-figure "power cut of $victim, until $scaled replicas serve again" "$took s"
+figure "power cut of $victim, until $scaled replicas serve again" "$(seconds_since "$at") s"
 run --context "$witness" get pods -o wide
 run --context "$witness" why deploy/web | sed -n '1,4p'
 pause "start $victim again"
@@ -214,6 +224,17 @@ at=$(now)
 run testnet start "$victim" --dir "$dir/net"
 for n in n1 n2 n3 n4 n5; do wait_pages "$n" "$scaled" only; done
 figure "$victim is back, exactly $scaled replicas in all views" "$(seconds_since "$at") s"
+
+holder=$(holon get addresspool default -o 'jsonpath={.status.addresses[0].node}')
+pause "cut the power of $holder"
+title "Power cut of the node that holds $address"
+at=$(now)
+run testnet kill "$holder" --dir "$dir/net"
+wait_address
+figure "power cut of $holder, until $address answers again" "$(seconds_since "$at") s"
+run testnet start "$holder" --dir "$dir/net"
+for n in n1 n2 n3 n4 n5; do wait_pages "$n" "$scaled" only; done
+run address ls
 
 pause "cut the cluster in two"
 title "The cluster is cut in two, and both sides are edited"
@@ -232,6 +253,8 @@ wait_pages n4 "$scaled"
 echo "each side serves all it wants by itself (a replica may run on both):"
 echo "  n1,n2,n3: $(ready_pods n1 | wc -l) replicas serve   n4,n5: $(ready_pods n4 | wc -l) replicas serve"
 figure "after the cut, until each side serves by itself" "$(seconds_since "$at") s"
+
+wait_address
 
 pause "heal the cut"
 title "Heal"
@@ -253,6 +276,11 @@ pages <"$dir/pods-after" >"$dir/pages-after"
 restarted=$(comm -23 "$dir/pods-before" "$dir/pods-after")$(comm -23 "$dir/pages-before" "$dir/pages-after")
 [ -z "$restarted" ] || fail "these pods did not live on from before the cut: $restarted"
 figure "pods that ran on through cut and heal, not restarted" "$(wc -l <"$dir/pods-before") of $scaled"
+
+wait_address
+touch "$dir/enough"
+wait "$visiting"
+figure "pages from $address through all of this" "$(cat "$dir/asked")"
 
 pause "tidy up; until then you can settle the conflict in the console"
 title "Tidying up"
