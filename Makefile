@@ -68,6 +68,11 @@ build: ## write bin/holon: static, stripped, no C
 	@mkdir -p bin
 	$(call build-holon,bin/holon,$(VERSION))
 
+# The same program under another version, to be updated to.
+.PHONY: bin/holon-next
+bin/holon-next:
+	$(call build-holon,$@,next)
+
 .PHONY: web
 web: ## write bin/web: the server of examples/web.yaml
 	@go build -ldflags "-s -w" -o bin/web ./examples/web
@@ -181,7 +186,7 @@ SIDE_BY_SIDE = --no-print-directory --jobs=$(JOBS) --keep-going --output-sync=li
 test: DEBIAN += python3-kubernetes $(CONSOLE_DEBIAN) $(REAL_DEBIAN) $(if $(shell command -v npm),,npm)
 test: COMMANDS += chromium npm
 test: needs deps build web ## every kind of test: vet, unit, properties, simulation, scripts, live testnet, kubectl, console
-	@$(MAKE) $(SIDE_BY_SIDE) bin/_real bin/_avahi test-console clients released test-pure
+	@$(MAKE) $(SIDE_BY_SIDE) bin/_real bin/_avahi bin/holon-next test-console clients released test-pure
 	@$(MAKE) $(SIDE_BY_SIDE) test-world test-live test-race test-hosts test-kube test-real test-modules
 
 # The parts of `make test`, which builds what they need. They leave vet to test-pure and test-modules.
@@ -239,7 +244,7 @@ quick: ## a minute's check while you work: format, vet, the pure packages, a few
 	go test ./testnet -run '^TestHistories$$' -histories=20
 
 .PHONY: test-long
-test-long: needs deps build web clients released bin/_real bin/_avahi ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
+test-long: needs deps build web clients released bin/_real bin/_avahi bin/holon-next ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
 	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v -e /testnet/live -e /internal/restic)
 	HOLON_TEST_LONG=1 go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
@@ -271,9 +276,9 @@ demo: deps build web ## five nodes, a power cut, a partition, a heal; UI=1 waits
 	$(SUDO) env UI=$(UI) ./testnet/demo.sh
 
 .PHONY: bench
-bench: DEBIAN := etcd-server dnsmasq-base restic rsync python3 chromium $(if $(shell command -v npm),,npm)
-bench: COMMANDS := etcd dnsmasq restic rsync python3 nginx chromium npm
-bench: deps build web bin/backup-measure bin/nginx $(CONSOLE_TESTS)/dist ## benchmarks of the parts, then of the whole beside etcd and others: docs/benchmarks.md
+bench: DEBIAN := etcd-server dnsmasq-base keepalived restic rsync python3 chromium $(if $(shell command -v npm),,npm)
+bench: COMMANDS := etcd dnsmasq keepalived restic rsync python3 nginx chromium npm
+bench: deps build web bin/_real bin/backup-measure bin/nginx $(CONSOLE_TESTS)/dist ## benchmarks of the parts, then of the whole beside etcd and others: docs/benchmarks.md
 	go test $(GOTAGS) -run '^$$' -bench . -benchmem -p 1 $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
 	cd testnet/bench && go test . && go run . -bin ../../bin -manifest ../../examples/web.yaml -out ../../docs/benchmarks.md $(BENCH_FLAGS)
 

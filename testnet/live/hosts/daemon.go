@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -40,7 +41,7 @@ func (h *Host) Start(ctx context.Context, token string) error {
 	if h.daemon.running() {
 		return fmt.Errorf("the daemon of %s runs already", h.Name)
 	}
-	args := []string{h.fabric.cfg.Holon, "up", "--data-dir", h.at("data"), "--runtime", "podman", "--podman-url", podmanURL}
+	args := []string{cmp.Or(h.Program, h.fabric.cfg.Holon), "up", "--data-dir", h.at("data"), "--runtime", "podman", "--podman-url", podmanURL}
 	args = append(args, h.Flags...)
 	if !h.joined && token != "" {
 		args = append(args, "--join", token)

@@ -14,6 +14,8 @@ import (
 type Host struct {
 	Name  string
 	Flags []string // more for `holon up`
+	// Program is the holon that Start runs, if it is not that of the fabric.
+	Program string
 
 	fabric *Fabric
 	number int

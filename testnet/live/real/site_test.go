@@ -22,6 +22,7 @@ const (
 // site is three hosts for a cluster, and a fourth machine on their LAN.
 type site struct {
 	t       *testing.T
+	fabric  *hosts.Fabric
 	nodes   []*hosts.Host
 	visitor *hosts.Host
 	made    string // by images.sh
@@ -58,7 +59,7 @@ func newBareSite(t *testing.T, more int) (*site, []*hosts.Host) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.nodes, s.visitor = fabric.Hosts[:3], fabric.Hosts[3]
+	s.fabric, s.nodes, s.visitor = fabric, fabric.Hosts[:3], fabric.Hosts[3]
 	t.Cleanup(func() {
 		if t.Failed() {
 			s.showState()
