@@ -46,6 +46,7 @@ var rows = []row{
 	{"shim", "what the process runtime adds to a container", shimMemory},
 	{"idle", "what a node without pods or clients uses", idleCost},
 	{"replace", "from a power cut or a dead container to the last served page", replacements},
+	{"address", "from a power cut of the holder of a floating address until a client on the LAN is served, beside keepalived", floatingAddresses},
 	{"console", "the page in headless Chromium, without a GPU", console},
 	{"backup", "a backup into a directory, beside restic", backups},
 	{"size", "of the program", programSize},
