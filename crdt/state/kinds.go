@@ -49,6 +49,7 @@ const (
 	ClusterRoleBindings = "clusterrolebindings.rbac.authorization.k8s.io"
 	Revocations         = "revocations.holon.dev" // of credentials, never deleted
 	IssuedCredentials   = "issuedcredentials.holon.dev"
+	Receivers           = "receivers.holon.dev"
 	Snapshots           = "snapshots.holon.dev" // that nodes keep copies for
 	AddressPools        = "addresspools.holon.dev"
 	BackupTargets       = "backuptargets.holon.dev"
@@ -80,6 +81,8 @@ type Kind struct {
 	LastWins bool
 	// StatusFields are the objects in the status, besides conditions, that are stored as clients write them.
 	StatusFields []string
+	// StatusMap is an object in the status of which each key is stored as a register of its own.
+	StatusMap string
 	// WholeStatus: holon derives nothing, and stores the status as one register. The last write wins.
 	WholeStatus bool
 
@@ -201,6 +204,7 @@ var kinds = []Kind{
 	{Resource: Leases, APIVersion: "coordination.k8s.io/v1", Kind: "Lease", Source: Stored, Reader: Anybody, LastWins: true},
 	{Resource: Revocations, APIVersion: "holon.dev/v1", Kind: "Revocation", Cluster: true, Source: Stored, Reader: Anybody},
 	{Resource: IssuedCredentials, APIVersion: "holon.dev/v1", Kind: "IssuedCredential", Cluster: true, Source: Stored, Reader: Anybody},
+	{Resource: Receivers, APIVersion: "holon.dev/v1", Kind: "Receiver", Cluster: true, Source: Stored, Reader: Anybody, StatusMap: "ledgers"},
 	{Resource: Snapshots, APIVersion: "holon.dev/v1", Kind: "Snapshot", Short: "snap", Cluster: true, Source: Stored, Reader: Planners},
 	{Resource: AddressPools, APIVersion: "holon.dev/v1", Kind: "AddressPool", Cluster: true, Source: Stored, Reader: Planners},
 	{Resource: BackupTargets, APIVersion: "holon.dev/v1", Kind: "BackupTarget", Cluster: true, Source: Stored, Reader: Planners},

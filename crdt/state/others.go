@@ -20,7 +20,7 @@ func (k *Kind) DerivesCondition(conditionType string) bool {
 
 // KeepsStatus reports whether a field of the status is stored when a client writes it.
 func (k *Kind) KeepsStatus(field string) bool {
-	return k.WholeStatus || field == "conditions" || slices.Contains(k.StatusFields, field)
+	return k.WholeStatus || field == "conditions" || slices.Contains(k.StatusFields, field) || field != "" && field == k.StatusMap
 }
 
 // KeptStatus gives the registers of what is kept of the status of an object, as somebody wrote it.
@@ -48,6 +48,13 @@ func (k *Kind) KeptStatus(object map[string]any) (map[string][]byte, error) {
 	for _, field := range k.StatusFields {
 		if value, _ := status[field].(map[string]any); len(value) > 0 {
 			if err := leaf(kept, "/status/"+field, value, 0); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if entries, _ := status[k.StatusMap].(map[string]any); k.StatusMap != "" {
+		for name, value := range entries {
+			if err := leaf(kept, "/status/"+k.StatusMap+"/"+escape(name), value, 0); err != nil {
 				return nil, err
 			}
 		}

@@ -343,6 +343,8 @@ var (
 	t178 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// addresspools.holon.dev
 	t179 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	// receivers.holon.dev
+	t180 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 )
 
 var roots = [...]root{
@@ -369,6 +371,7 @@ var roots = [...]root{
 	{"poddisruptionbudgets.policy", t151},
 	{"pods", t153},
 	{"priorityclasses.scheduling.k8s.io", t154},
+	{"receivers.holon.dev", t180},
 	{"replicasets.apps", t155},
 	{"replicationcontrollers", t157},
 	{"rolebindings.rbac.authorization.k8s.io", t159},

@@ -58,6 +58,10 @@ var BackupTarget = merged(typeRules.at(""), metadataRules.at("metadata"), rules{
 	"keep", "keep.last", "keep.hourly", "keep.daily", "keep.weekly", "keep.monthly", "keep.yearly",
 }}.at("spec"))
 
+var Receiver = merged(typeRules.at(""), metadataRules.at("metadata"), rules{honoured: []string{
+	"type", "secretRef", "secretRef.namespace", "secretRef.name", "after", "severity", "every", "from", "to",
+}}.at("spec"))
+
 var VolumeSnapshot = merged(typeRules.at(""), metadataRules.at("metadata"), rules{
 	honoured: []string{"source", "source.persistentVolumeClaimName", "volumeSnapshotClassName"},
 	refused:  map[string]string{"source.volumeSnapshotContentName": "holon has no VolumeSnapshotContents: name a claim"},
