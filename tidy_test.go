@@ -94,7 +94,7 @@ var imports = map[string][]string{
 	"node/core/internal/trash":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/pressure", "node/core/replica", "runtime"},
 	"node/core/internal/scale":     {"crdt", "crdt/state", "node/core/autoscale", "runtime", "scheduler"},
 	"node/core/internal/floats":    {"crdt/state", "node/network", "p2p/swim"},
-	"node/core/internal/services":  {"crdt", "crdt/state", "crdt/state/defaults", "node/core/allot", "node/core/carried", "node/network"},
+	"node/core/internal/services":  {"p2p/swim", "crdt", "crdt/state", "crdt/state/defaults", "node/core/allot", "node/core/carried", "node/network"},
 	"node/core/internal/show":      {"crdt", "crdt/state", "node/core/rollout", "p2p", "p2p/swim", "scheduler"},
 	"node/core/internal/snapshots": {"crdt", "crdt/state"},
 	"node/core/internal/step": {

@@ -53,10 +53,10 @@ func (t *Target) name() string {
 }
 
 // Choose lists the endpoints to which a connection to the i-th port may go, the best first: those that are ready, the
-// nearest of them first if the Service wants that, then those that end and may still serve.
+// nearest of them first if the Service wants that, then those on suspected nodes, then those that end and may still serve.
 func (s *Service) Choose(port int, by Asker) []Target {
 	var ready [SameNode + 1][]Target
-	var ending []Target
+	var suspect, ending []Target
 	local := s.InternalLocal && !by.NodePort || s.ExternalLocal && by.NodePort
 	for i := range s.Endpoints {
 		e := &s.Endpoints[i]
@@ -69,6 +69,8 @@ func (s *Service) Choose(port int, by Asker) []Target {
 		}
 		to.UDP = port < len(s.Ports) && s.Ports[port].Protocol == "UDP"
 		switch near := min(e.Near, s.Prefer, SameNode); {
+		case e.Ready && e.Suspect && s.Affinity == 0: // a false suspicion must not take a client from its pod
+			suspect = append(suspect, to)
 		case e.Ready:
 			ready[near] = append(ready[near], to)
 		case e.Ending:
@@ -76,7 +78,7 @@ func (s *Service) Choose(port int, by Asker) []Target {
 		}
 	}
 	var all []Target
-	for _, group := range [][]Target{ready[SameNode], ready[SameZone], ready[Elsewhere], ending} {
+	for _, group := range [][]Target{ready[SameNode], ready[SameZone], ready[Elsewhere], suspect, ending} {
 		all = append(all, s.order(group, &by)...)
 	}
 	return all

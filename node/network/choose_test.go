@@ -7,15 +7,16 @@ import (
 	"testing"
 )
 
-// pods gives a Service with pods as they are written: a name, then ! if it is not ready, ~ if it ends, and + for each
+// pods gives a Service with pods as they are written: a name, then ! if it is not ready, ~ if it ends, ? if its node is suspected, and + for each
 // step nearer than elsewhere.
 func pods(words string) *Service {
 	s := &Service{Ports: []Port{{Protocol: "TCP", Port: 80}}}
 	for _, word := range strings.Fields(words) {
 		ending := strings.Contains(word, "~")
 		s.Endpoints = append(s.Endpoints, Endpoint{
-			Pod: strings.TrimRight(word, "!~+"), Address: netip.MustParseAddr("192.0.2.1"), Ports: []int32{80},
+			Pod: strings.TrimRight(word, "!~+?"), Address: netip.MustParseAddr("192.0.2.1"), Ports: []int32{80},
 			Near: Near(strings.Count(word, "+")), Ready: !ending && !strings.Contains(word, "!"), Ending: ending,
+			Suspect: strings.Contains(word, "?"),
 		})
 	}
 	return s
@@ -41,6 +42,7 @@ func TestChoose(t *testing.T) {
 		want string
 	}{
 		{"a b~ c! d++", Asker{}, func(*Service) {}, "a d b"},
+		{"a? b~ c!? d", Asker{}, func(*Service) {}, "d a b"},
 		{"a b~ c! d++", Asker{Turn: 1}, func(*Service) {}, "d a b"},
 		{"a b~++ c!++ d++ e+", Asker{}, inside, "d b"},
 		{"a b~++ c!++ d++ e+", nodePort, inside, "a d e b"},

@@ -214,8 +214,10 @@ type Endpoint struct {
 	Routed bool `json:",omitempty"`
 	Near   Near `json:",omitempty"`
 	Ready  bool
-	Ending bool    `json:",omitempty"` // it takes no new connections if others are there
-	Ports  []int32 // in the order of the Service's; 0: it has none of that name
+	Ending bool `json:",omitempty"` // it takes no new connections if others are there
+	// Suspect: its node has stopped answering, and is not given up yet. The proxy tries it after the other ready ones.
+	Suspect bool    `json:",omitempty"`
+	Ports   []int32 // in the order of the Service's; 0: it has none of that name
 }
 
 // Equal reports whether two states of a Service are the same to a data path.
@@ -225,6 +227,6 @@ func (s *Service) Equal(o *Service) bool {
 		s.Project == o.Project && slices.Equal(s.Aliases, o.Aliases) && slices.Equal(s.Floating, o.Floating) && slices.Equal(s.Sources, o.Sources) &&
 		slices.Equal(s.Ports, o.Ports) && slices.EqualFunc(s.Endpoints, o.Endpoints, func(a, b Endpoint) bool {
 		return a.Pod == b.Pod && a.Node == b.Node && a.Host == b.Host && a.Address == b.Address && a.Far == b.Far && a.Routed == b.Routed &&
-			a.Near == b.Near && a.Ready == b.Ready && a.Ending == b.Ending && slices.Equal(a.Ports, b.Ports)
+			a.Near == b.Near && a.Ready == b.Ready && a.Ending == b.Ending && a.Suspect == b.Suspect && slices.Equal(a.Ports, b.Ports)
 	})
 }

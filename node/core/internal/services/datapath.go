@@ -7,6 +7,7 @@ import (
 	"holon/node/core/carried"
 	"holon/node/core/internal/step"
 	"holon/node/network"
+	"holon/p2p/swim"
 )
 
 // tellServices has the data path hear what is new. One that went on while this node was down knows
@@ -128,6 +129,33 @@ func (c *Controller) reroute() {
 	for namespace, of := range c.byName {
 		for name, s := range of {
 			if slices.ContainsFunc(s.told.Endpoints, rerouted) {
+				c.changed[state.MakeKey(state.Services, namespace, name)] = true
+			}
+		}
+	}
+}
+
+// findSuspects has those Services looked at again that have pods on a node that is suspected now, or no longer. So new
+// connections avoid a dead node a second or two before it is given up. Large Services are left out: telling the data path
+// about them costs much, and few of their connections go to one node.
+func (c *Controller) findSuspects() {
+	if !c.suspectsDue {
+		return
+	}
+	before := c.suspects
+	c.suspects, c.suspectsDue = nil, false
+	for name := range c.roster.Names() {
+		if m, _ := c.roster.Member(name); m.State == swim.Suspect && name != c.env.Node {
+			c.suspects = append(c.suspects, name)
+		}
+	}
+	if slices.Sort(c.suspects); slices.Equal(before, c.suspects) {
+		return
+	}
+	outdated := func(e network.Endpoint) bool { return e.Suspect != slices.Contains(c.suspects, e.Node) }
+	for namespace, of := range c.byName {
+		for name, s := range of {
+			if len(s.told.Endpoints) <= paceMin && slices.ContainsFunc(s.told.Endpoints, outdated) {
 				c.changed[state.MakeKey(state.Services, namespace, name)] = true
 			}
 		}

@@ -215,6 +215,7 @@ func (c *Controller) deriveService(key state.Key) {
 			told.Endpoints[i].Far = c.far(&told.Endpoints[i])
 			told.Endpoints[i].Routed = c.routed(&told.Endpoints[i])
 			told.Endpoints[i].Near = c.near(told.Endpoints[i].Node, told.Prefer)
+			told.Endpoints[i].Suspect = len(endpoints) <= paceMin && slices.Contains(c.suspects, told.Endpoints[i].Node)
 		}
 		outcome := c.balancer.outcomes[key]
 		outcome.open(s.Service, &told)

@@ -55,6 +55,9 @@ type Controller struct {
 	serversDue bool // a node's API may have come or gone
 	apiDue     bool // something else of that Service may have changed
 
+	suspects    []string // the nodes that the failure detector suspects, sorted
+	suspectsDue bool
+
 	news       []network.Service // that the data path has not heard yet
 	told       bool              // it has heard of all Services since this node booted
 	podsListed bool              // the runtime has listed the pods here since then
@@ -92,7 +95,7 @@ func (c *Controller) Follow() {
 			c.apiDue = c.apiDue || ch.Key == apiNamespace
 			c.serversDue = c.serversDue || ch.Key == apiNamespace
 		case step.MemberChanged, step.ReachChanged, step.NameReassigned, step.RouteChanged:
-			c.overlayDue = true
+			c.overlayDue, c.suspectsDue = true, true
 		case step.SubnetsChanged:
 			c.reroute()
 		case step.ZoneChanged:
@@ -119,6 +122,7 @@ func (c *Controller) Step() {
 	c.allocateDue()
 	c.endDelays()
 	c.Follow()
+	c.findSuspects()
 	c.balance()
 	for _, key := range step.SortedKeys(c.changed) {
 		c.deriveService(key)

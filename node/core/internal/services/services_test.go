@@ -141,3 +141,20 @@ func TestAudit(t *testing.T) {
 		parttest.Plant(t, n.c.Audit, want, func() { fault(n) })
 	}
 }
+
+func TestTheDataPathHearsOfASuspicionAndOfItsEnd(t *testing.T) {
+	n := started(t)
+	n.note(step.SlotShown, 0, n.pod(0, true))
+	n.expect(t, 0, 1)
+	for _, suspect := range []bool{true, false} {
+		if suspect {
+			n.Suspects("n1")
+		} else {
+			n.Regains("n1")
+		}
+		n.c.Step() // alone, since the pod is in no status and the other parts would take it away
+		if u := n.c.Take(); u == nil || len(u.Services) == 0 || u.Services[0].Endpoints[0].Suspect != suspect {
+			t.Fatalf("suspected %v: the data path hears %+v", suspect, u)
+		}
+	}
+}
