@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"time"
 
 	"holon/testnet/live/hosts"
 )
@@ -33,8 +32,4 @@ func (k keepalived) start(ctx context.Context, h *hosts.Host) error {
 	return err
 }
 
-// settled waits for a part of the second between two advertisements, so that the cuts do not all fall at one point of it.
-func (keepalived) settled(context.Context, []*hosts.Host) error {
-	time.Sleep(time.Second + time.Duration(time.Now().Nanosecond()))
-	return nil
-}
+func (keepalived) settled(context.Context, []*hosts.Host) error { return nil }

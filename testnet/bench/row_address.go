@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -41,7 +43,7 @@ func floatingAddresses(ctx context.Context, b *bench) error {
 		for i := range took[0] {
 			b.figure("address", "power cut until nginx and dnsmasq answer, "+c.what, "s", "keepalived", atMost("<= 1.0x", 1)).add(took[0][i], took[1][i])
 		}
-		b.figure("address", "- holon's longest", "s", "", goal{}).add(took[0].max(), 0)
+		b.figure("address", "- holon's longest, "+c.what, "s", "", goal{}).add(took[0].max(), 0)
 	}
 	return nil
 }
@@ -76,12 +78,19 @@ func (b *bench) cutHolders(ctx context.Context, k keeper, size, dead int) (took 
 		}
 		var holders []*hosts.Host
 		err := await(ctx, func() (err error) {
+			if err := k.settled(ctx, nodes); err != nil {
+				return err
+			}
 			if holders, err = hosts.Holders(ctx, nodes, floatingAddress); len(holders) != 1 {
 				return errors.Join(err, fmt.Errorf("%d hosts hold the address", len(holders)))
 			}
-			return errors.Join(k.settled(ctx, nodes), visit(ctx, client))
+			return visit(ctx, client)
 		})
 		if err != nil {
+			return nil, err
+		}
+		// The cuts must not all fall at one point between two pings or advertisements.
+		if err := sleep(ctx, time.Second+rand.N(time.Second)); err != nil {
 			return nil, err
 		}
 		at := slices.Index(nodes, holders[0])
@@ -124,34 +133,49 @@ func visit(ctx context.Context, client *hosts.Host) error {
 	return err
 }
 
-type holonKeeper struct{ token string }
+type holonKeeper struct {
+	token    string
+	deployed bool
+}
 
-func (k *holonKeeper) start(ctx context.Context, h *hosts.Host) error {
-	if err := h.Start(ctx, k.token); err != nil || k.token != "" {
-		return err
-	}
-	manifest, err := filepath.Abs(floatingManifest)
-	if err == nil {
-		err = await(ctx, func() error { _, err := h.Holon(ctx, "", "address", "add", floatingAddress.String()); return err })
-	}
-	if err == nil {
-		_, err = h.Holon(ctx, "", "apply", "-f", manifest)
-	}
-	if err == nil {
+func (k *holonKeeper) start(ctx context.Context, h *hosts.Host) (err error) {
+	if err = h.Start(ctx, k.token); err == nil && k.token == "" {
 		k.token, err = h.Token(ctx, 2)
 	}
 	return err
 }
 
-func (*holonKeeper) settled(ctx context.Context, nodes []*hosts.Host) error {
-	want := fmt.Sprintf("3/3 %[1]d/%[1]d ", len(nodes))
-	for _, h := range nodes {
-		have, err := h.Holon(ctx, "", "get", "deploy/web", "ds/dns", "-o",
-			"jsonpath={range .items[*]}{.status.readyReplicas}{.status.numberReady}/{.status.replicas}{.status.desiredNumberScheduled} {end}")
-		if have != want {
-			time.Sleep(clientPatience) // each look starts a program
-			return errors.Join(err, fmt.Errorf("%s shows %q pods ready, want %q", h.Name, have, want))
+// settled deploys once all nodes are ready, so that the replicas are spread: as with keepalived, each host has both programs.
+func (k *holonKeeper) settled(ctx context.Context, nodes []*hosts.Host) error {
+	time.Sleep(clientPatience) // each look starts programs
+	if !k.deployed {
+		if err := k.deploy(ctx, nodes); err != nil {
+			return err
 		}
 	}
+	for _, h := range nodes {
+		pods, err := h.Holon(ctx, "", "get", "pods", "-o",
+			`jsonpath={range .items[*]}{.metadata.labels.app}@{.spec.nodeName}={.status.conditions[?(@.type=="Ready")].status} {end}`)
+		lacks := func(n *hosts.Host) bool {
+			return !strings.Contains(pods, "web@"+n.Name+"=True") || !strings.Contains(pods, "dns@"+n.Name+"=True")
+		}
+		if slices.ContainsFunc(nodes, lacks) || strings.Contains(pods, "False") {
+			return errors.Join(err, fmt.Errorf("%s shows the pods %s", h.Name, pods))
+		}
+	}
+	return nil
+}
+
+func (k *holonKeeper) deploy(ctx context.Context, nodes []*hosts.Host) error {
+	manifest, err := filepath.Abs(floatingManifest)
+	if err != nil {
+		return err
+	}
+	for _, args := range [][]string{{"wait", "--for=condition=Ready", "nodes", "--all"}, {"address", "add", floatingAddress.String()}, {"apply", "-f", manifest}} {
+		if _, err := nodes[len(nodes)-1].Holon(ctx, "", args...); err != nil {
+			return err
+		}
+	}
+	k.deployed = true
 	return nil
 }
