@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"holon/cmd/holon/client"
@@ -29,6 +30,7 @@ func describeService(ctx context.Context, c *client.Client, d *description, o cl
 	} else {
 		d.line(0, "IP:\t%s", cmp.Or(s.Spec.ClusterIP, "<none>"))
 	}
+	describeOutside(d, &s)
 	endpoints, err := endpointsOf(ctx, c, &s)
 	if err != nil {
 		return err
@@ -39,6 +41,28 @@ func describeService(ctx context.Context, c *client.Client, d *description, o cl
 		d.line(0, "Endpoints:\t%s", cmp.Or(strings.Join(endpoints[p.Name], ", "), "<none>"))
 	}
 	return nil
+}
+
+// describeOutside says where clients outside the cluster reach a Service, with kubectl's names.
+func describeOutside(d *description, s *corev1.Service) {
+	var points []string
+	for _, at := range s.Status.LoadBalancer.Ingress {
+		points = append(points, cmp.Or(at.IP, at.Hostname))
+	}
+	for _, row := range [][2]string{
+		{"External IPs", strings.Join(s.Spec.ExternalIPs, ", ")}, {"Desired LoadBalancer IP", s.Spec.LoadBalancerIP},
+		{"LoadBalancer Ingress", strings.Join(points, ", ")}, {"LoadBalancer Source Ranges", strings.Join(s.Spec.LoadBalancerSourceRanges, ", ")},
+		{"External Traffic Policy", string(s.Spec.ExternalTrafficPolicy)},
+	} {
+		if row[1] != "" {
+			d.line(0, "%s:\t%s", row[0], row[1])
+		}
+	}
+	for _, c := range s.Status.Conditions {
+		if c.Status != metav1.ConditionTrue {
+			d.line(0, "%s:\t%s (%s)", c.Type, c.Status, c.Message)
+		}
+	}
 }
 
 // endpointsOf are the addresses of the ready pods behind each port of a Service, by its name.
