@@ -57,6 +57,13 @@ func TestComposePortsOnAFloatingAddress(t *testing.T) {
 
 	expect(compose(8085, "up", "--address", address), 1, "'holon address add "+address+"'")
 	n.awaitOutput("n1", "", "get", "deploy,svc", "-n", "site", "-o", "name")
+	n.apply("n1", fmt.Sprintf(rival, 8087))
+	eventually(t, "a Service on the nodes' own addresses", func() error {
+		if r := n.ask("n1", "why", "service/rival"); !strings.Contains(r.out, "it answers on the nodes' own addresses") {
+			return fmt.Errorf("%v", r)
+		}
+		return nil
+	})
 	n.on("n1", "address", "add", address)
 	expect(compose(8085, "up", "--address", address), 0, address+":8085->80/tcp")
 	awaitPage()

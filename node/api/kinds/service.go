@@ -100,7 +100,7 @@ func Pending(s *corev1.Service) (say []string) {
 		case c.Type == state.LoadBalancerAssigned:
 			say = append(say, "its external address is pending: "+c.Message)
 		case c.Type == state.ExternalIPsAssigned:
-			say = append(say, "it does not answer at all of spec.externalIPs: "+c.Message)
+			say = append(say, "an address is pending in spec.externalIPs: "+c.Message)
 		}
 	}
 	return say

@@ -49,7 +49,7 @@ func (x *Explainer) whyService(k cache.Key) (api.Why, error) {
 			why.Reasons = append(why.Reasons, "this node cannot serve all of it: "+p.Text)
 		}
 	}
-	why.Reasons = append(why.Reasons, whereItAnswers(services[0])...)
+	why.Reasons = append(why.Reasons, whereItAnswers(services[0], x.cfg.Traffic.Service(k.Namespace, k.Name))...)
 	why.Reasons = append(why.Reasons, whereItLeads(services[0], behind)...)
 	why.Reasons = append(why.Reasons, whoHolds(now, k)...)
 	why.Reasons = append(why.Reasons, x.policiesInTheWay(k)...)
