@@ -181,7 +181,7 @@ var imports = map[string][]string{
 		"node/network/policy", "p2p", "runtime",
 	},
 	"node/internal/problems": {
-		"crdt/state", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/view", "node/core",
+		"crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/view", "node/core",
 	},
 	"node/internal/host": {"crdt/state", "node/api", "node/core", "node/names", "node/network", "runtime"},
 	"node/internal/images": {

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"holon/node/api/kinds"
+	"holon/node/api/view"
 )
 
 const (
@@ -73,6 +74,7 @@ type Progress struct {
 //	GET    status          GET status?watch=1   the latter in JSON lines
 //	GET    status/all                      a view.ReachList
 //	GET    view            GET view?watch=1     a view.Frame, or lines of them
+//	GET    view/problems   also with watch=1    a view.ProblemList, or lines of them
 //	POST   links                           a LinkRequest; answers a Link
 //	GET    why                             a view.WhyList
 //	GET    why/RESOURCE/NAMESPACE/NAME     NAMESPACE "-" for none
@@ -172,6 +174,7 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 	}
 	if s.config.Viewer != nil {
 		handle("GET "+holonPath+"view", views.serveView)
+		handle("GET "+holonPath+"view/problems", views.serveProblems)
 		handle("GET "+holonPath+"status/all", views.statusOfAll)
 		handle("GET "+holonPath+"why", views.whyAll)
 	}
@@ -305,6 +308,10 @@ type ClusterStatus struct {
 	Sentences []string     `json:"sentences"` // what an operator should know, in words
 	Members   []MemberInfo `json:"members"`
 	Records   int          `json:"records"`
+	// Problems are those that the user may see, the worst first. Older versions send none, and this one at least an empty list.
+	Problems []view.Problem `json:"problems,omitzero"`
+	// Notes are the Sentences that no problem repeats.
+	Notes []string `json:"notes,omitempty"`
 	// ServicePath says in words what carries connections to Services on this node, and why.
 	ServicePath string `json:"servicePath,omitempty"`
 	// PodRange is where the nodes' pod subnets are taken from; empty without a pod network, and before level 6.

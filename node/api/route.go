@@ -127,7 +127,7 @@ func lasts(r *http.Request, t *target) bool {
 	if path == holonPath+"recoveries" || strings.HasPrefix(path, holonPath+"restores/") {
 		return true // a target may be slow
 	}
-	if path == holonPath+"status" || path == holonPath+"view" {
+	if path == holonPath+"status" || path == holonPath+"view" || path == holonPath+"view/problems" {
 		return isTrue(r, "watch")
 	}
 	return path == holonPath+"drain" || path == holonPath+"leave" || path == holonPath+"snapshot" || path == holonPath+"backups/check" ||

@@ -5,11 +5,9 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"holon/node/api/access"
-	"holon/node/api/rbac"
 	"holon/node/api/view"
 )
 
@@ -35,7 +33,7 @@ func (h viewHandlers) clusterStatus(w http.ResponseWriter, r *http.Request) erro
 		h.watchStatus(w, r)
 		return nil
 	}
-	status, err := h.backend.Status(r.Context())
+	status, err := h.statusFor(r)
 	if err != nil {
 		return ofBackend(err, holonResource("status"), "")
 	}
@@ -45,11 +43,7 @@ func (h viewHandlers) clusterStatus(w http.ResponseWriter, r *http.Request) erro
 
 // serveView answers anybody with a credential, but only with what he could also read piece by piece.
 func (h viewHandlers) serveView(w http.ResponseWriter, r *http.Request) error {
-	user := access.UserOf(r.Context())
-	reader := h.viewer.Feed().Reader(func(right view.Right) bool {
-		resource, group, _ := strings.Cut(right.Resource, ".")
-		return h.access.Allows(user, rbac.Request{Verb: right.Verb, Group: group, Resource: resource, Namespace: right.Namespace}) == nil
-	})
+	reader := h.viewer.Feed().Reader(h.rightsOf(r))
 	if !isTrue(r, "watch") {
 		writeJSON(w, r, http.StatusOK, reader.Next(time.Now().UTC()))
 		return nil
@@ -65,7 +59,7 @@ func (h viewHandlers) serveView(w http.ResponseWriter, r *http.Request) error {
 func (h viewHandlers) watchStatus(w http.ResponseWriter, r *http.Request) {
 	var last ClusterStatus
 	view.Stream(w, r, h.viewer.ViewChanged, func() (any, bool) {
-		status, err := h.backend.Status(r.Context())
+		status, err := h.statusFor(r)
 		if err != nil {
 			return nil, false
 		}

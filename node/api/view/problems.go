@@ -1,6 +1,7 @@
 package view
 
 import (
+	"slices"
 	"time"
 
 	"holon/crdt/state"
@@ -46,12 +47,26 @@ type Problem struct {
 	CausedBy string `json:"causedBy,omitempty"`
 }
 
-// Right is what a user needs in order to see the problem: that to list its object, or else that to read the status.
+// Right is what a user needs in order to see the problem: that to list its object, or that to read the status if its sentences
+// tell of such objects anyway.
 func (p *Problem) Right() Right {
-	if p.Object.Resource == "" || p.Object.Resource == state.Nodes {
+	switch p.Object.Resource {
+	case "", state.Nodes, state.BackupTargets, state.AddressPools:
 		return StatusRight
 	}
 	return ListRight(p.Object.Resource, p.Object.Namespace)
+}
+
+// Visible copies the problems that may allows. It returns nil only for nil.
+func Visible(list []Problem, may func(Right) bool) []Problem {
+	granted := map[Right]bool{}
+	return slices.DeleteFunc(slices.Clone(list), func(p Problem) bool {
+		right := p.Right()
+		if _, known := granted[right]; !known {
+			granted[right] = may(right)
+		}
+		return !granted[right]
+	})
 }
 
 // ProblemList is the answer of one node, the worst first.

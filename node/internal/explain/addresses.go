@@ -7,6 +7,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/problems"
 )
 
 // addressesNamedMax bounds the floating addresses that `holon status` has a line for.
@@ -23,8 +24,14 @@ func floatingAddresses(now *cache.State) (all []state.FloatingAddress) {
 }
 
 // addressLines says who holds the floating addresses, beginning with those that nobody does.
-func addressLines(now *cache.State) (say []string) {
-	all := floatingAddresses(now)
+func addressLines(now *cache.State) []string { return linesOf(floatingAddresses(now)) }
+
+// heldLines leaves out those that are problems.
+func heldLines(now *cache.State) []string {
+	return linesOf(slices.DeleteFunc(floatingAddresses(now), func(a state.FloatingAddress) bool { return problems.Unheld(&a) }))
+}
+
+func linesOf(all []state.FloatingAddress) (say []string) {
 	slices.SortStableFunc(all, func(a, b state.FloatingAddress) int { return min(len(a.Node), 1) - min(len(b.Node), 1) })
 	for _, a := range all[:min(len(all), addressesNamedMax)] {
 		say = append(say, fmt.Sprintf("Floating address %s: %s.", a.Address, a.Message))

@@ -1,5 +1,5 @@
-// Package explain answers `holon status`, `holon why` and `holon conflicts`, and feeds the console's view. It only
-// reads: the core's view and explanations, the cache, and the other parts.
+// Package explain answers `holon status`, `holon why` and `holon conflicts`, and feeds the console's view. It reads
+// the core's view and explanations, the cache, and the other parts. It changes nothing but the troubles in the node's status.
 package explain
 
 import (
@@ -42,6 +42,7 @@ type Explainer struct {
 	conflicts sync.Map // state.Key -> []state.Conflict that nobody has settled
 	adviser   adoption.Adviser
 	problems  problemMemo
+	troubles  ownTroubles
 
 	// For those who follow the view.
 	feed                           view.Feed
@@ -68,6 +69,7 @@ func (x *Explainer) NoteMembers(v *core.View) {
 	if v == nil {
 		return
 	}
+	x.noteTroubles(v)
 	now := wallClock()
 	for i := range v.Members {
 		x.history.NoteMember(now, v.Members[i].Name, v.Members[i].State)

@@ -11,6 +11,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api"
+	"holon/node/api/view"
 	"holon/node/core"
 	"holon/node/internal/backup"
 	"holon/node/internal/datadir"
@@ -45,7 +46,26 @@ func (x *Explainer) Status(context.Context) (api.ClusterStatus, error) {
 	}
 	s.Sentences = slices.Concat(sentences(v, lost, x.cfg.DiskError()), unsteady(v, x.cfg.Now()), pressed(v), awaiting(v), clockOff(v), otherProfiles(v, x.cfg.Node), otherRanges(v), strayCopies(v), lackedData(v), doubles(v), x.cfg.Traffic.Troubles(),
 		x.unprotected(), addressLines(x.cfg.Cache.Now()), sharedForwards(s.Members), backupTroubles(x.cfg.Cache.Now()), rt.Notes, x.adviser.Advice(x.cfg.Cache.Now()))
+	s.Problems = x.Problems()
+	s.Notes = slices.Concat(reachNotes(lost, s.Problems), asides(v), unsteady(v, x.cfg.Now()), otherProfiles(v, x.cfg.Node), strayCopies(v),
+		heldLines(x.cfg.Cache.Now()), sharedForwards(s.Members), rt.Notes, x.adviser.Advice(x.cfg.Cache.Now()))
 	return s, nil
+}
+
+const allReachable = "Every member is reachable."
+
+// reachNotes names the members whose absence is no problem.
+func reachNotes(lost []string, problems []view.Problem) []string {
+	if len(lost) == 0 {
+		return []string{allReachable}
+	}
+	planned := slices.DeleteFunc(slices.Clone(lost), func(node string) bool {
+		return slices.ContainsFunc(problems, func(p view.Problem) bool { return p.Reason == "NodeUnreachable" && p.Object.Name == node })
+	})
+	if len(planned) == 0 {
+		return nil
+	}
+	return []string{"Unreachable as planned, after a drain or a shutdown: " + strings.Join(planned, ", ") + "."}
 }
 
 // Unheard lists the members that are out of reach.
@@ -221,7 +241,7 @@ func sentences(v *core.View, lost []string, disk string) []string {
 	}
 	switch {
 	case len(lost) == 0:
-		say = append(say, "Every member is reachable.")
+		say = append(say, allReachable)
 	case v.Majority && v.Braked:
 		say = append(say, fmt.Sprintf("Unreachable: %s. More than half of the members are reachable: stand-ins start at once.",
 			strings.Join(lost, ", ")))
@@ -232,17 +252,22 @@ func sentences(v *core.View, lost []string, disk string) []string {
 		say = append(say, fmt.Sprintf("Unreachable: %s. Half of the members or fewer are reachable: writes are accepted and stand-ins run, "+
 			"but no pod moves for good until the others are back.", strings.Join(lost, ", ")))
 	}
+	if h := v.Held; h != nil {
+		say = append(say, fmt.Sprintf("Peer %s says that %d of the %d objects here were deleted while this node was away. They are kept, "+
+			"and nothing is accepted from that peer, until you run 'holon sync confirm' here; the dropped objects are then set aside.",
+			h.Peer, h.Objects, h.Of))
+	}
+	return append(say, asides(v)...)
+}
+
+// asides are what the view says beside problems.
+func asides(v *core.View) (say []string) {
 	if v.Braked {
 		say = append(say, "Many members disappeared at once: no pod moves for good until membership has been stable for 2 minutes.")
 	}
 	if len(v.Awaited) > 0 {
 		say = append(say, fmt.Sprintf("Not in effect yet, until more than half of the counted members are known to agree: %s. If the "+
 			"missing members are gone for good, use 'holon node forget NODE --force'.", strings.Join(v.Awaited, ", ")))
-	}
-	if h := v.Held; h != nil {
-		say = append(say, fmt.Sprintf("Peer %s says that %d of the %d objects here were deleted while this node was away. They are kept, "+
-			"and nothing is accepted from that peer, until you run 'holon sync confirm' here; the dropped objects are then set aside.",
-			h.Peer, h.Objects, h.Of))
 	}
 	if n := len(v.Aside); n > 0 {
 		last := v.Aside[n-1]

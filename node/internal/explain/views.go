@@ -86,6 +86,7 @@ func (x *Explainer) sections() []view.Section {
 func (x *Explainer) statusEntries(view.Entries) view.Entries {
 	status, _ := x.Status(context.Background()) // never fails
 	status.Members = []api.MemberInfo{}         // they have a section, so that one can change alone
+	status.Problems = nil                       // so have they, with their own rights
 	return view.Entries{"cluster": view.NewEntry(view.StatusRight, status)}
 }
 

@@ -85,6 +85,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	for {
 		wait := hostEvery
 		h := m.lookAtHost(ctx)
+		m.noteSpace(h.Spare)
 		if h.RuntimeError != "" || h.DiskError != "" || h.Runtime.Name == "" {
 			wait = hostRetry
 		}

@@ -45,10 +45,13 @@ type Config struct {
 }
 
 // Controller acts on the Ingress objects for one node.
-type Controller struct{ cfg Config }
+type Controller struct {
+	cfg    Config
+	served servedMemo
+}
 
 // New returns a Controller.
-func New(cfg Config) *Controller { return &Controller{cfg} }
+func New(cfg Config) *Controller { return &Controller{cfg: cfg} }
 
 // Run follows the Ingresses and orders their certificates until ctx ends. It begins once the Services are known:
 // until then, a data path that outlived the last daemon answers by what it was told last.

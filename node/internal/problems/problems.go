@@ -7,14 +7,26 @@ import (
 	"slices"
 	"time"
 
+	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/view"
 	"holon/node/core"
 )
 
 // sources are all that find problems. Each runs whenever somebody reads the list and something has changed, so it must be cheap.
+// Of several problems with one ID, the first of the worst is kept.
 var sources = []func(*Input) []view.Problem{
-	nodes,
+	nodes, // first, because the others blame them
+	members,
+	troubles,
+	workloads,
+	failedJobs,
+	backups,
+	certificates,
+	credentials,
+	conflicts,
+	addresses,
+	balancers,
 }
 
 // Input is what problems are derived from.
@@ -23,8 +35,21 @@ type Input struct {
 	Node  string // this one
 	View  *core.View
 	Cache *cache.State
+	// Why is what the core said last about the slots of a workload.
+	Why func(workload state.Key) []core.SlotExplanation
+	// StateSince is when this node saw a member's state change last; zero: it has not.
+	StateSince   func(member string) time.Time
+	DiskError    string          // why this node stores nothing, which may keep it from saying so in its status
+	Unabridged   []state.Trouble // this node's, with their whole texts
+	Conflicts    map[string]int  // how many objects have some, by namespace
+	Certificates []Certificate
+	Selected     map[string][]string // by node, the running pods that NetworkPolicies select; needed only if a node cannot enforce them
 
-	again time.Time
+	finder *Finder
+	again  time.Time
+	waits  map[string]time.Time
+	// broken has the ID of the problem of each node that runs no new pods; an empty one if that is planned and will soon be over.
+	broken map[string]string
 }
 
 // Reached reports whether a time has come. If it has not, the list is derived again then.
@@ -38,26 +63,79 @@ func (in *Input) Reached(t time.Time) bool {
 	return false
 }
 
+// lasted reports whether something that has no time of its own has been asked about in every round for so long.
+func (in *Input) lasted(what string, d time.Duration) bool {
+	in.waits[what] = cmp.Or(in.finder.waits[what], in.Now)
+	return in.Reached(in.waits[what].Add(d))
+}
+
 // Finder derives the list, and remembers what it needs from one time to the next. The zero value is ready.
 type Finder struct {
-	since map[string]time.Time // by ID
+	since, waits map[string]time.Time
+
+	pods        digest[pod]
+	jobs        digest[job]
+	backups     digest[[]backupTrouble]
+	credentials digest[credential]
+	pools       digest[[]state.FloatingAddress]
+	services    digest[[]string]
 }
 
 // Find lists the problems, the worst first. Unless again is zero, the list may be different then although nothing has changed.
 func (f *Finder) Find(in Input) (list []view.Problem, again time.Time) {
+	in.finder, in.waits, in.broken = f, map[string]time.Time{}, map[string]string{}
 	list = []view.Problem{}
+	at := map[string]int{}
 	for _, source := range sources {
-		list = append(list, source(&in)...)
+		for _, p := range source(&in) {
+			if i, listed := at[p.ID]; !listed {
+				at[p.ID], list = len(list), append(list, p)
+			} else if p.Severity.Rank() > list[i].Severity.Rank() {
+				list[i] = p
+			}
+		}
 	}
 	since := make(map[string]time.Time, len(list))
 	for i := range list {
 		p := &list[i]
-		p.Since = cmp.Or(f.since[p.ID], p.Since, in.Now).UTC().Truncate(time.Second)
+		p.Since = cmp.Or(p.Since, f.since[p.ID], in.Now).UTC().Truncate(time.Second)
 		since[p.ID] = p.Since
 	}
-	f.since = since
+	f.since, f.waits = since, in.waits
+	link(list, at)
 	slices.SortFunc(list, func(a, b view.Problem) int {
-		return cmp.Or(b.Severity.Rank()-a.Severity.Rank(), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(b.Severity.Rank()-a.Severity.Rank(), breadth(&b)-breadth(&a), cmp.Compare(a.ID, b.ID))
 	})
 	return list, in.again
+}
+
+// link has each effect name the first cause of its chain, and makes that as severe as its worst effect.
+func link(list []view.Problem, at map[string]int) {
+	const chainMax = 4
+	for i := range list {
+		root := i
+		for range chainMax {
+			if next, listed := at[list[root].CausedBy]; listed {
+				root = next
+			}
+		}
+		if list[i].CausedBy = ""; root == i {
+			continue
+		}
+		list[i].CausedBy = list[root].ID
+		if list[i].Severity.Rank() > list[root].Severity.Rank() {
+			list[root].Severity = list[i].Severity
+		}
+	}
+}
+
+// breadth puts the cluster before its nodes, and those before what runs on them.
+func breadth(p *view.Problem) int {
+	switch p.Object.Resource {
+	case "":
+		return 2
+	case state.Nodes:
+		return 1
+	}
+	return 0
 }

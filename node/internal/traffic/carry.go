@@ -106,6 +106,9 @@ func (c *Carrier) carryServices(ctx context.Context) {
 			c.path = chooser.Path()
 		}
 		c.mu.Unlock()
+		if ctx.Err() == nil {
+			c.cfg.Host.SetTroubles("traffic", c.ForStatus())
+		}
 		now := map[network.Problem]bool{}
 		for _, p := range problems {
 			if now[p] = true; !said[p] && ctx.Err() == nil {

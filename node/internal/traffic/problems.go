@@ -75,6 +75,22 @@ func (c *Carrier) Troubles() (say []string) {
 	return say
 }
 
+// ForStatus has the same as Troubles, for the node's status.
+func (c *Carrier) ForStatus() (list []state.Trouble) {
+	problems := c.Problems()
+	for _, p := range problems[:min(len(problems), troublesMax)] {
+		fact := problemFact(c.cfg.Node, p)
+		if p.Name == "" {
+			fact.About = ""
+		}
+		list = append(list, state.Trouble{Reason: fact.Reason, About: fact.About, Text: p.Text})
+	}
+	if more := len(problems) - troublesMax; more > 0 {
+		list = append(list, state.Trouble{Reason: "MoreNetworkTroubles", Text: fmt.Sprintf("There are %d more", more)})
+	}
+	return list
+}
+
 // Problems are those that the data path had with its last update. Do not change the slice.
 func (c *Carrier) Problems() []network.Problem {
 	c.mu.Lock()

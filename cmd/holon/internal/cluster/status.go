@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,20 +22,28 @@ const syncPath = client.GroupPath + "/sync/confirm"
 
 func NewStatusCommand(a *client.App) *cobra.Command {
 	var output string
-	var watch, all, full bool
+	var watch, all, full, checked bool
 	c := &cobra.Command{
 		Use: "status",
 		Example: `  holon status
-  holon --context n3 status   # as n3 sees the cluster`,
+  holon --context n3 status   # as n3 sees the cluster
+  holon status --check        # for a monitor`,
 		Short: "Show one node's view of the cluster",
 		Long: `Show the cluster as one node sees it: its members, whether it can reach more
-than half of them, and anything that needs your attention. Use --context to ask
-another node and compare.
+than half of them, and its problems: the worst first, each with its cause and
+the next step. Use --context to ask another node and compare.
+
+With --check, the exit code is that of a Nagios plugin: 0 for no problem or only
+notices, 1 for warnings, 2 for a critical problem, and 3 if it is not known.
 
 ` + Glossary,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
+			case checked && (watch || all || full):
+				return unknown(a, output, "--check cannot be used with --watch, --all-nodes or --full")
+			case checked:
+				return check(cmd.Context(), a, output)
 			case all && (watch || full):
 				return term.Usagef("--all-nodes cannot be used with --watch or --full")
 			case all:
@@ -46,6 +55,7 @@ another node and compare.
 		},
 	}
 	c.Flags().BoolVarP(&watch, "watch", "w", false, "keep running and print each change")
+	c.Flags().BoolVar(&checked, "check", false, "print a verdict for a monitor, and end with its code")
 	c.Flags().BoolVar(&all, "all-nodes", false, "ask every node whom it reaches")
 	c.Flags().BoolVar(&full, "full", false, "print the whole view that the console shows, as JSON")
 	term.AddTableFlag(c, &output, "json", "yaml")
@@ -65,9 +75,16 @@ func printClusterStatus(w io.Writer, s api.ClusterStatus) {
 	if s.ServicePath != "" {
 		term.PrintWrapped(w, "Path to Services: ", s.ServicePath)
 	}
-	for _, line := range s.Sentences {
+	notes := s.Notes
+	if s.Problems == nil { // an older node
+		notes = s.Sentences
+	} else if len(s.Problems) == 0 {
+		notes = append([]string{"No problems."}, notes...)
+	}
+	for _, line := range notes {
 		term.PrintWrapped(w, "- ", line)
 	}
+	printProblems(w, s.Problems, time.Now())
 	term.Fprintf(w, "\n")
 	var rows [][]string
 	for _, m := range s.Members {

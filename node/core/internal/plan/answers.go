@@ -49,15 +49,20 @@ func (pl *Planner) Assigned(s *state.Slot) string {
 
 // Reason is what the last plan said of a slot; empty: it was not planned yet.
 func (pl *Planner) Reason(w *state.Workload, slot state.SlotIndex) string {
+	return pl.Verdict(w, slot).Text
+}
+
+// Verdict is Reason, and whether the slot is pending.
+func (pl *Planner) Verdict(w *state.Workload, slot state.SlotIndex) scheduler.Reason {
 	reasons := pl.reasons[w.UID]
 	at := int(slot - w.First) // of a DaemonSet it is elsewhere
 	if at < 0 || at >= len(reasons) || reasons[at].Slot.Index != slot {
 		at = slices.IndexFunc(reasons, func(r scheduler.Reason) bool { return r.Slot.Index == slot })
 	}
 	if at < 0 {
-		return ""
+		return scheduler.Reason{}
 	}
-	return reasons[at].Text
+	return reasons[at]
 }
 
 // keepReasons keeps what a plan says of each slot, and notes what is new.

@@ -26,10 +26,11 @@ type SlotExplanation struct {
 	Slot    state.Slot
 	StandIn string // who stands in now; Slot keeps the name when that is over
 	Reasons []string
+	Pending bool // no node runs it, for those reasons
 }
 
 func (e *SlotExplanation) equal(o *SlotExplanation) bool {
-	return e.StandIn == o.StandIn && slices.Equal(e.Reasons, o.Reasons) && e.Slot.Equal(&o.Slot)
+	return e.StandIn == o.StandIn && e.Pending == o.Pending && slices.Equal(e.Reasons, o.Reasons) && e.Slot.Equal(&o.Slot)
 }
 
 // explain publishes why a workload is where it is.
@@ -53,8 +54,8 @@ func (pr *Presenter) explainSlots(w *state.Workload) []SlotExplanation {
 
 func (pr *Presenter) explainSlot(w *state.Workload, s *state.Slot) SlotExplanation {
 	e := SlotExplanation{Slot: *s, StandIn: pr.standsIn(s)}
-	if why := pr.plan.Reason(w, s.ID.Index); why != "" {
-		e.Reasons = []string{why}
+	if why := pr.plan.Verdict(w, s.ID.Index); why.Text != "" {
+		e.Reasons, e.Pending = []string{why.Text}, why.Pending
 	}
 	return e
 }
