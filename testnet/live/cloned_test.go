@@ -31,6 +31,6 @@ func TestACloneIsNamed(t *testing.T) {
 		startDaemon(t, copied, loneAddress(), nil, "--name", "box2").awaitUp(),
 	} {
 		// On loopback all dial from one address.
-		eventually(t, "the clone is named", func() error { return says(d.ask("status"), "box2 reports Cloned: the machine at 127.0.0.1") })
+		eventually(t, "the clone is named", func() error { return says(d.ask("status"), "box2 runs on two machines", "machine at 127.0.0.1") })
 	}
 }

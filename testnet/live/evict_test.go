@@ -117,7 +117,7 @@ func TestNoMemoryLeft(t *testing.T) {
 		return nil
 	})
 	eventually(t, "both others are on n2", on("n2 n2"))
-	if said := n.on("n2", "status"); !strings.Contains(said, "n1 reports MemoryPressure") {
+	if said := n.on("n2", "status"); !strings.Contains(said, "n1 is short of memory") {
 		t.Errorf("the status is\n%s", said)
 	}
 	n.on("n2", "delete", "pod/bare", "deployment/web")

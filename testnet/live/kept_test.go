@@ -78,7 +78,7 @@ func TestTheDataStaysWithItsRuntime(t *testing.T) {
 	if said := d.words.String(); !strings.Contains(said, "podman, as before, but it does not respond") || !strings.Contains(said, "'holon node runtime process'") {
 		t.Errorf("it says %s", said)
 	}
-	if r := d.ask("status"); !strings.Contains(r.out, "n is waiting for its container runtime: ") {
+	if r := d.ask("status"); !strings.Contains(r.out, "n is waiting for its container runtime") {
 		t.Errorf("the status does not say what it waits for: %v", r)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "process")); err == nil {

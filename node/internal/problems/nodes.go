@@ -45,6 +45,9 @@ func nodes(in *Input) (list []view.Problem) {
 		case m.InReach() && m.Status != nil:
 			for _, c := range m.Status.Conditions {
 				if p, is := in.ofCondition(m.Name, c); is {
+					if why := troubleText(m.Status, diskShort); why != "" && c.Type == string(corev1.NodeDiskPressure) {
+						p.Cause = "No new pods are placed there. " + sentence(why)
+					}
 					list = append(list, p)
 				}
 			}

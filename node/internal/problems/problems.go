@@ -109,22 +109,24 @@ func (f *Finder) Find(in Input) (list []view.Problem, again time.Time) {
 	return list, in.again
 }
 
-// link has each effect name the first cause of its chain, and makes that as severe as its worst effect.
+// link has each effect name the first cause of its chain, and makes each cause as severe as its worst effect.
 func link(list []view.Problem, at map[string]int) {
 	const chainMax = 4
+	roots := make([]int, len(list))
 	for i := range list {
 		root := i
 		for range chainMax {
 			if next, listed := at[list[root].CausedBy]; listed {
-				root = next
+				if root = next; list[i].Severity.Rank() > list[root].Severity.Rank() {
+					list[root].Severity = list[i].Severity
+				}
 			}
 		}
-		if list[i].CausedBy = ""; root == i {
-			continue
-		}
-		list[i].CausedBy = list[root].ID
-		if list[i].Severity.Rank() > list[root].Severity.Rank() {
-			list[root].Severity = list[i].Severity
+		roots[i] = root
+	}
+	for i, root := range roots {
+		if list[i].CausedBy = ""; root != i {
+			list[i].CausedBy = list[root].ID
 		}
 	}
 }

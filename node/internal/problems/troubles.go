@@ -20,7 +20,10 @@ type troubleKind struct {
 	command  string
 }
 
-const warnings = "holon events -A --types Warning"
+const (
+	warnings  = "holon events -A --types Warning"
+	diskShort = "DiskShort" // and no image can be removed
+)
 
 var troubleKinds = map[string]troubleKind{
 	"FirewallBlocks":           {"", view.Warning, "The firewall on NODE blocks what the cluster needs", "", ""},
@@ -32,6 +35,7 @@ var troubleKinds = map[string]troubleKind{
 	"ClientAddressHidden":      {"", view.Notice, "Pods on NODE do not see their clients' addresses", "", warnings},
 	"MoreNetworkTroubles":      {"", view.Warning, "The network on NODE has more problems than are listed", "", warnings},
 	"DiskNearlyFull":           {"disk", view.Warning, "Node NODE has a nearly full disk", freeSpace("NODE"), "holon volume ls"},
+	diskShort:                  {"disk", view.Warning, "Node NODE has a nearly full disk", "", "holon image ls --node NODE"},
 	"ClockWrong": {
 		"", view.Warning, "The clock of NODE is wrong", "Set the clock on NODE, or run 'timedatectl set-ntp true' there.", "",
 	},
@@ -82,12 +86,22 @@ func troubles(in *Input) (list []view.Problem) {
 
 // saidElsewhere reports whether another source has better words for the same.
 func saidElsewhere(m *core.MemberView, t *state.Trouble) bool {
+	if t.Reason == "DiskNearlyFull" {
+		return troubleText(m.Status, diskShort) != ""
+	}
 	if t.Reason == "IngressNotServed" && strings.HasSuffix(t.Text, "the certificate has expired") {
 		return true
 	}
 	return t.Reason == "ServiceNotCarried" && t.About == "" && slices.ContainsFunc(m.Status.Conditions, func(c state.Condition) bool {
 		return c.True && strings.Contains(c.Message, strings.TrimSuffix(t.Text, "..."))
 	})
+}
+
+func troubleText(s *state.NodeStatus, reason string) string {
+	if i := slices.IndexFunc(s.Troubles, func(t state.Trouble) bool { return t.Reason == reason }); i >= 0 {
+		return s.Troubles[i].Text
+	}
+	return ""
 }
 
 func troubleID(node string, t *state.Trouble) string {

@@ -153,11 +153,23 @@ func (s *site) run(h *hosts.Host, args ...string) (out string) {
 	return strings.TrimSpace(out)
 }
 
+// sentences are those of a host's status. Unlike its problems, they tell of no other host's firewall.
+func sentences(h *hosts.Host) func(context.Context) (string, error) {
+	return func(ctx context.Context) (string, error) {
+		var status struct{ Sentences []string }
+		out, err := h.Holon(ctx, "", "status", "-o", "json")
+		if err == nil {
+			err = json.Unmarshal([]byte(out), &status)
+		}
+		return strings.Join(status.Sentences, "\n"), err
+	}
+}
+
 // obey waits until a host's status names all of some things as blocked, and runs the commands that it prints.
 func (s *site) obey(h *hosts.Host, blocked ...string) {
 	s.t.Helper()
 	for _, words := range blocked {
-		s.until(h.Name+" says what its firewall blocks", words, holon(h, "status"))
+		s.until(h.Name+" says what its firewall blocks", words, sentences(h))
 	}
 	var status struct{ Sentences []string }
 	if err := json.Unmarshal([]byte(s.run(h, "status", "-o", "json")), &status); err != nil {
