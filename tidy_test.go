@@ -231,6 +231,7 @@ var imports = map[string][]string{
 	"cmd/holon/internal/inspect":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "crdt/state"},
 	"cmd/holon/internal/manifests": {
 		"cmd/holon/client", "cmd/holon/compose", "cmd/holon/internal/cli", "cmd/holon/internal/images", "cmd/holon/term", "crdt/state/schema",
+		"node/web", // of it a data type
 	},
 	"cmd/holon/internal/nodes": {
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/internal/cli", "cmd/holon/local", "cmd/holon/term", "crdt/state", "crdt/state/valid", "node/api",

@@ -31,6 +31,7 @@ const (
 // per port. Scripts can read that, so the key alone is worth nothing either.
 type session struct {
 	cookie, key string
+	user        string
 	cluster     Cluster
 	life        context.Context
 	end         context.CancelFunc
@@ -88,7 +89,7 @@ func (all *sessions) open(g Grant) (*session, error) {
 	if count >= linksMax {
 		return nil, errors.New("you have opened too many sessions here today: use another node")
 	}
-	s := &session{cookie: rand.Text(), key: rand.Text(), cluster: g.Cluster}
+	s := &session{cookie: rand.Text(), key: rand.Text(), user: g.User, cluster: g.Cluster}
 	s.life, s.end = context.WithTimeout(context.Background(), access.SessionLife)
 	all.used[g.ID], all.byCookie[s.cookie] = use{g.User, time.Now()}, s
 	return s, nil

@@ -6,6 +6,7 @@
 //	POST   /console/session           exchanges a link for a session
 //	GET, PUT, DELETE /console/session reads it, allows or forbids changes, ends it
 //	*      /console/nodes/NODE/PATH   the API of a node; "-" is the one that the session began with
+//	POST   /console/deploy/NODE       applies a Paste there; answers in JSON lines
 //
 // The page's source is in src. 'make console' builds dist from it.
 package web
@@ -26,6 +27,10 @@ const (
 	Home = "-"
 	// requestTimeout bounds all requests but those that a session sends to the API.
 	requestTimeout = time.Minute
+
+	userAgent    = "holon-console"
+	readOnly     = "this session is read-only: allow changes first"
+	notForwarded = "the console does not forward this path"
 )
 
 // Cluster finds the API of a node, which it calls with the credential of one user.
@@ -44,12 +49,14 @@ type Redeemer func(link string) (Grant, error)
 type Console struct {
 	redeem   Redeemer
 	sessions sessions
+	deployer *deployer
 	mux      *http.ServeMux
 }
 
 // New makes a console without sessions.
 func New(redeem Redeemer) *Console {
 	c := &Console{redeem: redeem, mux: http.NewServeMux(), sessions: sessions{byCookie: map[string]*session{}, used: map[string]use{}}}
+	c.deployer = newDeployer()
 	c.mux.HandleFunc("GET /{$}", servePage)
 	c.mux.HandleFunc("GET "+prefix+"assets/{file}", serveAsset)
 	c.mux.HandleFunc("POST "+prefix+"session", c.signIn)
@@ -57,6 +64,7 @@ func New(redeem Redeemer) *Console {
 	c.mux.HandleFunc("PUT "+prefix+"session", c.inSession(changeSession))
 	c.mux.HandleFunc("DELETE "+prefix+"session", c.inSession(signOut))
 	c.mux.HandleFunc(prefix+"nodes/{node}/{path...}", c.inSession(forward))
+	c.mux.HandleFunc("POST "+prefix+"deploy/{node}", c.inSession(c.deployer.serve))
 	return c
 }
 
@@ -111,13 +119,13 @@ var forwarded = []string{
 func forward(w http.ResponseWriter, r *http.Request, s *session) {
 	target := "/" + r.PathValue("path")
 	if !isAPI(target) {
-		refuse(w, http.StatusNotFound, "the console does not forward this path")
+		refuse(w, http.StatusNotFound, notForwarded)
 		return
 	}
 	lease := s.life
 	if readsOnly := isRead(r) || r.Method == http.MethodPost && slices.Contains(harmless, target); !readsOnly {
 		if lease = s.writing(); lease == nil {
-			refuse(w, http.StatusForbidden, "this session is read-only: allow changes first")
+			refuse(w, http.StatusForbidden, readOnly)
 			return
 		}
 	}
@@ -130,7 +138,7 @@ func forward(w http.ResponseWriter, r *http.Request, s *session) {
 		return
 	}
 	out := r.Clone(ctx)
-	out.URL.Path, out.URL.RawPath, out.Header = target, "", http.Header{"User-Agent": {"holon-console"}}
+	out.URL.Path, out.URL.RawPath, out.Header = target, "", http.Header{"User-Agent": {userAgent}}
 	for _, name := range forwarded {
 		if values := r.Header[name]; values != nil {
 			out.Header[name] = values

@@ -1,6 +1,7 @@
 // Chromium, and what is checked of every page.
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { test } from "node:test";
 import axe from "axe-core";
 import { chromium } from "playwright-core";
 import type { Browser, Locator, Page } from "playwright-core";
@@ -56,7 +57,7 @@ export async function inspect(page: Page, name: string) {
     if (dir)
       await page.screenshot({
         path: join(dir, `${name}-${size.width}-${colorScheme}.png`),
-        fullPage: size === phone,
+        fullPage: true,
         caret: "initial",
       });
     const faults = await page.evaluate(async () => {
@@ -71,4 +72,21 @@ export async function inspect(page: Page, name: string) {
 
 export function assertNoOffence() {
   assert.deepEqual(offences.splice(0), []);
+}
+
+/** Makes the steps of a story. After a failure it cannot go on, and each further step would only wait in vain. */
+export function storyOf(page: () => Page) {
+  let broken = false;
+  return (name: string, run: () => Promise<void>) => {
+    void test(name, async () => {
+      assert.ok(!broken, "an earlier step has failed");
+      broken = true;
+      await run().catch(async (error: unknown) => {
+        console.error(await page().locator("body").innerText());
+        throw error;
+      });
+      broken = false;
+      assertNoOffence();
+    });
+  };
 }

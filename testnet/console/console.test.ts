@@ -4,7 +4,7 @@ import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Page } from "playwright-core";
-import { assertNoOffence, inspect, launch, press, sees, turnTo, visit } from "./browser.js";
+import { assertNoOffence, inspect, launch, press, sees, storyOf, turnTo, visit } from "./browser.js";
 import { Mock } from "./mock.js";
 import { Testnet, eventually } from "./testnet.js";
 
@@ -24,20 +24,7 @@ before(async () => {
 });
 after(() => Promise.all([browser.close(), net.down()]));
 
-/** After a failure the story cannot go on, and each further step would only wait in vain. */
-let broken = false;
-function step(name: string, run: () => Promise<void>) {
-  void test(name, async () => {
-    assert.ok(!broken, "an earlier step has failed");
-    broken = true;
-    await run().catch(async (error: unknown) => {
-      console.error(await page.locator("body").innerText());
-      throw error;
-    });
-    broken = false;
-    assertNoOffence();
-  });
-}
+const step = storyOf(() => page);
 
 const fact = (name: string) => page.locator(".fact").filter({ has: page.locator("dt", { hasText: name }) });
 const panel = (text: string) => page.locator(".panel", { hasText: text });
@@ -109,7 +96,7 @@ step("the same page is one click away on the other side", async () => {
   await find(page, "deployment web");
   await sees(page, "schedules this workload");
   await sees(panel("Events"), "stands in");
-  await inspect(page, "why");
+  await inspect(page, "workload");
   await ask(page, "n4");
   await sees(page, "As n4 sees it: 2 of 5 members, no majority");
   await sees(fact("Scheduler"), /^n[45]$/);
@@ -152,7 +139,7 @@ step("after the heal, conflicts are settled by mouse: take, keep, edit", async (
 });
 
 step("a log is followed and stays text; terminal, scale, restart and undo work", async () => {
-  await turnTo(page, "Islands");
+  await turnTo(page, "Overview");
   await sees(page, "8 of 8 pods");
   await find(page, "pod app=api");
   const log = page.getByRole("log");
@@ -163,13 +150,13 @@ step("a log is followed and stays text; terminal, scale, restart and undo work",
   await inspect(page, "terminal");
   await page.getByLabel("Replicas").fill("1");
   await press(page, "Scale");
-  await sees(page, "1 of 1 replica");
+  await sees(page, "1 of 1 ready");
   const annotations = "get deploy api -o jsonpath={.spec.template.metadata.annotations}";
   await press(page, "Restart");
   await press(page, "Continue");
   await prints(annotations, /restartedAt/);
   await prints("--context n4 rollout history deploy/api", /\n2 /);
-  await press(page, "Undo rollout");
+  await press(page, "Roll back");
   await press(page, "Continue");
   await prints(annotations, /^({})?$/);
 });
@@ -179,12 +166,12 @@ step("timeline, rehearsal, data and search", async () => {
   for (const kind of ["split", "stand-in", "merge", "rollout", "event"])
     await page.locator(`.lane .is-${kind}`).first().waitFor();
   await inspect(page, "timeline");
-  await turnTo(page, "Rehearsal");
+  await turnTo(page, "What if");
   await press(page, /^n2/);
   await sees(fact("Would run nowhere"), "db #0");
   await sees(fact("Would be lost for good"), "data-db-0");
   await inspect(page, "rehearsal");
-  await turnTo(page, "Data");
+  await turnTo(page, "Storage");
   await sees(page.getByRole("row", { name: /data-db-0 n2 bound/ }), "No backup");
   await sees(panel("On several nodes"), "nightly");
   await inspect(page, "data");
@@ -205,7 +192,7 @@ step("a backup shows with its age, and one that fails is counted on every page",
   const volume = page.getByRole("row", { name: /data-db-0 n2 bound/ });
   await sees(volume, /ago, at nas/);
   await prints("volume ls", /data-db-0 +n2 +bound .* \d+[sm] ago +pvc-/);
-  await turnTo(page, "Rehearsal");
+  await turnTo(page, "What if");
   await press(page, /^n2/);
   await sees(panel("Data that would be lost"), /The changes of the last \d+ (s|min)/);
   await press(page, /^n3/);
@@ -216,7 +203,7 @@ step("a backup shows with its age, and one that fails is counted on every page",
   rmSync(dir, { recursive: true });
   writeFileSync(dir, "");
   await assert.rejects(net.holon("backup now"));
-  await page.getByRole("link", { name: /^Data ?2$/ }).click();
+  await page.getByRole("link", { name: /^Storage ?2$/ }).click();
   await sees(panel("Backups that need attention"), "The cluster's objects");
   await sees(volume, "Failed");
   await inspect(page, "backups");
@@ -287,7 +274,7 @@ step("when the node dies, the page says so and another one can be asked", async 
   await net.testnet("kill n1");
   await sees(page, "n1 does not answer");
   await ask(page, "n2");
-  await turnTo(page, "Islands");
+  await turnTo(page, "Overview");
   await sees(page, "n2 cannot reach n1");
 });
 

@@ -32,7 +32,8 @@ type commands struct {
 
 	sources, profiles, envFiles []string
 	name, directory             string
-	files                       []File // read already, in place of sources
+	files                       []File  // read already, in place of sources
+	pasted                      *Pasted // nil: the files are this machine's
 	warned                      map[string]bool
 }
 

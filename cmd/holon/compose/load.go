@@ -86,6 +86,10 @@ func (c *commands) read(ctx context.Context, skim bool) (*project, error) {
 	if skim {
 		o.Warn = func(string) {}
 	}
+	if c.pasted != nil {
+		loaded, err := source.LoadPasted(ctx, c.pasted.File, c.pasted.Variables, o)
+		return &project{Project: loaded, files: c.files}, err
+	}
 	if err := c.findFiles(ctx, o); err != nil {
 		return nil, err
 	}
@@ -133,6 +137,9 @@ const notesMax = 200
 // plan converts the selected services, and tells what is not honoured.
 func (c *commands) plan(p *project, o convert.Options, warn func(string)) (*convert.Plan, error) {
 	o.Files, o.Namespace, o.Selected = os.DirFS("/"), c.namespace(p.Name), p.selected
+	if c.pasted != nil {
+		o.Files, o.Node.Remote = source.NoFiles{}, true
+	}
 	plan := convert.Project(p.Project, o)
 	var err error
 	lines, told := source.NewLocator(p.files), map[bool]int{}

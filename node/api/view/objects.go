@@ -79,7 +79,41 @@ func PodOf(o cache.Object, workload Ref, slot state.SlotIndex) Pod {
 	if !p.Ready {
 		p.Reason, p.Message = trouble(&pod)
 	}
+	p.HostIP, p.HostPorts, p.LastExit = pod.Status.HostIP, hostPorts(&pod.Spec), lastExit(&pod.Status)
+	for _, v := range pod.Spec.Volumes {
+		if claim := v.PersistentVolumeClaim; claim != nil {
+			p.Claims = append(p.Claims, claim.ClaimName)
+		}
+	}
 	return p
+}
+
+// hostPortsMax bounds the ports of one pod in a view. A Compose file can publish thousands in one line.
+const hostPortsMax = 64
+
+func hostPorts(spec *corev1.PodSpec) (ports []HostPort) {
+	for _, c := range slices.Concat(spec.Containers, spec.InitContainers) {
+		for _, p := range c.Ports {
+			if spec.HostNetwork {
+				p.HostPort = p.ContainerPort
+			}
+			if p.HostPort != 0 && len(ports) < hostPortsMax {
+				ports = append(ports, HostPort{p.HostIP, p.HostPort, p.ContainerPort, string(cmp.Or(p.Protocol, corev1.ProtocolTCP))})
+			}
+		}
+	}
+	return ports
+}
+
+func lastExit(status *corev1.PodStatus) (last *Exit) {
+	for _, c := range slices.Concat(status.InitContainerStatuses, status.ContainerStatuses) {
+		t := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
+		// A container that is started again was meant to keep running, so for it 0 is a failure too.
+		if t != nil && (t.ExitCode != 0 || c.State.Waiting != nil) && (last == nil || t.FinishedAt.After(last.Time)) {
+			last = &Exit{c.Name, t.ExitCode, t.Reason, t.FinishedAt.UTC()}
+		}
+	}
+	return last
 }
 
 // trouble is the most telling reason why a pod is not ready.

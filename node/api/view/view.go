@@ -86,6 +86,26 @@ type Pod struct {
 	Labels     map[string]string `json:"labels,omitempty"`
 	Started    time.Time         `json:"started,omitzero"`
 	LastHeard  time.Time         `json:"lastHeard,omitzero"` // absent while its node is in reach
+	HostIP     string            `json:"hostIP,omitempty"`
+	HostPorts  []HostPort        `json:"hostPorts,omitempty"`
+	Claims     []string          `json:"claims,omitempty"`
+	LastExit   *Exit             `json:"lastExit,omitempty"`
+}
+
+// HostPort is a port that a pod has on its node.
+type HostPort struct {
+	Address  string `json:"address,omitempty"` // empty: all of the node's
+	Port     int32  `json:"port"`
+	Target   int32  `json:"target"` // the container's port
+	Protocol string `json:"protocol"`
+}
+
+// Exit is how the container of a pod ended that failed last.
+type Exit struct {
+	Container string    `json:"container"`
+	Code      int32     `json:"code"`
+	Reason    string    `json:"reason,omitempty"`
+	Time      time.Time `json:"time,omitzero"`
 }
 
 // Reach is whom one node reaches, by its own account.

@@ -3,7 +3,7 @@ import type { FunctionComponent } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useFeeds } from "./api/feed";
 import { home } from "./api/http";
-import { pages, parseRoute } from "./model/route";
+import { parseRoute, titles } from "./model/route";
 import type { Page } from "./model/route";
 import { Bar, NoAnswer } from "./parts/bar";
 import { Changes } from "./parts/changes";
@@ -12,23 +12,32 @@ import { Footer, Header } from "./parts/header";
 import { SignedOut } from "./parts/signed-out";
 import { Compare } from "./views/compare";
 import { Conflicts } from "./views/conflicts";
-import { Data } from "./views/data";
-import { Islands } from "./views/islands";
+import { Deploy } from "./views/deploy";
+import { Nodes } from "./views/nodes";
+import { Overview } from "./views/overview";
 import { Rehearsal } from "./views/rehearsal";
 import { Services } from "./views/services";
+import { Storage } from "./views/storage";
 import { Timeline } from "./views/timeline";
-import { Why } from "./views/why";
+import { WorkloadsPage } from "./views/workloads";
+import { Yaml } from "./views/yaml";
 
 const components: Record<Page, FunctionComponent<PageProps>> = {
-  islands: Islands,
-  why: Why,
-  conflicts: Conflicts,
+  overview: Overview,
+  workloads: WorkloadsPage,
+  nodes: Nodes,
   services: Services,
-  compare: Compare,
+  storage: Storage,
+  deploy: Deploy,
   timeline: Timeline,
-  rehearsal: Rehearsal,
-  data: Data,
+  conflicts: Conflicts,
+  compare: Compare,
+  whatif: Rehearsal,
+  yaml: Yaml,
 };
+
+/** On these, each thing has a page of its own. */
+const detailed: Page[] = ["workloads", "nodes", "storage", "yaml"];
 
 export function App({ writable }: { writable: boolean }) {
   const [route, setRoute] = useState(() => parseRoute(location.hash));
@@ -37,7 +46,7 @@ export function App({ writable }: { writable: boolean }) {
   useLayoutEffect(() => {
     const follow = () => {
       const next = parseRoute(location.hash);
-      if (next.page !== route.page || (next.page === "why" && next.of !== route.of)) {
+      if (next.page !== route.page || (detailed.includes(next.page) && next.of !== route.of)) {
         main.current?.focus({ preventScroll: true });
         scrollTo(0, 0);
       }
@@ -47,7 +56,7 @@ export function App({ writable }: { writable: boolean }) {
     return () => removeEventListener("hashchange", follow);
   }, [route]);
   useEffect(() => {
-    document.title = [pages[route.page], view?.node, "holon"].filter(Boolean).join(" · ");
+    document.title = [titles[route.page], view?.node, "holon"].filter(Boolean).join(" · ");
   }, [route.page, view?.node]);
 
   if (failure?.signedOut) return <SignedOut why={failure.message} />;

@@ -87,6 +87,7 @@ func (o *Options) Suffix() string {
 func NewApplyCommand(a *client.App) *cobra.Command {
 	var o Options
 	var onServer serverSideOptions
+	var pasted bool
 	c := &cobra.Command{
 		Use:   "apply -f FILE",
 		Short: "Create or update objects from files",
@@ -111,6 +112,9 @@ field that somebody else owns is reported as a conflict and not overwritten.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if pasted {
+				return applyPasted(cmd.Context(), a)
+			}
 			if err := onServer.check(o.DryRun); err != nil {
 				return err
 			}
@@ -123,6 +127,8 @@ field that somebody else owns is reported as a conflict and not overwritten.`,
 		return errors.New("holon apply cannot prune; use 'kubectl apply --prune' or 'holon delete'")
 	})
 	_ = c.Flags().MarkHidden("prune")
+	c.Flags().BoolVar(&pasted, "pasted", false, "apply what the console sends")
+	_ = c.Flags().MarkHidden("pasted")
 	return c
 }
 

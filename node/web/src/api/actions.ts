@@ -7,7 +7,9 @@ export function pathOf({ resource, namespace, name }: Omit<Ref, "kind">): string
   const [plural = "", ...rest] = resource.split(".");
   const group = rest.join(".");
   const base = group ? `/apis/${group}/${group === "autoscaling" ? "v2" : "v1"}` : "/api/v1";
-  return [base, namespace && `namespaces/${namespace}`, plural, encodeURIComponent(name)].filter(Boolean).join("/");
+  return [base, namespace && `namespaces/${encodeURIComponent(namespace)}`, plural, encodeURIComponent(name)]
+    .filter(Boolean)
+    .join("/");
 }
 
 const patch = (node: string, path: string, type: string, body: unknown) =>
@@ -71,4 +73,22 @@ export async function overwrite(node: string, conflict: Conflict, value: unknown
   if (JSON.stringify(place.parent[place.key]) === JSON.stringify(value)) return settle(node, conflict);
   place.parent[place.key] = value;
   return call(node, pathOf(conflict), { method: "PUT", body: object });
+}
+
+export const remove = (node: string, ref: Omit<Ref, "kind">) =>
+  call(node, pathOf(ref), {
+    method: "DELETE",
+    body: { apiVersion: "v1", kind: "DeleteOptions", propagationPolicy: "Background" },
+  });
+
+export const suspend = (node: string, ref: Ref, on: boolean) => patch(node, pathOf(ref), "merge", { spec: { suspend: on } });
+
+/** Makes a Job of a CronJob, as `kubectl create job --from` does. */
+export async function runNow(node: string, ref: Ref) {
+  const cron = await call<{ metadata: { uid: string }; spec: { jobTemplate: { metadata?: object } } }>(node, pathOf(ref));
+  const [apiVersion, template] = ["batch/v1", cron.spec.jobTemplate];
+  const ownerReferences = [{ apiVersion, kind: ref.kind, name: ref.name, uid: cron.metadata.uid, controller: true }];
+  const metadata = { ...template.metadata, name: `${ref.name}-${Date.now().toString(36)}`, ownerReferences };
+  const path = pathOf({ resource: "jobs.batch", namespace: ref.namespace, name: "" });
+  return call(node, path, { method: "POST", body: { ...template, apiVersion, kind: "Job", metadata } });
 }

@@ -1,4 +1,4 @@
-// Questions whose answers are not part of a view. They are asked again when the view changes, never by the clock.
+// Questions whose answers are not part of a view. They are asked again when the view changes.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { call, messageOf } from "./http";
 
@@ -45,4 +45,22 @@ export function useAsk<T>(node: string, path: string | undefined, causes: unknow
     };
   }, [question]);
   return answer.question === question ? answer : {};
+}
+
+/** A cause that changes at intervals while the page is visible, for what changes without the view: measurements and progress. */
+export function useTick(millis: number | false): number {
+  const [tick, setTick] = useState(0);
+  useEffect(() => {
+    if (!millis) return;
+    const next = () => {
+      if (!document.hidden) setTick((count) => count + 1);
+    };
+    const timer = setInterval(next, millis);
+    document.addEventListener("visibilitychange", next);
+    return () => {
+      clearInterval(timer);
+      document.removeEventListener("visibilitychange", next);
+    };
+  }, [millis]);
+  return tick;
 }

@@ -29,7 +29,7 @@ interface Options {
   signal?: AbortSignal;
 }
 
-async function send(
+export async function send(
   url: string,
   { method, body, type = "application/json", signal = AbortSignal.timeout(answerMillis) }: Options,
 ) {
@@ -39,7 +39,7 @@ async function send(
     signal,
     headers,
     cache: "no-store",
-    body: body === undefined ? undefined : JSON.stringify(body),
+    body: typeof body === "string" || body === undefined ? body : JSON.stringify(body),
   });
   if (response.ok) return response;
   const status = (await response.json().catch(() => ({}))) as { message?: string };
@@ -50,9 +50,12 @@ export async function call<T>(node: string, path: string, options: Options = {})
   return (await (await send(urlOf(node, path), options)).json()) as T;
 }
 
-/** Hands over the text of a long answer as it arrives. */
 export async function stream(node: string, path: string, signal: AbortSignal, take: (text: string) => void) {
-  const { body } = await send(urlOf(node, path), { signal });
+  await readText(await send(urlOf(node, path), { signal }), take);
+}
+
+/** Hands over the text of a long answer as it arrives. */
+export async function readText({ body }: Response, take: (text: string) => void) {
   if (!body) return;
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   for (let part = await reader.read(); !part.done; part = await reader.read()) take(part.value);

@@ -20,6 +20,8 @@ export interface Volume {
   namespace?: string;
   claim?: string;
   bytes: number;
+  /** How long its node keeps it after its claim is deleted. */
+  keepSeconds?: number;
   /** Only the volume that holds the data of a claim has one. */
   backup?: Backup;
 }

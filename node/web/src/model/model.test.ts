@@ -5,13 +5,19 @@ import { backupFlaw, byRisk, holdings } from "./data";
 import { divergences } from "./edits";
 import { locate } from "./field";
 import { brokenLinks, chooseWitnesses, doubledOn, islandsOf, namesOf } from "./islands";
+import { merge, parseLine, splitAt } from "./log";
+import { waysOfPods } from "./ports";
+import { storiesOf } from "./problems";
 import { formatRoute, parseRoute } from "./route";
 import { indexOf, indexOfAsked, search } from "./search";
 import { entrancesOf, leftOut } from "./services";
 import { happenings, lanesOf } from "./timeline";
+import { runsOf } from "./use";
 import { applyFrame, keyOf, localTime } from "./view";
 import type { Edit, Frame, Member, Pod, View } from "./view";
 import { ranges } from "./words";
+import { listed, settingsOf } from "./workloads";
+import { diff, toYAML } from "./yaml";
 
 const at = (seconds: number) => new Date(seconds * 1000).toISOString();
 const web = { kind: "Deployment", resource: "deployments.apps", namespace: "default", name: "web" };
@@ -225,9 +231,121 @@ void test("search, routes and ranges", () => {
   );
   assert.equal(search(indexOf(large), "n1")[0]?.kind, "Node");
   const image = { id: "1", names: ["shop:2"], size: 1, nodes: ["n1"] };
-  assert.equal(search(indexOfAsked([image], []), "image shop")[0]?.route.page, "data");
-  const route = { page: "why", as: "n2", of: keyOf(web), pod: "a&b?" } as const;
+  assert.equal(search(indexOfAsked([image], []), "image shop")[0]?.route.page, "storage");
+  const route = { page: "workloads", as: "n2", of: keyOf(web), pod: "a&b?" } as const;
   assert.deepEqual(parseRoute(formatRoute(route)), route);
-  assert.equal(parseRoute("#constructor").page, "islands");
+  assert.equal(parseRoute("#constructor").page, "overview");
+  assert.deepEqual(
+    ["#islands", "#why?of=a/b/c", "#data", "#rehearsal?of=n1"].map((old) => formatRoute(parseRoute(old))),
+    ["#overview", "#workloads?of=a/b/c", "#storage", "#whatif?of=n1"],
+  );
   assert.equal(ranges([10, 0, 2, 1]), "#0–2, #10");
+});
+
+void test("Jobs and CronJobs stand as their status says, not as their slots do", () => {
+  const named = (name: string) => ({ namespace: "default", name });
+  const job = (name: string, state: string, ended: number, cronJob?: string) => ({
+    ...named(name),
+    state,
+    cronJob,
+    succeeded: 0,
+    failed: 0,
+    created: at(ended - 1),
+    ended: at(ended),
+  });
+  const cron = (name: string, lastSucceeded?: string) => ({
+    ...named(name),
+    schedule: "@daily",
+    lastScheduled: at(9),
+    lastSucceeded,
+  });
+  const byKey = <T extends { name: string }>(...items: T[]) => Object.fromEntries(items.map((i) => [`default/${i.name}`, i]));
+  const view = changed(viewOf("n1"), {
+    workloads: { j: { kind: "Job", resource: "jobs.batch", ...named("once"), scheduler: "n1", standbys: [], slots: [] } },
+    jobs: byKey(
+      job("once", "Failed", 5),
+      job("a1", "Complete", 5, "a"),
+      job("a2", "Failed", 10, "a"),
+      job("b1", "Failed", 5, "b"),
+    ),
+    cronJobs: byKey(cron("a", at(5)), cron("b", at(10)), cron("c")),
+  });
+  assert.deepEqual(
+    listed(view).map(({ ref, tone, state }) => `${ref.name} ${tone ?? ""} ${state}`),
+    [
+      "a bad Last run failed",
+      "once bad Failed",
+      "c warn Last run did not succeed",
+      "b good Last run succeeded",
+      "web good 3 of 3 ready",
+    ],
+  );
+  const spec = {
+    containers: [{ envFrom: [{ secretRef: { name: "s" } }] }],
+    volumes: [{ secret: { secretName: "s" } }, { configMap: { name: "c" } }],
+  };
+  assert.deepEqual(settingsOf(spec, "x").map(keyOf), ["secrets/x/s", "configmaps/x/c"]);
+});
+
+void test("every kind of published port has a link, unless a browser cannot open it", () => {
+  const hostPorts = [
+    { port: 8443, target: 443, protocol: "TCP" },
+    { port: 53, target: 53, protocol: "UDP" },
+  ];
+  const published = { ...pod(0, "n1"), hostIP: "10.0.0.1", hostPorts };
+  const status = { loadBalancer: { ingress: [{ ip: "fd00::1" }, { hostname: "a/b" }] } };
+  const view = changed(viewOf("n1"), {
+    services: { s: { ...web, spec: { selector: { app: "web" }, ports: [{ port: 80, nodePort: 30080 }] }, status } },
+    ingresses: {
+      i: { ...web, spec: { defaultBackend: { service: web } }, status: { loadBalancer: { ingress: [{ ip: "10.0.0.9" }] } } },
+    },
+  });
+  assert.deepEqual(
+    waysOfPods(view, [published]).map(({ text, url }) => url ?? text),
+    ["http://10.0.0.9/", "http://[fd00::1]:80/", "a/b:80", "http://10.0.0.1:30080/", "https://10.0.0.1:8443/", "10.0.0.1:53/UDP"],
+  );
+});
+
+void test("problems are grouped by their causes, the worst first", () => {
+  const problem = (id: string, severity: "critical" | "warning", causedBy?: string) => ({
+    id,
+    severity,
+    causedBy,
+    reason: "",
+    summary: "",
+  });
+  const stories = storiesOf([problem("a", "warning", "hidden"), problem("b", "warning", "c"), problem("c", "critical")]);
+  assert.deepEqual(
+    stories.map((s) => [s.problem, ...s.effects].map(({ id }) => id).join()),
+    ["c,b", "a"],
+  );
+});
+
+void test("logs are merged by time, and graphs leave gaps open", () => {
+  const lines = merge(
+    [parseLine("a", "2026-01-01T12:00:00.5Z two")],
+    [parseLine("b", "2026-01-01T13:00:00.25+01:00 \x1b[1mone")],
+  );
+  assert.deepEqual(
+    lines.map(({ text }) => text),
+    ["one", "two"],
+  );
+  assert.deepEqual(splitAt("a.B(axb(", ".b("), ["a", ".B(", "axb("]);
+  const points = [0, 10, 20, 100].map((time) => ({ time: at(time), seconds: 10, cpuMillis: time, memoryBytes: 0 }));
+  assert.deepEqual(
+    runsOf(points, "cpuMillis", 5000).map((run) => run.map(({ value }) => value)),
+    [[10, 20], [100]],
+  );
+});
+
+void test("YAML keeps text as text, and a diff shows what differs", () => {
+  const list = [{ name: "a", run: "x\n\n  y\n" }, ["no", "1.10", "64Mi", "a: b", " x\n", "\u2028"]];
+  assert.equal(
+    toYAML({ list, empty: {}, kind: "K" }),
+    'kind: K\nempty: {}\nlist:\n- name: a\n  run: |\n    x\n\n      y\n- - "no"\n  - "1.10"\n  - 64Mi\n  - "a: b"\n  - " x\\n"\n  - "\\u2028"\n',
+  );
+  const shown = (a: string, b: string) =>
+    diff(a.replace(/./g, "$&\n"), b.replace(/./g, "$&\n")).map(({ sign, text }) => sign + text);
+  assert.deepEqual(shown("abcdefgh", "abcdeXg"), ["…", " c", " d", " e", "-f", "+X", " g", "-h"]);
+  assert.deepEqual(shown("a", "aa"), [" a", "+a"]);
 });

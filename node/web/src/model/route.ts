@@ -1,22 +1,33 @@
 // The address of a page: #PAGE?as=NODE&...
 
+/** The pages of the menu. */
 export const pages = {
-  islands: "Islands",
-  why: "Why",
-  conflicts: "Conflicts",
+  overview: "Overview",
+  workloads: "Workloads",
+  nodes: "Nodes",
   services: "Services",
-  compare: "Compare",
+  storage: "Storage",
+  deploy: "Deploy",
   timeline: "Timeline",
-  rehearsal: "Rehearsal",
-  data: "Data",
+  conflicts: "Conflicts",
+  compare: "Compare",
+  whatif: "What if",
 };
-export type Page = keyof typeof pages;
+export const titles = { ...pages, yaml: "YAML" };
+export type Page = keyof typeof titles;
+
+/** Earlier names, which people have in their bookmarks. */
+const renamed = new Map<string, Page>([
+  ["why", "workloads"],
+  ["data", "storage"],
+  ["rehearsal", "whatif"],
+]);
 
 export interface Route {
   page: Page;
   /** The node whose view is shown; without it, the one that the session began with. */
   as?: string;
-  /** What the page is about: a workload, a Service, one node or several. */
+  /** What the page is about: a workload, a Service, a claim, any object, one node or several. */
   of?: string;
   pod?: string;
 }
@@ -24,7 +35,7 @@ export interface Route {
 export function parseRoute(hash: string): Route {
   const [page = "", query] = hash.slice(1).split("?");
   const { as, of, pod } = Object.fromEntries(new URLSearchParams(query));
-  return { page: Object.hasOwn(pages, page) ? (page as Page) : "islands", as, of, pod };
+  return { page: Object.hasOwn(titles, page) ? (page as Page) : (renamed.get(page) ?? "overview"), as, of, pod };
 }
 
 export function formatRoute({ page, ...rest }: Route): string {

@@ -7,6 +7,7 @@ import type { ClusterEvent } from "./timeline";
 import { all, keyOf } from "./view";
 import type { Named, View } from "./view";
 import { nameOf, plural, podState } from "./words";
+import { rowsOf } from "./workloads";
 
 export interface Hit {
   kind: string;
@@ -26,17 +27,23 @@ function hit(kind: string, name: string, detail: string, route: Route, labels?: 
 export function indexOf(view: View): Hit[] {
   return [
     ...Object.entries(pages).map(([page, title]) => hit("Page", title, "", { page: page as Page })),
-    ...all(view.workloads).map((w) => hit(w.kind, nameOf(w), plural(w.slots.length, "replica"), { page: "why", of: keyOf(w) })),
-    ...all(view.members).map((m) => hit("Node", m.name, m.state, { page: "islands", of: m.name })),
+    ...all(rowsOf(view)).map(({ ref, state }) => hit(ref.kind, nameOf(ref), state, { page: "workloads", of: keyOf(ref) })),
+    ...all(view.members).map((m) => hit("Node", m.name, m.state, { page: "nodes", of: m.name })),
     ...[...view.services].flatMap(([of, s]) => [
       hit("Service", nameOf(s), s.spec.clusterIP ?? "", { page: "services", of }, s.labels),
       ...entrancesOf(view, s).map(({ text }) => hit("Ingress", text, nameOf(s), { page: "services", of })),
     ]),
     ...all(view.conflicts).map((c) => hit("Conflict", nameOf(c), c.field, { page: "conflicts" })),
-    ...all(view.claims).map((c) => hit("Volume", nameOf(c), "", { page: "data" }, c.labels)),
-    ...all(view.snapshots).map((s) => hit("Snapshot", s.name, "", { page: "data" }, s.labels)),
+    ...[...view.claims].map(([of, c]) => hit("Volume", nameOf(c), "", { page: "storage", of }, c.labels)),
+    ...all(view.snapshots).map((s) => hit("Snapshot", s.name, "", { page: "storage" }, s.labels)),
     ...all(view.pods).map((p) =>
-      hit("Pod", nameOf(p), `${podState(p)} on ${p.node ?? "no node"}`, { page: "why", of: p.workload, pod: p.name }, p.labels),
+      hit(
+        "Pod",
+        nameOf(p),
+        `${podState(p)} on ${p.node ?? "no node"}`,
+        { page: "workloads", of: p.workload, pod: p.name },
+        p.labels,
+      ),
     ),
     ...all(
       new Map(
@@ -50,7 +57,7 @@ export function indexOf(view: View): Hit[] {
 export function indexOfAsked(images: Image[], events: ClusterEvent[]): Hit[] {
   return [
     ...images.flatMap(({ id, names, nodes }) =>
-      (names ?? [id]).map((name) => hit("Image", name, `on ${plural(nodes.length, "node")}`, { page: "data" })),
+      (names ?? [id]).map((name) => hit("Image", name, `on ${plural(nodes.length, "node")}`, { page: "storage" })),
     ),
     ...events
       .map((e) => hit("Event", e.reason ?? "", `${e.involvedObject.name}: ${e.message ?? ""}`, { page: "timeline" }))

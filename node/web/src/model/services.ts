@@ -45,12 +45,14 @@ export function leftOut(view: View, service: Service): { pod: Pod; why: string }
     .map((pod) => ({ pod, why: whyLeftOut(pod) }));
 }
 
-/** The Ingress names that lead to a Service. Only a plain host name makes a link. */
+/** The Ingress names that lead to a Service. Only a plain host name, or for any host the Ingress's address, makes a link. */
 export function entrancesOf(view: View, service: Service): { text: string; url?: string }[] {
   return all(view.ingresses)
     .filter((ingress) => ingress.namespace === service.namespace)
-    .flatMap(({ spec }) =>
-      (spec.rules ?? []).flatMap(({ host = "*", http }) => {
+    .flatMap(({ spec, status }) => {
+      const address = status?.loadBalancer?.ingress?.find(({ ip }) => !ip?.includes(":"))?.ip ?? "*";
+      const fallback = { host: undefined, http: { paths: [{ path: "/", backend: spec.defaultBackend ?? {} }] } };
+      return [...(spec.rules ?? []), fallback].flatMap(({ host = address, http }) => {
         const secure = spec.tls?.some(({ hosts }) =>
           hosts?.some((name) => name === host || name === host.replace(/^[^.]+/, "*")),
         );
@@ -60,9 +62,18 @@ export function entrancesOf(view: View, service: Service): { text: string; url?:
             text: host + path,
             url: /^[a-z0-9.-]+$/.test(host) && path.startsWith("/") ? `${secure ? "https" : "http"}://${host}${path}` : undefined,
           }));
-      }),
-    );
+      });
+    });
 }
+
+export const ingressesOf = (view: View, service: Service) =>
+  all(view.ingresses).filter(
+    ({ namespace, spec }) =>
+      namespace === service.namespace &&
+      [spec.defaultBackend, ...(spec.rules ?? []).flatMap(({ http }) => http?.paths.map((p) => p.backend) ?? [])].some(
+        (backend) => backend?.service?.name === service.name,
+      ),
+  );
 
 /** The floating addresses, those that nobody holds first. Two pools may list the same one after a split. */
 export function floatsOf(view: View) {

@@ -18,11 +18,14 @@ export interface Status {
   reached: number;
   records: number;
   sentences: string[];
+  /** The sentences that no problem repeats. */
+  notes?: string[];
 }
 export interface Member {
   name: string;
   state: "alive" | "suspect" | "unreachable";
   lastHeard?: string;
+  server?: string;
   cpuMillis: number;
   memoryBytes: number;
 }
@@ -51,6 +54,40 @@ export interface Pod extends Named {
   containers: string[];
   started?: string;
   lastHeard?: string;
+  hostIP?: string;
+  hostPorts?: { address?: string; port: number; target: number; protocol: string }[];
+  claims?: string[];
+  lastExit?: { container: string; code: number; reason?: string; time?: string };
+}
+export interface Job extends Named {
+  cronJob?: string;
+  state: string;
+  message?: string;
+  succeeded: number;
+  failed: number;
+  created: string;
+  ended?: string;
+}
+export interface CronJob extends Named {
+  schedule: string;
+  suspended?: boolean;
+  lastScheduled?: string;
+  lastSucceeded?: string;
+}
+export interface Problem {
+  id: string;
+  severity: "critical" | "warning" | "notice";
+  reason: string;
+  object?: Ref;
+  summary: string;
+  cause?: string;
+  next?: string;
+  command?: string;
+  since?: string;
+  causedBy?: string;
+}
+interface Balanced {
+  loadBalancer?: { ingress?: { ip?: string; hostname?: string }[] };
 }
 export interface Version {
   value?: unknown;
@@ -83,15 +120,18 @@ export interface Service extends Named {
     externalName?: string;
     externalIPs?: string[];
     selector?: Record<string, string>;
-    ports?: { port: number; protocol?: string; nodePort?: number }[];
+    ports?: { port: number; protocol?: string; nodePort?: number; name?: string }[];
   };
+  status?: Balanced;
 }
 export interface EndpointSlice extends Named {
   ports?: unknown[];
   endpoints?: { addresses: string[]; nodeName?: string; conditions?: { ready?: boolean }; targetRef?: { name: string } }[];
 }
 export interface Ingress extends Named {
+  status?: Balanced;
   spec: {
+    defaultBackend?: { service?: { name: string } };
     tls?: { hosts?: string[] }[];
     rules?: { host?: string; http?: { paths: { path?: string; backend: { service?: { name: string } } }[] } }[];
   };
@@ -113,6 +153,9 @@ interface Entries {
   members: Member;
   workloads: Workload;
   pods: Pod;
+  jobs: Job;
+  cronJobs: CronJob;
+  problems: Problem;
   conflicts: Conflict;
   edits: Edit;
   spans: Span;
@@ -146,6 +189,9 @@ const empty: Sections = {
   members: none,
   workloads: none,
   pods: none,
+  jobs: none,
+  cronJobs: none,
+  problems: none,
   conflicts: none,
   edits: none,
   spans: none,
@@ -173,6 +219,10 @@ export function applyFrame(before: View | undefined, frame: Frame, now: number):
 
 export const all = <T>(section: ReadonlyMap<string, T>): T[] => [...section.values()];
 export const keyOf = (ref: Ref) => `${ref.resource}/${ref.namespace ?? ""}/${ref.name}`;
+export function parseKey(key: string): Omit<Ref, "kind"> {
+  const [resource = "", namespace, name = ""] = key.split("/");
+  return { resource, namespace, name };
+}
 export const statusOf = (view: View) => view.status.get("cluster");
 export const isLost = (view: View, node = "") => view.members.get(node)?.state === "unreachable";
 export const isFinished = (pod: Pod) => pod.phase === "Succeeded" || pod.phase === "Failed";

@@ -23,6 +23,14 @@ export function bytes(n: number): string {
 const timeOfDay = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });
 export const clock = (time: number) => timeOfDay.format(time);
 
+const day = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" });
+/** With the day, unless that is today. */
+export const dayAndClock = (time: number) =>
+  new Date(time).toDateString() === new Date().toDateString() ? clock(time) : `${day.format(time)} ${clock(time)}`;
+
+export const cores = (millis: number) =>
+  `${Number((millis / 1000).toFixed(millis < 100 ? 3 : 2))} ${millis === 1000 ? "core" : "cores"}`;
+
 export const capital = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 
 export function nameOf({ namespace, name }: { namespace?: string; name: string }): string {

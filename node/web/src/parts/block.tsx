@@ -31,13 +31,13 @@ export function PodBlock({ block, as, small }: { block: Block; as?: string; smal
     style: { "--cpu": scaled(pod.cpuMillis, 10), "--memory": scaled(pod.memoryBytes, 16 << 20) },
     title:
       `${pod.name}: ${podState(pod)}${standsIn ? `, stands in for ${standsIn}` : ""}, ` +
-      `${pod.cpuMillis}m CPU, ${bytes(pod.memoryBytes)}`,
+      `requests ${pod.cpuMillis}m CPU and ${bytes(pod.memoryBytes)}`,
     "data-slot": slotKey(pod),
     "data-home": standsIn,
   };
   if (small) return <i {...shared} />;
   return (
-    <a {...shared} href={linkTo({ page: "why", of: pod.workload, pod: pod.name, ...(as && { as }) })}>
+    <a {...shared} href={linkTo({ page: "workloads", of: pod.workload, pod: pod.name, ...(as && { as }) })}>
       <b>
         <span>{pod.workload.split("/")[2]}</span>
         {isNumbered(pod.workload) && ` #${pod.slot}`}
@@ -66,7 +66,7 @@ export function Legend() {
       <li>
         <i class="block unready" /> not ready
       </li>
-      <li>wider: more CPU · taller: more memory</li>
+      <li>wider: requests more CPU · taller: more memory</li>
     </ul>
   );
 }

@@ -14,6 +14,8 @@ interface Action {
   run: () => unknown;
   /** If given, the user is asked even when changes are allowed. */
   warning?: string;
+  /** The page shows the outcome itself. */
+  quiet?: boolean;
 }
 
 interface Permission {
@@ -56,7 +58,7 @@ export function Changes(props: Parent & { writable: boolean }) {
     setPending(undefined);
     if (!writable) await allow(true);
     await action.run();
-    setToast({ tone: "good", text: `${action.title}: done` });
+    setToast(action.quiet ? undefined : { tone: "good", text: `${action.title}: done` });
   };
   const act = (action: Action) => {
     if (writable && !action.warning) perform(action).catch(complain);

@@ -5,6 +5,7 @@ import { formatRoute, parseRoute } from "../model/route";
 import type { Route } from "../model/route";
 import type { View } from "../model/view";
 import { duration } from "../model/words";
+import type { Tone } from "../model/workloads";
 import { Icon } from "./icon";
 
 export interface PageProps {
@@ -39,8 +40,6 @@ export function Since({ time }: { time: number }) {
     </time>
   );
 }
-
-export type Tone = "good" | "warn" | "bad";
 
 /** Each tone has a shape as well as a colour. */
 export function Badge({ tone, children }: Parent & { tone?: Tone }) {

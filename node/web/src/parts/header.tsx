@@ -1,6 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { call, home, session } from "../api/http";
 import { troubledBackups } from "../model/data";
+import { urgentCount } from "../model/problems";
 import { pages } from "../model/route";
 import type { Page, Route } from "../model/route";
 import { floatsOf } from "../model/services";
@@ -14,13 +15,14 @@ import { switchTheme } from "./theme";
 export function Header({ view, route, skip }: { view?: View; route: Route; skip: () => void }) {
   const { writable, toggle } = useChanges();
   const troubled = view ? troubledBackups(view) : 0;
+  const urgent = view ? urgentCount(view) : 0;
   const unheld = view ? floatsOf(view).filter((f) => !f.node).length : 0;
   return (
     <header class="top">
       <button class="skip" onClick={skip}>
         Skip to the content
       </button>
-      <a class="brand" href={linkTo({ page: "islands" })}>
+      <a class="brand" href={linkTo({ page: "overview" })}>
         <img src="/console/assets/icon.svg" alt="" width={26} height={26} />
         holon
       </a>
@@ -28,13 +30,18 @@ export function Header({ view, route, skip }: { view?: View; route: Route; skip:
         {Object.entries(pages).map(([page, title]) => (
           <a key={page} href={linkTo({ page: page as Page })} aria-current={page === route.page ? "page" : undefined}>
             {title}
+            {page === "overview" && urgent > 0 && (
+              <span class="count" title="Problems">
+                {urgent}
+              </span>
+            )}
             {page === "conflicts" && !!view?.conflicts.size && <span class="count">{view.conflicts.size}</span>}
             {page === "services" && unheld > 0 && (
               <span class="count" title="Floating addresses that no node holds">
                 {unheld}
               </span>
             )}
-            {page === "data" && troubled > 0 && (
+            {page === "storage" && troubled > 0 && (
               <span class="count" title="Backups that have failed or are overdue">
                 {troubled}
               </span>

@@ -1,15 +1,18 @@
-// The log of a pod, and a terminal in it.
+// The logs of a workload's pods, and a terminal in one of them.
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { pathOf } from "../api/actions";
-import { messageOf, socket, stream } from "../api/http";
+import { messageOf, socket } from "../api/http";
+import { useLogs } from "../api/log";
+import type { Logs } from "../api/log";
+import { splitAt } from "../model/log";
+import type { Route } from "../model/route";
 import type { Pod } from "../model/view";
+import { dayAndClock, plural } from "../model/words";
 import { useChanges } from "./changes";
-import { Panel, Problem } from "./common";
+import { Panel, Problem, linkTo } from "./common";
 
-const tailLines = 500;
-const logCharsMax = 200_000;
-const drawMillis = 100;
-const escapes = /\x1b\[[0-9;?]*[A-Za-z]/g;
+const shownLines = 500;
+const sourcesMax = 20;
 
 interface Target {
   node: string;
@@ -20,34 +23,84 @@ interface Target {
 const pathTo = ({ pod, container }: Target, what: string) =>
   `${pathOf({ ...pod, resource: "pods" })}/${what}?container=${container}`;
 
-function Log({ follow, ...target }: Target & { follow: boolean }) {
-  const [text, setText] = useState("");
-  const [problem, setProblem] = useState<string>();
+function Log({ logs, query, times, labels }: { logs: Logs; query: string; times: boolean; labels: boolean }) {
+  const [count, setCount] = useState(shownLines);
   const box = useRef<HTMLPreElement>(null);
   const atEnd = !box.current || box.current.scrollHeight - box.current.scrollTop - box.current.clientHeight < 20;
-  const path = `${pathTo(target, "log")}&tailLines=${tailLines}&follow=${String(follow)}`;
-  useEffect(() => {
-    const reading = new AbortController();
-    let kept = "";
-    const timer = setInterval(() => setText(kept), drawMillis); // a flood of lines must not freeze the page
-    setProblem(undefined);
-    stream(target.node, path, reading.signal, (more) => (kept = (kept + more).slice(-logCharsMax))).catch((error: unknown) => {
-      if (!reading.signal.aborted) setProblem(messageOf(error));
-    });
-    return () => {
-      reading.abort();
-      clearInterval(timer);
-    };
-  }, [path, target.pod.restarts, target.pod.reason]);
   useLayoutEffect(() => {
     if (atEnd) box.current?.scrollTo(0, box.current.scrollHeight);
-  }, [text]);
+  });
+  const found = query ? logs.lines.filter(({ text }) => text.toLowerCase().includes(query.toLowerCase())) : logs.lines;
   return (
     <>
-      <Problem text={problem} />
+      <Problem text={logs.failures.slice(0, 3).join("; ")} />
       <pre ref={box} class="screen" role="log" aria-label="Log" aria-live="off" tabIndex={0}>
-        {text.replace(escapes, "")}
+        {found.slice(-count).map(({ stamp, source, text }, i) => (
+          <span key={i}>
+            {times && stamp && <time dateTime={stamp}>{dayAndClock(Date.parse(stamp))} </time>}
+            {labels && <b>{source} </b>}
+            {splitAt(text, query).map((part, j) => (j % 2 ? <mark key={j}>{part}</mark> : part))}
+            {"\n"}
+          </span>
+        ))}
       </pre>
+      {(query || found.length > count) && (
+        <p class="row note">
+          {query && `${found.length.toLocaleString("en")} of the last ${plural(logs.lines.length, "line")} match.`}
+          {found.length > count && (
+            <button class="plain" onClick={() => setCount(4 * count)}>
+              Show earlier lines
+            </button>
+          )}
+        </p>
+      )}
+    </>
+  );
+}
+
+function Check({ label, on, set }: { label: string; on: boolean; set: (on: boolean) => void }) {
+  return (
+    <label>
+      <input type="checkbox" checked={on} onChange={() => set(!on)} /> {label}
+    </label>
+  );
+}
+
+function Reader({ node, targets }: { node: string; targets: Target[] }) {
+  const [query, setQuery] = useState("");
+  const [follow, setFollow] = useState(true);
+  const [times, setTimes] = useState(true);
+  const [previous, setPrevious] = useState(false);
+  const several = (of: (target: Target) => string) => new Set(targets.map(of)).size > 1;
+  const [manyPods, manyContainers] = [several((t) => t.pod.name), several((t) => t.container)];
+  const wanted = previous ? targets.filter(({ pod }) => pod.restarts > 0 || pod.lastExit) : targets;
+  const sources = wanted.slice(0, sourcesMax).map((target) => ({
+    label: [manyPods && target.pod.name, manyContainers && target.container].filter(Boolean).join("/") || target.pod.name,
+    path: pathTo(target, "log") + (previous ? "&previous=true" : ""),
+  }));
+  const cause = wanted.map(({ pod }) => [pod.restarts, pod.reason]).slice(0, sourcesMax);
+  const logs = useLogs(node, sources, follow && !previous, cause.join());
+  return (
+    <>
+      <div class="row tools">
+        <input
+          type="search"
+          aria-label="Find in the log"
+          placeholder="Find in the log"
+          value={query}
+          onInput={(e) => setQuery(e.currentTarget.value)}
+        />
+        <Check label="Times" on={times} set={setTimes} />
+        <Check label="Previous run" on={previous} set={setPrevious} />
+        {!previous && <Check label="Follow" on={follow} set={setFollow} />}
+      </div>
+      {previous && wanted.length === 0 && <p class="note">Nothing here has been restarted, so there is no previous run.</p>}
+      {wanted.length > sourcesMax && (
+        <p class="note">
+          Only {sourcesMax} of {wanted.length} logs are read. Choose a pod for its own.
+        </p>
+      )}
+      <Log logs={logs} query={query} times={times} labels={sources.length > 1} />
     </>
   );
 }
@@ -77,37 +130,58 @@ function Shell(target: Target) {
   );
 }
 
-export function PodPanel({ node, pod }: { node: string; pod: Pod }) {
+/** route.pod chooses one of the pods. */
+export function PodPanel({ node, pods, route }: { node: string; pods: Pod[]; route: Route }) {
   const { act, writable } = useChanges();
-  const [container, setContainer] = useState(pod.containers[0] ?? "");
-  const [follow, setFollow] = useState(true);
-  const [shell, setShell] = useState(false);
+  const [picked, setPicked] = useState("");
+  const [shell, setShell] = useState<Target>();
+  useEffect(() => setShell(undefined), [route.pod]);
   useEffect(() => {
-    if (!writable) setShell(false);
+    if (!writable) setShell(undefined);
   }, [writable]);
-  const controls = (
+  const chosen = pods.find(({ name }) => name === route.pod);
+  const containers = [...new Set(pods.flatMap((pod) => pod.containers))];
+  const container = containers.includes(picked) ? picked : "";
+  // Those in trouble first: they are the ones to read if there are too many.
+  const targets = (chosen ? [chosen] : pods.filter((pod) => pod.node && !pod.lastHeard))
+    .toSorted((a, b) => Number(a.ready) - Number(b.ready))
+    .flatMap((pod) =>
+      pod.containers.filter((name) => !container || name === container).map((name) => ({ node, pod, container: name })),
+    );
+  const running = targets.find(({ pod }) => pod.ready) ?? targets.find(({ pod }) => pod.phase === "Running");
+  const controls = shell ? (
+    <button onClick={() => setShell(undefined)}>Close terminal</button>
+  ) : (
     <div class="row">
-      {pod.containers.length > 1 && (
-        <select aria-label="Container" value={container} onChange={(e) => setContainer(e.currentTarget.value)}>
-          {pod.containers.map((name) => (
+      {pods.length > 1 && (
+        <select
+          aria-label="Pod"
+          value={chosen?.name ?? ""}
+          onChange={(e) => (location.hash = linkTo({ ...route, pod: e.currentTarget.value }))}
+        >
+          <option value="">All pods</option>
+          {pods.map(({ name }) => (
             <option key={name}>{name}</option>
           ))}
         </select>
       )}
-      {!shell && (
-        <label>
-          <input type="checkbox" checked={follow} onChange={() => setFollow(!follow)} /> Follow
-        </label>
+      {containers.length > 1 && (
+        <select aria-label="Container" value={container} onChange={(e) => setPicked(e.currentTarget.value)}>
+          <option value="">All containers</option>
+          {containers.map((name) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
       )}
-      <button onClick={() => (shell ? setShell(false) : act({ title: "Open a terminal", run: () => setShell(true) }))}>
-        {shell ? "Close terminal" : "Terminal"}
-      </button>
+      {running && (
+        <button onClick={() => act({ title: "Open a terminal", quiet: true, run: () => setShell(running) })}>Terminal</button>
+      )}
     </div>
   );
-  const target = { node, pod, container };
+  const only = chosen ?? (pods.length === 1 ? pods[0] : undefined);
   return (
-    <Panel title={`${shell ? "Terminal in" : "Log of"} ${pod.name}`} aside={controls}>
-      {shell ? <Shell key={container} {...target} /> : <Log {...target} follow={follow} />}
+    <Panel title={shell ? `Terminal in ${shell.pod.name}` : `Log of ${only?.name ?? "all pods"}`} aside={controls}>
+      {shell ? <Shell {...shell} /> : <Reader node={node} targets={targets} />}
     </Panel>
   );
 }

@@ -1,14 +1,17 @@
 // The map of the home page.
-import { Component, Fragment } from "preact";
-import { useLayoutEffect, useRef } from "preact/hooks";
+import { Component, Fragment, createContext } from "preact";
+import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 import { namesOf } from "../model/islands";
 import type { Block, Host, Island } from "../model/islands";
+import { gaugesOf, percent } from "../model/use";
+import type { Use } from "../model/use";
 import { all, statusOf } from "../model/view";
 import type { View } from "../model/view";
 import { list, plural } from "../model/words";
 import { Legend, PodBlock } from "./block";
 import { Badge, Since, linkTo } from "./common";
 import { Tethers } from "./tethers";
+import { Meter } from "./use";
 
 /** Beyond these, blocks are drawn small and without names. */
 const roomy = { hosts: 16, blocks: 160 };
@@ -23,14 +26,21 @@ interface HostProps {
 
 const sameBlock = (a: Block, b?: Block) => a.pod === b?.pod && a.role === b.role && a.home === b.home && a.copies === b.copies;
 
-function Load({ name, used, total }: { name: string; used: number; total?: number }) {
-  if (!total) return null;
-  const percent = `${Math.round((100 * used) / total)}%`;
+const UseContext = createContext<Use | undefined>(undefined);
+
+/** What a node really uses. A new measurement draws only this again. */
+function Load({ node }: { node: string }) {
+  const use = useContext(UseContext)?.nodes.get(node);
+  if (!use) return null;
   return (
-    <span class="load" title={`${percent} requested`}>
-      {name}
-      <i role="img" aria-label={`${percent} requested`} style={{ "--used": percent }} />
-    </span>
+    <div class="loads">
+      {gaugesOf(use).map(({ name, used, total }) => (
+        <span key={name} class="load">
+          {name} {percent(used, total)}
+          <Meter used={used} total={total} />
+        </span>
+      ))}
+    </div>
   );
 }
 
@@ -44,7 +54,6 @@ class HostCard extends Component<HostProps> {
 
   override render({ host, small, as }: HostProps) {
     const { name, member, blocks, lastHeard } = host;
-    const sum = (field: "cpuMillis" | "memoryBytes") => blocks.reduce((total, { pod }) => total + pod[field], 0);
     const draw = (standIns: boolean) =>
       blocks
         .filter(({ role }) => (role === "stand-in") === standIns)
@@ -52,7 +61,7 @@ class HostCard extends Component<HostProps> {
     return (
       <li class={`host ${member?.state ?? ""}`} data-node={name}>
         <div class="host-head">
-          <a href={linkTo({ page: "islands", of: name })}>{name}</a>
+          <a href={linkTo({ page: "overview", of: name })}>{name}</a>
           {member && member.state !== "alive" ? (
             <small>
               {lastHeard ? (
@@ -63,14 +72,10 @@ class HostCard extends Component<HostProps> {
                 "not seen yet"
               )}
             </small>
-          ) : small ? (
-            <small>{plural(blocks.length, "pod")}</small>
           ) : (
-            <>
-              <Load name="CPU" used={sum("cpuMillis")} total={member?.cpuMillis} />
-              <Load name="Memory" used={sum("memoryBytes")} total={member?.memoryBytes} />
-            </>
+            small && <small>{plural(blocks.length, "pod")}</small>
           )}
+          {!small && <Load node={name} />}
         </div>
         <div class="cargo" aria-hidden={small}>
           <div class="blocks">{draw(false)}</div>
@@ -138,7 +143,7 @@ function useGlide(shape: string) {
   return chart;
 }
 
-export function Sea({ view, islands }: { view: View; islands: Island[] }) {
+export function Sea({ view, islands, use }: { view: View; islands: Island[]; use?: Use }) {
   const hosts = islands.flatMap((island) => island.hosts);
   const small = hosts.length > roomy.hosts || hosts.reduce((sum, host) => sum + host.blocks.length, 0) > roomy.blocks;
   const letters = small ? 0 : Math.max(3, ...all(view.workloads).map(({ name }) => name.length));
@@ -157,7 +162,9 @@ export function Sea({ view, islands }: { view: View; islands: Island[] }) {
                 <span>no contact</span>
               </div>
             )}
-            <Shore view={view} island={island} small={small} />
+            <UseContext.Provider value={use}>
+              <Shore view={view} island={island} small={small} />
+            </UseContext.Provider>
           </Fragment>
         ))}
         <Tethers islands={islands} />

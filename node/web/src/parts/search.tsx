@@ -13,7 +13,11 @@ export function Search({ view }: { view: View }) {
   const [open, setOpen] = useState(false);
   useLayoutEffect(() => {
     const onKey = (e: KeyboardEvent) => {
-      if (e.key !== "/" || (e.target instanceof Element && e.target.closest("textarea, dialog"))) return;
+      if (
+        e.key !== "/" ||
+        (e.target instanceof Element && e.target.closest("textarea, dialog, input[type=text], input[type=search]"))
+      )
+        return;
       e.preventDefault();
       setOpen(true);
     };

@@ -1,14 +1,23 @@
 // The tables of workloads and of pods.
-import { all, groupBy, isFinished, keyOf, localTime, naturally } from "../model/view";
+import { waysOfPods } from "../model/ports";
+import { cpu, memory } from "../model/use";
+import type { Use } from "../model/use";
+import { isFinished, keyOf, localTime, naturally } from "../model/view";
 import type { Pod, View } from "../model/view";
-import { bytes, list, nameOf, podState, replicaName } from "../model/words";
+import { bytes, cores, list, nameOf, podState, replicaName } from "../model/words";
+import type { Row, Standing } from "../model/workloads";
 import { hueOf } from "./block";
 import { Badge, Commands, Empty, Panel, Since, Table, linkTo } from "./common";
+import type { Parent } from "./common";
+import { Ways } from "./ways";
 
-function NothingRuns() {
+export function NothingRuns() {
   return (
     <Empty title="Nothing runs here yet">
-      <p>Type one of these, and watch it appear.</p>
+      <a class="button primary" href={linkTo({ page: "deploy" })}>
+        Deploy a Compose file or a manifest
+      </a>
+      <p>Or type one of these, and watch it appear.</p>
       <Commands
         lines={{
           "holon run web --image nginx": "run something",
@@ -20,22 +29,23 @@ function NothingRuns() {
   );
 }
 
-/** Workloads that lack pods come first. */
-export function Workloads({ view }: { view: View }) {
-  if (view.workloads.size === 0) return <NothingRuns />;
-  const serving = groupBy(
-    all(view.pods).filter((pod) => pod.ready || pod.phase === "Succeeded"),
-    (pod) => pod.workload,
-  );
-  const rows = all(view.workloads)
-    .map((w) => {
-      const pods = serving.get(keyOf(w)) ?? [];
-      const served = new Set(pods.map((pod) => pod.slot));
-      return { w, pods, lacks: w.slots.filter((slot) => !served.has(slot.index)).length };
-    })
-    .sort((a, b) => Math.sign(b.lacks) - Math.sign(a.lacks) || naturally(nameOf(a.w), nameOf(b.w)));
+export function Stands({ tone, state, detail }: Standing) {
   return (
-    <Panel title="Workloads">
+    <>
+      <Badge tone={tone}>{state}</Badge> <small>{detail}</small>
+    </>
+  );
+}
+
+export function Workloads({ rows, view, use, children }: Parent & { view: View; rows: Row[]; use?: Use }) {
+  const used =
+    ({ field, spell }: typeof cpu | typeof memory) =>
+    (row: Row) => {
+      const amounts = use?.workloads.get(keyOf(row.ref));
+      return amounts && spell(amounts[field]);
+    };
+  return (
+    <Panel title="Workloads" aside={children}>
       <Table
         label="Workloads"
         items={rows}
@@ -43,27 +53,21 @@ export function Workloads({ view }: { view: View }) {
         columns={[
           {
             head: "Name",
-            cell: ({ w }) => (
-              <a class={`named ${hueOf(keyOf(w))}`} href={linkTo({ page: "why", of: keyOf(w) })}>
-                {nameOf(w)}
+            cell: ({ ref }) => (
+              <a class={`named ${hueOf(keyOf(ref))}`} href={linkTo({ page: "workloads", of: keyOf(ref) })}>
+                {nameOf(ref)}
               </a>
             ),
           },
-          { head: "Kind", cell: ({ w }) => w.kind },
-          {
-            head: "Ready",
-            cell: ({ w, lacks }) => (
-              <Badge tone={lacks ? "warn" : "good"}>
-                {w.slots.length - lacks} of {w.slots.length}
-              </Badge>
-            ),
-          },
+          { head: "Kind", class: "wide", cell: ({ ref }) => ref.kind },
+          { head: "State", cell: (row) => <Stands tone={row.tone} state={row.state} detail={row.detail} /> },
+          { head: "Published at", cell: ({ pods }) => <Ways ways={waysOfPods(view, pods)} most={2} /> },
           {
             head: "Runs on",
-            cell: ({ pods }) => list([...new Set(pods.flatMap((pod) => (pod.ready && pod.node) || []))].sort(naturally)),
+            cell: ({ pods }) => list([...new Set(pods.flatMap((pod) => (pod.ready && pod.node) || []))].sort(naturally)) || null,
           },
-          { head: "Scheduler", cell: ({ w }) => w.scheduler },
-          { head: "Stand-ins", class: "number", cell: ({ w }) => w.slots.filter((slot) => slot.standIn).length },
+          { head: "CPU used", class: "number", cell: used(cpu) },
+          { head: "Memory used", class: "number", cell: used(memory) },
         ]}
       />
     </Panel>
@@ -79,7 +83,7 @@ function State({ view, pod }: { view: View; pod: Pod }) {
         </span>
       </Badge>
     );
-  const tone = pod.ready || pod.phase === "Succeeded" ? "good" : isFinished(pod) ? "bad" : "warn";
+  const tone = pod.ready || pod.phase === "Succeeded" ? "good" : isFinished(pod) || pod.lastExit ? "bad" : "warn";
   return (
     <>
       <Badge tone={tone}>{podState(pod)}</Badge> <small>{pod.message}</small>
@@ -97,13 +101,15 @@ export function Pods({ view, pods, chosen, as }: { view: View; pods: Pod[]; chos
       columns={[
         {
           head: "Pod",
-          cell: (pod) => <a href={linkTo({ page: "why", of: pod.workload, pod: pod.name, ...(as && { as }) })}>{nameOf(pod)}</a>,
+          cell: (pod) => (
+            <a href={linkTo({ page: "workloads", of: pod.workload, pod: pod.name, ...(as && { as }) })}>{nameOf(pod)}</a>
+          ),
         },
         { head: "Replica", class: "wide", cell: (pod) => replicaName(pod.workload, pod.slot) },
         { head: "Node", cell: (pod) => pod.node ?? "none" },
         { head: "State", cell: (pod) => <State view={view} pod={pod} /> },
-        { head: "CPU", class: "number wide", cell: (pod) => `${pod.cpuMillis}m` },
-        { head: "Memory", class: "number wide", cell: (pod) => bytes(pod.memoryBytes) },
+        { head: "CPU requested", class: "number wide", cell: (pod) => (pod.cpuMillis ? cores(pod.cpuMillis) : "none") },
+        { head: "Memory requested", class: "number wide", cell: (pod) => (pod.memoryBytes ? bytes(pod.memoryBytes) : "none") },
         { head: "Restarts", class: "number", cell: (pod) => pod.restarts },
         { head: "Age", class: "number wide", cell: (pod) => pod.started && <Since time={localTime(view, pod.started)} /> },
       ]}

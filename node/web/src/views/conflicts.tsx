@@ -123,7 +123,7 @@ export function Conflicts({ view }: PageProps) {
           <p>
             {split ? (
               <>
-                Conflicts appear when it heals. <a href={linkTo({ page: "islands" })}>Islands</a> shows what is coming.
+                Conflicts appear when it heals. <a href={linkTo({ page: "overview" })}>Overview</a> shows what is coming.
               </>
             ) : (
               "Edits to different fields merge by themselves. Only conflicts that your rights cover are shown."

@@ -125,12 +125,12 @@ export function Rehearsal({ view, route }: PageProps) {
   const arriving = groupBy(value?.slots ?? [], (fate) => fate.to ?? "");
   const toggle = (name: string) => {
     const next = away.includes(name) ? away.filter((other) => other !== name) : [...away, name];
-    location.replace(linkTo({ page: "rehearsal", of: next.join() }));
+    location.replace(linkTo({ page: "whatif", of: next.join() }));
   };
   return (
     <>
       <Heading
-        title={away.length ? `What if ${list(away)} failed?` : "Rehearse a failure"}
+        title={away.length ? `What if ${list(away)} failed?` : "What if a node failed?"}
         lead="Click nodes away. This is only a calculation: the cluster is not touched."
       />
       <div class="sea stage" role="group" aria-label="Nodes to lose">

@@ -1,12 +1,14 @@
 // Where connections go from this node.
 import { useAsk } from "../api/ask";
 import { holon } from "../api/http";
-import { endpointsOf, entrancesOf, floatsOf, leftOut } from "../model/services";
-import { groupBy, naturally } from "../model/view";
+import { hostPortsOf, waysOfService } from "../model/ports";
+import { endpointsOf, floatsOf, ingressesOf, leftOut } from "../model/services";
+import { all, groupBy, naturally } from "../model/view";
 import type { Service, View } from "../model/view";
-import { nameOf, plural } from "../model/words";
+import { nameOf, plural, workloadName } from "../model/words";
 import { Badge, Empty, Heading, Panel, Problem, Sentences, Table, linkTo, useFirst } from "../parts/common";
 import type { PageProps } from "../parts/common";
+import { Ways } from "../parts/ways";
 
 interface Props {
   view: View;
@@ -14,24 +16,15 @@ interface Props {
 }
 
 function Addresses({ view, service }: Props) {
-  const { clusterIP, externalName, externalIPs = [], ports = [] } = service.spec;
-  const hosts = [
-    `${service.name}.${service.namespace}`,
-    ...(clusterIP && clusterIP !== "None" ? [clusterIP] : []),
-    ...new Set([
-      ...externalIPs,
-      ...floatsOf(view)
-        .filter((f) => f.services?.includes(`${service.namespace}/${service.name}`))
-        .map((f) => f.address),
-    ]),
-  ].map((host) => (host.includes(":") ? `[${host}]` : host));
-  const addresses = ports.flatMap(({ port, nodePort, protocol = "TCP" }) =>
-    [...hosts.map((host) => `${host}:${port}`), ...(nodePort ? [`every node:${nodePort}`] : [])].map((text) =>
-      protocol === "TCP" ? text : `${text}/${protocol}`,
-    ),
+  const { clusterIP, externalName, ports = [] } = service.spec;
+  const hosts = [`${service.name}.${service.namespace}`, ...(clusterIP && clusterIP !== "None" ? [clusterIP] : [])].map((host) =>
+    host.includes(":") ? `[${host}]` : host,
+  );
+  const addresses = ports.flatMap(({ port, protocol = "TCP" }) =>
+    hosts.map((host) => `${host}:${port}${protocol === "TCP" ? "" : `/${protocol}`}`),
   );
   return (
-    <p class="row note">
+    <div class="row note">
       {(addresses.length ? addresses : hosts).map((text) => (
         <code key={text} class="value">
           {text}
@@ -42,18 +35,30 @@ function Addresses({ view, service }: Props) {
           stands for <code class="value">{externalName}</code>
         </>
       )}
-      {entrancesOf(view, service).map(({ text, url }) =>
-        url ? (
-          <a key={text} href={url} target="_blank" rel="noreferrer">
-            {url}
-          </a>
-        ) : (
-          <code key={text} class="value">
-            {text}
-          </code>
-        ),
-      )}
-    </p>
+      <Ways ways={waysOfService(view, service)} />
+    </div>
+  );
+}
+
+function HostPorts({ view }: { view: View }) {
+  const items = all(view.pods).filter((pod) => hostPortsOf(view, pod).length > 0);
+  if (items.length === 0) return null;
+  return (
+    <Panel title="Ports that pods publish on their nodes">
+      <Table
+        label="Host ports"
+        items={items}
+        step={8}
+        columns={[
+          {
+            head: "Workload",
+            cell: (pod) => <a href={linkTo({ page: "workloads", of: pod.workload })}>{workloadName(pod.workload)}</a>,
+          },
+          { head: "Node", cell: (pod) => pod.node },
+          { head: "Published at", class: "prose", cell: (pod) => <Ways ways={hostPortsOf(view, pod)} most={Infinity} /> },
+        ]}
+      />
+    </Panel>
   );
 }
 
@@ -73,6 +78,12 @@ function Card({ view, service, alone }: Props & { alone: boolean }) {
         {!service.spec.externalName && <Badge tone={ready.length ? "good" : "bad"}>{plural(ready.length, "endpoint")}</Badge>}
         {out.length > 0 && <Badge tone="warn">{out.length} left out</Badge>}
       </div>
+      {ingressesOf(view, service).map((i) => (
+        <a key={i.name} href={linkTo({ page: "yaml", of: `ingresses.networking.k8s.io/${i.namespace}/${i.name}` })}>
+          Ingress {i.name}
+        </a>
+      ))}
+      <a href={linkTo({ page: "yaml", of: `services/${key}` })}>YAML</a>
       <a href={linkTo({ page: "services", of: alone ? undefined : key })}>{alone ? "All Services" : "Explain"}</a>
     </>
   );
@@ -102,7 +113,7 @@ function Card({ view, service, alone }: Props & { alone: boolean }) {
               cell: (node) =>
                 outOn.get(node)?.map(({ pod, why }) => (
                   <p key={pod.name}>
-                    <a href={linkTo({ page: "why", of: pod.workload, pod: pod.name })}>{pod.name}</a>: {why}
+                    <a href={linkTo({ page: "workloads", of: pod.workload, pod: pod.name })}>{pod.name}</a>: {why}
                   </p>
                 )),
             },
@@ -156,6 +167,7 @@ export function Services({ view, route }: PageProps) {
         title="Services"
         lead={`Where a connection goes that starts on ${view.node}. Each node leads only to the pods that it reaches.`}
       />
+      {!route.of && <HostPorts view={view} />}
       {!route.of && <Floats view={view} />}
       {services.map(([key, service]) => (
         <Card key={key} view={view} service={service} alone={!!route.of} />

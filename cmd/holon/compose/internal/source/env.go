@@ -78,7 +78,7 @@ func readFile(path string) ([]byte, error) {
 
 // envText returns an env file in the form that the library reads, and whether it was saved in another.
 func (r *reader) envText(path string) (text []byte, converted bool, err error) {
-	data, err := readFile(path)
+	data, err := r.envFile(path)
 	if err != nil {
 		return nil, false, err
 	}

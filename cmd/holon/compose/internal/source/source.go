@@ -50,8 +50,9 @@ type Options struct {
 type reader struct {
 	Options
 	files    []File
-	expanded int // bytes that variables have stood for
-	values   int // see survey
+	expanded int     // bytes that variables have stood for
+	values   int     // see survey
+	pasted   *string // the variables of a pasted project; nil for any other
 }
 
 // Discover returns the files that Compose reads when none is named.
@@ -105,6 +106,9 @@ func (r *reader) load(ctx context.Context, details types.ConfigDetails) (*types.
 			l.Profiles = strings.Fields(strings.ReplaceAll(details.Environment[consts.ComposeProfiles], ",", " "))
 		}
 		l.SkipResolveEnvironment, l.SkipResolveLabels, l.Interpolate.Substitute = true, true, r.substitute
+		if r.pasted != nil { // resolving a path would look at this machine's links and home directory
+			l.SkipInclude, l.ResolvePaths, l.ResourceLoaders = true, false, []loader.ResourceLoader{noLoader{}}
+		}
 	})
 	if err != nil {
 		return nil, err

@@ -1,19 +1,23 @@
-// The home page: who reaches whom, and what runs where.
+// The home page: what is wrong, who reaches whom, and what runs where.
 import { useEffect, useState } from "preact/hooks";
 import { useAsk } from "../api/ask";
 import { answerOf, useFeeds } from "../api/feed";
 import { holon } from "../api/http";
+import { useUse } from "../api/use";
 import { divergences } from "../model/edits";
 import { brokenLinks, chooseWitnesses, islandsOf, namesOf } from "../model/islands";
 import type { Island, Reach } from "../model/islands";
+import { urgentCount } from "../model/problems";
 import { all, isFinished, localTime, statusOf } from "../model/view";
 import type { View } from "../model/view";
 import { list, plural } from "../model/words";
+import { listed } from "../model/workloads";
 import { Dialog, Fact, Heading, Panel, Problem, Sentences, Since, linkTo } from "../parts/common";
 import type { PageProps } from "../parts/common";
+import { Problems } from "../parts/problems";
 import { Sea } from "../parts/sea";
 import { SplitEdits, SplitFacts } from "../parts/split";
-import { Pods, Workloads } from "../parts/tables";
+import { NothingRuns, Pods, Workloads } from "../parts/tables";
 
 const brokenLinksMax = 3;
 /** Nodes notice a cut or a heal one after the other, so a broken link counts only if it is reported again and again. */
@@ -24,6 +28,8 @@ function headline(view: View, islands: Island[]): string {
   const silent = islands.filter((island) => !island.witness).flatMap(namesOf);
   if (heard > 1) return `The cluster is split into ${heard} islands`;
   if (silent.length) return `${view.node} cannot reach ${list(silent)}`;
+  const urgent = urgentCount(view);
+  if (urgent) return `${plural(urgent, "problem")} ${urgent === 1 ? "needs" : "need"} attention`;
   return statusOf(view) ? "The cluster is in one piece" : "Your pods";
 }
 
@@ -74,10 +80,11 @@ function BrokenLinks({ view }: { view: View }) {
 
 function HostDialog({ view, islands, name }: { view: View; islands: Island[]; name: string }) {
   const source = islands.find((island) => namesOf(island).includes(name))?.witness ?? view;
-  const close = () => (location.hash = linkTo({ page: "islands" }));
+  const close = () => (location.hash = linkTo({ page: "overview" }));
   const aside = (
     <div class="row">
-      <a href={linkTo({ page: "rehearsal", of: name })}>What if it fails?</a>
+      <a href={linkTo({ page: "nodes", of: name })}>Its use over time</a>
+      <a href={linkTo({ page: "whatif", of: name })}>What if it fails?</a>
       <button onClick={close}>Close</button>
     </div>
   );
@@ -94,7 +101,7 @@ function HostDialog({ view, islands, name }: { view: View; islands: Island[]; na
   );
 }
 
-export function Islands({ view, route }: PageProps) {
+export function Overview({ view, route }: PageProps) {
   const [askAround, setAskAround] = useState(true);
   const answers = useFeeds(
     askAround ? chooseWitnesses(view, (node) => (answerOf(node).failure ? "failed" : answerOf(node).view)) : [],
@@ -104,28 +111,28 @@ export function Islands({ view, route }: PageProps) {
     answers.flatMap((answer) => (answer.view && !answer.failure ? answer.view : [])),
   );
   const split = islands.length > 1;
-  const bare = !split && view.workloads.size === 0; // then what to type comes first
+  const use = useUse(view).value;
+  const rows = listed(view);
+  const bare = !split && rows.length === 0; // then what to type comes first
   const edits = split ? divergences(islands.flatMap((island) => island.witness ?? [])) : [];
   const status = statusOf(view);
   const unplaced = all(view.pods).filter((pod) => !pod.node && !isFinished(pod));
-  const notes = status?.sentences.filter((line) => line !== "Every member is reachable.") ?? [];
+  // An older node has no list of problems, only sentences.
+  const notes =
+    (status?.notes ?? (view.problems.size ? [] : status?.sentences))?.filter((line) => line !== "Every member is reachable.") ??
+    [];
   return (
     <>
-      <Heading title={headline(view, islands)}>
+      <Heading title={headline(view, islands)} lead={!split && view.problems.size === 0 && `${view.node} shows you no problems.`}>
         {split && (
           <label>
             <input type="checkbox" checked={askAround} onChange={() => setAskAround(!askAround)} /> Ask the other side, too
           </label>
         )}
       </Heading>
-      {split ? (
-        <SplitFacts islands={islands} edits={edits} />
-      ) : bare ? (
-        <Workloads view={view} />
-      ) : (
-        status && <CalmFacts view={view} />
-      )}
-      <Sea view={view} islands={islands} />
+      <Problems view={view} problems={all(view.problems)} />
+      {split ? <SplitFacts islands={islands} edits={edits} /> : bare ? <NothingRuns /> : status && <CalmFacts view={view} />}
+      <Sea view={view} islands={islands} use={use} />
       {status && <BrokenLinks view={view} />}
       {edits.length > 0 && <SplitEdits islands={islands} edits={edits} />}
       {unplaced.length > 0 && (
@@ -133,7 +140,7 @@ export function Islands({ view, route }: PageProps) {
           <Pods view={view} pods={unplaced} />
         </Panel>
       )}
-      {!bare && <Workloads view={view} />}
+      {rows.length > 0 && <Workloads view={view} rows={rows} use={use} />}
       {notes.length > 0 && (
         <Panel title={`${view.node} says`}>
           <Sentences lines={notes} />

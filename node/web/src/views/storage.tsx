@@ -2,13 +2,14 @@
 import { useState } from "preact/hooks";
 import { useAsk } from "../api/ask";
 import { holon } from "../api/http";
-import { backupFlaw, byRisk, holdings, troubledBackups, volumeName } from "../model/data";
-import type { Backup, Holding, Image, Volume } from "../model/data";
-import { all, localTime, memberNames } from "../model/view";
+import { byRisk, holdings, troubledBackups, volumeName } from "../model/data";
+import type { Holding, Image, Volume } from "../model/data";
+import { all, memberNames } from "../model/view";
 import type { View } from "../model/view";
 import { bytes, list, nameOf, plural } from "../model/words";
-import { Badge, Heading, Panel, Problem, Since, Table } from "../parts/common";
+import { Badge, Heading, Panel, Problem, Table, linkTo } from "../parts/common";
 import type { PageProps } from "../parts/common";
+import { LastGood, VolumePage } from "./volume";
 
 const dotsMax = 12;
 
@@ -88,31 +89,27 @@ function Troubles({ view }: { view: View }) {
   );
 }
 
-function LastGood({ view, backup }: { view: View; backup: Backup }) {
-  const [flaw, last] = [backupFlaw(backup), backup.lastGood];
-  return (
-    <>
-      {flaw && <Badge tone={flaw.tone}>{flaw.text}</Badge>}{" "}
-      {last ? (
-        <>
-          <Since time={localTime(view, last.time)} /> ago, at {last.target}
-        </>
-      ) : (
-        backup.phase !== "None" && backup.phase !== "Pending" && "No backup"
-      )}
-    </>
-  );
-}
-
 function Volumes({ view, items }: { view: View; items: Volume[] }) {
   if (items.length === 0) return null;
   return (
-    <Panel title="Volumes">
+    <Panel title="Volumes" aside={<small>Choose one to move it, back it up or restore it.</small>}>
       <Table
         label="Volumes"
         items={byRisk(items)}
         columns={[
-          { head: "Claim", class: "third", cell: (v) => <b>{volumeName(v)}</b> },
+          {
+            head: "Claim",
+            class: "third",
+            cell: (v) => (
+              <b>
+                {v.backup ? (
+                  <a href={linkTo({ page: "storage", of: `${v.namespace ?? ""}/${v.claim ?? ""}` })}>{volumeName(v)}</a>
+                ) : (
+                  volumeName(v)
+                )}
+              </b>
+            ),
+          },
           { head: "Node", class: "tenth", cell: (v) => v.node },
           { head: "State", class: "tenth", cell: (v) => v.state },
           { head: "Last good backup", cell: (v) => v.backup && <LastGood view={view} backup={v.backup} /> },
@@ -128,7 +125,11 @@ function Volumes({ view, items }: { view: View; items: Volume[] }) {
   );
 }
 
-export function Data({ view }: PageProps) {
+export function Storage({ view, route }: PageProps) {
+  return route.of ? <VolumePage key={route.of} view={view} of={route.of} /> : <Everything view={view} />;
+}
+
+function Everything({ view }: { view: View }) {
   const [round, setRound] = useState(0);
   const causes = [round, view.members, view.claims];
   const volumes = useAsk<{ items: Volume[]; missing?: string[] }>(view.node, `${holon}/volumes`, [...causes, view.backupTargets]);
@@ -137,7 +138,7 @@ export function Data({ view }: PageProps) {
   const found = holdings(view, images.value?.items ?? []);
   return (
     <>
-      <Heading title="Where my data is" lead="What only one node has is lost with that node's disk.">
+      <Heading title="Storage" lead="What only one node has is lost with that node's disk.">
         <button onClick={() => setRound(round + 1)}>Ask the nodes again</button>
       </Heading>
       <Troubles view={view} />

@@ -1,0 +1,175 @@
+package web
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+)
+
+// The console deploys by running `holon apply --pasted`, so that a file means the same here as on the command line. That runs as a
+// process of its own, without variables: a file that crashes the parser cannot take the node down, and the memory is given back
+// afterwards. It has no credential. It reaches the API through a socket that leads to the session, and so has the user's rights.
+
+const (
+	pasteBytesMax  = 1 << 20
+	deploysMax     = 8
+	userDeploysMax = 2
+	deployTimeout  = 30 * time.Minute // pulling the images, and then starting the services, may each take 15
+	lineBytesMax   = 1 << 20
+)
+
+// Paste is a Compose file or a manifest to deploy.
+type Paste struct {
+	Text      string `json:"text"`
+	Name      string `json:"name,omitempty"`      // of a Compose project; for a manifest, the namespace
+	Variables string `json:"variables,omitempty"` // the .env of a Compose project
+	DryRun    bool   `json:"dryRun,omitempty"`
+}
+
+// deployLine is one line of the answer: some with Progress, then one with Done or Error.
+type deployLine struct {
+	Progress string `json:"progress,omitempty"`
+	Done     bool   `json:"done,omitempty"`
+	Error    string `json:"error,omitempty"`
+}
+
+// deployer runs what is pasted.
+type deployer struct {
+	program string
+
+	mu      sync.Mutex
+	running map[string]int // by user
+	total   int
+}
+
+func newDeployer() *deployer {
+	// Not the program's path, which an update may have given to another version.
+	return &deployer{program: "/proc/self/exe", running: map[string]int{}}
+}
+
+func (d *deployer) admit(user string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.total == deploysMax || d.running[user] == userDeploysMax {
+		return false
+	}
+	d.total++
+	d.running[user]++
+	return true
+}
+
+func (d *deployer) release(user string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.total--
+	if d.running[user]--; d.running[user] == 0 {
+		delete(d.running, user)
+	}
+}
+
+func (d *deployer) serve(w http.ResponseWriter, r *http.Request, s *session) {
+	lease := s.writing()
+	if lease == nil {
+		refuse(w, http.StatusForbidden, readOnly)
+		return
+	}
+	paste, err := io.ReadAll(http.MaxBytesReader(w, r.Body, pasteBytesMax))
+	if err != nil {
+		refuse(w, http.StatusBadRequest, fmt.Sprintf("the file cannot be read (%v); use 'holon apply' for more than %d MiB", err, pasteBytesMax>>20))
+		return
+	}
+	if !d.admit(s.user) {
+		refuse(w, http.StatusTooManyRequests, "too many files are being deployed here; try again when one has ended")
+		return
+	}
+	defer d.release(s.user)
+	ctx, cancel := context.WithTimeout(r.Context(), deployTimeout)
+	defer cancel()
+	defer context.AfterFunc(lease, cancel)()
+	api, err := s.cluster(ctx, r.PathValue("node"))
+	if err != nil {
+		refuse(w, http.StatusBadGateway, err.Error())
+		return
+	}
+	setDeadline(w, time.Now().Add(deployTimeout+requestTimeout))
+	w.Header().Set("Content-Type", "application/json")
+	say := func(line deployLine) {
+		if json.NewEncoder(w).Encode(line) != nil || http.NewResponseController(w).Flush() != nil {
+			cancel()
+		}
+	}
+	switch err := d.run(ctx, asBrowser(r, api), paste, func(text string) { say(deployLine{Progress: text}) }); {
+	case err == nil:
+		say(deployLine{Done: true})
+	case ctx.Err() != nil:
+		say(deployLine{Error: "it was stopped halfway, by locking the console or after 30 minutes; deploy it again to go on"})
+	default:
+		say(deployLine{Error: err.Error()})
+	}
+}
+
+// asBrowser passes the command's requests on as if they had come on the connection of the browser's.
+func asBrowser(browser *http.Request, api http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, "/") || !isAPI(r.URL.Path) {
+			refuse(w, http.StatusNotFound, notForwarded)
+			return
+		}
+		out := r.Clone(r.Context())
+		out.Host, out.TLS, out.RemoteAddr = browser.Host, browser.TLS, browser.RemoteAddr
+		out.Header = http.Header{"User-Agent": {userAgent}, "Accept": r.Header["Accept"], "Content-Type": r.Header["Content-Type"]}
+		api.ServeHTTP(w, out)
+	})
+}
+
+// run hands over each line that the command prints.
+func (d *deployer) run(ctx context.Context, api http.Handler, paste []byte, print func(string)) error {
+	dir, err := os.MkdirTemp("", "holon-deploy") // only this user can enter it
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	socket := filepath.Join(dir, "api")
+	listener, err := net.Listen("unix", socket)
+	if err != nil {
+		return err
+	}
+	server := &http.Server{Handler: api, ReadHeaderTimeout: requestTimeout, BaseContext: func(net.Listener) context.Context { return ctx }}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(listener) }) // if it fails, the command says that nobody answers
+	defer serving.Wait()
+	defer func() { _ = server.Close() }()
+
+	cmd := exec.CommandContext(ctx, d.program, "apply", "--pasted", "--socket", socket)
+	cmd.Args[0], cmd.Dir, cmd.Env, cmd.Stdin = "holon", dir, []string{}, bytes.NewReader(paste)
+	output, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	cmd.Stderr = cmd.Stdout
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	lines := bufio.NewScanner(output)
+	for lines.Buffer(nil, lineBytesMax); lines.Scan(); {
+		print(lines.Text())
+	}
+	_, _ = io.Copy(io.Discard, output) // after a line that is too long
+	var exit *exec.ExitError
+	if err = cmd.Wait(); errors.As(err, &exit) && exit.Exited() {
+		return errors.New("the lines above say why")
+	}
+	return err
+}

@@ -1,0 +1,38 @@
+package web
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestAPasteRunsWithoutTheServersVariables(t *testing.T) {
+	const deploy = "/console/deploy/-"
+	b := signedIn(t)
+	d := b.console.deployer
+	d.program = filepath.Join(t.TempDir(), "holon")
+	script := "#!/bin/sh\nread -r text\necho \"$1 $2 $text <$OWN>\"\ntest -S \"$4\" && test \"$text\" = good\n"
+	if err := os.WriteFile(d.program, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("OWN", "private")
+	b.want(t, 403, "POST", deploy, "good")
+	b.want(t, 200, "PUT", "/console/session", `{"writable":true}`)
+	b.want(t, 401, "POST", deploy, "good", keyHeader, "")
+	b.want(t, 400, "POST", deploy, strings.Repeat("x", pasteBytesMax+1))
+	got := b.want(t, 200, "POST", deploy, "good").Body.String()
+	if want := `{"progress":"apply --pasted good \u003c\u003e"}` + "\n" + `{"done":true}` + "\n"; got != want {
+		t.Errorf("the answer is %s, want %s", got, want)
+	}
+	if got := b.want(t, 200, "POST", deploy, "bad").Body.String(); !strings.Contains(got, `"error"`) {
+		t.Errorf("a command that fails gives %s", got)
+	}
+	for range userDeploysMax {
+		d.admit("a")
+	}
+	b.want(t, 429, "POST", deploy, "good")
+	if !d.admit("b") {
+		t.Error("one user holds another up")
+	}
+}

@@ -1,0 +1,246 @@
+// An ordinary day in the console. The command line only prepares, and checks what the page has done.
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before } from "node:test";
+import type { Page } from "playwright-core";
+import { inspect, launch, press, sees, storyOf, turnTo, visit } from "./browser.js";
+import { Testnet, eventually } from "./testnet.js";
+
+// The pods are host processes, so the images are only names.
+const blog = `name: blog
+services:
+  web:
+    image: localhost/web
+    command: [sh, -c, 'echo "listening on 8080"; exec sleep 3600']
+    ports: ["18473:8080"]
+    stop_grace_period: 1s
+  worker:
+    image: localhost/worker
+    entrypoint: [sh, -c]
+    command: ['echo starting; test -n "$$QUEUE" || { echo "fatal: QUEUE is not set"; exit 3; }; echo "working on $$QUEUE"; exec sleep 3600']
+    environment: {QUEUE: "\${QUEUE:-}"}
+    stop_grace_period: 1s
+`;
+const pod = (script: string, more: object) => ({
+  terminationGracePeriodSeconds: 1,
+  containers: [{ name: "main", image: "localhost/main", command: ["sh", "-c", script], ...more }],
+});
+const chores = [
+  {
+    apiVersion: "batch/v1",
+    kind: "CronJob",
+    metadata: { name: "dump" },
+    spec: {
+      schedule: "0 3 29 2 *",
+      jobTemplate: { spec: { backoffLimit: 0, template: { spec: { ...pod("echo no space; exit 1", {}), restartPolicy: "Never" } } } },
+    },
+  },
+  {
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    metadata: { name: "many" },
+    spec: {
+      replicas: 3,
+      selector: { matchLabels: { app: "many" } },
+      template: { metadata: { labels: { app: "many" } }, spec: pod("i=0; while echo tick $i; do i=$((i+1)); sleep 1; done", {}) },
+    },
+  },
+  {
+    apiVersion: "v1",
+    kind: "PersistentVolumeClaim",
+    metadata: { name: "notes" },
+    spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Mi" } } },
+  },
+  {
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    metadata: { name: "notes" },
+    spec: {
+      selector: { matchLabels: { app: "notes" } },
+      template: {
+        metadata: { labels: { app: "notes" } },
+        spec: {
+          ...pod("exec sleep 3600", { volumeMounts: [{ name: "data", mountPath: "/data" }] }),
+          volumes: [{ name: "data", persistentVolumeClaim: { claimName: "notes" } }],
+        },
+      },
+    },
+  },
+];
+
+const browser = await launch();
+const net = new Testnet();
+let page: Page;
+const step = storyOf(() => page);
+
+before(async () => {
+  await net.up(2);
+  page = await visit(browser, await net.holon("--context n1 ui --link"));
+});
+after(() => Promise.all([browser.close(), net.down()]));
+
+const prints = (line: string, want: RegExp) => eventually(async () => assert.match(await net.holon(line), want));
+const follow = (name: string | RegExp) => page.getByRole("main").getByRole("link", { name, exact: true }).first().click();
+const confirm = async (warning: string | RegExp) => {
+  await sees(page.getByRole("dialog"), warning);
+  await press(page, "Continue");
+};
+
+async function paste(on: Page, text: string, button: string) {
+  await turnTo(on, "Deploy");
+  await on.getByLabel("Compose file or Kubernetes manifest").fill(text);
+  await press(on, button);
+}
+
+step("a Compose file is deployed, and one that wants the node's files is not", async () => {
+  const secret = join(net.root, "secret");
+  writeFileSync(secret, "private");
+  await paste(page, `${blog}    secrets: [s]\nsecrets: {s: {file: ${secret}}}`, "Deploy");
+  await press(page, "Allow changes and continue");
+  await sees(page, /pasted.yaml:\d+: secrets.s: cannot read .* no other files/);
+  await paste(page, blog, "Check first");
+  await sees(page, "The file can be deployed");
+  await assert.rejects(net.holon("get namespace blog"));
+  await press(page, "Deploy");
+  await sees(page, "deployment.apps/worker created");
+});
+
+step("the crash of one service is found in the list of problems and in its log", async () => {
+  await turnTo(page, "Overview");
+  const problem = page.getByRole("region", { name: "Problems" }).getByRole("link", { name: "worker" });
+  await problem.waitFor();
+  await page.locator('a[href$=":18473/"]').waitFor();
+  await sees(page.locator(".load"), /Memory \d+%/);
+  await inspect(page, "problems");
+  await problem.click();
+  await sees(page, "worker ended with exit code 3");
+  await page.getByLabel("Previous run").check();
+  await page.getByLabel("Find in the log").fill("FATAL");
+  await sees(page, "1 of the last 2 lines match");
+  assert.match(await page.getByRole("log").innerText(), /^\d\d:\d\d:\d\d fatal: QUEUE is not set\s*$/);
+  await inspect(page, "crash");
+});
+
+step("it is mended by deploying the file again, and is then the project that the command line sees", async () => {
+  await turnTo(page, "Deploy");
+  // It waits half a minute for the worker to recover, unless this machine was so slow that those are over.
+  await page.getByRole("button", { name: "Stop" }).evaluateAll((found: HTMLElement[]) => found[0]?.click());
+  await sees(page, "Not all of it runs");
+  await page.getByLabel("Variables").fill("QUEUE=mail");
+  await press(page, "Deploy");
+  await page.getByText("Deployed", { exact: true }).waitFor();
+  await inspect(page, "deploy");
+  writeFileSync(join(net.root, "compose.yaml"), blog);
+  writeFileSync(join(net.root, ".env"), "QUEUE=mail");
+  const again = await net.holon("compose up -f", join(net.root, "compose.yaml"));
+  assert.match(again, /deployment.apps\/worker unchanged/);
+  assert.doesNotMatch(again, /created|configured|deleted/);
+  await follow("See the workloads");
+  await follow("blog/worker");
+  await sees(page.getByRole("log"), "working on mail");
+  const graph = page.locator(".graph", { hasText: "Memory" });
+  await sees(graph, /^[1-9][\d.]* [KM]iB$/);
+  await graph.locator('.line[d*="L"]').waitFor({ state: "attached" });
+  await inspect(page, "memory");
+});
+
+step("an edit shows its differences first, and does not overwrite somebody else's", async () => {
+  await follow("Edit YAML");
+  const editor = page.getByLabel("YAML");
+  const edit = async (from: string, to: string) => {
+    await editor.fill((await editor.inputValue()).replace(from, to));
+    await press(page, "Review changes");
+  };
+  await edit("replicas: 1", "replicaz: 2");
+  await sees(page.getByRole("alert"), 'unknown field "spec.replicaz"');
+  await edit("replicaz", "replicas");
+  await sees(page.locator("ins"), "replicas: 2");
+  assert.deepEqual(await page.locator("ins, del").allInnerTexts(), ["-   replicas: 1", "+   replicas: 2"]);
+  await inspect(page, "diff");
+  await net.holon("--context n1 -n blog label deploy/worker tier=back");
+  await press(page, "Apply");
+  await sees(page, "Somebody has changed it meanwhile");
+  await sees(page.locator("ins"), "tier: back");
+  await prints("-n blog get deploy worker -o jsonpath={.spec.replicas}", /^1$/);
+  await inspect(page, "overtaken");
+  await press(page, "Discard my changes");
+  await edit("replicas: 1", "replicas: 2");
+  await press(page, "Apply");
+  await prints("-n blog get deploy worker -o jsonpath={.spec.replicas},{.metadata.labels.tier}", /^2,back$/);
+  await prints("-n blog get deploy worker -o yaml", /last-applied-configuration/);
+  await follow("Back to the workload");
+  await press(page, "Delete");
+  await confirm("lost for good");
+  await prints("-n blog get deploy -o name", /^deployment.apps\/web$/);
+});
+
+step("a manifest is deployed, a failed run shows as failed, and several pods have one log", async () => {
+  await turnTo(page, "Deploy");
+  await page.getByLabel("Variables").fill("");
+  await paste(page, chores.map((object) => JSON.stringify(object)).join("\n---\n"), "Deploy");
+  await sees(page, "deployment.apps/notes created");
+  await follow("See the workloads");
+  await follow("dump");
+  await sees(page, "Not run yet");
+  await press(page, "Run now");
+  await sees(page, "Last run failed");
+  await sees(page.getByRole("log"), "no space");
+  await inspect(page, "cronjob");
+  await turnTo(page, "Workloads");
+  await sees(page.getByRole("row", { name: "dump" }).locator(".bad"), "Last run failed");
+  await sees(page, "3 of 3 ready");
+  await inspect(page, "workloads");
+  await follow("many");
+  await sees(page.getByRole("log"), "tick 0");
+  const next = Math.max(...[...(await page.getByRole("log").innerText()).matchAll(/tick (\d+)/g)].map(([, n]) => Number(n))) + 1;
+  await eventually(async () => {
+    const text = await page.getByRole("log").innerText();
+    for (const n of [0, next]) assert.equal(text.match(new RegExp(`many-\\S+ tick ${n}$`, "gm"))?.length, 3);
+  });
+  await turnTo(page, "Nodes");
+  await sees(page, "requested by pods");
+  await inspect(page, "nodes");
+  await follow("n2");
+  await sees(page.locator(".graph"), "Disk");
+  await inspect(page, "node");
+});
+
+step("a volume is backed up, moved and restored", async () => {
+  const password = join(net.root, "password");
+  writeFileSync(password, "correct horse battery");
+  await prints("get pods -l app=notes --no-headers", /1\/1 +Running/);
+  await net.holon(`backup to dir:n1:${join(net.root, "backups")} --name nas --password-file ${password}`);
+  const inPod = (script: string) => net.holon("exec deploy/notes -- sh -c", script);
+  const holds = (text: string) => eventually(async () => assert.equal(await inPod("cat $HOLON_POD_DIR/data/note"), text));
+  await inPod("echo old > $HOLON_POD_DIR/data/note");
+  await turnTo(page, "Storage");
+  await follow("notes");
+  const restores = page.getByRole("button", { name: "Restore" });
+  await restores.waitFor();
+  await press(page, "Back up now");
+  await restores.nth(1).waitFor();
+  await inPod("echo new > $HOLON_POD_DIR/data/note");
+  await press(page, "Move");
+  await confirm("the pods of notes stop");
+  await sees(page, "The data has moved");
+  await holds("new");
+  await inspect(page, "volume");
+  await press(page, "Restore");
+  await inspect(page, "restore");
+  await confirm("loses all that was written");
+  await holds("old");
+});
+
+step("a deployment has its user's rights and no more, also through 'holon ui'", async () => {
+  const config = join(net.root, "viewer");
+  writeFileSync(config, await net.holon("kubeconfig --user viewer"));
+  for (const link of [await net.holon("ui --link --kubeconfig", config), (await net.follow("ui --print --kubeconfig", config))[0]]) {
+    const viewer = await visit(browser, link);
+    await paste(viewer, "{apiVersion: v1, kind: ConfigMap, metadata: {name: mine}}", "Deploy");
+    await press(viewer, "Allow changes and continue");
+    await sees(viewer, 'User "viewer" cannot');
+    await viewer.close();
+  }
+  await assert.rejects(net.holon("get configmap mine"));
+});
