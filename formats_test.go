@@ -69,6 +69,7 @@ var decoders = map[string]string{
 	"node/internal/session Broker.serveSession":  "session",
 	"node/internal/session Broker.feedSession":   "session",
 	"node/internal/session receiveOutput":        "session",
+	"node/internal/usage decodeSaved":            "usage",
 	"node/internal/vault DecodeKeys":             "backupkeys",
 	"node/internal/relocation readLine":          "move",
 	"node/internal/archive readRequest":          "archive",
@@ -145,6 +146,7 @@ var fuzzed = map[string]string{
 	"node/internal/datadir FuzzChoice":         "choice",
 	"node/network/internal/mdns FuzzPackets":   "-",
 	"node/network/internal/hostports FuzzFile": "hostports",
+	"node/internal/usage FuzzSaved":            "usage",
 	"node/internal/vault FuzzKeys":             "backupkeys",
 	"node/internal/vault FuzzText":             "backupdir",
 	"node/internal/keys FuzzDataKeyRecord":     "datakey",
@@ -196,7 +198,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/trash", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/keys", "node/internal/session", "node/internal/archive", "node/internal/relocation", "node/internal/vault", "node/image", "node/image/auth", "node/internal/transfer", "node/internal/tree", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
+var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/trash", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/usage", "node/internal/keys", "node/internal/session", "node/internal/archive", "node/internal/relocation", "node/internal/vault", "node/image", "node/image/auth", "node/internal/transfer", "node/internal/tree", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {

@@ -183,7 +183,9 @@ var imports = map[string][]string{
 	"node/internal/problems": {
 		"crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/view", "node/core",
 	},
-	"node/internal/host": {"crdt/state", "node/api", "node/core", "node/names", "node/network", "runtime"},
+	"node/internal/usage":   {"crdt/state", "node/api/cache", "node/api/view", "node/core", "runtime"},
+	"node/internal/metrics": {"crdt/state", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "runtime"},
+	"node/internal/host":    {"crdt/state", "node/api", "node/core", "node/names", "node/network", "runtime"},
 	"node/internal/images": {
 		"crdt", "crdt/state", "node/api", "node/api/cache", "node/core", "node/image", "node/image/auth", "p2p", "runtime", "scheduler",
 	},
@@ -313,7 +315,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain",
+		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain",
 	},
 }
 
@@ -417,6 +419,7 @@ var owners = []struct {
 	{[]string{"github.com/miekg/dns"}, []string{"node/names/dns", "node/network/internal/mdns", "testnet/clients"}, "everybody else asks node/names, but for mDNS and a name server of tests"},
 	{[]string{"golang.org/x/crypto/acme", "github.com/mholt/acmez"}, []string{"node/acme"}, "everybody else asks node/acme"},
 	{[]string{"github.com/google/nftables"}, []string{"node/network/nft", "runtime/podman"}, "one package programs the host's packet filter, the other one rule inside a pod"},
+	{[]string{"github.com/prometheus"}, []string{"node/internal/metrics"}, "one package has the pages for Prometheus"},
 	{[]string{"github.com/cilium/ebpf"}, []string{"node/network/internal/steer"}, "one package has a program in the kernel"},
 	{[]string{"golang.zx2c4.com"}, []string{"node/network/wireguard", "testnet/bench"}, "one package has the tunnel, but for its yardstick"},
 	{[]string{"github.com/vishvananda"}, []string{"node/network/route", "node/network/internal/lan", "runtime/podman"},

@@ -134,7 +134,9 @@ func (n *Node) persist(ctx context.Context, b batch) bool {
 	wait := diskRetryFirst
 	reshow := func() {}
 	for {
+		began := n.now()
 		err := datadir.CommitParts(n.cfg.Store, &b.persist)
+		n.metrics.CountCommit(len(b.changed), n.now()-began, err)
 		if err == nil {
 			reshow()
 			if n.disk.failing.Swap(nil) != nil {

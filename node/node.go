@@ -24,6 +24,7 @@ import (
 	"holon/node/internal/images"
 	"holon/node/internal/ingresses"
 	"holon/node/internal/keys"
+	"holon/node/internal/metrics"
 	"holon/node/internal/peers"
 	"holon/node/internal/projection"
 	"holon/node/internal/rebind"
@@ -32,6 +33,7 @@ import (
 	"holon/node/internal/saver"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
+	"holon/node/internal/usage"
 	"holon/node/internal/vault"
 	"holon/node/internal/volumes"
 	"holon/node/internal/worker"
@@ -129,6 +131,8 @@ type Node struct {
 	events     *events.Journal
 	host       *host.Monitor
 	meter      *host.Meter
+	usage      *usage.Recorder
+	metrics    *metrics.Exporter
 	rebind     *rebind.Binder
 	volumes    *volumes.Service
 	archives   *archive.Porter
@@ -253,6 +257,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	close(n.ready)
 	for _, run := range []func(context.Context){
 		n.loop, n.commit, n.watchTokens, n.watchEviction,
+		n.usage.Run,
 		n.host.Run, n.archives.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
 		n.filler.Run,
 	} {

@@ -19,6 +19,7 @@ import (
 	"holon/node/internal/images"
 	"holon/node/internal/ingresses"
 	"holon/node/internal/keys"
+	"holon/node/internal/metrics"
 	"holon/node/internal/peers"
 	"holon/node/internal/projection"
 	"holon/node/internal/rebind"
@@ -27,6 +28,7 @@ import (
 	"holon/node/internal/saver"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
+	"holon/node/internal/usage"
 	"holon/node/internal/vault"
 	"holon/node/internal/volumes"
 	"holon/node/internal/worker"
@@ -44,6 +46,10 @@ func (n *Node) makeParts() (err error) {
 		Volumes: cfg.Volumes,
 	})
 	n.meter = host.NewMeter(host.MeterConfig{Node: name, Log: n.log, Now: cfg.Clock, Host: cfg.HostUsage, Runtime: cfg.Runtime, Peers: n.peers, Tell: n.tell})
+	n.usage = usage.New(usage.Config{
+		Node: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, Log: n.log, Now: cfg.Clock, ClusterTime: n.ClusterTime, Machine: cfg.HostUsage,
+		Spare: func() core.Spare { return n.host.Current().Spare }, Pods: n.meter.Observed, Runtime: cfg.Runtime, Cache: cfg.Cache, Peers: n.peers,
+	})
 	n.rebind = rebind.New(rebind.Config{Ask: n.ask, Observe: func(ctx context.Context) { n.worker.Observe(ctx) }})
 	n.volumes = volumes.New(volumes.Config{Node: name, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache, Ask: n.ask})
 	n.archives = archive.New(archive.Config{
@@ -100,6 +106,10 @@ func (n *Node) makeParts() (err error) {
 		Node: name, Cluster: cfg.Identity.Cluster, Peer: cfg.Identity.Peer(), PodRange: cfg.Core.PodRange, Now: cfg.Clock, View: view,
 		Cache: cfg.Cache, DiskError: n.disk.failure, Peers: n.peers, Host: n.host, Traffic: n.traffic, Ingresses: n.ingresses,
 	})
+	n.metrics = metrics.New(metrics.Config{
+		Node: name, Log: n.log, View: view, Host: n.host.Current, Pods: n.meter.Observed, Problems: n.explain.Problems, DiskError: n.disk.failure,
+		Cache: cfg.Cache, Peers: n.peers, Usage: n.usage,
+	})
 	n.projection = projection.New(cfg.Cache, n.log, n.follow)
 	return nil
 }
@@ -125,13 +135,15 @@ type Backend interface {
 
 // Backend hands each request of the API to the part that serves it.
 func (n *Node) Backend() Backend {
-	return backend{n, n.events, n.meter, n.volumes, n.archives, n.keys, n.checker, n.backup, n.sessions, n.restorer, n.images, n.mover, n.explain}
+	return backend{n, n.events, n.meter, n.usage, n.metrics, n.volumes, n.archives, n.keys, n.checker, n.backup, n.sessions, n.restorer, n.images, n.mover, n.explain}
 }
 
 type backend struct {
 	requests
 	*events.Journal
 	*host.Meter
+	*usage.Recorder
+	*metrics.Exporter
 	*volumes.Service
 	*archive.Porter
 	*keys.Keeper
@@ -150,6 +162,9 @@ var _ api.BackupInspector = backend{}
 var _ api.VolumeArchiver = backend{}
 
 var _ api.Restorer = backend{}
+
+var _ api.UsageRecorder = backend{}
+var _ api.Exporter = backend{}
 
 // requests are those that the Node serves itself: writes, admission and leaving.
 type requests interface {

@@ -23,7 +23,7 @@ func (s *Server) authorize(u access.User, h http.Header, i *intent) (access.User
 	if i.refused != nil {
 		return u, nil // no right would help, and the refusal says so
 	}
-	return u, s.access.Allows(u, i.right)
+	return u, s.allows(u, i.right)
 }
 
 // sessions are the subresources of pods that act on them. A WebSocket can only be opened with GET,

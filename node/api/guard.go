@@ -75,6 +75,8 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	withoutLastSlash(r.URL)
 	seen := &statusRecorder{ResponseWriter: w}
 	start := time.Now()
+	var about *intent
+	defer func() { s.countRequest(r, about, seen.code, start) }()
 	defer s.finish(seen, r, start)
 	control := http.NewResponseController(w)
 	// What nobody reads of a body is thrown away after the answer: a stranger's, too, does
@@ -88,7 +90,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(seen, r, err)
 		return
 	}
-	about := intentOf(r, kinds.In(s.config.Cache.Now()))
+	about = intentOf(r, kinds.In(s.config.Cache.Now()))
 	user, err := s.authorize(bearer, r.Header, about)
 	if err != nil {
 		writeError(seen, r, err)
@@ -110,8 +112,9 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		// Nobody waits for these when the server closes.
 		defer context.AfterFunc(s.life, cancel)()
 		var over func()
+		header := r.Header
 		ctx, over, err = s.access.Hold(ctx, bearer, func() error {
-			_, err := s.authorize(bearer, r.Header, about)
+			_, err := s.authorize(bearer, header, about)
 			return err
 		})
 		defer over()
@@ -126,7 +129,8 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		defer func() { _ = control.SetWriteDeadline(time.Time{}) }()
 	}
 	s.noteStaleness(seen, r)
-	s.routerFor(about.kinds).ServeHTTP(seen, r.WithContext(ctx))
+	r = r.WithContext(ctx) // the router notes its pattern there
+	s.routerFor(about.kinds).ServeHTTP(seen, r)
 }
 
 // serveConsole ends the console's streams from other nodes when the server closes.

@@ -75,6 +75,7 @@ type Progress struct {
 //	GET    status/all                      a view.ReachList
 //	GET    view            GET view?watch=1     a view.Frame, or lines of them
 //	GET    view/problems   also with watch=1    a view.ProblemList, or lines of them
+//	GET    usage           GET usage?history=nodes     GET usage?workload=KEY     a view.Usage
 //	POST   links                           a LinkRequest; answers a Link
 //	GET    why                             a view.WhyList
 //	GET    why/RESOURCE/NAMESPACE/NAME     NAMESPACE "-" for none
@@ -171,6 +172,9 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 		handle("POST "+holonPath+"backups/probe", backups.probe)
 		handle("POST "+holonPath+"backups/check", backups.check)
 		handle("GET "+holonPath+"backups/progress/{node}", backups.progress)
+	}
+	if recorder, ok := b.(UsageRecorder); ok {
+		handle("GET "+holonPath+"usage", usageHandler{recorder, s.config.Cache, s.access}.serve)
 	}
 	if s.config.Viewer != nil {
 		handle("GET "+holonPath+"view", views.serveView)

@@ -92,11 +92,16 @@ func targetOf(set *kinds.Registry, gv schema.GroupVersion, segments []string) *t
 
 // cutProxied takes off what a program has behind /proxy; it begins with a slash or is empty.
 func cutProxied(segments []string, path string) (rest []string, own string) {
-	if len(segments) < 5 || segments[0] != "namespaces" || segments[4] != proxySub {
+	switch {
+	case len(segments) >= 5 && segments[0] == "namespaces" && segments[4] == proxySub:
+		rest = segments[:5]
+	case len(segments) >= 3 && segments[0] == state.Nodes && segments[2] == proxySub:
+		rest = segments[:3]
+	default:
 		return segments, ""
 	}
-	_, own, _ = strings.Cut(path, "/"+strings.Join(segments[:5], "/"))
-	return segments[:5], own
+	_, own, _ = strings.Cut(path, "/"+strings.Join(rest, "/"))
+	return rest, own
 }
 
 // splitPath takes a path apart behind its group and version. Nothing is left of one of
@@ -118,7 +123,7 @@ var lasting = []string{"exec", "attach", "portforward", "log", "data", proxySub}
 // lasts tells requests that last as long as the client wants.
 func lasts(r *http.Request, t *target) bool {
 	if t != nil {
-		return isTrue(r, "watch") || slices.Contains(lasting, t.sub)
+		return isTrue(r, "watch") || slices.Contains(lasting, t.sub) && t.kind.Key() != state.Nodes
 	}
 	path := r.URL.Path
 	if strings.HasPrefix(path, archivesPath) {
@@ -223,6 +228,8 @@ func (s *Server) serveSubresource(w http.ResponseWriter, r *http.Request, t *tar
 		return s.streams.portForward(w, r, t)
 	case state.Pods + "/" + proxySub, state.Services + "/" + proxySub:
 		return s.streams.proxyTo(w, r, t)
+	case state.Nodes + "/" + proxySub:
+		return s.proxyToNode(w, r, t)
 	case state.Pods + "/eviction":
 		return s.evict(w, r, t)
 	case state.Snapshots + "/data":

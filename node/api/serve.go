@@ -87,6 +87,7 @@ type Server struct {
 	reserving    sync.Mutex // see reserve
 	access       *access.Access
 	issuer       *access.Issuer
+	exporter     Exporter // nil: the Backend has no metrics
 
 	// Each of these has only the part of the Backend that it needs, and no way back to the Server.
 	streams     *streamHandlers
@@ -111,6 +112,7 @@ func New(config Config) (*Server, error) {
 		s.log = slog.New(slog.DiscardHandler)
 	}
 	b, c := config.Backend, config.Cache
+	s.exporter, _ = b.(Exporter)
 	s.streams = &streamHandlers{backend: b, cache: c, log: s.log}
 	s.events = &eventMirror{backend: b, cache: c, log: s.log}
 	s.conflicts = &conflictHandlers{backend: b, cache: c, log: s.log}
@@ -289,6 +291,7 @@ func (s *Server) routerFor(set *kinds.Registry) *router {
 	discoveryRoutes(mux, set)
 	openAPIRoutes(mux, set)
 	s.holonRoutes(mux)
+	s.metricsRoutes(mux)
 	mux.Handle("/", answerWith(s.serveObjects))
 	if s.config.TestControl != nil {
 		mux.Handle("/testnet/", http.StripPrefix("/testnet", s.config.TestControl))

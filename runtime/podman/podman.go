@@ -36,6 +36,8 @@ type Runtime struct {
 	stop    context.CancelFunc
 	done    sync.WaitGroup
 
+	running atomic.Pointer[[]runningPod] // at the last call of Pods
+
 	linger atomic.Int64 // see learnLinger; 0: not known yet
 
 	networkMu sync.Mutex // pods are made side by side, their network once

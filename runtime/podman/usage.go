@@ -10,6 +10,20 @@ import (
 	"holon/runtime"
 )
 
+// A runningPod is all that is needed to measure a pod without asking Podman.
+type runningPod struct {
+	run         runtime.RunID
+	hostNetwork bool
+	containers  []runningContainer
+}
+
+type runningContainer struct {
+	name, id     string
+	attempt, pid int
+}
+
+var _ runtime.Sampler = (*Runtime)(nil)
+
 // Usage implements runtime.Runtime. It reads the containers' control groups: Podman 4
 // counts what the kernel may drop as used, and asks each container's OCI runtime. A
 // Podman on another host has no groups here, so nothing is known of its containers.
@@ -25,28 +39,55 @@ func (r *Runtime) Usage(ctx context.Context) ([]runtime.PodUsage, error) {
 	if err != nil {
 		return nil, err
 	}
-	var out []runtime.PodUsage
+	return measure(runningOf(views), false), nil
+}
+
+// Sample implements runtime.Sampler. A process that has ended, or that is on another host, is in no group of its
+// container's name here, and so is left out.
+func (r *Runtime) Sample(details bool) []runtime.PodUsage {
+	if pods := r.running.Load(); pods != nil {
+		return measure(*pods, details)
+	}
+	return nil
+}
+
+func runningOf(views map[runtime.RunID]*podView) (pods []runningPod) {
 	for run, v := range views {
-		u := runtime.PodUsage{ID: run}
+		p := runningPod{run: run, hostNetwork: v.labels[labelHostIP] != ""}
 		for _, name := range v.names() {
-			a := v.newest(name)
-			if a.state != runtime.Running {
+			if a := v.newest(name); a.state == runtime.Running {
+				p.containers = append(p.containers, runningContainer{name, a.ID, a.number, a.Pid})
+			}
+		}
+		pods = append(pods, p)
+	}
+	return pods
+}
+
+func measure(pods []runningPod, details bool) (out []runtime.PodUsage) {
+	for _, p := range pods {
+		u := runtime.PodUsage{ID: p.run}
+		for _, c := range p.containers {
+			use, ok := usageOf(c.pid, c.id, details)
+			if !ok {
 				continue
 			}
-			if use, ok := usageOf(a.Pid, a.ID); ok {
-				use.Name, use.Attempt = name, a.number
-				u.Containers = append(u.Containers, use)
+			use.Name, use.Attempt = c.name, c.attempt
+			u.Containers = append(u.Containers, use)
+			if details && !p.hostNetwork && u.Links == nil {
+				text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/dev", c.pid)) // it may just have ended
+				u.Links = linksOf(string(text))
 			}
 		}
 		if len(u.Containers) > 0 {
 			out = append(out, u)
 		}
 	}
-	return out, nil
+	return out
 }
 
 // usageOf measures the groups that a process shares with all of its container.
-func usageOf(pid int, container string) (use runtime.ContainerUsage, ok bool) {
+func usageOf(pid int, container string, details bool) (use runtime.ContainerUsage, ok bool) {
 	lines, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
 	if err != nil {
 		return use, false
@@ -60,6 +101,10 @@ func usageOf(pid int, container string) (use runtime.ContainerUsage, ok bool) {
 		if bytes, ok := groupMemory(dir); ok {
 			use.Memory, hasMemory = bytes, true
 		}
+	}
+	if details {
+		use.Group = groupDetails(groups)
+		use.Group.Path = groupPath(string(lines), container)
 	}
 	return use, hasCPU && hasMemory
 }

@@ -19,9 +19,12 @@ const SnapshotsDir = "snapshots"
 // ImagesDir is where archives of images lie while they are transferred.
 const ImagesDir = "images"
 
+// UsageFile has the history of what the node and its workloads use.
+const UsageFile = "usage"
+
 // Files names what a node itself keeps in its data directory, the identity last.
 func Files() []string {
-	names := []string{SnapshotsDir, ImagesDir, ChoiceFile}
+	names := []string{SnapshotsDir, ImagesDir, UsageFile, ChoiceFile}
 	for _, name := range membershipFiles {
 		names = append(names, name+retired, name)
 	}

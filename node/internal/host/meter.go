@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 	"holon/runtime"
 )
 
-// Pace of measuring. Nothing is measured while nobody asks; who asks first waits for
+// Pace of measuring. The Meter measures nothing while nobody asks; who asks first waits for
 // the shortest window.
 const (
 	usageWindowMin = time.Second
@@ -38,7 +39,8 @@ type Meter struct {
 	cfg MeterConfig
 
 	running  map[container]bool // only Notice uses it
-	outdated atomic.Bool        // a container has started since the last sample
+	observed atomic.Pointer[[]runtime.Status]
+	outdated atomic.Bool // a container has started since the last sample
 
 	turn   chan struct{} // holds one token; whoever has it may use the fields below
 	last   *usageSample
@@ -89,6 +91,19 @@ func (m *Meter) Notice(pods []runtime.Status) {
 		}
 	}
 	m.running = running
+	own := slices.Clone(pods) // the core gets the original
+	for i := range own {
+		own[i].Containers = slices.Clone(own[i].Containers)
+	}
+	m.observed.Store(&own)
+}
+
+// Observed are the pods of the last Notice. Do not change them.
+func (m *Meter) Observed() []runtime.Status {
+	if pods := m.observed.Load(); pods != nil {
+		return *pods
+	}
+	return nil
 }
 
 // measure returns the usage in a window that has just ended, or that did a moment ago.

@@ -11,3 +11,14 @@ bin/_avahi:
 	cd $@.new && apt-get download -qq -o APT::Sandbox::User=$$(id -un) avahi-daemon libavahi-core7 libavahi-common3 libdaemon0 libdbus-1-3 libnss-mdns && \
 		for deb in *.deb; do dpkg-deb -x $$deb . && rm $$deb || exit 1; done
 	mv $@.new $@
+
+# Debian's Prometheus cannot discover Kubernetes.
+bin/_prometheus:
+	@command -v micromamba >/dev/null || { echo "test-prometheus gets Prometheus from conda-forge with micromamba: install that first"; exit 1; }
+	micromamba create --yes --quiet --prefix $(abspath $@) --override-channels --channel conda-forge prometheus
+
+test-long: bin/_prometheus
+
+.PHONY: test-prometheus
+test-prometheus: needs deps build bin/_real bin/_prometheus ## Prometheus as a pod scrapes three hosts; needs micromamba
+	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run Prometheus ./testnet/live/real
