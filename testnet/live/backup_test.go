@@ -171,7 +171,7 @@ func TestBackupTroubleIsTold(t *testing.T) {
 	n.refuses("has no repository", "backup", "check")
 
 	n.must("kill", "n2")
-	n.awaitSentence("n1", "n2 is unreachable")
+	n.awaitSentence("n1", "unreachable")
 	n.refuses("n2 has been unreachable", "backup", "now", bankClaim)
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/api/kinds"
 )
 
 // Severity says how soon a problem needs a person.
@@ -53,6 +54,8 @@ func (p *Problem) Right() Right {
 	switch p.Object.Resource {
 	case "", state.Nodes, state.BackupTargets, state.AddressPools:
 		return StatusRight
+	case kinds.ConflictKind.Key(): // it only counts them, and a monitor need not read their values
+		return WhyRight(p.Object.Namespace)
 	}
 	return ListRight(p.Object.Resource, p.Object.Namespace)
 }

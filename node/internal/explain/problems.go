@@ -15,11 +15,11 @@ import (
 	"holon/node/internal/traffic"
 )
 
-// After deriving the list, one who follows it rests for restFactor times as long as that took, and at least for restMin.
+// After deriving the list, one who follows it rests for restFactor times as long as that took, within these bounds.
 // However busy the cluster is, it then takes a small share of a core.
 const (
-	restMin    = time.Second
-	restFactor = 100
+	restMin, restMax = time.Second, 10 * time.Second
+	restFactor       = 100
 )
 
 // problemMemo keeps the list until something changes that it is derived from.
@@ -111,7 +111,7 @@ func (x *Explainer) AwaitProblems(ctx context.Context, last []view.Problem) ([]v
 			return *list, nil
 		}
 		select {
-		case <-time.After(max(restFactor*time.Since(began), restMin)):
+		case <-time.After(min(max(restFactor*time.Since(began), restMin), restMax)):
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

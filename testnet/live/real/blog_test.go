@@ -31,7 +31,7 @@ func TestABlogBehindUFW(t *testing.T) {
 	s.run(n1, "compose", "-f", filepath.Join(project, "compose.yaml"), "up", "--wait")
 
 	curl := "curl --silent --show-error --max-time 40 --cacert " + project + "/tls/cert.pem --connect-to ::" + n1.Address().String()
-	s.until("n1 says that ufw blocks the proxy", "443/tcp", holon(n1, "status"))
+	s.until("n1 says that ufw blocks the proxy", "443/tcp", sentences(n1))
 	if out, err := shell(s.visitor, "%s --connect-timeout 2 http://blog.lan/client", curl)(t.Context()); err == nil {
 		t.Errorf("port 80 answers %q before ufw allows it", out)
 	}

@@ -35,18 +35,18 @@ func TestLoadBalancersBesideTheHostsDaemons(t *testing.T) {
 			"selector": {"app": "both"}, "ports": [{"port": 8022, "targetPort": 22}]}}`, "apply", "-f", "-")
 		return err
 	})
-	s.until("n1 keeps the port for its own program", "8022/tcp, because dnsmasq uses that port", holon(n1, "status"))
+	s.until("n1 keeps the port for its own program", "8022/tcp, because dnsmasq uses that port", sentences(n1))
 	s.until("the status leaves n1 out", fmt.Sprintf("<%s>", n2.Address()),
 		holon(n1, "get", "service", "git", "-o", "jsonpath=<{.status.loadBalancer.ingress[*].ip}>"))
 	s.obey(n2, "8022/tcp")
-	if said := s.run(n1, "status"); strings.Contains(said, "allow 8022") {
-		t.Errorf("n1 asks to open the port of its own program:\n%s", said)
+	if said, err := sentences(n1)(t.Context()); err != nil || strings.Contains(said, "allow 8022") {
+		t.Errorf("n1 asks to open the port of its own program (%v):\n%s", err, said)
 	}
 	manifest, _ := filepath.Abs("testdata/ports.yaml")
 	s.run(n1, "apply", "-f", manifest)
 	s.until("the Service answers at n2", " pod", banner(s.visitor, n2.Address(), 8022))
 	s.run(n1, "patch", "service", "git", "--type=merge", "-p", `{"spec": {"ports": [{"port": 2223}]}}`)
-	s.until("n2 tells a pod's port from its host's", "2223/tcp, because a pod uses that port", holon(n2, "status"))
+	s.until("n2 tells a pod's port from its host's", "2223/tcp, because a pod uses that port", sentences(n2))
 	s.run(n1, "delete", "service", "git")
 
 	s.run(n1, "address", "add", floating, "--timeout", patience.String())

@@ -134,7 +134,10 @@ func verdict(s *api.ClusterStatus) (line string, code int) {
 	}
 	if code != checkOK {
 		text = stories[0].Summary
-		if more := len(s.Problems) - 1; more > 0 {
+		if effects := stories[0].Effects; len(effects) > 0 {
+			text += " (" + effects[0].Summary + strings.Repeat(", ...", min(len(effects)-1, 1)) + ")"
+		}
+		if more := len(stories) - 1; more > 0 {
 			text += fmt.Sprintf(", and %d more", more)
 		}
 	}
