@@ -87,7 +87,7 @@ var imports = map[string][]string{
 		"node/network", "p2p", "p2p/cert", "p2p/swim", "runtime",
 	},
 	"node/core/internal/run": {
-		"crdt", "crdt/state", "node/core/clock", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/network", "runtime",
+		"crdt", "crdt/state", "crdt/state/valid", "node/core/clock", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/network", "runtime",
 		"scheduler",
 	},
 	"node/core/internal/relocate":  {"crdt/state"},
@@ -222,6 +222,8 @@ var imports = map[string][]string{
 	"node/internal/target/targettest": {"node/internal/target"},
 	"node/internal/restic":            {"crdt/state"}, // in its tests: retention is compared with restic's
 	"node/internal/restic/measure":    {"node/internal/restic", "node/internal/target"},
+	"node/internal/devices":           {"crdt/state", "crdt/state/valid", "node/core", "runtime"},
+	"node/internal/nfs":               {"runtime"},
 	"node/internal/tree":              {},
 	"cmd/holon/internal/addresses":    {"cmd/holon/client", "cmd/holon/term", "crdt/state"},
 	"cmd/holon/internal/adopt":        {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
@@ -280,7 +282,7 @@ var imports = map[string][]string{
 	},
 
 	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/internal/cli", "cmd/holon/term", "crdt/state/defaults", "node/api", "runtime", "crdt/state", "crdt/state/valid", "cmd/holon/compose/internal/source"},
-	"cmd/holon/compose/convert": {"crdt/state/defaults", "crdt/state/valid", "node/api/fields", "runtime"}, // in its test: what a node would warn of
+	"cmd/holon/compose/convert": {"crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api/fields", "runtime"}, // in its test: what a node would warn of
 
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
 	"testnet": {
@@ -315,7 +317,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain",
+		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain",
 	},
 }
 

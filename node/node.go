@@ -102,6 +102,8 @@ type Config struct {
 	HostUsage func() (HostUsage, error)
 	// HostSpare tells what the machine has left, and the disks of directories; nil: ThisHostSpare.
 	HostSpare func(dirs ...string) core.Spare
+	// Devices finds what the host can give to pods, see DeviceFinder; nil: nothing.
+	Devices func(*runtime.Info) []core.Device
 	// Left is called when this node has left the cluster for good.
 	Left func()
 }

@@ -43,7 +43,7 @@ func (n *Node) makeParts() (err error) {
 	n.events = events.New(events.Config{Node: name, Log: n.log, Now: cfg.Clock, Cache: cfg.Cache, Peers: n.peers})
 	n.host = host.NewMonitor(host.MonitorConfig{
 		Facts: cfg.Host, DataDir: cfg.DataDir, Runtime: cfg.Runtime, Network: cfg.Network, Spare: cfg.HostSpare, DiskError: n.disk.failure, Tell: n.tell,
-		Volumes: cfg.Volumes,
+		Volumes: cfg.Volumes, Devices: cfg.Devices,
 	})
 	n.meter = host.NewMeter(host.MeterConfig{Node: name, Log: n.log, Now: cfg.Clock, Host: cfg.HostUsage, Runtime: cfg.Runtime, Peers: n.peers, Tell: n.tell})
 	n.usage = usage.New(usage.Config{
@@ -88,6 +88,7 @@ func (n *Node) makeParts() (err error) {
 	}
 	n.restorer, n.filler = restore.New(restoring), restore.NewFiller(restoring)
 	n.worker = worker.New(worker.Config{
+		Shares:  sharesIn(cfg.DataDir),
 		Runtime: cfg.Runtime, Volumes: cfg.Volumes, Log: n.log, Host: n.host, Meter: n.meter, Keys: n.keys, Images: n.images,
 		Traffic: n.traffic, Ingresses: n.ingresses, Fill: n.filler.Fill, Tell: n.tell, Record: n.events.Record, Go: n.group.Go,
 	})

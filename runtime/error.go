@@ -23,6 +23,7 @@ const (
 	BadCommand     Kind = "BadCommand"   // the container was made, and its command or working directory is not there
 	BadConfig      Kind = "BadConfig"    // what the pod's objects say keeps it from being made: runAsNonRoot and a root image
 	BadMount       Kind = "Mount"        // a path of the host is not there, or is something else
+	CannotMount    Kind = "CannotMount"  // this node cannot mount NFS at all; another one may
 	NotFound       Kind = "NotFound"     // no such pod, container, attempt or volume
 	OutOfMemory    Kind = "OutOfMemory"  // the host has no room
 	CannotFreeze   Kind = "CannotFreeze" // this host cannot suspend the pod's processes

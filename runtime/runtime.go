@@ -152,6 +152,8 @@ type Spec struct {
 	// Requests are kept with the pod: a node that does not know any more what the pod
 	// was made from has to know what room it takes.
 	Requests Requests `json:",omitzero"`
+	// Devices is kept with the pod too, and told again as it is: which devices the node has set aside for it.
+	Devices string `json:",omitempty"`
 	// Labels are the pod's own Kubernetes labels; implementations may expose
 	// them but must not confuse them with their own bookkeeping.
 	Labels map[string]string
@@ -221,9 +223,10 @@ type Container struct {
 	Env        []Env // in order; later ones may refer to earlier ones as $(VAR)
 	Ports      []Port
 	Mounts     []Mount
-	CPULimit   int64 // millicores; 0: none
-	CPURequest int64 // millicores; 0: none
-	MemLimit   int64 // bytes; 0: none
+	Devices    []Device `json:",omitempty"`
+	CPULimit   int64    // millicores; 0: none
+	CPURequest int64    // millicores; 0: none
+	MemLimit   int64    // bytes; 0: none
 	// Ulimits are by the names that Docker has for them, such as nofile. The others are the runtime's.
 	Ulimits map[string]Ulimit `json:",omitempty"`
 	// OOMScoreAdj is the oom_score_adj of its processes, or the lowest that the runtime may set; 0: the runtime's own.
@@ -276,6 +279,8 @@ type Volume struct {
 	// HostPath: it is that, and nothing of its own. With a Claim, too, it is a volume that a user
 	// has written: Status.Claims tells of it, and the node keeps nothing.
 	HostPath *HostPath `json:",omitempty"`
+	// NFS is a share that the node mounts. A runtime is given the mount point as a HostPath instead.
+	NFS *NFS `json:",omitempty"`
 	// Memory: an empty directory is in memory, with room for Limit bytes if that is not 0.
 	Memory bool   `json:",omitempty"`
 	Limit  int64  `json:",omitempty"`
@@ -287,6 +292,21 @@ type Volume struct {
 	Top *Ownership `json:",omitempty"`
 	// ReadOnly says that the pod has claimed it to read only, so Spec.FSGroup does not change it.
 	ReadOnly bool `json:",omitempty"`
+}
+
+// NFS is a directory of a server.
+type NFS struct {
+	Server, Path string
+	Options      []string
+}
+
+// Device is a device file of the host that a container gets, or a device of the Container Device Interface.
+type Device struct {
+	CDI    string `json:",omitempty"` // such as nvidia.com/gpu=all; it excludes the other fields
+	Path   string `json:",omitempty"` // on the host, and no symbolic link
+	Target string `json:",omitempty"` // in the container
+	Access string `json:",omitempty"` // some of r, w and m
+	Group  int64  `json:",omitempty"` // that a user other than root needs to open it; 0: none helps
 }
 
 // VolumeMaker is a Runtime that makes a kept volume before the first pod asks for it, so
@@ -327,6 +347,7 @@ type Status struct {
 	// ports are published there, so nobody reaches it once the node has others.
 	HostIPs  []string
 	Requests Requests
+	Devices  string `json:",omitempty"` // see Spec
 	// Claims are the kept volumes that the pod was made with, by the names that its own
 	// volumes have.
 	Claims     map[string]string

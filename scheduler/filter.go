@@ -29,6 +29,7 @@ type demand struct {
 	requests state.Resources
 	ports    []state.HostPort
 	allPorts []state.HostPort // where pods share their node's address
+	devices  []string
 	affinity nodeAffinity
 	pods     podAffinity
 }
@@ -37,7 +38,7 @@ func demandOf(w *state.Workload) demand {
 	spec := &w.Template.Spec
 	return demand{
 		workload: w, requests: state.Requests(spec), affinity: affinityOf(spec), pods: podAffinityOf(w.Namespace, spec),
-		ports: state.HostPorts(spec, false), allPorts: state.HostPorts(spec, true),
+		ports: state.HostPorts(spec, false), allPorts: state.HostPorts(spec, true), devices: state.DeviceNeeds(w.Template),
 	}
 }
 
@@ -120,7 +121,7 @@ func (d *demand) shortage(n *Node) string {
 			return portsTaken
 		}
 	}
-	return ""
+	return d.lacksDevice(n)
 }
 
 // Room is how many more slots of a workload each node has the resources and ports for. It leaves out the nodes that take none
@@ -133,7 +134,7 @@ func (v *View) Room(w *state.Workload) map[string]int {
 			continue
 		}
 		free := n.Allocatable.Sub(n.Used)
-		fit := free.Pods
+		fit := min(free.Pods, d.deviceRoom(n))
 		if d.requests.CPU > 0 {
 			fit = min(fit, free.CPU/d.requests.CPU)
 		}

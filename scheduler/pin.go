@@ -19,6 +19,8 @@ type Pin struct {
 	Pledged bool
 	// Shared: other slots of the workload have the same, so where one goes all go.
 	Shared bool
+	// Remote: all of them are on NFS servers, so they tie it to no node. Many: their claims also allow several nodes at once.
+	Remote, Many bool
 	// Missing says why the slot cannot run anywhere; empty: it may.
 	Missing string
 	Claim   state.Key // one of those that are on Node, for words
@@ -49,7 +51,17 @@ func (v *View) released(w *state.Workload, s *state.Slot) bool {
 // standsIn reports whether a stand-in of a slot counts: of a StatefulSet it does no more
 // once it is not allowed.
 func (v *View) standsIn(w *state.Workload, s *state.Slot) bool {
-	return w.StandIn || !w.Set() && !w.Keeps() || v.released(w, s)
+	return v.GetsStandIn(w, s.ID) || !w.Set() && !w.Keeps() || v.released(w, s)
+}
+
+// GetsStandIn reports whether a slot may run on another node while its home may still run it.
+func (v *View) GetsStandIn(w *state.Workload, slot state.SlotID) bool {
+	return w.StandIn || w.Roams && v.pin(w, slot).Many
+}
+
+// Movable reports whether a slot may leave a home that is in reach while a second pod of it starts.
+func (v *View) Movable(w *state.Workload, slot state.SlotID) bool {
+	return w.StandIn || w.Roams && v.pin(w, slot).Remote
 }
 
 // holds reports whether a node goes on with a slot although it shall be emptied, since

@@ -126,7 +126,7 @@ func (p *planner) place(s *state.Slot) {
 		p.explain(s, true, "it was evicted from the node with its data, which has since been given up"+v.whyStays(p.w, s))
 	case placed && runner == "" && pin.Node == s.Home.Node && v.whyWaits(p.w, s.ID) != "":
 		p.explain(s, true, v.whyWaits(p.w, s.ID))
-	case placed && !moves && !p.w.StandIn && !v.released(p.w, s):
+	case placed && !moves && !v.GetsStandIn(p.w, s.ID) && !v.released(p.w, s):
 		p.explain(s, true, "home "+s.Home.Node+" is "+v.whyNot(p.w, s)+", and this kind of workload gets no stand-in")
 	case placed && !moves && v.replacedAt(p.w, s) > v.Now:
 		p.explain(s, true, p.waiting(s))
@@ -150,9 +150,9 @@ func (p *planner) homeMoves(s *state.Slot) bool {
 	case Lost, Unfit:
 		return false
 	case LostLong:
-		return p.v.HomesMove() && p.w.StandIn
+		return p.v.HomesMove() && p.v.GetsStandIn(p.w, s.ID)
 	case Drained, Expelling:
-		return p.v.HomesMove() && (p.w.StandIn || p.w.Set() && !p.v.Node(s.Home.Node).Silent)
+		return p.v.HomesMove() && (p.v.GetsStandIn(p.w, s.ID) || (p.w.Set() || p.v.Movable(p.w, s.ID)) && !p.v.Node(s.Home.Node).Silent)
 	}
 	return p.v.HomesMove()
 }

@@ -61,6 +61,8 @@ type Node struct {
 	Allocatable   state.Resources
 	Used          state.Resources
 	Ports         []state.HostPort
+	Devices       []state.Device
+	DevicesUsed   []string         // the state.DeviceNeeds of what is booked, sorted
 	Slots         map[crdt.UID]int // assigned here, per workload
 }
 
@@ -197,6 +199,7 @@ func (v *View) Occupy(w *state.Workload, node string) {
 	v.tallies.book(d, at, 1)
 	n.Used = n.Used.Add(d.requests)
 	n.Ports = append(n.Ports, d.portsOn(n)...)
+	n.bookDevices(d.devices)
 	if n.Slots == nil {
 		n.Slots = map[crdt.UID]int{}
 	}
@@ -218,6 +221,7 @@ func (v *View) Release(w *state.Workload, node string) bool {
 	d := v.demand(w)
 	v.tallies.book(d, at, -1)
 	n.Used = n.Used.Sub(d.requests)
+	n.releaseDevices(d.devices)
 	for _, p := range d.portsOn(n) {
 		i := slices.Index(n.Ports, p)
 		n.Ports = slices.Delete(n.Ports, i, i+1)

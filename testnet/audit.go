@@ -135,6 +135,7 @@ func (n *Node) auditOrder(o core.Order) {
 	}
 	if o.Kind == core.Ensure || o.Kind == core.Restart {
 		n.auditClaims(o)
+		n.auditDevices(o.Spec)
 	}
 	switch o.Kind {
 	case core.Discard:
@@ -164,7 +165,7 @@ func (n *Node) auditOrder(o core.Order) {
 	}
 	if s.Home.Node != n.name {
 		w.Counts.HandBacks++
-	} else if n.runs(&s, o.Run) && !n.drains && !n.drained() && !n.halts(&s) && !n.shadowed() && !n.evicts(&spec) && n.place.anew[o.Run] != w.now && !n.lacks(&spec, o.Run) && !w.cargo.moves(n, &spec) && !w.archive.stops(n, &spec) {
+	} else if n.runs(&s, o.Run) && !n.drains && !n.drained() && !n.halts(&s) && !n.shadowed() && !n.evicts(&spec) && !n.lostDevice(&spec) && n.place.anew[o.Run] != w.now && !n.lacks(&spec, o.Run) && !w.cargo.moves(n, &spec) && !w.archive.stops(n, &spec) {
 		w.violate("anytime: %s stops run %s of slot %d of %s, which is at home and wanted", n.name, o.Run, s.ID.Index, s.Owner)
 	}
 }

@@ -57,6 +57,7 @@ type Node struct {
 	sent      []byte // the frame that was sent last
 	down      string // why the runtime does not answer
 	drains    bool
+	devices   []core.Device
 	level     int  // what it understands of workloads; 0: all
 	enforces  bool // NetworkPolicies
 	leaving   bool // everything here stops
@@ -469,7 +470,7 @@ func (n *Node) rewake(at time.Duration) {
 func (n *Node) tellHost() {
 	n.step(core.HostChanged{Host: core.Host{
 		Wall: n.clock.reads(n.w.now), Spare: n.spare(), Enforcement: state.Enforcement{Able: n.enforces},
-		Runtime: runtime.Info{Name: "sim"}, RuntimeError: n.down, Allocatable: n.room(), HostIP: n.hostIP(), Addresses: n.addresses(),
+		Runtime: runtime.Info{Name: "sim"}, RuntimeError: n.down, Allocatable: n.room(), HostIP: n.hostIP(), Addresses: n.addresses(), Devices: n.devices,
 	}})
 }
 

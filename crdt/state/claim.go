@@ -50,6 +50,8 @@ type Binding struct {
 	From   string `json:"from,omitempty"` // the node whose volume was given up last
 	// Left lists, as NODE/VOLUME, the copies that the latest moves have left behind. Any other new binding has none.
 	Left string `json:"left,omitempty"`
+	// Remote names the PersistentVolume on an NFS server that a pod has used for the claim. Node and Volume stay empty.
+	Remote string `json:"remote,omitempty"`
 }
 
 // ClaimBinding is the hidden register of a claim's Binding.

@@ -45,6 +45,7 @@ func NodeFace(n NodeView) map[string]any {
 	if s.Server != "" {
 		notes["holon.dev/server"] = s.Server
 	}
+	s.noteDevices(notes)
 	spec := object(v, "spec") // is there, even if it says nothing
 	if n.Subnet.IsValid() {
 		spec["podCIDR"], spec["podCIDRs"] = n.Subnet.String(), []any{n.Subnet.String()}
@@ -85,7 +86,7 @@ func nodeStatus(n NodeView, s *NodeStatus) map[string]any {
 		runtime = s.Runtime + "://" + s.Version
 	}
 	status := map[string]any{
-		"capacity": s.Allocatable.list(), "allocatable": s.Allocatable.list(), "addresses": addresses, "conditions": append(nodeConditions(n, s), mergeConditions(n.Node.Conflicts, "")...),
+		"capacity": s.room(), "allocatable": s.room(), "addresses": addresses, "conditions": append(nodeConditions(n, s), mergeConditions(n.Node.Conflicts, "")...),
 		"nodeInfo": map[string]any{
 			"kubeletVersion": s.HolonVersion, "containerRuntimeVersion": runtime, "operatingSystem": s.OS,
 			"architecture": s.Arch, "kernelVersion": s.Kernel, "osImage": s.OS, "kubeProxyVersion": "", "machineID": "", "systemUUID": "",

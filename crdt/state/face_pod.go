@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -180,6 +181,8 @@ func (p *PodFace) trouble(s *RunStatus) (reason, message string) {
 		return "NodeUnreachable", p.Node + " is out of reach; this is what was last seen"
 	case p.evicted(s) != "":
 		return Evicted, p.evicted(s)
+	case s.Refused != "" && s.Message != "" && (strings.HasPrefix(s.Refused, "Device") || s.Refused == CannotMount):
+		return s.Refused, p.Node + " does not admit this pod: " + s.Message
 	case s.Refused != "":
 		return s.Refused, p.Node + " does not admit this pod"
 	}

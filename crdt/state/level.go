@@ -1,9 +1,13 @@
 package state
 
 import (
+	"bytes"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt"
 )
@@ -21,6 +25,8 @@ const (
 	PoliciesLevel = 4
 	// DataLevel is the first at which volumes move and are backed up. An older node would find a moved volume missing.
 	DataLevel = 7
+	// DevicesLevel is the first that knows devices and NFS. An older node would start a pod without its device, or with an empty volume.
+	DevicesLevel = 7
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that
@@ -40,6 +46,22 @@ var honouredSince = map[string]int{
 	"/metadata/annotations/holon.dev~1ulimits":  6,
 	"/metadata/annotations/holon.dev~1ulimits.": 6,
 	"/metadata/annotations/holon.dev~1user.":    6,
+
+	"/metadata/annotations/holon.dev~1devices":  DevicesLevel,
+	"/metadata/annotations/holon.dev~1devices.": DevicesLevel,
+}
+
+// needsDevicesLevel reports whether a register of a pod has an nfs volume or asks for an extended resource.
+// A volume is one register, and so are the resources of a container.
+func needsDevicesLevel(field string, value []byte) bool {
+	switch {
+	case strings.HasPrefix(field, "/spec/volumes/"):
+		return bytes.Contains(value, []byte(`"nfs":{`))
+	case strings.HasPrefix(field, "/spec/") && strings.HasSuffix(field, "]/resources") && bytes.ContainsRune(value, '/'):
+		var c corev1.Container
+		return json.Unmarshal(value, &c.Resources) == nil && DevicesOf(&c) != nil
+	}
+	return false
 }
 
 // kindSince are the kinds of workloads that later levels brought.
@@ -68,6 +90,10 @@ func LevelOf(resource string, registers map[string]crdt.Register) (level int, fi
 	at := strings.TrimSuffix(podSpecAt(resource), "/spec")
 	for path, register := range registers {
 		field, inPod := strings.CutPrefix(path, at)
+		if inPod && needsDevicesLevel(field, register.Value) {
+			level = max(level, DevicesLevel)
+			fields = append(fields, FieldName(path))
+		}
 		if dot := strings.LastIndexByte(field, '.'); honouredSince[field] == 0 {
 			field = field[:dot+1]
 		}

@@ -39,7 +39,7 @@ func Pair(claims map[Key]*Claim, volumes map[Key]*Volume) Pairs {
 	var bound, free []*Claim
 	for _, c := range claims {
 		switch {
-		case c.Written():
+		case c.Written() || c.Remote != "":
 			bound = append(bound, c)
 		case c.Node == "" && !c.Restoring(): // a backup goes into a volume that holon makes
 			free = append(free, c)
@@ -52,7 +52,7 @@ func Pair(claims map[Key]*Claim, volumes map[Key]*Volume) Pairs {
 	}
 	for _, c := range bound {
 		p.classes[c.class()] = true
-		p.keep(c, volumes[MakeKey(Volumes, "", c.Volume)])
+		p.keep(c, volumes[MakeKey(Volumes, "", cmp.Or(c.Volume, c.Remote))])
 	}
 	delete(p.classes, LocalClass)
 	sorted := slices.SortedFunc(maps.Values(volumes), func(a, b *Volume) int { return a.Born.Compare(b.Born) })
@@ -82,7 +82,9 @@ func (p *Pairs) join(c *Claim, v *Volume) { p.Volume[c.Key], p.Claim[v.Key] = v,
 // keep leaves a claim the volume that its data is in.
 func (p *Pairs) keep(c *Claim, v *Volume) {
 	if v == nil {
-		p.Waits[c.Key] = fmt.Sprintf("persistentvolume %q not found", c.Volume)
+		p.Waits[c.Key] = fmt.Sprintf("persistentvolume %q not found", cmp.Or(c.Volume, c.Remote))
+	} else if v.Remote() != (c.Remote != "") {
+		p.Waits[c.Key] = fmt.Sprintf("persistentvolume %q was created anew with another type; create the claim anew too", v.Name)
 	} else if by := p.Claim[v.Key]; by != nil {
 		p.Waits[c.Key] = fmt.Sprintf("persistentvolume %q was bound to two claims on two sides of a partition, and %s/%s keeps it", v.Name, by.Namespace, by.Name)
 	} else {

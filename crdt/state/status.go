@@ -45,6 +45,8 @@ type NodeStatus struct {
 	Unheard []string `cbor:"31,keyasint,omitempty"`
 	// Troubles are what is wrong there and other nodes cannot see: at most TroublesMax.
 	Troubles []Trouble `cbor:"40,keyasint,omitempty" json:",omitempty"`
+	// Devices are what it can give to pods: at most DevicesMax.
+	Devices []Device `cbor:"43,keyasint,omitempty" json:",omitempty"`
 	// Enforcement is whether it can enforce NetworkPolicies.
 	Enforcement Enforcement `cbor:"32,keyasint,omitzero"`
 	// Range is that of Services that the node was started with; empty: ServiceRange.
@@ -81,7 +83,7 @@ type RunStatus struct {
 	// it counts as available.
 	Warming bool `cbor:"20,keyasint,omitempty"`
 	// Refused is the typed reason for which the node does not admit the run, in
-	// kubelet's spelling: OutOfcpu, OutOfmemory, OutOfpods; or PortTaken, NoAddress, NoDiskSpace.
+	// kubelet's spelling: OutOfcpu, OutOfmemory, OutOfpods; or PortTaken, NoAddress, NoDiskSpace, DeviceMissing and the like.
 	Refused    string            `cbor:"6,keyasint,omitempty"`
 	Message    string            `cbor:"7,keyasint,omitempty"`
 	IP         string            `cbor:"8,keyasint,omitempty"`
@@ -240,6 +242,9 @@ func (s *NodeStatus) checked() (*NodeStatus, error) {
 	}
 	if !s.Balancing.bounded() {
 		return nil, fmt.Errorf("node status of %q with more than 2 ports for Ingresses or %d withheld Services", s.Node, WithheldMax)
+	}
+	if !devicesBounded(s.Devices) {
+		return nil, fmt.Errorf("node status of %q with more than %d devices, or one with no name, over %d names or over %d seats", s.Node, DevicesMax, DeviceNamesMax, RunsMax)
 	}
 	if a := s.Allocatable; a.CPU < 0 || a.Memory < 0 || a.Pods < 0 {
 		return nil, fmt.Errorf("node status of %q: allocatable %+v is negative", s.Node, a)

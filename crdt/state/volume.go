@@ -2,6 +2,8 @@ package state
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -49,6 +51,9 @@ func DecodeVolume(key Key, rec *crdt.Record) (*Volume, error) {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
 	_, _, name := key.Split()
+	if typed.Spec.NFS != nil {
+		delete(typed.Annotations, VolumeNode)
+	}
 	return &Volume{
 		Key: key, UID: obj.UID, Name: name, Born: rec.Live().Birth.Stamp, Node: typed.Annotations[VolumeNode], Ends: typed.DeletionTimestamp != nil,
 		Object: obj.Value, Labels: typed.Labels, Spec: typed.Spec,
@@ -70,7 +75,31 @@ func (v *Volume) Taken(c *Claim) map[string][]byte {
 	if v.Was(c) && v.Node == c.Node {
 		return nil
 	}
+	if v.Remote() {
+		return map[string][]byte{VolumeClaimPath: EncodeRegister(claimRef(c))}
+	}
 	return map[string][]byte{VolumeClaimPath: EncodeRegister(claimRef(c)), VolumeNodePath: EncodeRegister(c.Node)}
+}
+
+// CannotMount is the reason for which a node refuses a run that needs NFS, which does not work there.
+const CannotMount = "CannotMount"
+
+// Remote reports whether there is a volume, and its data is on an NFS server. Its claim is bound to no node.
+func (v *Volume) Remote() bool { return v != nil && v.Spec.NFS != nil }
+
+// WritesNFS reports whether the registers of a PersistentVolume say that it is on an NFS server.
+func WritesNFS(registers map[string][]byte) bool {
+	for path, value := range registers {
+		if value != nil && strings.HasPrefix(path, "/spec/nfs") {
+			return true
+		}
+	}
+	return false
+}
+
+// ForMany reports whether a claim says that pods on several nodes may use it at once.
+func (c *Claim) ForMany() bool {
+	return slices.Contains(c.spec.AccessModes, corev1.ReadWriteMany) || !slices.Contains(c.spec.AccessModes, corev1.ReadWriteOnce)
 }
 
 // Began is the Node of a volume, if there is one.

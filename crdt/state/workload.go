@@ -68,6 +68,8 @@ type Workload struct {
 	Evicted string
 	// ClaimTemplates are those of a StatefulSet: each of its slots has a claim of its own.
 	ClaimTemplates []ClaimTemplate
+	// Roams says that only its claims keep it from getting stand-ins. Those on NFS may allow them.
+	Roams bool
 }
 
 // Bare reports whether w is a Pod that nobody else owns.
@@ -156,7 +158,7 @@ func DecodeWorkload(key Key, rec *crdt.Record) (*Workload, error) {
 	}
 	w.Revision = RevisionHash(w.Template)
 	if w.Keeps() {
-		w.StandIn = false
+		w.Roams, w.StandIn = w.StandIn, false
 	}
 	life := LifeOf(rec.Live())
 	w.Deleting = life.Deleting

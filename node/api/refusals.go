@@ -37,7 +37,7 @@ var (
 const (
 	noAsking = "nothing is asked before a write; "
 	noPaces  = "a node bounds what each user asks of it, and all alike"
-	noClaims = "nodes do not hand out devices; choose nodes with a nodeSelector"
+	noClaims = "ask for a device in resources.limits of a container, such as nvidia.com/gpu: 1"
 	noCSI    = "volumes are directories of nodes, and nothing is attached; use a PersistentVolumeClaim"
 	noRanges = "the address of a Service follows from its name"
 )

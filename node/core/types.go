@@ -27,10 +27,11 @@ type Instant = time.Duration
 
 // What events carry.
 type (
-	Host  = step.Host
-	Spare = pressure.Spare
-	Gauge = pressure.Gauge
-	Used  = scale.Used
+	Host   = step.Host
+	Device = step.Device
+	Spare  = pressure.Spare
+	Gauge  = pressure.Gauge
+	Used   = scale.Used
 )
 
 // What a Ready carries.

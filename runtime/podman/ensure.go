@@ -205,6 +205,9 @@ func (r *Runtime) runAttempt(ctx context.Context, spec runtime.Spec, index, numb
 	if err := r.secure(ctx, s, c, spec.DockerDefaults); err != nil {
 		return err
 	}
+	if err := r.giveDevices(ctx, s, &c, box.rootful); err != nil {
+		return err
+	}
 	if err := r.inheritVolumes(ctx, s, before); err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@ const (
 	labelCPU       = "io.holon.cpu-request"    // millicores
 	labelMemory    = "io.holon.memory-request" // bytes
 	labelClaims    = "io.holon.claims"         // <volume of the pod>=<kept volume>, by commas
+	labelDevices   = "io.holon.devices"        // see runtime.Spec
 	// labelHostIP is the address of a pod that is in its host's network, labelPorts are the
 	// TCP ports that it declares there, by commas.
 	labelHostIP    = "io.holon.host-ip"
@@ -57,6 +58,9 @@ func (c Config) podLabels(s runtime.Spec) map[string]string {
 	}
 	if claims := claimsLabel(s.Volumes); claims != "" {
 		l[labelClaims] = claims
+	}
+	if s.Devices != "" {
+		l[labelDevices] = s.Devices
 	}
 	if s.HostNetwork {
 		l[labelHostIP], l[labelPorts] = s.HostIP, strings.Join(tcpPorts(s.Containers), ",")

@@ -50,6 +50,7 @@ func (r *Runtime) status(ctx context.Context, v *podView) (runtime.Status, error
 		UID:       v.labels[labelUID],
 		Slot:      v.labels[labelSlot],
 		CreatedAt: v.labels[labelCreated],
+		Devices:   v.labels[labelDevices],
 		Requests:  runtime.Requests{CPU: number(v.labels[labelCPU]), Memory: number(v.labels[labelMemory])},
 		Claims:    claimsIn(v.labels[labelClaims]),
 	}

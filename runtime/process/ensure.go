@@ -142,6 +142,9 @@ func (r *Runtime) checkSpec(spec runtime.Spec) error {
 		if len(c.Command)+len(c.Args) == 0 {
 			return fmt.Errorf("container %s: the process runtime ignores images: give a command", c.Name)
 		}
+		if err := checkDevices(&c); err != nil {
+			return err
+		}
 		if _, _, err := planMounts("/", spec, c, true); err != nil {
 			return err
 		}

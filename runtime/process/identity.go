@@ -35,6 +35,11 @@ func identityOf(c *runtime.Container, dir string) (id shim.Identity, notes []str
 		for _, g := range s.Groups {
 			id.Groups = append(id.Groups, uint32(g))
 		}
+		for _, g := range c.DeviceGroups() {
+			if id.User != nil && *id.User != 0 {
+				id.Groups = append(id.Groups, uint32(g))
+			}
+		}
 		id.Dropped = dropped(s)
 	case s.User != nil && uint32(*s.User) != self:
 		return id, nil, &runtime.Error{Kind: runtime.BadConfig, Op: "start container " + c.Name,

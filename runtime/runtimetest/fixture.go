@@ -175,6 +175,7 @@ func (h *harness) pod(containers ...runtime.Container) runtime.Spec {
 		Hostname:   "pod-" + string(id),
 		HostIP:     h.HostIP,
 		Requests:   runtime.Requests{CPU: 10, Memory: 1 << 20},
+		Devices:    "/dev/stick@188:0,/dev/dri@",
 		Containers: containers,
 		Labels:     map[string]string{"app": "conformance"},
 	}

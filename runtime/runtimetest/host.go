@@ -561,7 +561,7 @@ func (h *Host) goneAt(pod *simPod) time.Duration {
 
 func (p *simPod) status() runtime.Status {
 	s := runtime.Status{
-		ID: p.spec.ID, Namespace: p.spec.Namespace, Name: p.spec.Name, UID: p.spec.UID, Slot: p.spec.Slot, CreatedAt: p.spec.CreatedAt, IP: p.ip, HostIPs: p.hostIPs, Requests: p.spec.Requests, Claims: runtime.ClaimsOf(p.spec.Volumes),
+		ID: p.spec.ID, Namespace: p.spec.Namespace, Name: p.spec.Name, UID: p.spec.UID, Slot: p.spec.Slot, CreatedAt: p.spec.CreatedAt, IP: p.ip, HostIPs: p.hostIPs, Requests: p.spec.Requests, Devices: p.spec.Devices, Claims: runtime.ClaimsOf(p.spec.Volumes),
 		Subnet: p.spec.Network.Subnet,
 	}
 	for _, c := range p.containers {

@@ -132,6 +132,7 @@ const sampleHead = `# Settings of this machine's holon node. The keys are the fl
 // sampleValues are shown for the flags that have no fixed default.
 var sampleValues = map[string]string{
 	"advertise":       "shop.example.org",
+	"device":          "[/dev/ttyS0, example.org/meter=/dev/ttyUSB*]",
 	"door-port":       "6475",
 	"data-dir":        local.SystemDataDir,
 	"host-ip":         "192.0.2.10",

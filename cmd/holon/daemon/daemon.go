@@ -168,11 +168,15 @@ func (d *daemon) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	devices, err := node.DeviceFinder(d.options.deviceRoot, d.options.devices, d.log)
+	if err != nil {
+		return err
+	}
 	d.node, err = node.New(node.Config{
 		Identity: d.identity, Store: d.store, DataDir: d.options.dataDir, Runtime: d.runtime, Volumes: d.runtime.VolumeStore(),
 		Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
 		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.serviceRange, PodRange: d.place.Pods, Tunnel: tunnel, Carried: carried},
-		Host: d.hostFacts(), NetworkProblems: d.networkProblems,
+		Host: d.hostFacts(), NetworkProblems: d.networkProblems, Devices: devices,
 		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked,
 		SaveDataKeys: func(keys [][]byte) error {
 			identity := d.identity

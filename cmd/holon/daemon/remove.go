@@ -71,6 +71,9 @@ func (n *LocalNode) stopPods(ctx context.Context) error {
 	if err := errors.Join(n.stopProcesses(ctx, id), n.stopContainers(ctx, id)); err != nil {
 		return err
 	}
+	if err := node.UnmountShares(ctx, n.Dir); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, stopGrace)
 	defer cancel()
 	if err := agent.End(ctx, n.path(local.NetworkSocketName)); err != nil {

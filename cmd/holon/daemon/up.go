@@ -54,10 +54,13 @@ type options struct {
 	web                          network.Web
 	ingressPorts, trustedProxies []string
 
+	devices []string
+
 	// For the test network.
-	podmanURL string
-	hostIP    string // empty: found, see address.go
-	podSubnet string
+	deviceRoot string
+	podmanURL  string
+	hostIP     string // empty: found, see address.go
+	podSubnet  string
 	// serviceListen is where this node listens for them, if others share its host.
 	serviceListen string
 	control       bool
@@ -139,6 +142,10 @@ func newOptions(version string) *options {
 		"are any, or "+noIngressPorts+" (default 80,443)")
 	f.StringSliceVar(&o.trustedProxies, "trusted-proxies", nil, "addresses or networks of reverse proxies in front of this node; Ingresses "+
 		"believe their X-Forwarded-For and X-Forwarded-Proto headers")
+	f.StringArrayVar(&o.devices, "device", nil, "device to offer to pods besides those that the node finds, as [RESOURCE=]PATH[,pods=N]; "+
+		"can be repeated")
+	f.StringVar(&o.deviceRoot, "testnet-devices", "", "directory that stands for / where devices are looked for; for test networks only")
+	_ = f.MarkHidden("testnet-devices")
 	f.StringVar(&o.serviceListen, "service-listen", "", "network to listen on in place of --service-range; for test networks only")
 	f.BoolVar(&o.control, "testnet-control", false, "let the socket's owner play partition; for test networks only")
 	f.StringSliceVar(&o.blocked, "testnet-block", nil, "nodes not to see until the control says otherwise; for test networks only")
@@ -202,6 +209,9 @@ func (o *options) complete() error {
 			return term.Usagef("--host-ip %q: %v", o.hostIP, err)
 		}
 		o.hostIP = addr.String()
+	}
+	if _, err := node.DeviceFinder("", o.devices, nil); err != nil {
+		return term.Usagef("--device %v", err)
 	}
 	if o.web, err = parseWeb(o.ingressPorts, o.trustedProxies); err != nil {
 		return err

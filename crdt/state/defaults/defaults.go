@@ -27,6 +27,7 @@ const (
 	ImageHealthchecks     Name = "image-healthchecks"
 	ShareNamedVolumes     Name = "share-named-volumes"
 	MovableSharedVolumes  Name = "movable-shared-volumes"
+	PassDevices           Name = "pass-devices"
 )
 
 // Scope says who adopts a default.
@@ -60,6 +61,7 @@ var All = []Default{
 	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},
 	{Name: ShareNamedVolumes, Scope: Project, Effect: "projects that give a volume the same name share its data", Final: true},
 	{Name: MovableSharedVolumes, Scope: Project, Effect: "services that share a volume can move to another node with it"},
+	{Name: PassDevices, Scope: Project, Effect: "services get the devices and GPUs that the file names, and run only where those are"},
 }
 
 // Choice is what an administrator has decided about a default.

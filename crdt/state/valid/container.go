@@ -117,6 +117,7 @@ func validateEnvFrom(sources []corev1.EnvFromSource, at *field.Path) field.Error
 func validateResources(r *corev1.ResourceRequirements, at *field.Path) field.ErrorList {
 	errs := validateQuantities(r.Limits, at.Child("limits"))
 	errs = append(errs, validateQuantities(r.Requests, at.Child("requests"))...)
+	errs = append(errs, validateExtended(r, at)...)
 	for name, request := range r.Requests {
 		if limit, there := r.Limits[name]; there && request.Cmp(limit) > 0 {
 			errs = append(errs, field.Invalid(at.Child("requests"), request.String(),

@@ -28,12 +28,12 @@ const (
 	TmpfsAnnotation = "holon.dev/tmpfs"
 )
 
-// ForContainer names the form of UserAnnotation, UlimitsAnnotation or a backup hook that applies to one container, in place of the pod's.
+// ForContainer names the form of UserAnnotation, UlimitsAnnotation, DevicesAnnotation or a backup hook that applies to one container, in place of the pod's.
 func ForContainer(annotation, container string) string { return annotation + "." + container }
 
 // splitExtra is the reverse of ForContainer. ok is false for an annotation that is none of the above.
 func splitExtra(name string) (annotation, container string, ok bool) {
-	for _, annotation := range []string{UserAnnotation, UlimitsAnnotation, BackupBeforeAnnotation, BackupAfterAnnotation} {
+	for _, annotation := range []string{UserAnnotation, UlimitsAnnotation, DevicesAnnotation, BackupBeforeAnnotation, BackupAfterAnnotation} {
 		if name == annotation {
 			return annotation, "", true
 		}
@@ -41,7 +41,7 @@ func splitExtra(name string) (annotation, container string, ok bool) {
 			return annotation, container, true
 		}
 	}
-	return name, "", slices.Contains([]string{PopulateAnnotation, SysctlsAnnotation, TmpfsAnnotation}, name)
+	return name, "", slices.Contains([]string{PopulateAnnotation, SysctlsAnnotation, TmpfsAnnotation, MountOptionsAnnotation}, name)
 }
 
 func isExtra(name string) bool {
@@ -175,6 +175,10 @@ func checkExtra(name, text string, pod *corev1.PodSpec) (err error) {
 	switch annotation {
 	case BackupBeforeAnnotation, BackupAfterAnnotation:
 		_, err = parseCommand(text)
+	case DevicesAnnotation:
+		_, err = parseDeviceWishes(text)
+	case MountOptionsAnnotation:
+		err = checkMountOptionsOf(text, pod)
 	case SysctlsAnnotation:
 		_, err = parseSysctls(text, pod)
 	case UlimitsAnnotation:

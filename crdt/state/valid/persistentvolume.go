@@ -49,14 +49,19 @@ func Volume(v *corev1.PersistentVolume) field.ErrorList {
 	} else {
 		errs = append(errs, oneOf(policy, at.Child("persistentVolumeReclaimPolicy"), corev1.PersistentVolumeReclaimRetain, corev1.PersistentVolumeReclaimDelete)...)
 	}
+	errs = append(errs, validateMountOptions(s, at.Child("mountOptions"))...)
 	return append(errs, validateVolumePlace(s, at)...)
 }
 
 // validateVolumePlace checks where the files of a volume are.
 func validateVolumePlace(s *corev1.PersistentVolumeSpec, at *field.Path) (errs field.ErrorList) {
 	switch local := at.Child("local"); {
+	case s.NFS != nil && (s.HostPath != nil || s.Local != nil):
+		errs = append(errs, field.Forbidden(at.Child("nfs"), "may not specify more than 1 volume type"))
+	case s.NFS != nil:
+		errs = append(errs, validateNFS(s.NFS, at.Child("nfs"))...)
 	case s.HostPath == nil && s.Local == nil:
-		errs = append(errs, field.Required(at, "must specify a volume type: hostPath or local"))
+		errs = append(errs, field.Required(at, "must specify a volume type: hostPath, local or nfs"))
 	case s.HostPath != nil && s.Local != nil:
 		errs = append(errs, field.Forbidden(local, "may not specify more than 1 volume type"))
 	case s.Local == nil:

@@ -126,6 +126,7 @@ func validateVolumes(volumes []corev1.Volume, at *field.Path) (errs field.ErrorL
 		names.Insert(v.Name)
 		errs = append(errs, validateOneKind(&v.VolumeSource, at)...)
 		errs = append(errs, validateProjections(&v.VolumeSource, at)...)
+		errs = append(errs, validateNFS(v.NFS, at.Child("nfs"))...)
 		if c := v.ConfigMap; c != nil {
 			at := at.Child("configMap")
 			errs = append(errs, validateFiles(c.Name, at.Child("name"), c.DefaultMode, c.Items, at)...)

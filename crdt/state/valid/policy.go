@@ -175,7 +175,7 @@ const ACMEServerAnnotation = "holon.dev/acme-server"
 // back.
 var shownAnnotations = map[string][]string{
 	"Pod":  {"holon.dev/slot", "holon.dev/run"},
-	"Node": {DrainAnnotation, "holon.dev/server", "holon.dev/peer"},
+	"Node": {DrainAnnotation, "holon.dev/server", "holon.dev/peer", DeviceNamesAnnotation},
 
 	"PersistentVolume": {VolumeNode},
 	"Ingress":          {ACMEServerAnnotation},

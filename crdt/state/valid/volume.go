@@ -20,6 +20,7 @@ func validateOneKind(v *corev1.VolumeSource, at *field.Path) field.ErrorList {
 	}{
 		{"emptyDir", v.EmptyDir != nil}, {"hostPath", v.HostPath != nil}, {"persistentVolumeClaim", v.PersistentVolumeClaim != nil},
 		{"configMap", v.ConfigMap != nil}, {"secret", v.Secret != nil}, {"downwardAPI", v.DownwardAPI != nil}, {"projected", v.Projected != nil},
+		{"nfs", v.NFS != nil},
 	} {
 		if !kind.there {
 			continue

@@ -3,9 +3,9 @@ package fields
 const (
 	noProfiles     = "not supported: the container gets the default profile of its runtime"
 	noSeccompFiles = "seccomp profiles from files on the node are not supported; use RuntimeDefault or Unconfined"
-	noVolumeKind   = "this kind of volume is not supported yet; use configMap, secret, downwardAPI, projected, emptyDir, hostPath or persistentVolumeClaim"
+	noVolumeKind   = "this kind of volume is not supported yet; use configMap, secret, downwardAPI, projected, emptyDir, hostPath, nfs or persistentVolumeClaim"
 	noEphemeral    = "not supported: use emptyDir for data that is deleted with the pod, or a PersistentVolumeClaim for data that stays"
-	noDevices      = "devices cannot be requested yet; holon places pods by cpu and memory"
+	noDevices      = "resource claims are not supported; ask for a device in resources.limits, such as nvidia.com/gpu: 1"
 )
 
 // podSpecRules classify corev1.PodSpec but for its containers.
@@ -27,6 +27,7 @@ var podSpecRules = rules{
 		"volumes[].name",
 		"volumes[].emptyDir", "volumes[].emptyDir.medium", "volumes[].emptyDir.sizeLimit",
 		"volumes[].hostPath", "volumes[].hostPath.path", "volumes[].hostPath.type",
+		"volumes[].nfs", "volumes[].nfs.server", "volumes[].nfs.path", "volumes[].nfs.readOnly",
 		"imagePullSecrets", "imagePullSecrets[].name",
 		"hostAliases", "hostAliases[].ip", "hostAliases[].hostnames", "shareProcessNamespace",
 		"hostIPC", "hostNetwork", "hostPID",
@@ -89,7 +90,7 @@ var podSpecRules = rules{
 		"volumes[].ephemeral": noEphemeral, "volumes[].fc": noVolumeKind,
 		"volumes[].flexVolume": noVolumeKind, "volumes[].flocker": noVolumeKind, "volumes[].gcePersistentDisk": noVolumeKind,
 		"volumes[].gitRepo": noVolumeKind, "volumes[].glusterfs": noVolumeKind,
-		"volumes[].image": noVolumeKind, "volumes[].iscsi": noVolumeKind, "volumes[].nfs": noVolumeKind,
+		"volumes[].image": noVolumeKind, "volumes[].iscsi": noVolumeKind,
 		"volumes[].photonPersistentDisk": noVolumeKind,
 		"volumes[].portworxVolume":       noVolumeKind, "volumes[].quobyte": noVolumeKind,
 		"volumes[].rbd": noVolumeKind, "volumes[].scaleIO": noVolumeKind,
@@ -120,7 +121,7 @@ var containerRules = rules{
 		"envFrom[].secretRef", "envFrom[].secretRef.name", "envFrom[].secretRef.optional",
 		"envFrom", "envFrom[].prefix", "envFrom[].configMapRef", "envFrom[].configMapRef.name", "envFrom[].configMapRef.optional",
 		"resources", "resources.requests", "resources.requests.cpu", "resources.requests.memory",
-		"resources.limits", "resources.limits.cpu", "resources.limits.memory",
+		"resources.limits", "resources.limits.cpu", "resources.limits.memory", "resources.limits.*", "resources.requests.*",
 		"volumeMounts", "volumeMounts[].name", "volumeMounts[].mountPath", "volumeMounts[].subPath", "volumeMounts[].readOnly",
 		"securityContext", "securityContext.allowPrivilegeEscalation", "securityContext.capabilities",
 		"securityContext.capabilities.add", "securityContext.capabilities.drop", "securityContext.privileged",
@@ -143,8 +144,6 @@ var containerRules = rules{
 	refused: map[string]string{
 		"env[].valueFrom.fileKeyRef": "variables from files are not supported",
 		"resources.claims":           noDevices,
-		"resources.limits.*":         noDevices,
-		"resources.requests.*":       noDevices,
 		"restartPolicy":              "only init containers can have their own restart policy: Always, which makes them sidecars; set it on the pod",
 		"restartPolicyRules":         "restart rules for a single container are not supported yet; set restartPolicy on the pod",
 		"volumeDevices":              noVolumeKind,

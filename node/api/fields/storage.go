@@ -14,25 +14,25 @@ var claimRules = rules{
 	},
 }
 
-const noVolumeSource = "volumes of this kind are not supported: hostPath and local are"
+const noVolumeSource = "volumes of this kind are not supported: hostPath, local and nfs are"
 
 // volumeRules classify corev1.PersistentVolumeSpec.
 var volumeRules = rules{
 	honoured: append([]string{
 		"accessModes", "capacity", "capacity.storage", "storageClassName", "volumeMode", "persistentVolumeReclaimPolicy",
 		"hostPath", "hostPath.path", "hostPath.type", "local", "local.path",
+		"nfs", "nfs.server", "nfs.path", "nfs.readOnly", "mountOptions",
 		"claimRef", "claimRef.apiVersion", "claimRef.kind", "claimRef.namespace", "claimRef.name", "claimRef.uid",
 		"nodeAffinity", "nodeAffinity.required", "nodeAffinity.required.nodeSelectorTerms",
 	}, nodeTermFields("nodeAffinity.required.nodeSelectorTerms[]")...),
 	filled: []string{"claimRef.resourceVersion", "claimRef.fieldPath"},
 	refused: map[string]string{
 		"local.fsType":              "holon mounts no devices: name a directory",
-		"mountOptions":              "may not specify mount options for this volume type",
 		"volumeAttributesClassName": "a volume is a directory and has no attributes",
 
 		"awsElasticBlockStore": noVolumeSource, "azureDisk": noVolumeSource, "azureFile": noVolumeSource, "cephfs": noVolumeSource,
 		"cinder": noVolumeSource, "csi": noVolumeSource, "fc": noVolumeSource, "flexVolume": noVolumeSource, "flocker": noVolumeSource,
-		"gcePersistentDisk": noVolumeSource, "glusterfs": noVolumeSource, "iscsi": noVolumeSource, "nfs": noVolumeSource,
+		"gcePersistentDisk": noVolumeSource, "glusterfs": noVolumeSource, "iscsi": noVolumeSource,
 		"photonPersistentDisk": noVolumeSource, "portworxVolume": noVolumeSource, "quobyte": noVolumeSource, "rbd": noVolumeSource,
 		"scaleIO": noVolumeSource, "storageos": noVolumeSource, "vsphereVolume": noVolumeSource,
 	},

@@ -37,7 +37,7 @@ func adviseClaim(s *corev1.PersistentVolumeClaimSpec, at *field.Path) (advice []
 	}
 	for i, mode := range s.AccessModes {
 		if mode != corev1.ReadWriteOnce {
-			advice = append(advice, fmt.Sprintf("%s: %s is honoured on one node: all pods of the claim run there", at.Child("accessModes").Index(i), mode))
+			advice = append(advice, fmt.Sprintf("%s: %s is honoured on one node: all pods of the claim run there, unless its volume is on NFS", at.Child("accessModes").Index(i), mode))
 		}
 	}
 	return advice

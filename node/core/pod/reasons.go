@@ -55,6 +55,8 @@ func FailureEvent(kind runtime.Kind, failed int) string {
 		return "Failed"
 	case runtime.ImageNeverPull, runtime.BadImageName:
 		return string(kind)
+	case runtime.CannotMount:
+		return "FailedMount"
 	case runtime.BadConfig, runtime.BadCommand, runtime.Failed:
 		return "Failed"
 	}

@@ -21,7 +21,9 @@ func (p *Pod) annotate(c *runtime.Container, volumes []runtime.Volume) {
 	}
 	for i := range c.Mounts {
 		m := &c.Mounts[i]
-		own := func(v runtime.Volume) bool { return v.Name == m.Volume && v.Files == nil && v.HostPath == nil }
+		own := func(v runtime.Volume) bool {
+			return v.Name == m.Volume && v.Files == nil && v.HostPath == nil && v.NFS == nil
+		}
 		m.Populate = m.SubPath == "" && p.extras().Populates(m.Volume) && slices.ContainsFunc(volumes, own)
 	}
 }

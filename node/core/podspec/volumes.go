@@ -49,7 +49,7 @@ func (p *Pod) volume(v *corev1.Volume) (out runtime.Volume, sealed []SealedUse, 
 		if err == nil && state.WrittenVolume(kept) {
 			out, err = p.writtenVolume(v.Name, kept)
 		}
-		out.ReadOnly = v.PersistentVolumeClaim.ReadOnly
+		out.ReadOnly = out.ReadOnly || v.PersistentVolumeClaim.ReadOnly
 		return out, nil, err
 	case v.Projected != nil:
 		return p.projectedVolume(v.Name, v.Projected)
@@ -65,6 +65,8 @@ func (p *Pod) volume(v *corev1.Volume) (out runtime.Volume, sealed []SealedUse, 
 		}, m.DefaultMode)
 	case v.DownwardAPI != nil:
 		files, err = p.downwardFiles(v.DownwardAPI.Items, v.DownwardAPI.DefaultMode)
+	case v.NFS != nil:
+		return share(v.Name, v.NFS, p.extras().MountOptions(v.Name)), nil, nil
 	case v.HostPath != nil:
 		return hostPath(v), nil, nil
 	default:
@@ -120,6 +122,11 @@ func hostPath(v *corev1.Volume) runtime.Volume {
 	return runtime.Volume{Name: v.Name, HostPath: h}
 }
 
+// share names no Claim, even for a PersistentVolume: the node keeps nothing of it, and any number of pods may have it.
+func share(name string, from *corev1.NFSVolumeSource, options []string) runtime.Volume {
+	return runtime.Volume{Name: name, ReadOnly: from.ReadOnly, NFS: &runtime.NFS{Server: from.Server, Path: from.Path, Options: options}}
+}
+
 func (p *Pod) emptyDir(v *corev1.Volume) runtime.Volume {
 	out := runtime.Volume{Name: v.Name}
 	if e := v.EmptyDir; e != nil && e.Medium == corev1.StorageMediumMemory {
@@ -144,6 +151,8 @@ func (p *Pod) writtenVolume(name, volume string) (runtime.Volume, error) {
 		return runtime.Volume{}, err
 	case v == nil:
 		return runtime.Volume{}, fmt.Errorf("persistentvolume %q not found", volume)
+	case v.Remote():
+		return share(name, v.Spec.NFS, v.Spec.MountOptions), nil
 	}
 	out := runtime.Volume{Name: name, Claim: volume, Local: v.Spec.Local != nil}
 	if v.Spec.Local != nil {

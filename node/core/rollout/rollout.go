@@ -31,6 +31,12 @@ type Capacity interface {
 	Stuck(s *state.Slot) bool
 }
 
+// Devices is a Capacity that knows who has the devices of the nodes.
+type Devices interface {
+	// AwaitsDevice reports whether a slot's present run was refused only because its former one has the device.
+	AwaitsDevice(s *state.Slot) bool
+}
+
 // boundless is the Capacity of one node that has room for everything.
 type boundless struct{}
 
@@ -182,9 +188,27 @@ func (p *plan) giveWay() {
 	}
 	for i := range p.slots {
 		if s := &p.slots[i]; p.next[i] == nil && s.Run.Prev != "" && s.Run.Revision == p.w.Revision && p.nodes.Stuck(s) {
-			p.interrupt(i, s.Run.Prev)
+			if p.interrupt(i, s.Run.Prev); p.next[i] == nil && p.mustYield(s) {
+				p.move(i, "")
+			}
 		}
 	}
+}
+
+// mustYield reports whether an old run stops although the workload cannot spare it, because it has the only device that its
+// successor could use. Waiting would never end. One slot at a time does so, so a template that crashes takes down only one.
+func (p *plan) mustYield(s *state.Slot) bool {
+	if devices, ok := p.nodes.(Devices); !ok || !devices.AwaitsDevice(s) {
+		return false
+	}
+	for i := range p.slots {
+		o := &p.slots[i]
+		starting := o.Home.Node != "" && o.Run.Revision == p.w.Revision && o.Run.Prev == "" && !p.see.Available(o, o.Run.Revision) && !p.nodes.Stuck(o)
+		if starting || p.next[i] != nil && p.next[i].Prev == "" {
+			return false
+		}
+	}
+	return true
 }
 
 // interrupt moves a slot without its run of a revision, if the workload can spare that.

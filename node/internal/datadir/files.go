@@ -24,7 +24,7 @@ const UsageFile = "usage"
 
 // Files names what a node itself keeps in its data directory, the identity last.
 func Files() []string {
-	names := []string{SnapshotsDir, ImagesDir, UsageFile, ChoiceFile}
+	names := []string{SnapshotsDir, ImagesDir, SharesDir, UsageFile, ChoiceFile}
 	for _, name := range membershipFiles {
 		names = append(names, name+retired, name)
 	}
@@ -79,3 +79,6 @@ func RemoveSynced(path string) error {
 	}
 	return nil
 }
+
+// SharesDir has the mount points of NFS volumes.
+const SharesDir = "nfs-mounts"

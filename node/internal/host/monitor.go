@@ -33,8 +33,9 @@ type MonitorConfig struct {
 	Runtime   runtime.Runtime
 	Network   network.Network // nil: there is no data path
 	Spare     func(dirs ...string) core.Spare
-	Volumes   runtime.VolumeStore // nil: its free space is not known
-	DiskError func() string       // why the store takes no writes; empty: it does
+	Volumes   runtime.VolumeStore               // nil: its free space is not known
+	Devices   func(*runtime.Info) []core.Device // nil: it has none
+	DiskError func() string                     // why the store takes no writes; empty: it does
 	Tell      func(context.Context, core.Event) bool
 }
 
@@ -120,6 +121,9 @@ func (m *Monitor) lookAtHost(ctx context.Context) core.Host {
 	}
 	if unread == nil {
 		h.Resolver = runtime.DNS(names.ParseResolver(string(resolver)))
+	}
+	if m.cfg.Devices != nil && h.Runtime.Name != "" {
+		h.Devices = m.cfg.Devices(&h.Runtime)
 	}
 	h.Enforcement = m.enforcement(&h.Runtime)
 	h.Spare = m.cfg.Spare(m.cfg.DataDir, h.Runtime.Storage)

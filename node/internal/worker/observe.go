@@ -53,6 +53,9 @@ func (w *Worker) lookAtPods(ctx context.Context) (told bool) {
 	} else if volumes == nil {
 		volumes = []string{}
 	}
+	if err := w.cfg.Shares.Sweep(list, pods); err != nil {
+		w.cfg.Log.Warn("cannot unmount the NFS volumes of pods that are gone", "error", err)
+	}
 	w.cfg.Meter.Notice(pods)
 	return w.cfg.Tell(ctx, core.Observed{Pods: pods, Volumes: volumes, Staged: staged})
 }

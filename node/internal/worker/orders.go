@@ -60,6 +60,14 @@ func (w *Worker) carryOut(ctx context.Context, o core.Order) error {
 		return w.cfg.Fill(o)
 	case o.Kind == core.Provision:
 		return w.cfg.Volumes.Create(ctx, o.Volume)
+	case o.Kind == core.Stop:
+		if err := w.end(ctx, o); err != nil {
+			return err
+		}
+		if err := w.cfg.Shares.Release(ctx, o.Run); err != nil { // the pod is gone, and its successor must not wait for this
+			w.cfg.Log.Warn("an NFS volume stays mounted until the node starts again", "error", err)
+		}
+		return nil
 	case o.Kind.Ends():
 		return w.end(ctx, o)
 	}
@@ -71,12 +79,16 @@ func (w *Worker) carryOut(ctx context.Context, o core.Order) error {
 		return w.cfg.Runtime.UpdateFiles(ctx, spec)
 	}
 	return w.cfg.Images.Provide(ctx, o, spec, func(spec runtime.Spec) error {
-		spec.Protect = func(ctx context.Context, ip string) error { return w.cfg.Traffic.Protect(ctx, &spec, ip) }
-		if o.Kind == core.Restart {
-			return w.cfg.Runtime.StartContainer(ctx, spec, o.Container, o.Attempt)
-		}
-		return w.cfg.Ingresses.ExplainPort(w.cfg.Runtime.EnsurePod(ctx, spec), &spec)
+		return w.cfg.Shares.With(ctx, spec, w.cfg.Host.Current().Runtime, func(spec runtime.Spec) error { return w.start(ctx, o, spec) })
 	})
+}
+
+func (w *Worker) start(ctx context.Context, o core.Order, spec runtime.Spec) error {
+	spec.Protect = func(ctx context.Context, ip string) error { return w.cfg.Traffic.Protect(ctx, &spec, ip) }
+	if o.Kind == core.Restart {
+		return w.cfg.Runtime.StartContainer(ctx, spec, o.Container, o.Attempt)
+	}
+	return w.cfg.Ingresses.ExplainPort(w.cfg.Runtime.EnsurePod(ctx, spec), &spec)
 }
 
 func asRuntimeError(o core.Order, err error) *runtime.Error {

@@ -11,6 +11,7 @@ import (
 	"holon/node/internal/images"
 	"holon/node/internal/ingresses"
 	"holon/node/internal/keys"
+	"holon/node/internal/nfs"
 	"holon/node/internal/traffic"
 	"holon/runtime"
 )
@@ -29,6 +30,7 @@ type Config struct {
 	Images    *images.Fetcher
 	Traffic   *traffic.Carrier
 	Ingresses *ingresses.Controller
+	Shares    *nfs.Mounter
 	Fill      func(core.Order) error // makes a volume from a backup
 	Tell      func(context.Context, core.Event) bool
 	Record    func(core.Fact)

@@ -36,7 +36,7 @@ func (c *converter) check(plan *Plan) {
 	for i, next := range changed {
 		c.checkExternals(next)
 		c.checkTwins(next)
-		if c.findNodes(next) {
+		if c.findNodes(next) && c.checkDevices(next) {
 			c.checkPorts(next, changed[:i], changed)
 		}
 	}

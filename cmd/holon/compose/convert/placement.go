@@ -39,7 +39,7 @@ func (s *service) placement() {
 		}
 	case tied:
 		required = append(required, home)
-	case s.publishes() || s.pod.hasClaims:
+	case s.publishes() || s.pod.hasClaims || s.pod.hasDevices:
 		term := corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{home}}
 		nodes.PreferredDuringSchedulingIgnoredDuringExecution = []corev1.PreferredSchedulingTerm{{Weight: 100, Preference: term}}
 		s.pod.Spec.Affinity = &corev1.Affinity{NodeAffinity: &nodes}

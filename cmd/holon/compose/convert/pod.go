@@ -31,9 +31,11 @@ type pod struct {
 	tuning   tuning
 	memory   memory
 
-	usesHost  bool // it mounts files that differ from node to node
-	hasClaims bool
-	lenders   []string // the nodes that have the volumes that it borrows
+	usesHost    bool // it mounts files that differ from node to node
+	hasClaims   bool
+	hasDevices  bool
+	writesShare bool     // of an NFS server
+	lenders     []string // the nodes that have the volumes that it borrows
 }
 
 // service is one service during its conversion.
@@ -178,6 +180,7 @@ func (s *service) convert() {
 	}
 	s.float()
 	s.mounts()
+	s.devices()
 	s.warnLeftBehind()
 	s.secretsAndConfigs()
 	s.limits()

@@ -14,7 +14,7 @@ var handled = strings.Fields(`
 	env_file environment expose extends extra_hosts group_add healthcheck hostname image init ipc label_file labels links mem_limit
 	mem_reservation network_mode networks.*.aliases pid ports post_start.command pre_stop.command privileged profiles pull_policy
 	read_only restart scale security_opt shm_size stdin_open stop_grace_period sysctls tmpfs tty ulimits user volumes_from working_dir
-	platform
+	platform gpus
 
 	build.additional_contexts build.args build.context build.dockerfile build.dockerfile_inline build.extra_hosts build.labels
 	build.network build.no_cache build.pull build.secrets build.tags build.target
@@ -22,7 +22,8 @@ var handled = strings.Fields(`
 	configs.mode configs.source configs.target secrets.mode secrets.source secrets.target
 
 	deploy.labels deploy.mode deploy.placement deploy.replicas deploy.resources.limits.cpus deploy.resources.limits.memory
-	deploy.resources.reservations.cpus deploy.resources.reservations.memory deploy.restart_policy.condition
+	deploy.resources.reservations.cpus deploy.resources.reservations.memory deploy.resources.reservations.devices
+	deploy.restart_policy.condition
 	deploy.restart_policy.max_attempts deploy.update_config.delay deploy.update_config.order deploy.update_config.parallelism
 
 	volumes.bind.create_host_path volumes.consistency volumes.read_only volumes.source volumes.target volumes.tmpfs.size
@@ -35,6 +36,8 @@ var instead = map[string]string{
 	"configs.uid":                  "the file belongs to root",
 	"deploy.restart_policy.delay":  "restarts back off from 10 s to 5 min",
 	"deploy.restart_policy.window": "restarts back off from 10 s to 5 min",
+	"device_cgroup_rules":          "name the device in devices, by its path in /dev/serial/by-id if it has one",
+	"runtime":                      "for an NVIDIA GPU, write gpus: all",
 	"develop":                      "run 'holon compose up --build' after a change",
 	"dns":                          "names outside the cluster go to the node's name servers",
 	"external_links":               "a service of another project is SERVICE.PROJECT",

@@ -155,7 +155,7 @@ func (c *converter) sharers(service string) []string {
 		groups[name] = []string{name}
 		ties := []string{"pod " + hostOf(c.project, name)}
 		for _, m := range c.mountsOf(name) {
-			if m.Type == types.VolumeTypeVolume {
+			if m.Type == types.VolumeTypeVolume && !isNFS(c.project.Volumes[m.Source]) {
 				ties = append(ties, m.Source)
 			}
 		}

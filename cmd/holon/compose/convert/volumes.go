@@ -52,13 +52,6 @@ func (s *service) mounts() {
 	if s.ShmSize > 0 {
 		s.memory(corev1.VolumeMount{MountPath: "/dev/shm"}, s.ShmSize)
 	}
-	for _, device := range s.Devices {
-		if s.Privileged && device.Source == cmp.Or(device.Target, device.Source) && path.IsAbs(device.Source) {
-			s.pod.usesHost = true
-		} else {
-			s.warn("devices", device.Source, "%s is ignored: only a privileged container sees devices, at the host's paths", device.Source)
-		}
-	}
 }
 
 // attach mounts a volume, and returns its name in the pod.
@@ -88,8 +81,11 @@ func (s *service) volume(m mount, at corev1.VolumeMount) {
 	case overlap(strings.Split(options["o"], ","), []string{"bind", "rbind"}):
 		s.hostPath(options["device"], corev1.HostPathDirectory, at)
 		return
+	case isNFS(declared):
+		s.share(m.Source, declared, at)
+		return
 	case len(options) > 0 || cmp.Or(declared.Driver, "local") != "local":
-		text := "a volume is a directory of a node; mount this storage on the node, and use a bind mount"
+		text := "a volume is a directory of a node or on NFS; mount this storage on the node, and use a bind mount"
 		s.c.note(Note{Path: []string{"volumes", m.Source}, Text: text, Fatal: true})
 		return
 	case m.anonymous && s.c.replicated(s.Name): // each replica has its own

@@ -25,6 +25,7 @@ const retriesMax = 1000
 func (s *service) workload() *unstructured.Unstructured {
 	deploy, meta := valid.Deref(s.Deploy), s.placedMeta(Name(s.Name))
 	s.annotate(&meta, "deploy.labels", deploy.Labels)
+	s.guardShare(&meta)
 	metav1.SetMetaDataAnnotation(&meta, memoryAnnotation, encode(s.pod.memory))
 	policy, retries := s.restartPolicy()
 	template := &s.pod.PodTemplateSpec

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"sort"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	quantity "k8s.io/apimachinery/pkg/api/resource"
@@ -47,6 +48,12 @@ func describeNode(ctx context.Context, c *client.Client, d *description, o cli.O
 	}
 	d.quantities("Capacity", n.Status.Capacity)
 	d.quantities("Allocatable", n.Status.Allocatable)
+	if names := state.DeviceNames(&n); len(names) > 0 {
+		d.line(0, "Devices:")
+		for _, name := range names {
+			d.line(1, "%s", name)
+		}
+	}
 	i := n.Status.NodeInfo
 	d.line(0, "System Info:")
 	for _, pair := range [][2]string{
@@ -88,7 +95,13 @@ func describeNodePods(ctx context.Context, c *client.Client, d *description, n *
 	var cpu, memory quantity.Quantity
 	d.line(0, "Non-terminated Pods:\t(%d in total)", len(pods.Items))
 	var rows [][]string
+	devices := map[string]int{}
 	for _, p := range pods.Items {
+		for _, name := range state.DeviceNeeds(&corev1.PodTemplateSpec{ObjectMeta: p.ObjectMeta, Spec: p.Spec}) {
+			if !strings.HasPrefix(p.Status.Reason, "Device") { // or the node has refused it
+				devices[name]++
+			}
+		}
 		asks := state.Requests(&p.Spec)
 		podCPU, podMemory := *quantity.NewMilliQuantity(asks.CPU, quantity.DecimalSI), *quantity.NewQuantity(asks.Memory, quantity.BinarySI)
 		cpu.Add(podCPU)
@@ -101,6 +114,9 @@ func describeNodePods(ctx context.Context, c *client.Client, d *description, n *
 	d.line(1, "--------\t--------")
 	d.line(1, "cpu\t%s", share(cpu, n.Status.Allocatable[corev1.ResourceCPU]))
 	d.line(1, "memory\t%s", share(memory, n.Status.Allocatable[corev1.ResourceMemory]))
+	for _, name := range slices.Sorted(maps.Keys(devices)) {
+		d.line(1, "%s\t%s", name, share(*quantity.NewQuantity(int64(devices[name]), quantity.DecimalSI), n.Status.Allocatable[corev1.ResourceName(name)]))
+	}
 	return nil
 }
 

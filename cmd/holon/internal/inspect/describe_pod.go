@@ -270,6 +270,8 @@ func (d *description) volumes(volumes []corev1.Volume) {
 			d.line(2, "ConfigMap:\t%s", v.ConfigMap.Name)
 		case v.EmptyDir != nil:
 			d.line(2, "EmptyDir:\tlives as long as the pod")
+		case v.NFS != nil:
+			d.line(2, "NFS:\t%s:%s", v.NFS.Server, v.NFS.Path)
 		case v.HostPath != nil:
 			d.line(2, "HostPath:\t%s", v.HostPath.Path)
 		case v.PersistentVolumeClaim != nil:

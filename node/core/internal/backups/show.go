@@ -172,6 +172,8 @@ func (c *Controller) awaited(s *snapshot) string {
 		return fmt.Sprintf("there is no BackupTarget named %s", s.Typed.Spec.Class)
 	case cl == nil:
 		return fmt.Sprintf("there is no claim named %s", s.Typed.Spec.Source.Claim)
+	case c.storage.Locate(cl.Key).Volume.Remote():
+		return "its data is on an NFS server, which holon does not back up; do that on the server"
 	case cl.Node == "":
 		return "the claim has no data yet"
 	default:

@@ -100,7 +100,7 @@ func (mv *Mover) movable(w *state.Workload, s *state.Slot, node string) (elsewhe
 	default:
 		return true, nil
 	}
-	if !w.StandIn && !workload.TraitsOf(w).Exclusive {
+	if !view.Movable(w, s.ID) && !workload.TraitsOf(w).Exclusive {
 		return false, fmt.Errorf("%w: %s has the annotation %s: %s", step.ErrTwice, w.Key, state.StandInAnnotation, state.StandInNever)
 	}
 	if why := mv.whyHomesStay(); why != "" {

@@ -14,6 +14,7 @@ import (
 func (pl *Planner) Pin(w *state.Workload, id state.SlotID) scheduler.Pin {
 	uses := w.Claims(w.Template, id.Index)
 	pin := scheduler.Pin{Keeps: len(uses) > 0}
+	remote, many := 0, 0
 	home := pl.catalog.Slots(w.UID)[id.Index].Home.Node
 	for _, use := range uses {
 		at := pl.storage.Locate(use.Claim)
@@ -27,6 +28,11 @@ func (pl *Planner) Pin(w *state.Workload, id state.SlotID) scheduler.Pin {
 		if at.Waits != "" {
 			_, _, name := use.Claim.Split()
 			pin.Missing = cmp.Or(pin.Missing, fmt.Sprintf("persistentvolumeclaim %q has no volume: %s", name, at.Waits))
+			continue
+		}
+		if at.Volume.Remote() {
+			pin.Regions = append(pin.Regions, scheduler.RegionOf(at.Volume.Spec.NodeAffinity))
+			remote, many = remote+1, many+step.Count(claim.ForMany())
 			continue
 		}
 		if v := at.Volume; v != nil && node == "" {
@@ -52,6 +58,7 @@ func (pl *Planner) Pin(w *state.Workload, id state.SlotID) scheduler.Pin {
 		}
 	}
 	pin.Freed = pin.Freed && pin.Node == ""
+	pin.Remote, pin.Many = pin.Keeps && remote == len(uses), pin.Keeps && many == len(uses)
 	return pin
 }
 

@@ -160,7 +160,7 @@ func (rf *refusals) roomFor(s *state.NodeStatus, slot state.SlotID, revision str
 		return false
 	}
 	n := NeedsOf(template, s.HostPortsOnly)
-	return in.Refusal(&n, s.Allocatable) == ""
+	return in.Refusal(&n, s.Allocatable) == "" && in.seats(&n, s.Devices)
 }
 
 // rooms remembers takenBy during one pass, because a full node refuses many runs at once.

@@ -16,24 +16,33 @@ type Needs struct {
 	HostPortsOnly bool
 	Requests      state.Resources
 	Ports         []state.HostPort
+	Devices       []string
 }
 
 // NeedsOf computes them.
 func NeedsOf(template *corev1.PodTemplateSpec, hostPortsOnly bool) Needs {
-	return Needs{template, hostPortsOnly, state.Requests(&template.Spec), state.HostPorts(&template.Spec, hostPortsOnly)}
+	return Needs{template, hostPortsOnly, state.Requests(&template.Spec), state.HostPorts(&template.Spec, hostPortsOnly), state.DeviceNeeds(template)}
 }
 
 // Taken is what the admitted runs take of a node. The node decides by it, and schedulers use it
 // to tell when a refusal is over.
 type Taken struct {
-	used  state.Resources
-	ports []state.HostPort
+	used    state.Resources
+	ports   []state.HostPort
+	devices []string
 }
 
 // Book adds a run.
 func (t *Taken) Book(n *Needs) {
 	t.used = t.used.Add(n.Requests)
 	t.ports = append(t.ports, n.Ports...)
+	t.devices = append(t.devices, n.Devices...)
+}
+
+// seats reports whether the devices of a node serve one more run. The node itself knows more: who has which.
+func (t *Taken) seats(n *Needs, devices []state.Device) bool {
+	_, lacks := state.Seat(devices, t.devices, n.Devices)
+	return lacks == ""
 }
 
 // Refusal says why a node does not take one more run; empty if it does.

@@ -94,7 +94,7 @@ func (pl *Planner) fate(view *scheduler.View, w *state.Workload, s *state.Slot, 
 		f.State = FateMoves
 	case view.Stopped(w):
 		f.State = FateStopped
-	case !view.Away(w, s) || !w.StandIn:
+	case !view.Away(w, s) || !view.GetsStandIn(w, s.ID):
 		f.State = FateStays
 	default:
 		f.State = FateWaits

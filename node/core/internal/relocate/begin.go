@@ -115,8 +115,11 @@ func (rl *Relocator) group(first []state.Key) (keys []state.Key, users []plan.Us
 			continue
 		}
 		seen[key] = true
-		if at := rl.storage.Locate(key); at.Node != "" || at.Volume != nil || slices.Contains(first, key) {
+		if at := rl.storage.Locate(key); at.Node != "" || at.Volume != nil && !at.Volume.Remote() || slices.Contains(first, key) {
 			keys = append(keys, key)
+		}
+		if rl.storage.Locate(key).Volume.Remote() { // its other users need not follow
+			continue
 		}
 		for _, u := range rl.plan.Users(key) {
 			if !counted[u.Slot.ID] {

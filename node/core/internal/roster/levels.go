@@ -78,6 +78,10 @@ func (lv *Levels) Await(key state.Key, live *crdt.Object, delta map[string][]byt
 		return fmt.Errorf("%w: PersistentVolumes are not supported by the version of holon on %s, which would start their pods with "+
 			"empty volumes; update it there first, see holon status", step.ErrInvalid, strings.Join(old, ", "))
 	}
+	if old := lv.TooOld(state.DevicesLevel); key.Resource() == state.Volumes && live == nil && len(old) > 0 && state.WritesNFS(delta) {
+		return fmt.Errorf("%w: NFS volumes are not supported by the version of holon on %s; update it there first, see holon status",
+			step.ErrInvalid, strings.Join(old, ", "))
+	}
 	if key.Resource() == state.NetworkPolicies && live == nil {
 		if old := lv.TooOld(state.PoliciesLevel); len(old) > 0 {
 			return fmt.Errorf("%w: NetworkPolicies are not supported by the version of holon on %s, which would start their pods "+

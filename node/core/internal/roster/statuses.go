@@ -208,7 +208,8 @@ func (st *Statuses) noteRun(r *state.RunStatus) {
 // sameNode reports whether two statuses say the same of what every plan depends on.
 func sameNode(a, b *state.NodeStatus) bool {
 	return a.Draining == b.Draining && a.Allocatable == b.Allocatable && a.HostPortsOnly == b.HostPortsOnly &&
-		a.OS == b.OS && a.Arch == b.Arch && a.Level == b.Level && a.Enforcement == b.Enforcement && slices.Equal(a.Conditions, b.Conditions)
+		a.OS == b.OS && a.Arch == b.Arch && a.Level == b.Level && a.Enforcement == b.Enforcement && slices.Equal(a.Conditions, b.Conditions) &&
+		slices.EqualFunc(a.Devices, b.Devices, state.Device.Equal)
 }
 
 // WithoutRuns encodes a status without its runs, copies, autoscalers and time, for comparing.

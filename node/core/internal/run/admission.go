@@ -42,8 +42,8 @@ func (rn *Runner) admit() {
 		return // or its room is not known yet, or who is in it already
 	}
 	in := rn.taken()
-	for _, r := range waiting {
-		reason := in.Refusal(rn.needsOf(r), rn.env.Host.Allocatable)
+	for i, r := range waiting {
+		reason := rn.admitDevices(r, waiting[i+1:], in.Refusal(rn.needsOf(r), rn.env.Host.Allocatable))
 		if !rn.env.Host.Enforcement.Able && rn.cluster.Isolated(r.workload, r.slot.ID, r.revision) {
 			reason = state.PolicyUnsupported
 		}
@@ -56,7 +56,7 @@ func (rn *Runner) admit() {
 			// 3307 of the histories).
 			rn.rejudge[r.slot.ID.Workload] = true
 			rn.env.Wake(rn.env.Now)
-			if reason != "" && reason != state.Evicted { // which was said
+			if reason != "" && reason != state.Evicted && reason != state.DeviceHandover { // the first was said, and the second is part of any update
 				rn.env.Warn(r.about(), reason, "%s rejected slot %d of %s", rn.env.Node, r.slot.ID.Index, r.workload.Key)
 			}
 		}

@@ -61,6 +61,7 @@ func (rn *Runner) drive(r *record) {
 		if !rn.endLast(r) {
 			rn.ended(r)
 		}
+	case rn.reseat(r, here):
 	case here && (rn.renumber(r) || rn.makeAnew(r)):
 	case rn.starting >= startsMax:
 		rn.blocked[r.id] = true

@@ -86,7 +86,7 @@ func wishes(t *corev1.PodTemplateSpec) (ips []string) {
 // another node: a node's own address will be there again, one that a template names may be
 // another node's.
 func elsewhere(kind runtime.Kind, r *record) bool {
-	return kind == runtime.PortTaken || kind == runtime.NoDiskSpace || kind == runtime.NoAddress && len(wishes(r.template)) > 0
+	return kind == runtime.PortTaken || kind == runtime.NoDiskSpace || kind == runtime.CannotMount || kind == runtime.NoAddress && len(wishes(r.template)) > 0
 }
 
 // makeAnew ends a pod that has gone astray, so that another one takes its place, one of a

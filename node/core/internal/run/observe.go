@@ -1,6 +1,7 @@
 package run
 
 import (
+	"reflect"
 	"slices"
 
 	"holon/crdt/state"
@@ -82,6 +83,9 @@ func (rn *Runner) HostChanged(before *step.Host) {
 	rn.checkPressure(h.Spare)
 	if before.Runtime.OwnFiles != h.Runtime.OwnFiles { // known only now: what pods are given follows from it
 		rn.allFilesChanged()
+	}
+	if before.Runtime.Name != h.Runtime.Name || !reflect.DeepEqual(before.Devices, h.Devices) {
+		rn.devicesChanged()
 	}
 	if before.HostIP != h.HostIP || !slices.Equal(before.Addresses, h.Addresses) {
 		rn.readdressed()

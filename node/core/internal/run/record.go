@@ -24,6 +24,7 @@ type record struct {
 	given    struct{ from, made *corev1.PodTemplateSpec } // see madeFrom
 
 	needs  plan.Needs
+	seats  seats             // as admission has set them aside
 	claims map[string]string // as it was ordered, see runtime.Status.Claims
 
 	wanted   bool

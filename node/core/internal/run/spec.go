@@ -15,6 +15,9 @@ func (rn *Runner) specify(r *record, o *Order) (err error) {
 	if o.Spec, o.Sealed, err = pod.Spec(); err != nil {
 		return err
 	}
+	if err := rn.giveDevices(r, o.Spec); err != nil {
+		return err
+	}
 	credentials, absent := pod.PullSecrets()
 	o.Sealed, o.NoPullSecret = append(o.Sealed, credentials...), absent
 	return nil

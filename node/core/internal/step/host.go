@@ -18,6 +18,7 @@ type Host struct {
 	HostIP       string
 	Addresses    []string // that the host has now; HostIP is none of them while there is no network. nil: not known
 	Allocatable  state.Resources
+	Devices      []Device
 	OS, Arch     string
 	Kernel       string
 	HolonVersion string

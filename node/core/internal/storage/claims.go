@@ -31,7 +31,7 @@ func (st *Storage) Locate(key state.Key) Location {
 // Lost reports whether a claim is bound to data that its node has taken away or no longer has.
 func (st *Storage) Lost(claim *state.Claim) bool {
 	m, member := st.roster.Member(claim.Node)
-	return claim.Node != "" && (!member || m.Left || st.pairs.Waits[claim.Key] != "" || st.lacks(claim.Node, claim.Volume))
+	return claim.Remote != "" && st.pairs.Waits[claim.Key] != "" || claim.Node != "" && (!member || m.Left || st.pairs.Waits[claim.Key] != "" || st.lacks(claim.Node, claim.Volume))
 }
 
 // Claims yields the keys of all claims, in no particular order.
@@ -115,6 +115,8 @@ func (st *Storage) Abandon(key state.Key, unheard string, force bool) error {
 	switch {
 	case claim == nil:
 		return step.ErrNotFound
+	case at.Volume.Remote() || claim.Remote != "":
+		return fmt.Errorf("%w: the data of %s is on an NFS server, and on no node; to use other data, delete the claim", step.ErrInvalid, key)
 	case node == "" && claim.Restoring():
 		st.env.Warn(key, "VolumeAbandoned", "the restore was given up; the next pod starts with an empty volume")
 		return st.setBinding(claim, state.Binding{Round: claim.Round + 1})

@@ -44,7 +44,7 @@ func (st *Storage) PairingEnds(m Mounts) (until step.Instant) {
 	for _, use := range m.Uses {
 		claim := st.claims[use.Claim]
 		switch {
-		case claim == nil || claim.Node != "" || m.Has[use.Volume] != "":
+		case claim == nil || claim.Node != "" || claim.Remote != "" || m.Has[use.Volume] != "":
 		case st.pairs.Volume[use.Claim] != nil:
 			until = max(until, st.since[use.Claim]+pairedFor)
 		case claim.MayWait():
@@ -112,6 +112,11 @@ func (st *Storage) Bind(m Mounts, otherUser func(volume string) string) error {
 			b := state.Binding{Node: st.env.Node, Volume: claim.NextVolume(), Round: claim.Round}
 			if v, err := st.writtenHere(claim, otherUser); err != nil {
 				return err
+			} else if v.Remote() {
+				if err := st.bindRemote(claim, v); err != nil {
+					return err
+				}
+				continue
 			} else if v != nil {
 				b.Volume = v.Name
 			}
@@ -134,6 +139,10 @@ func (st *Storage) VolumeOf(m Mounts, use *state.ClaimUse) (string, error) {
 	switch {
 	case claim == nil:
 		return "", fmt.Errorf("persistentvolumeclaim %q not found", name)
+	case claim.Remote != "" && st.pairs.Waits[use.Claim] != "":
+		return "", fmt.Errorf("persistentvolumeclaim %q has no volume: %s", name, st.pairs.Waits[use.Claim])
+	case claim.Remote != "":
+		return claim.Remote, nil
 	case claim.Node != st.env.Node:
 		return "", fmt.Errorf("the data of persistentvolumeclaim %q is on %q", name, claim.Node)
 	}

@@ -96,7 +96,7 @@ func (st *Storage) noteTaken() {
 	pairs := &st.pairs
 	for _, key := range step.SortedKeys(pairs.Claim) {
 		claim := pairs.Claim[key]
-		if claim.Node != st.env.Node {
+		if claim.Node != st.env.Node && (claim.Remote == "" || !st.speaksFor(claim)) {
 			continue
 		}
 		v := pairs.Volume[claim.Key]

@@ -60,6 +60,12 @@ func (o sight) Stuck(s *state.Slot) bool {
 	return (byHome || byStandIn) && slices.ContainsFunc(o.plan.Reasons, func(r scheduler.Reason) bool { return r.Slot == s.ID && r.Pending })
 }
 
+func (o sight) AwaitsDevice(s *state.Slot) bool {
+	byHome, _ := o.view.Refused(s.ID, s.Home.Node)
+	byStandIn, _ := o.view.Refused(s.ID, s.StandIn.Node)
+	return byHome == state.DeviceHandover || byStandIn == state.DeviceHandover
+}
+
 // SetRun gives a slot another run.
 type SetRun struct {
 	Key  state.Key
