@@ -147,6 +147,7 @@ var fuzzed = map[string]string{
 	"node/network/internal/mdns FuzzPackets":   "-",
 	"node/network/internal/hostports FuzzFile": "hostports",
 	"node/internal/usage FuzzSaved":            "usage",
+	"node/internal/notify FuzzDelivery":        "session",
 	"node/internal/vault FuzzKeys":             "backupkeys",
 	"node/internal/vault FuzzText":             "backupdir",
 	"node/internal/keys FuzzDataKeyRecord":     "datakey",

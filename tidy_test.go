@@ -209,6 +209,8 @@ var imports = map[string][]string{
 		"node/network/trunk", "p2p", "runtime", "crdt/state/defaults",
 	},
 	"node/internal/localnames":        {"node/network"},
+	"node/internal/alerts":            {"crdt/state"},
+	"node/internal/notify":            {"crdt/state", "node/api", "node/api/cache", "node/api/view", "node/core"},
 	"node/internal/transfer":          {"p2p"},
 	"node/internal/rebind":            {"crdt", "crdt/state", "node/core"},
 	"node/internal/backupcheck":       {"crdt/state", "node/api", "node/api/cache"},
@@ -226,6 +228,7 @@ var imports = map[string][]string{
 	"node/internal/nfs":               {"runtime"},
 	"node/internal/tree":              {},
 	"cmd/holon/internal/addresses":    {"cmd/holon/client", "cmd/holon/term", "crdt/state"},
+	"cmd/holon/internal/receivers":    {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
 	"cmd/holon/internal/adopt":        {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
 	"cmd/holon/internal/backups":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/offsite", "cmd/holon/term", "crdt/state", "node/api"},
 	"cmd/holon/internal/offsite":      {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
@@ -274,6 +277,7 @@ var imports = map[string][]string{
 	},
 	"cmd/holon": {
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/dist", "cmd/holon/explain", "cmd/holon/foreign", "cmd/holon/internal/adopt", "cmd/holon/internal/addresses",
+		"cmd/holon/internal/receivers",
 		"cmd/holon/internal/backups",
 		"cmd/holon/internal/cli", "cmd/holon/internal/cluster", "cmd/holon/internal/images", "cmd/holon/internal/inspect",
 		"cmd/holon/internal/manifests", "cmd/holon/internal/nodes", "cmd/holon/internal/pods", "cmd/holon/internal/workloads",
@@ -317,7 +321,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain",
+		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify",
 	},
 }
 
@@ -335,7 +339,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument. The parts of a pure package are pure.
-var pure = []string{"node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
+var pure = []string{"node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.

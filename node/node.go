@@ -25,6 +25,7 @@ import (
 	"holon/node/internal/ingresses"
 	"holon/node/internal/keys"
 	"holon/node/internal/metrics"
+	"holon/node/internal/notify"
 	"holon/node/internal/peers"
 	"holon/node/internal/projection"
 	"holon/node/internal/rebind"
@@ -142,6 +143,7 @@ type Node struct {
 	keys       *keys.Keeper
 	vault      *vault.Opener
 	checker    *backupcheck.Checker
+	notify     *notify.Notifier
 	backup     *backup.Archive
 	restorer   *restore.Restorer
 	filler     *restore.Filler
@@ -258,6 +260,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	n.peers.Connect(n.mesh)
 	close(n.ready)
 	for _, run := range []func(context.Context){
+		n.notify.Run,
 		n.loop, n.commit, n.watchTokens, n.watchEviction,
 		n.usage.Run,
 		n.host.Run, n.archives.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,

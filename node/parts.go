@@ -20,6 +20,7 @@ import (
 	"holon/node/internal/ingresses"
 	"holon/node/internal/keys"
 	"holon/node/internal/metrics"
+	"holon/node/internal/notify"
 	"holon/node/internal/peers"
 	"holon/node/internal/projection"
 	"holon/node/internal/rebind"
@@ -111,6 +112,10 @@ func (n *Node) makeParts() (err error) {
 		Node: name, Log: n.log, View: view, Host: n.host.Current, Pods: n.meter.Observed, Problems: n.explain.Problems, DiskError: n.disk.failure,
 		Cache: cfg.Cache, Peers: n.peers, Usage: n.usage,
 	})
+	n.notify = notify.New(notify.Config{
+		Node: name, Cluster: cfg.Identity.Cluster, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Peers: n.peers, DiskError: n.disk.failure,
+		OpenSecret: n.keys.Open, Mutate: n.Mutate, Problems: n.explain.Problems, AwaitProblems: n.explain.AwaitProblems,
+	})
 	n.projection = projection.New(cfg.Cache, n.log, n.follow)
 	return nil
 }
@@ -136,11 +141,12 @@ type Backend interface {
 
 // Backend hands each request of the API to the part that serves it.
 func (n *Node) Backend() Backend {
-	return backend{n, n.events, n.meter, n.usage, n.metrics, n.volumes, n.archives, n.keys, n.checker, n.backup, n.sessions, n.restorer, n.images, n.mover, n.explain}
+	return backend{n, n.notify, n.events, n.meter, n.usage, n.metrics, n.volumes, n.archives, n.keys, n.checker, n.backup, n.sessions, n.restorer, n.images, n.mover, n.explain}
 }
 
 type backend struct {
 	requests
+	*notify.Notifier
 	*events.Journal
 	*host.Meter
 	*usage.Recorder
@@ -161,6 +167,8 @@ var _ api.ImageFinder = backend{} // the server asks for it at run time
 
 var _ api.BackupInspector = backend{}
 var _ api.VolumeArchiver = backend{}
+
+var _ api.ReceiverTester = backend{}
 
 var _ api.Restorer = backend{}
 

@@ -21,6 +21,7 @@ import (
 	"holon/cmd/holon/internal/manifests"
 	"holon/cmd/holon/internal/nodes"
 	"holon/cmd/holon/internal/pods"
+	"holon/cmd/holon/internal/receivers"
 	"holon/cmd/holon/internal/workloads"
 	"holon/cmd/holon/snapshot"
 	"holon/cmd/holon/term"
@@ -120,7 +121,7 @@ func newRootCommand(a *app) *cobra.Command {
 		manifests.NewComposeCommand(c), pods.NewRunCommand(c), manifests.NewEditCommand(c), manifests.NewDiffCommand(c),
 		workloads.NewSetCommand(c), workloads.NewRestartCommand(c), pods.NewCopyCommand(c), pods.NewPortForwardCommand(c), explain.NewCommand(c))
 	addGrouped(root, groupCluster,
-		cluster.NewStatusCommand(c), ui.NewCommand(c), cluster.NewWhyCommand(c), inspect.NewEventsCommand(c), inspect.NewTopCommand(c),
+		cluster.NewStatusCommand(c), ui.NewCommand(c), receivers.NewCommand(c), cluster.NewWhyCommand(c), inspect.NewEventsCommand(c), inspect.NewTopCommand(c),
 		nodes.NewCordonCommand(c), nodes.NewDrainCommand(c), nodes.NewUncordonCommand(c), cluster.NewRebalanceCommand(c),
 		cluster.NewWhatIfCommand(c), addresses.NewCommand(c), images.NewCommand(c), nodes.NewVolumeCommand(c), backups.NewCommand(c),
 		snapshot.NewCommand(c), snapshot.NewRestoreCommand(c), cluster.NewSecretsCommand(c),

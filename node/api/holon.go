@@ -108,6 +108,7 @@ type Progress struct {
 //	POST   backups/probe                   a BackupAccess; answers a BackupProbe
 //	POST   backups/check                   a BackupCheck; JSON lines, see BackupCheckLine
 //	GET    backups/progress/NODE           a BackupProgress
+//	POST   notifications/test              a ReceiverTest; answers a ReceiverTested
 //	POST   sync/confirm                    JSON lines, see Progress
 func (s *Server) holonRoutes(mux *http.ServeMux) {
 	handle := func(pattern string, f func(http.ResponseWriter, *http.Request) error) {
@@ -175,6 +176,9 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 	}
 	if recorder, ok := b.(UsageRecorder); ok {
 		handle("GET "+holonPath+"usage", usageHandler{recorder, s.config.Cache, s.access}.serve)
+	}
+	if tester, ok := b.(ReceiverTester); ok {
+		handle("POST "+holonPath+"notifications/test", testReceiver(tester))
 	}
 	if s.config.Viewer != nil {
 		handle("GET "+holonPath+"view", views.serveView)

@@ -27,6 +27,7 @@ var sources = []func(*Input) []view.Problem{
 	conflicts,
 	addresses,
 	balancers,
+	receivers,
 }
 
 // Input is what problems are derived from.
