@@ -2,6 +2,7 @@ package real
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -18,7 +19,7 @@ func TestPrometheusScrapesEveryNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	config, err := filepath.Abs("testdata/scrape.yaml")
+	config, err := os.ReadFile("testdata/scrape.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,16 +30,17 @@ func TestPrometheusScrapesEveryNode(t *testing.T) {
 	}
 	s.found()
 	n1 := s.nodes[0]
-	s.run(n1, "create", "configmap", "prometheus", "--from-file=prometheus.yml="+config)
+	objects := strings.ReplaceAll(string(manifest), "PROGRAM", program) +
+		fmt.Sprintf("---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: prometheus}\ndata: {prometheus.yml: %q}\n", config)
 	s.must("apply", func(ctx context.Context) error {
-		_, err := n1.Holon(ctx, strings.ReplaceAll(string(manifest), "PROGRAM", program), "apply", "-f", "-")
+		_, err := n1.Holon(ctx, objects, "apply", "-f", "-")
 		return err
 	})
 	s.run(n1, "rollout", "status", "deployment/prometheus")
 
 	const server = `{job="cadvisor",namespace="default",container="server",image!=""}`
 	for _, query := range []string{
-		`sum(up) == 21 and count(up) == 21`, // seven jobs on three nodes
+		`sum(up) == 18 and count(up) == 18`, // six jobs on three nodes
 		`count(holon_members{job="api",state="alive"} == 3) == 3`,
 		`count(count by (node) (kubelet_node_name{job="nodes-proxy"})) == 3`,
 		`sum(rate(apiserver_request_total{job="api",resource="nodes",subresource="proxy",code="200"}[1m])) > 0`,

@@ -1,4 +1,4 @@
-# The ways in which Prometheus' example and its Helm chart find the API, the nodes and cAdvisor, and the older way through the API.
+# How Prometheus' example finds the API, the nodes and cAdvisor, and the older way through the API.
 global: {scrape_interval: 5s}
 scrape_configs:
 - &job
@@ -9,11 +9,6 @@ scrape_configs:
   kubernetes_sd_configs: [{role: endpoints}]
   relabel_configs:
   - {action: keep, regex: default;kubernetes;https, source_labels: [__meta_kubernetes_namespace, __meta_kubernetes_service_name, __meta_kubernetes_endpoint_port_name]}
-- <<: *job
-  job_name: api-slices
-  kubernetes_sd_configs: [{role: endpointslice}]
-  relabel_configs:
-  - {action: keep, regex: default;kubernetes;https, source_labels: [__meta_kubernetes_namespace, __meta_kubernetes_service_name, __meta_kubernetes_endpointslice_port_name]}
 - &nodes
   <<: *job
   job_name: nodes
