@@ -1,6 +1,7 @@
 package live
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -31,6 +32,9 @@ func TestACloneIsNamed(t *testing.T) {
 		startDaemon(t, copied, loneAddress(), nil, "--name", "box2").awaitUp(),
 	} {
 		// On loopback all dial from one address.
-		eventually(t, "the clone is named", func() error { return says(d.ask("status"), "box2 runs on two machines", "machine at 127.0.0.1") })
+		eventually(t, "the clone is named", func() error {
+			status := d.ask("status")
+			return errors.Join(says(status, "box2 runs on two machines"), says(status, "The machine at 127.0.0.1"))
+		})
 	}
 }

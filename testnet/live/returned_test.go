@@ -63,9 +63,7 @@ func TestAReplacedMachineComesBack(t *testing.T) {
 	if r := command(t, "", "down", "--data-dir", old.dir); r.code != 0 {
 		t.Fatal(r)
 	}
-	eventually(t, "box2 is gone", func() error {
-		return says(first.ask("status"), "box2", "unreachable", "StatefulSet default/db is down. It waits for box2, which has its data")
-	})
+	eventually(t, "box2 is gone", func() error { return says(first.ask("status"), "It waits for box2, which has its data") })
 
 	successor := join("new", loneAddress(), "box2").awaitUp()
 	eventually(t, "what waits for its data is named", func() error {

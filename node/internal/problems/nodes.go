@@ -132,8 +132,7 @@ func (in *Input) ofCondition(node string, c state.Condition) (p view.Problem, is
 		p = ofNode(node, "services", view.Critical, c.Type, "has no working network for Services")
 		p.Next = "Read 'journalctl -u holon' on " + node + "."
 	case c.Type == state.Cloned:
-		p = ofNode(node, "cloned", view.Critical, c.Type, "runs on two machines")
-		p.Next = "Stop holon on the copy, and let it join with an empty data directory under another name."
+		p = ofNode(node, "cloned", view.Critical, c.Type, "runs on two machines") // its message says what to do
 	default: // of a later version
 		p = ofNode(node, c.Type, view.Warning, "NodeCondition", "reports "+c.Type)
 	}

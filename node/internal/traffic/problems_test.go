@@ -60,3 +60,11 @@ func TestAProblemIsRecordedOnceAndTriedAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestOthersHearWhyANodeHasNoDataPath(t *testing.T) {
+	monitor := host.NewMonitor(host.MonitorConfig{})
+	New(Config{Node: "n1", Peers: peers.New(peers.Config{}), Host: monitor, Problems: []network.Problem{{Text: "the range is taken"}}}).Run(t.Context())
+	if got := monitor.Current().Troubles; len(got) != 1 || got[0].Reason != "ServiceNotCarried" || got[0].Text != "the range is taken" {
+		t.Errorf("its status has %+v", got)
+	}
+}

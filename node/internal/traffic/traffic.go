@@ -66,6 +66,7 @@ func New(cfg Config) *Carrier {
 
 // Run keeps the data path up to date until ctx ends.
 func (c *Carrier) Run(ctx context.Context) {
+	c.cfg.Host.SetTroubles("traffic", c.ForStatus()) // which may be why there is no data path
 	if !c.HasDataPath() {
 		return
 	}

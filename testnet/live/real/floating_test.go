@@ -123,7 +123,7 @@ func (s floating) anotherDeviceKeepsItsAddress() {
 	n1, taken := s.nodes[0], floating{s.site, netip.MustParseAddr("fd77::200")}
 	s.root(s.visitor, "ip address add fd77::200/64 dev eth0 nodad")
 	s.run(n1, "address", "add", "fd77::200", "--timeout", "0")
-	s.until("status warns", "fd77::200: another device", holon(n1, "status"))
+	s.until("status warns", "fd77::200: another device", sentences(n1))
 	if holders, err := hosts.Holders(s.t.Context(), s.nodes, taken.address); err != nil || len(holders) > 0 {
 		s.t.Errorf("%d nodes hold the visitor's address: %v", len(holders), err)
 	}
