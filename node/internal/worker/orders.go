@@ -61,13 +61,11 @@ func (w *Worker) carryOut(ctx context.Context, o core.Order) error {
 	case o.Kind == core.Provision:
 		return w.cfg.Volumes.Create(ctx, o.Volume)
 	case o.Kind == core.Stop:
-		if err := w.end(ctx, o); err != nil {
-			return err
+		err := w.end(ctx, o)
+		if err == nil {
+			w.unmount(ctx, o.Run)
 		}
-		if err := w.cfg.Shares.Release(ctx, o.Run); err != nil { // the pod is gone, and its successor must not wait for this
-			w.cfg.Log.Warn("an NFS volume stays mounted until the node starts again", "error", err)
-		}
-		return nil
+		return err
 	case o.Kind.Ends():
 		return w.end(ctx, o)
 	}
@@ -78,9 +76,21 @@ func (w *Worker) carryOut(ctx context.Context, o core.Order) error {
 	if o.Kind == core.Update {
 		return w.cfg.Runtime.UpdateFiles(ctx, spec)
 	}
-	return w.cfg.Images.Provide(ctx, o, spec, func(spec runtime.Spec) error {
+	err = w.cfg.Images.Provide(ctx, o, spec, func(spec runtime.Spec) error {
 		return w.cfg.Shares.With(ctx, spec, w.cfg.Host.Current().Runtime, func(spec runtime.Spec) error { return w.start(ctx, o, spec) })
 	})
+	switch runtime.KindOf(err) {
+	case runtime.PortTaken, runtime.NoDiskSpace, runtime.NoAddress, runtime.CannotMount: // the run may go elsewhere without a Stop
+		w.unmount(ctx, o.Run)
+	}
+	return err
+}
+
+// unmount only logs a failure: the pod does not run, and its successor must not wait for this.
+func (w *Worker) unmount(ctx context.Context, run runtime.RunID) {
+	if err := w.cfg.Shares.Release(ctx, run); err != nil {
+		w.cfg.Log.Warn("an NFS volume stays mounted until the node starts again", "error", err)
+	}
 }
 
 func (w *Worker) start(ctx context.Context, o core.Order, spec runtime.Spec) error {

@@ -23,6 +23,9 @@ func (s *service) share(key string, declared types.VolumeConfig, at corev1.Volum
 		s.c.note(Note{Path: []string{"volumes", key}, Text: problem, Fatal: true})
 		return
 	}
+	if declared.Extensions[extension] != nil {
+		s.c.note(Note{Path: []string{"volumes", key, extension}, Text: "ignored: holon does not back up what is on an NFS server"})
+	}
 	s.pod.writesShare = s.pod.writesShare || !at.ReadOnly && !source.ReadOnly
 	known := len(s.pod.Spec.Volumes)
 	name := s.attach(at, corev1.VolumeSource{NFS: &source})

@@ -219,6 +219,10 @@ func (r *round) ask(ctx context.Context, target string, c claim) (request, error
 	case corev1.ClaimLost:
 		return request{}, errors.New("its data is missing; see 'holon status'")
 	}
+	var pv corev1.PersistentVolume // if it cannot be read, the VolumeSnapshot says what it waits for
+	if pvc.Annotations[selectedNode] == "" && r.client.Get(ctx, client.MustResource("persistentvolumes").Path("", pvc.Spec.VolumeName), nil, &pv) == nil && pv.Spec.NFS != nil {
+		return request{}, errors.New("its data is on an NFS server, which holon does not back up; do that on the server")
+	}
 	s := state.VolumeSnapshot{Spec: state.VolumeSnapshotSpec{Source: state.VolumeSnapshotSource{Claim: c.name}, Class: target}}
 	s.APIVersion, s.Kind = snapshots.APIVersion(), snapshots.Kind
 	s.Name = strings.TrimRight(c.name[:min(len(c.name), claimNameMax)], ".-") + time.Now().UTC().Format("-20060102-1504-") + strings.ToLower(rand.Text()[:4])
