@@ -67,6 +67,7 @@ func fullStatus() *NodeStatus {
 		}},
 		OS: "linux", Arch: "amd64", Kernel: "6.1", HolonVersion: "v0", Profile: "edge", Replica: crdt.ReplicaID{3, 1: 4}, Wall: 1_767_323_045_000, Level: 2, Lacks: []string{"pvc-1"},
 		Unheard: []string{"n2"}, Enforcement: Enforcement{Able: true, Reason: "r"}, Range: "10.112.0.0/12",
+		Troubles:  []Trouble{{Reason: "FirewallBlocks", About: "nodes/n1", Text: "t", Since: 1_767_323_045}},
 		Devices:   []Device{{Names: []string{"/dev/ttyUSB0", "squat.ai/serial"}, Seats: 1}},
 		Balancing: Balancing{Able: true, Web: []uint16{8080, 8443}, Withheld: []string{"default/dns"}},
 		Floating: Floating{
