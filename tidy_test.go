@@ -214,6 +214,7 @@ var imports = map[string][]string{
 	"node/internal/transfer":          {"p2p"},
 	"node/internal/rebind":            {"crdt", "crdt/state", "node/core"},
 	"node/internal/backupcheck":       {"crdt/state", "node/api", "node/api/cache"},
+	"node/internal/rotation":          {"crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "p2p/cert"},
 	"node/internal/saver":             {"crdt/state", "node/api", "node/core", "runtime"},
 	"node/internal/vault":             {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p"},
 	"node/internal/relocation":        {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
@@ -242,7 +243,7 @@ var imports = map[string][]string{
 	},
 	"cmd/holon/internal/nodes": {
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/internal/cli", "cmd/holon/local", "cmd/holon/term", "crdt/state", "crdt/state/valid", "node/api",
-		"node/api/access", "node/core", "p2p/cert", "p2p/libp2p", "p2p/pairing",
+		"node/api/access", "node/core", "p2p", "p2p/cert", "p2p/libp2p", "p2p/pairing",
 	},
 	"cmd/holon/internal/pods":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/manifests", "cmd/holon/local", "cmd/holon/term"},
 	"cmd/holon/internal/workloads": {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/manifests", "cmd/holon/term", "crdt/state"},
@@ -321,7 +322,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify",
+		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "rotation", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify",
 	},
 }
 

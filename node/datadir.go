@@ -15,6 +15,8 @@ type (
 	Identity = datadir.Identity
 	// Departure is how a membership has ended.
 	Departure = datadir.Departure
+	// NextKeys are the cluster's keys that a node uses from its next start on.
+	NextKeys = datadir.NextKeys
 	// Machine tells one machine from another.
 	Machine = datadir.Machine
 	// RuntimeChoice says which runtime has the pods and volumes of a node.
@@ -64,6 +66,12 @@ func Depart(dir string, how Departure) error { return datadir.Depart(dir, how) }
 
 // Retire sets aside the identity and the database of a node that has left.
 func Retire(dir string) error { return datadir.Retire(dir) }
+
+// HasNextKeys reports whether NextKeys wait in a data directory.
+func HasNextKeys(dir string) bool { return datadir.HasNextKeys(dir) }
+
+// AdoptKeys moves them into the identity. The database must be closed.
+func AdoptKeys(dir string) error { return datadir.AdoptKeys(dir) }
 
 // Dismissed returns the identity and its file if the last node of a data directory did not leave by itself, else nil.
 func Dismissed(dir string) (*Identity, string, error) { return datadir.Dismissed(dir) }

@@ -31,6 +31,7 @@ import (
 	"holon/node/internal/rebind"
 	"holon/node/internal/relocation"
 	"holon/node/internal/restore"
+	"holon/node/internal/rotation"
 	"holon/node/internal/saver"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
@@ -107,6 +108,9 @@ type Config struct {
 	Devices func(*runtime.Info) []core.Device
 	// Left is called when this node has left the cluster for good.
 	Left func()
+	// Restart is called when NextKeys are in DataDir, and must not block. The caller then ends Run, calls AdoptKeys and
+	// makes a new Node. nil: this node takes no part in rotations.
+	Restart func()
 }
 
 // Node is a running node. Make it with New, run it with Run.
@@ -141,6 +145,7 @@ type Node struct {
 	archives   *archive.Porter
 	reserve    *volumes.Reserve
 	keys       *keys.Keeper
+	rotator    *rotation.Rotator
 	vault      *vault.Opener
 	checker    *backupcheck.Checker
 	notify     *notify.Notifier
@@ -264,7 +269,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		n.loop, n.commit, n.watchTokens, n.watchEviction,
 		n.usage.Run,
 		n.host.Run, n.archives.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
-		n.filler.Run,
+		n.filler.Run, n.rotator.Run,
 	} {
 		n.group.Go(func() { run(ctx) })
 	}

@@ -26,6 +26,7 @@ import (
 	"holon/node/internal/rebind"
 	"holon/node/internal/relocation"
 	"holon/node/internal/restore"
+	"holon/node/internal/rotation"
 	"holon/node/internal/saver"
 	"holon/node/internal/session"
 	"holon/node/internal/traffic"
@@ -62,6 +63,10 @@ func (n *Node) makeParts() (err error) {
 	if err != nil {
 		return err
 	}
+	n.rotator = rotation.New(rotation.Config{
+		Identity: cfg.Identity, DataDir: cfg.DataDir, Log: n.log, Now: cfg.Clock, View: view, Access: access.New(cfg.Cache, n.ClusterTime),
+		Peers: n.peers, Ask: n.ask, Mutate: n.Mutate, Tokens: n.Tokens, Restart: cfg.Restart,
+	})
 	n.vault = vault.New(vault.Config{Node: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, Cache: cfg.Cache, Peers: n.peers, OpenSecret: n.keys.Open})
 	n.backup = backup.New(backup.Config{
 		Node: name, Cluster: cfg.Identity.Cluster, Version: cfg.Host.HolonVersion, DataDir: cfg.DataDir, DiskFree: cfg.DiskFree, Log: n.log, Ask: n.ask, Tell: n.tell,
@@ -141,7 +146,7 @@ type Backend interface {
 
 // Backend hands each request of the API to the part that serves it.
 func (n *Node) Backend() Backend {
-	return backend{n, n.notify, n.events, n.meter, n.usage, n.metrics, n.volumes, n.archives, n.keys, n.checker, n.backup, n.sessions, n.restorer, n.images, n.mover, n.explain}
+	return backend{n, n.notify, n.events, n.meter, n.usage, n.metrics, n.volumes, n.archives, n.keys, n.rotator, n.checker, n.backup, n.sessions, n.restorer, n.images, n.mover, n.explain}
 }
 
 type backend struct {
@@ -154,6 +159,7 @@ type backend struct {
 	*volumes.Service
 	*archive.Porter
 	*keys.Keeper
+	*rotation.Rotator
 	*backupcheck.Checker
 	*backup.Archive
 	*session.Broker
@@ -171,6 +177,7 @@ var _ api.VolumeArchiver = backend{}
 var _ api.ReceiverTester = backend{}
 
 var _ api.Restorer = backend{}
+var _ api.KeyRotator = backend{}
 
 var _ api.UsageRecorder = backend{}
 var _ api.Exporter = backend{}

@@ -86,6 +86,7 @@ type Progress struct {
 //	POST   credentials                     a CredentialRequest; answers a Credential
 //	POST   drain           POST leave      JSON lines, see Progress
 //	POST   evict/NAME                      a MemberEviction; answers a MemberEvicted
+//	GET    rotation                        a RotationPlan; POST takes a RotationRequest and answers JSON lines, see Progress
 //	POST   rebalance                       a RebalanceRequest
 //	GET    whatif?lose=NODE&lose=NODE
 //	GET    snapshot                        bytes, see crdt/snapshot
@@ -142,6 +143,10 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 	handle("POST "+holonPath+"leave", withProgress(b.Leave))
 	handle("POST "+holonPath+"evict/{name}", s.credentials.evictMember)
 	handle("POST "+holonPath+"links", s.credentials.createLink)
+	if rotator, ok := b.(KeyRotator); ok {
+		handle("GET "+holonPath+"rotation", rotationHandlers{rotator}.plan)
+		handle("POST "+holonPath+"rotation", rotationHandlers{rotator}.rotate)
+	}
 	if archiver, ok := b.(VolumeArchiver); ok {
 		archives := archiveHandlers{archiver}
 		handle("GET "+archivesPath+"{namespace}/{name}", archives.export)
@@ -357,6 +362,8 @@ type MemberInfo struct {
 	Level   int      `json:"level,omitempty"` // what it understands, see state.Level; 0: not heard from
 	// Advertised is Server at the name or address that the member advertises to other sites, if it does.
 	Advertised string `json:"advertised,omitempty"`
+	// ShutOut: it has missed a rotation of the keys, and needs `holon node rejoin`.
+	ShutOut bool `json:"shutOut,omitempty"`
 	// NoPolicies says why it cannot enforce NetworkPolicies. It is empty if it can, or if that is not known.
 	NoPolicies string `json:"noPolicies,omitempty"`
 	// SinceTime is Since by this node's clock. LastHeard is when the member stopped answering, if it has.

@@ -132,6 +132,9 @@ func lasts(r *http.Request, t *target) bool {
 	if path == holonPath+"recoveries" || strings.HasPrefix(path, holonPath+"restores/") {
 		return true // a target may be slow
 	}
+	if path == holonPath+"rotation" {
+		return r.Method == http.MethodPost
+	}
 	if path == holonPath+"status" || path == holonPath+"view" || path == holonPath+"view/problems" {
 		return isTrue(r, "watch")
 	}

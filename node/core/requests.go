@@ -1,6 +1,7 @@
 package core
 
 import (
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"strings"
@@ -101,6 +102,13 @@ type (
 		Member      string
 		Gone, Force bool
 	}
+	// Vouch carries members over to a new cluster key, or shuts them out.
+	Vouch roster.Vouching
+	// CheckVouchers fails with ErrBehind until a new cluster key has vouched for this node and these peers.
+	CheckVouchers struct {
+		Key   ed25519.PublicKey
+		Peers []p2p.PeerID
+	}
 	// AbandonVolume gives the data of a claim up; see storage.Abandon.
 	AbandonVolume struct {
 		Claim state.Key
@@ -184,6 +192,8 @@ func (MoveVolume) op()    {}
 func (LookAtMove) op()    {}
 func (CancelMove) op()    {}
 func (ShutDown) op()      {}
+func (Vouch) op()         {}
+func (CheckVouchers) op() {}
 
 func (UndeleteVolume) op() {}
 
@@ -241,6 +251,10 @@ func (c *Core) answer(id uint64, op Op) Ack {
 		ack.Err = c.roster.Leave()
 	case EvictMember:
 		ack.Err = c.roster.EvictMember(roster.Eviction(op))
+	case Vouch:
+		ack.Err = c.roster.Vouch(roster.Vouching(op))
+	case CheckVouchers:
+		ack.Err = c.roster.CheckVouchers(op.Key, op.Peers)
 	case Restarting:
 		c.roster.AnnounceRestart(op.For)
 	case AbandonVolume:

@@ -71,6 +71,10 @@ func (d *daemon) sayStopping() {
 	if d.left.Load() || d.node.Emptied() {
 		return
 	}
+	if d.rekeying.Load() {
+		d.printf("restarting the daemon for the cluster's new keys; pods keep running")
+		return
+	}
 	var running []string
 	if pods := d.node.Pods(); pods > 0 {
 		running = append(running, term.Plural(pods, "pod"))

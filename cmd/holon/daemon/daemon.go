@@ -45,7 +45,9 @@ type daemon struct {
 	store     *badger.Store
 	identity  node.Identity
 	founder   bool
-	left      atomic.Bool // the cluster, for good
+	left      atomic.Bool              // the cluster, for good
+	rekeying  atomic.Bool              // it ends in order to take new keys, see live
+	blocked   atomic.Pointer[[]string] // what a test network has last told it not to see
 	runtime   containerRuntime
 	network   *agent.Client // nil: nothing carries connections to Services
 	place     network.Place // where it listens
@@ -87,11 +89,18 @@ func (d *daemon) openStore() (err error) {
 			return err
 		}
 		id, err := node.LoadIdentity(d.options.dataDir)
-		if err != nil || id.Left == nil { // what is wrong with it is said later
+		var settle func(dir string) error
+		switch {
+		case err != nil: // what is wrong with it is said later
+			return nil
+		case id.Left != nil: // the daemon before this one was ended when it had almost left
+			settle = node.Retire
+		case node.HasNextKeys(d.options.dataDir):
+			settle = node.AdoptKeys
+		default:
 			return nil
 		}
-		// The daemon before this one was ended when it had almost left.
-		if err := errors.Join(d.store.Close(), node.Retire(d.options.dataDir)); err != nil {
+		if err := errors.Join(d.store.Close(), settle(d.options.dataDir)); err != nil {
 			return err
 		}
 	}
@@ -172,6 +181,7 @@ func (d *daemon) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	restart := func() { d.rekeying.Store(true); stop(nil) }
 	d.node, err = node.New(node.Config{
 		Identity: d.identity, Store: d.store, DataDir: d.options.dataDir, Runtime: d.runtime, Volumes: d.runtime.VolumeStore(),
 		Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
@@ -183,7 +193,7 @@ func (d *daemon) run(ctx context.Context) error {
 			identity.DataKeys = keys
 			return identity.Save(d.options.dataDir)
 		},
-		Left: func() { d.left.Store(true); stop(nil) },
+		Left: func() { d.left.Store(true); stop(nil) }, Restart: restart,
 	})
 	if err != nil {
 		return err
@@ -198,7 +208,7 @@ func (d *daemon) run(ctx context.Context) error {
 	}
 	defer d.unpublish()
 	d.publishAddresses()
-	return d.serve(ctx)
+	return d.serve(ctx, restart)
 }
 
 // newCache makes the cache with a tag of this boot.
@@ -237,13 +247,14 @@ func (d *daemon) newAPI(cache *cache.Cache) error {
 
 // serve runs node and API until ctx ends; then the others are told that this
 // node will be back, unless it was emptied or its machine shuts down.
-func (d *daemon) serve(ctx context.Context) error {
+func (d *daemon) serve(ctx context.Context, restart func()) error {
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	all, life := errgroup.WithContext(life)
 	all.Go(func() error { return d.node.Run(life) })
 	all.Go(func() error { return d.api.Run(life) })
 	all.Go(func() error { d.followAddresses(life); return nil })
+	all.Go(func() error { d.yieldToRejoin(life, restart); return nil })
 	all.Go(func() error {
 		// Without a bound: nobody may be in reach for as long as a partition lasts.
 		err := d.withProgress("waiting to hear from a member of the cluster; this node is not Ready until then",
@@ -309,6 +320,7 @@ func (d *daemon) testControl(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
+	d.blocked.Store(&body.Peers)
 	if err := d.node.Block(r.Context(), body.Peers); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	}

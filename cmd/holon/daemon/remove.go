@@ -183,7 +183,7 @@ func (n *LocalNode) Snapshots() int {
 // Nothing else is deleted: `--data-dir /srv` must not cost the user /srv.
 var ownFiles = slices.Concat([]string{
 	local.PodmanDir(""), local.ProcessDir(""), local.SocketName, local.PIDFileName, local.KubeconfigName,
-	local.NetworkPIDName, networkLog, meshDir, foundingFile, enabledSocketFile, podmanURLFile,
+	local.NetworkPIDName, networkLog, meshDir, foundingFile, rejoiningFile, enabledSocketFile, podmanURLFile,
 }, agent.Files(local.NetworkSocketName), node.Files())
 
 // Delete removes the node's files, and the data directory unless it has others, which it names. The pods must have stopped.

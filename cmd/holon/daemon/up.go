@@ -284,7 +284,7 @@ func (o *options) start(cmd *cobra.Command) error {
 	if o.install {
 		return d.install(cmd.Context(), cmd.OutOrStdout())
 	}
-	return d.up(cmd.Context())
+	return d.live(cmd.Context())
 }
 
 // prepare settles who this node is and what runs its pods. If it succeeds, the caller closes store and runtime.

@@ -29,7 +29,7 @@ func (d *Departure) Dismissed() bool { return d.By != "" || d.Replaced }
 const retired = ".left"
 
 // membershipFiles are of no use in another membership.
-var membershipFiles = []string{StateDir, MarkFile, KnownFile, IdentityFile}
+var membershipFiles = []string{StateDir, MarkFile, KnownFile, NextKeysFile, IdentityFile}
 
 // Depart writes down that a membership has ended. From then on only Retire is left to be
 // done, also by the next daemon, should a crash come first.
@@ -47,20 +47,25 @@ func Depart(dir string, how Departure) error {
 // the last to go: as long as it is there, it says that this has to be done.
 func Retire(dir string) error {
 	for _, name := range membershipFiles {
-		path := filepath.Join(dir, name)
-		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if name == StateDir { // a file is replaced in one step
-			if err := os.RemoveAll(path + retired); err != nil {
-				return err
-			}
-		}
-		if err := os.Rename(path, path+retired); err != nil {
+		if err := setAside(dir, name); err != nil {
 			return err
 		}
 	}
 	return syncDir(dir)
+}
+
+// setAside renames a file or the database, if it is there, in place of what was set aside before.
+func setAside(dir, name string) error {
+	path := filepath.Join(dir, name)
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if name == StateDir { // a file is replaced in one step
+		if err := os.RemoveAll(path + retired); err != nil {
+			return err
+		}
+	}
+	return os.Rename(path, path+retired)
 }
 
 // Dismissed returns who the last node of a data directory was, and the file that says so,

@@ -34,7 +34,7 @@ type Identity struct {
 	Key        ed25519.PrivateKey `json:"key"`
 	Cluster    string             `json:"cluster"`
 	ClusterKey ed25519.PublicKey  `json:"clusterKey"`
-	// ClusterPrivate is there on the node that made the cluster.
+	// ClusterPrivate is there on the node that made the cluster, or that has rotated its keys last.
 	ClusterPrivate ed25519.PrivateKey `json:"clusterPrivate,omitempty"`
 	Chain          []byte             `json:"chain"`  // cert.Chain, leaf first
 	CACert         []byte             `json:"caCert"` // PEM, of the API
@@ -45,6 +45,8 @@ type Identity struct {
 	Known []p2p.Member `json:"known,omitempty"`
 	// FormerNames are those that the machine bore in this cluster before it left and joined again.
 	FormerNames []string `json:"formerNames,omitempty"`
+	// FormerKeys are the cluster keys that rotations have replaced. The node never goes back to one.
+	FormerKeys []ed25519.PublicKey `json:"formerKeys,omitempty"`
 	// Left is there once the membership has ended.
 	Left *Departure `json:"left,omitempty"`
 

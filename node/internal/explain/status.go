@@ -32,6 +32,7 @@ func (x *Explainer) Status(context.Context) (api.ClusterStatus, error) {
 	lost := []string{}
 	for _, m := range v.Members {
 		info := api.MemberInfo{Name: m.Name, Peer: string(m.Peer), State: m.State, Since: (x.cfg.Now() - m.Since).Round(time.Second).String(), Addrs: m.Addrs}
+		info.ShutOut = m.ShutOut
 		info.SinceTime, info.LastHeard = x.history.Member(m.Name)
 		if m.Status != nil {
 			info.Runtime, info.Server = m.Status.Runtime, m.Status.Server

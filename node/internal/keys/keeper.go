@@ -101,6 +101,9 @@ func (k *Keeper) Run(ctx context.Context) {
 		wait := keysEvery
 		members, names := k.keyMembers()
 		duty := k.ring.duty(members)
+		if duty.rotate == "" && k.ring.newestIsKnownTo(shutOut(k.cfg.View())) {
+			duty.rotate = "a member that is shut out knows the newest data key"
+		}
 		rank := -1
 		if !duty.none() {
 			rank = scheduler.Rank(state.DerivedUID("datakeys", k.cfg.Identity.Cluster), names, k.cfg.Identity.Name)
@@ -143,7 +146,7 @@ func growthPatience(members int) time.Duration {
 func (k *Keeper) keyMembers() (members []p2p.PeerID, alive []string) {
 	for _, m := range k.cfg.View().Members {
 		// Records are heard of before the view that follows from them.
-		if m.State == "left" || k.ring.hasLeft(m.Peer) {
+		if m.State == "left" || m.ShutOut || k.ring.hasLeft(m.Peer) {
 			continue
 		}
 		members = append(members, m.Peer)
@@ -152,6 +155,20 @@ func (k *Keeper) keyMembers() (members []p2p.PeerID, alive []string) {
 		}
 	}
 	return members, alive
+}
+
+// shutOut lists the members that have missed a rotation of the cluster's keys, once that is over. Until then, nodes with
+// the old keys would share each new data key with them again.
+func shutOut(v *core.View) (peers []p2p.PeerID) {
+	for _, m := range v.Members {
+		if m.OldKeys {
+			return nil
+		}
+		if m.ShutOut {
+			peers = append(peers, m.Peer)
+		}
+	}
+	return peers
 }
 
 func (k *Keeper) doKeyDuty(ctx context.Context, d keyDuty, members []p2p.PeerID) {

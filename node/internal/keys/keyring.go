@@ -222,6 +222,17 @@ func (k *keyring) duty(members []p2p.PeerID) keyDuty {
 	return d
 }
 
+// newestIsKnownTo reports whether the newest key is wrapped for one of the peers, and there is room for another.
+func (k *keyring) newestIsKnownTo(peers []p2p.PeerID) bool {
+	if len(peers) == 0 {
+		return false
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	newest, _ := k.last(func(seal.ID) bool { return true })
+	return len(k.known) < DataKeysMax && slices.ContainsFunc(peers, func(peer p2p.PeerID) bool { return k.known[newest].wrapped[string(peer)] != nil })
+}
+
 func cutPrefix(path, prefix string) (string, bool) {
 	rest, ok := strings.CutPrefix(path, prefix)
 	return rest, ok && rest != "" && !strings.Contains(rest, "/")

@@ -18,6 +18,7 @@ import (
 var sources = []func(*Input) []view.Problem{
 	nodes, // first, because the others blame them
 	members,
+	rotation,
 	troubles,
 	workloads,
 	failedJobs,

@@ -19,12 +19,13 @@ import (
 const evictPath = client.GroupPath + "/evict"
 
 func newEvictCommand(a *client.App) *cobra.Command {
-	var yes bool
+	var yes, rotate bool
 	c := &cobra.Command{
 		Use:   "evict NODE",
 		Short: "Remove another node from the cluster for good",
 		Example: `  holon node evict n3
-  holon node evict 12D3KooW...      # by peer ID, if several nodes have had the name`,
+  holon node evict 12D3KooW...      # by peer ID, if several nodes have had the name
+  holon node evict n3 --rotate      # it was stolen`,
 		Long: `Remove another node from the cluster for good, even if it is unreachable. The
 other nodes no longer admit it, its pods move to other nodes, and Secrets are
 encrypted with a new key. The evicted node stops its pods and shuts down as soon
@@ -34,16 +35,29 @@ The kubeconfig in the node's data directory is revoked, with its copies.
 Credentials that the node issued to others are listed, and stay valid. Its disk
 still holds the cluster's CA key, so eviction alone does not stop a thief.
 
+--rotate does: it replaces the API's CA, the key of ServiceAccount tokens and the
+key that admits members, while pods keep running. Run it on a member that stays;
+it takes several nodes. It lists what will stop working, such as all kubeconfigs,
+and asks first. Members that do not answer are shut out until you run 'holon node
+rejoin' on them. If it is interrupted, run it again.
+
 The node counts towards the majority until more than half of the counted members
 have agreed.
 
 If claims have their only data on the node, they are listed first, and on a
 terminal you are asked to confirm.`,
-		Args: term.Args(1, 1, "the name of a node"), ValidArgsFunction: a.CompleteNodes,
+		Args: term.Args(1, -1, "the name of a node"), ValidArgsFunction: a.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if rotate {
+				return evictAndRotate(cmd.Context(), a, args, yes)
+			}
+			if err := term.Args(1, 1, "the name of a node")(cmd, args); err != nil {
+				return err
+			}
 			return evict(a, cmd, args[0], api.MemberEviction{}, yes, "evicted")
 		},
 	}
+	c.Flags().BoolVar(&rotate, "rotate", false, "also replace the keys that are on its disk, as after a theft")
 	addYesFlag(c, &yes)
 	return c
 }

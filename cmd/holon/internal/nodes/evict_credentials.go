@@ -43,9 +43,8 @@ func tellCredentials(a *client.App, member string, e *api.EvictedCredentials) {
 		}
 		term.PrintTable(a.Err, []string{"SERIAL", "USER", "GROUPS", "EXPIRES"}, rows)
 	}
-	a.Warn(fmt.Sprintf("whoever has the disk of %s can read the Secrets stored on it, and has the cluster's CA key, which cannot be rotated yet: "+
-		"with it they can make new credentials with full access. If the machine was stolen, block outside access to the API port on all "+
-		"nodes, restore a snapshot into a new cluster, and change the passwords in your Secrets", member))
+	a.Warn(fmt.Sprintf("whoever has the disk of %s can read the Secrets stored on it, and has the cluster's CA key: "+
+		"with it they can make new credentials with full access. If the machine was stolen, run 'holon node evict %[1]s --rotate' on a member", member))
 }
 
 func credentialWarnings(member string, e *api.EvictedCredentials) (say []string) {

@@ -32,7 +32,8 @@ func NewJoinCommand(a *client.App) *cobra.Command {
 	join.AddCommand(&cobra.Command{
 		Use:   "accept CODE",
 		Short: "Admit the machine that shows this code",
-		Long: `Admit the machine on this network whose 'holon join' shows the code.
+		Long: `Admit the machine on this network whose 'holon join' or 'holon node rejoin' shows
+the code.
 
 A member has full access to the cluster, including its Secrets. Only enter a
 code that you have read on a machine of your own.`,
@@ -72,6 +73,7 @@ func acceptCode(ctx context.Context, a *client.App, c *client.Client, code pairi
 	for _, m := range status.Members {
 		switch {
 		case m.Name != machine.Name || m.State == "left":
+		case m.Peer == string(cert.PeerIDOf(machine.Key)): // the member itself, after a rotation of the keys
 		case m.State == "unreachable":
 			a.Warn(fmt.Sprintf("the new machine replaces the unreachable member %s, whose name it has", m.Name))
 		default:
@@ -102,7 +104,7 @@ func awaitMember(ctx context.Context, c *client.Client, peer string) error {
 		if err := c.Get(ctx, client.StatusPath, nil, &status); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(status.Members, func(m api.MemberInfo) bool { return m.Peer == peer }) {
+		if slices.ContainsFunc(status.Members, func(m api.MemberInfo) bool { return m.Peer == peer && !m.ShutOut }) {
 			return nil
 		}
 		time.Sleep(admissionInterval)

@@ -66,7 +66,7 @@ the machine can join any cluster.`,
 	where.AddFlags(leave)
 	return term.GroupCommand("node", "Remove a node from the cluster, or change its runtime", "",
 		"  holon node leave\n  holon node evict n3\n  holon node forget n3 --force\n  holon node runtime process",
-		leave, newEvictCommand(a), newForgetCommand(a), daemon.NewRuntimeCommand())
+		leave, newEvictCommand(a), newForgetCommand(a), daemon.NewRejoinCommand(a.Version), daemon.NewRuntimeCommand())
 }
 
 // leave ends the membership of the node that the flags name, or else of this machine's.

@@ -64,6 +64,8 @@ type MemberView struct {
 	Status *state.NodeStatus
 	// Unsteady is until when it is the last choice for new slots, as it comes and goes.
 	Unsteady step.Instant
+	// ShutOut: it has missed a rotation of the keys. OldKeys: one was cut short before it got to this member.
+	ShutOut, OldKeys bool
 }
 
 // InReach reports whether the member can be asked, as far as is known here.
@@ -112,6 +114,7 @@ func (rp *Reporter) View() *View {
 	for _, name := range slices.Sorted(ro.Names()) {
 		b, _ := ro.Member(name)
 		m := MemberView{Name: name, Peer: b.Peer, State: b.State.String(), Since: b.Since, Addrs: b.Addrs, Unsteady: b.Unsteady, Status: rp.statuses.Of(name)}
+		m.ShutOut, m.OldKeys = b.ShutOut, b.OldKeys
 		if name == rp.env.Node {
 			m.State, m.Since = swim.Alive.String(), rp.env.Booted
 		}

@@ -25,6 +25,8 @@ type Member struct {
 	Since      step.Instant // of State
 	Restarting bool         // it has said that it will be back soon
 	Unsteady   step.Instant // until when it is the last choice for new pods, because it flaps
+	ShutOut    bool         // it has missed a rotation of the keys
+	OldKeys    bool         // a rotation has not got to it
 }
 
 // Member finds the member of a name.
@@ -33,7 +35,7 @@ func (ro *Roster) Member(name string) (m Member, ok bool) {
 	if b == nil {
 		return Member{}, false
 	}
-	return Member{b.peer, b.Addrs, b.Born, b.Left, b.state, b.since, b.restarting, b.flaps.Until}, true
+	return Member{b.peer, b.Addrs, b.Born, b.Left, b.state, b.since, b.restarting, b.flaps.Until, b.shutOut(), b.standing == cert.Pending && !b.Left}, true
 }
 
 // Names yields the names of all members, also of those that have left, in no particular order.
@@ -64,7 +66,7 @@ func (ro *Roster) Belongs(node string) bool {
 // in, whose record we may not have yet (the mesh lets nobody else through).
 func (ro *Roster) Known(peer p2p.PeerID) bool {
 	bearer := ro.byPeer[peer]
-	return bearer == nil || !bearer.Left
+	return bearer == nil || !bearer.Left && !bearer.shutOut()
 }
 
 // Complain reports a frame that was ignored, up to complaintsMax times for each peer.
@@ -77,19 +79,20 @@ func (ro *Roster) Complain(from p2p.PeerID, err error) {
 // ReadMember takes a changed member record. It reports a bad one itself, and never fails.
 func (ro *Roster) ReadMember(key state.Key, _ *crdt.Record) error {
 	m, ok, err := state.DecodeMember(key, ro.env.Records.Record(key))
+	var standing cert.Standing
 	if err == nil && ok {
-		err = ro.verifyMember(m)
+		standing, err = ro.believe(m)
 	}
 	if err != nil {
 		ro.env.Warn(key, "MemberRejected", "rejected member record %s: %v", key, err)
 	} else if ok {
-		ro.put(m)
+		ro.put(m, standing)
 	}
 	return nil
 }
 
-// put takes a member whose certificate has been verified.
-func (ro *Roster) put(m state.Member) {
+// put takes a member whose certificate or voucher has been verified.
+func (ro *Roster) put(m state.Member, standing cert.Standing) {
 	peer := p2p.PeerID(m.Peer)
 	if m.Tunnel != nil && !SignedBy(m.Tunnel, peer) {
 		m.Tunnel = nil // the member writes its own again
@@ -111,7 +114,7 @@ func (ro *Roster) put(m state.Member) {
 	if m.Left && peer == ro.cfg.Peer && m.EvictedBy != "" && !ro.evicted {
 		ro.retire("this node was evicted from the cluster through " + m.EvictedBy)
 	}
-	b.Member = m
+	b.Member, b.standing = m, standing
 	ro.renameMembers()
 	ro.noticeHeir()
 	ro.recount, ro.tellMesh, ro.Subnets.due = true, true, true
@@ -129,7 +132,7 @@ func (ro *Roster) Assume(m state.Member, heard step.Instant) {
 }
 
 func (ro *Roster) verifyMember(m state.Member) error {
-	if b := ro.byPeer[p2p.PeerID(m.Peer)]; b != nil && b.Name == m.Name && bytes.Equal(b.Chain, m.Chain) {
+	if b := ro.byPeer[p2p.PeerID(m.Peer)]; b != nil && b.standing == "" && b.Name == m.Name && bytes.Equal(b.Chain, m.Chain) {
 		return nil
 	}
 	chain, err := cert.DecodeChain(m.Chain)
@@ -185,7 +188,7 @@ func (ro *Roster) supersedes(b, rival *member) bool {
 }
 
 // Speakers lists who may speak, and what those are told who were evicted: every member
-// that has not left, and whoever let this node in. Without the latter a newcomer that has heard of one other newcomer
+// that has not left and is not shut out, and whoever let this node in. Without the latter a newcomer that has heard of one other newcomer
 // only would shut out everybody else (found by seed 12 of the histories).
 func (ro *Roster) Speakers() []p2p.Member {
 	list := []p2p.Member{}
@@ -196,6 +199,7 @@ func (ro *Roster) Speakers() []p2p.Member {
 	}
 	for _, peer := range step.SortedKeys(ro.byPeer) {
 		switch b := ro.byPeer[peer]; {
+		case b.shutOut():
 		case !b.Left:
 			list = append(list, p2p.Member{ID: peer, Addrs: b.Addrs})
 		case b.EvictedBy != "":

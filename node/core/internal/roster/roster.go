@@ -18,6 +18,7 @@ import (
 	"holon/node/core/replica"
 	"holon/node/core/steady"
 	"holon/p2p"
+	"holon/p2p/cert"
 	"holon/p2p/swim"
 )
 
@@ -69,6 +70,8 @@ type Roster struct {
 	parting     string       // why, until a Fact has said it
 	rival       p2p.PeerID   // a reachable machine that joined later under this node's name
 
+	rotated bool // the cluster key is not the first one
+
 	// What the next Step has to do.
 	recount, tellMesh, resurvey bool
 }
@@ -84,6 +87,7 @@ type member struct {
 	seen       bool         // heard of since this node booted
 	word       step.Instant // when it was heard itself last
 	flaps      steady.Flaps
+	standing   cert.Standing // empty: its certificate leads to the cluster key
 
 	statuses state.StatusReader
 }

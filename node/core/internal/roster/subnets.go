@@ -10,6 +10,7 @@ import (
 	"holon/node/core/internal/step"
 	"holon/node/core/subnets"
 	"holon/node/network"
+	"holon/p2p"
 	"holon/runtime"
 )
 
@@ -113,7 +114,7 @@ func (sn *Subnets) Overlay() *network.Overlay {
 	}
 	var others []subnets.Node
 	for _, m := range sn.owners {
-		if m.Name != sn.env.Node && sn.Of(m.Name) == m.Subnet {
+		if m.Name != sn.env.Node && sn.Of(m.Name) == m.Subnet && !ro.byPeer[p2p.PeerID(m.Peer)].shutOut() {
 			others = append(others, subnets.Node{Member: m, Status: ro.Statuses.Of(m.Name), Live: ro.Live(m.Name)})
 		}
 	}

@@ -72,9 +72,13 @@ func (ro *Roster) PutToken(t Token) error {
 	if len(ro.tokens()) >= TokensMax {
 		return fmt.Errorf("there are already %d join tokens: revoke some with 'holon token revoke'", TokensMax)
 	}
-	return ro.env.Set(tokenKey(t.ID), tokenUID(t.ID), map[string][]byte{
+	values := map[string][]byte{
 		tokenHash: state.EncodeRegister(t.SecretHash), tokenUses: state.EncodeRegister(t.UsesLeft), tokenTTL: state.EncodeRegister(t.TTL), tokenIssuer: state.EncodeRegister(t.Issuer),
-	})
+	}
+	if ro.rotated {
+		values[tokenKeyID] = state.EncodeRegister(cert.KeyID(ro.cfg.ClusterKey))
+	}
+	return ro.env.Set(tokenKey(t.ID), tokenUID(t.ID), values)
 }
 
 // RevokeToken ends a join token for good, at a user's request or because it has expired.
@@ -112,11 +116,13 @@ func (ro *Roster) Admit(op Admission) error {
 		return cert.Refuse(cert.TokenUnknown, "its secret does not match")
 	case t.Revoked:
 		return cert.Refuse(cert.TokenRevoked, "")
+	case ro.predates(op.Token):
+		return cert.Refuse(cert.TokenRevoked, "the cluster's keys were rotated since it was made")
 	case t.Expired:
 		return cert.Refuse(cert.TokenExpired, "")
 	}
 	key := state.MakeKey(state.Members, "", string(op.Peer))
-	if b := ro.byPeer[op.Peer]; b != nil && !b.Left && b.Name == op.Name {
+	if b := ro.byPeer[op.Peer]; b != nil && !b.Left && !b.shutOut() && b.Name == op.Name {
 		return nil // it was admitted before and lost the answer
 	}
 	if t.UsesLeft <= 0 {
@@ -130,7 +136,7 @@ func (ro *Roster) Admit(op Admission) error {
 	}
 	ro.env.Info(state.MakeKey(state.Nodes, "", op.Name), "Admitted", "%s joins with token %s", op.Name, op.Token)
 	if ro.env.Records.Record(key).Live() != nil {
-		return ro.putMember(key, op, nil) // under another name; it counts as it did
+		return ro.putMember(key, op, nil) // under another name or a new cluster key; it counts as it did
 	}
 	return ro.putMember(key, op, map[string][]byte{state.MemberAwaited: []byte("true")})
 }
