@@ -125,7 +125,7 @@ func TestSecondNodeSeesTheCluster(t *testing.T) {
 
 	// The addresses in the token are stale: mDNS finds the cluster all the same.
 	token := first.must("token", "create")
-	startDaemon(t, filepath.Join(base, "third"), "10.9.9.2", inside(), "--join", token).awaitUp()
+	third := startDaemon(t, filepath.Join(base, "third"), "10.9.9.2", inside(), "--join", token).awaitUp()
 	eventually(t, "the third is a member", func() error { return sees(first, "third") })
 
 	dir := filepath.Join(base, "fourth")
@@ -139,6 +139,17 @@ func TestSecondNodeSeesTheCluster(t *testing.T) {
 	if r := execute(t, "", join[0], join[1:]...); !strings.Contains(r.err, "already node fourth") {
 		t.Errorf("a member joins again: %v", r)
 	}
+
+	// A member that is off while the keys are rotated comes back by a code, too.
+	third.stop()
+	first.must("node", "evict", "fourth", "--rotate", "--yes")
+	rejoin := runDaemon(t, third.dir, "", append(inside(), holonProgram, "node", "rejoin", "--data-dir", third.dir))
+	code = rejoin.words.awaitMatch(t, `holon join accept (\S+)\s`)
+	if r := execute(t, "", "nsenter", inside()[1], holonProgram, "--socket", first.socket(), "join", "accept", code); r.code != 0 || rejoin.awaitExit() != 0 {
+		t.Fatalf("holon join accept after a rotation: %v", r)
+	}
+	startDaemon(t, third.dir, "10.9.9.2", inside(), "--join", token).awaitUp() // as its unit still says
+	eventually(t, "the third is back", func() error { return sees(first, "third") })
 }
 
 // TestDownAndLeave drains a node by `holon down`, brings it back, and takes one

@@ -137,6 +137,29 @@ func TestAStolenNodeIsLockedOut(t *testing.T) {
 	}
 }
 
+// TestKeysAreRotatedUnderPodman: the stolen node is the first one, which has the cluster key, and it is still running.
+func TestKeysAreRotatedUnderPodman(t *testing.T) {
+	if !long() {
+		t.Skip("it starts Podman only to restart daemons; set HOLON_TEST_LONG")
+	}
+	n := up(t, 3, "podman")
+	n.on("n1", "cordon", "n1")
+	n.deployWeb(4)
+	before, _ := n.awaitServing("n2", 4)
+	if r := command(t, "", "--socket", n.at("net", "n2", "holon.sock"), "node", "evict", "n1", "--rotate", "--yes"); r.code != 0 {
+		t.Fatal(r)
+	}
+	if err := os.WriteFile(n.at("net", "kubeconfig"), []byte(command(t, "", "kubeconfig", "--data-dir", n.at("net", "n2")).out), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	after, _ := n.awaitServing("n3", 4)
+	for name, was := range before {
+		if is := after[name]; is.life() != was.life() {
+			t.Errorf("the pod %s was %s, and is %s", name, was.life(), is.life())
+		}
+	}
+}
+
 func wantWords(t *testing.T, text string, words ...string) {
 	t.Helper()
 	for _, w := range words {

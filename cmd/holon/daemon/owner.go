@@ -18,7 +18,9 @@ func (d *daemon) issueOwner() error {
 	if err != nil {
 		return err
 	}
-	d.owner, d.contexts = owner, access.EndpointsIn(former, owner.CA)
+	if d.owner = owner; d.contexts == nil { // else the daemon before this one has handed them on, see live
+		d.contexts = access.EndpointsIn(former, owner.CA)
+	}
 	d.listOwner = func(ctx context.Context) {
 		if err := list(ctx); err != nil && ctx.Err() == nil {
 			d.log.Warn("cannot list this node's kubeconfig among the issued credentials; the next start tries again", "error", err)

@@ -43,7 +43,7 @@ func (d *daemon) live(ctx context.Context) error {
 			given.blocked = *blocked
 		}
 		given.join = ""
-		d = &daemon{options: given, out: d.out, log: d.log, systemd: d.systemd}
+		d = &daemon{options: given, out: d.out, log: d.log, systemd: d.systemd, contexts: d.contexts}
 	}
 }
 
