@@ -92,7 +92,7 @@ func usageOf(pid int, container string, details bool) (use runtime.ContainerUsag
 	if err != nil {
 		return use, false
 	}
-	groups := groupsOf(string(lines), container)
+	groups := groupsOf(counting(string(lines)), container)
 	var hasCPU, hasMemory bool
 	for _, dir := range groups {
 		if ns, ok := groupCPU(dir); ok {

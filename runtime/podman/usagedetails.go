@@ -1,11 +1,25 @@
 package podman
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
 	"holon/runtime"
 )
+
+// counting keeps the lines of /proc/<pid>/cgroup whose groups count CPU or memory. Version 1 has a dozen more, and
+// looking for files in those would take most of a sample's time.
+func counting(lines string) (kept string) {
+	for line := range strings.Lines(lines) {
+		if f := strings.SplitN(line, ":", 3); len(f) == 3 && slices.ContainsFunc(strings.Split(f[1], ","), func(controller string) bool {
+			return controller == "" || controller == "cpu" || controller == "cpuacct" || controller == "memory"
+		}) {
+			kept += line
+		}
+	}
+	return kept
+}
 
 // groupPath is the name of a container's group within its hierarchy, from the lines of /proc/<pid>/cgroup.
 func groupPath(lines, container string) string {

@@ -36,6 +36,12 @@ func TestDetailsOfAGroup(t *testing.T) {
 	}
 }
 
+func TestOnlyGroupsThatCountAreRead(t *testing.T) {
+	if got := counting("5:cpuset:/a\n4:cpu,cpuacct:/a\n3:memory:/a\n1:name=systemd:/a\n0::/a\n"); got != "4:cpu,cpuacct:/a\n3:memory:/a\n0::/a\n" {
+		t.Errorf("%q", got)
+	}
+}
+
 func TestLinksOfAPod(t *testing.T) {
 	got := linksOf(`Inter-|   Receive                                                |  Transmit
  face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed
