@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// DefaultLogBytesMax is the default cap on one attempt's log.
+// DefaultLogBytesMax is the default size of one piece of an attempt's log.
 const DefaultLogBytesMax = 10 << 20
 
 // Config says which Podman a Runtime uses and as whom.
@@ -22,8 +22,8 @@ type Config struct {
 	// Dir holds the pods' volumes, Dir/<run>/<volume>. It must be a path that
 	// Podman's host sees too, absolute.
 	Dir string
-	// LogBytesMax caps the log of each attempt in bytes; when it is reached
-	// conmon starts the file anew. 0: DefaultLogBytesMax.
+	// LogBytesMax is the size in bytes at which the log of an attempt is rotated;
+	// the piece before is kept. 0: DefaultLogBytesMax.
 	LogBytesMax int64
 	// PullTimeout bounds the download of one image; 0: 30 minutes.
 	PullTimeout time.Duration

@@ -284,6 +284,7 @@ func (r *Runtime) startAttempt(ctx context.Context, spec runtime.Spec, c runtime
 	if len(c.Command) > 0 {
 		op += fmt.Sprintf(" (%s)", c.Command[0])
 	}
+	r.keepLog(ctx, id)
 	err := r.change(ctx, op, func(ctx context.Context) error { return containers.Start(ctx, id, nil) })
 	r.seen.setStartError(id, err)
 	return err

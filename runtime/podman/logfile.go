@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"time"
 
@@ -24,8 +25,8 @@ const (
 //	2026-11-23T10:00:00.000000000+00:00 stdout F words
 //
 // where P instead of F marks a piece of a line that goes on in the next piece
-// of the same stream. When conmon starts the file anew, under the same name,
-// reopen goes on with the new one.
+// of the same stream. It begins with the file from before the last rotation, if
+// that was kept. When conmon starts the file anew, reopen goes on with the new one.
 type logFile struct {
 	path    string
 	w       io.Writer
@@ -34,6 +35,7 @@ type logFile struct {
 	tail    int      // lines to keep back until stopTailing; negative: none
 	kept    []string // at most tail
 
+	old     *os.File // to be read before file; may be nil
 	file    *os.File
 	rest    []byte // of a line that is not written whole yet; at most pieceMax
 	overrun bool   // that line is longer
@@ -55,21 +57,34 @@ func newLogFile(path string, opts runtime.LogOptions, w io.Writer) *logFile {
 }
 
 func (l *logFile) open() (err error) {
-	l.file, err = os.Open(l.path)
+	l.old, l.file, err = openPieces(l.path)
 	return err
 }
 
 func (l *logFile) close() {
-	if l.file != nil {
-		_ = l.file.Close()
+	for _, f := range []*os.File{l.old, l.file} {
+		if f != nil {
+			_ = f.Close()
+		}
 	}
 }
 
-// read takes in what the file holds more than at the last read.
+// read takes in what the log holds more than at the last read.
 func (l *logFile) read() error {
+	if old := l.old; old != nil {
+		l.old = nil
+		if err := errors.Join(l.readFrom(old), old.Close()); err != nil {
+			return err
+		}
+		l.rest, l.overrun = nil, false
+	}
+	return l.readFrom(l.file)
+}
+
+func (l *logFile) readFrom(file *os.File) error {
 	chunk := make([]byte, logChunk)
 	for {
-		n, err := l.file.Read(chunk)
+		n, err := file.Read(chunk)
 		if err := l.take(chunk[:n]); err != nil {
 			return err
 		}
@@ -112,12 +127,23 @@ func (l *logFile) reopen() error {
 	if err != nil || os.SameFile(now, old) {
 		return err
 	}
-	if err := l.read(); err != nil { // what came before the change
+	// Opened first: while a slow client takes the rest of this file, the next ones may be rotated away.
+	between, current, err := openPieces(l.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
 		return err
 	}
+	err = l.read() // what came before the change
 	l.close()
-	l.rest, l.overrun = nil, false
-	if err := l.open(); err != nil {
+	l.old, l.file, l.rest, l.overrun = between, current, nil, false
+	if between != nil {
+		if info, _ := between.Stat(); os.SameFile(info, old) {
+			l.old = nil
+			_ = between.Close()
+		}
+	}
+	if err != nil {
 		return err
 	}
 	return l.read()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"time"
 
 	"github.com/containers/podman/v5/libpod/define"
@@ -58,11 +59,7 @@ func (r *Runtime) copyLog(ctx context.Context, op string, a attempt, opts runtim
 
 // copyLogOf is copyLog for who has inspected the attempt.
 func (r *Runtime) copyLogOf(ctx context.Context, op string, a attempt, data *define.InspectContainerData, opts runtime.LogOptions, w io.Writer) error {
-	path := ""
-	if data.HostConfig != nil && data.HostConfig.LogConfig != nil {
-		path = data.HostConfig.LogConfig.Path
-	}
-	log := newLogFile(path, opts, w)
+	log := newLogFile(logPathOf(data), opts, w)
 	defer log.close()
 	if err := log.open(); err != nil {
 		if a.state == runtime.Created && !opts.Follow && errors.Is(err, fs.ErrNotExist) {
@@ -80,6 +77,41 @@ func (r *Runtime) copyLogOf(ctx context.Context, op string, a attempt, data *def
 	return nil
 }
 
+func logPathOf(data *define.InspectContainerData) string {
+	if data.HostConfig == nil || data.HostConfig.LogConfig == nil {
+		return ""
+	}
+	return data.HostConfig.LogConfig.Path
+}
+
+// keepLog has the previous piece of a container's log kept at its rotations. A failure is no reason not to run the container.
+func (r *Runtime) keepLog(ctx context.Context, id string) {
+	if conn, err := r.link.open(ctx); err != nil || !isLocal(conn) || exists(filepath.Join(logLinksIn(r.cfg.Dir), id)) {
+		return
+	}
+	data, err := r.inspect(ctx, "inspect container "+id, id)
+	if err == nil {
+		err = addLog(r.cfg.Dir, id, logPathOf(data))
+	}
+	if err != nil && !isGone(err) && ctx.Err() == nil {
+		r.cfg.Logger.Warn("the log of a container will lose its previous piece at each rotation", "container", id, "err", err)
+	}
+}
+
+// adoptLogs is keepLog for the containers that an earlier version has started. It looks once.
+func (r *Runtime) adoptLogs(ctx context.Context, views map[runtime.RunID]*podView) {
+	if r.logsAdopted.Swap(true) {
+		return
+	}
+	for _, v := range views {
+		for name := range v.attempts {
+			if a := v.newest(name); a.state == runtime.Running {
+				r.keepLog(ctx, a.ID)
+			}
+		}
+	}
+}
+
 // follow reads log until the container has exited and all its words are read,
 // or ctx ends. The open file outlives the removal of the container.
 func (r *Runtime) follow(ctx context.Context, id string, log *logFile) error {
@@ -94,10 +126,10 @@ func (r *Runtime) follow(ctx context.Context, id string, log *logFile) error {
 			asked = time.Now()
 			over = r.hasEnded(ctx, id)
 		}
-		if err := log.read(); err != nil || over {
+		if err := log.read(); err != nil {
 			return err
 		}
-		if err := log.reopen(); err != nil {
+		if err := log.reopen(); err != nil || over {
 			return err
 		}
 		if err := log.stopTailing(); err != nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -38,7 +39,8 @@ type Runtime struct {
 
 	running atomic.Pointer[[]runningPod] // at the last call of Pods
 
-	linger atomic.Int64 // see learnLinger; 0: not known yet
+	linger      atomic.Int64 // see learnLinger; 0: not known yet
+	logsAdopted atomic.Bool
 
 	networkMu sync.Mutex // pods are made side by side, their network once
 	bridgeMu  sync.Mutex // and its bridge gets one address
@@ -77,6 +79,8 @@ func New(_ context.Context, cfg Config) (*Runtime, error) {
 		stop:    stop,
 	}
 	r.done.Go(func() { r.watch(life) })
+	_ = os.MkdirAll(logLinksIn(cfg.Dir), 0o700) // keepLog reports it if this fails
+	r.done.Go(func() { KeepLogs(life, cfg.Dir, cfg.Logger) })
 	return r, nil
 }
 

@@ -30,6 +30,7 @@ func (r *Runtime) Pods(ctx context.Context) ([]runtime.Status, error) {
 	}
 	r.seen.keep(views)
 	r.running.Store(ptr(runningOf(views)))
+	r.adoptLogs(ctx, views)
 	out := make([]runtime.Status, 0, len(views))
 	for _, v := range views {
 		s, err := r.status(ctx, v)

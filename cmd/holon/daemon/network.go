@@ -40,6 +40,8 @@ func RunNetwork(ctx context.Context, args []string) int {
 		return term.ExitFailed
 	}
 	go manageMemory(ctx)
+	// Nothing to do with the network, but this is the process that is there while the daemon is down.
+	go podman.KeepLogs(ctx, local.PodmanDir(args[0]), log)
 	err := agent.Run(ctx, agent.Config{Socket: filepath.Join(args[0], local.NetworkSocketName), Version: args[1], HostConfig: hostResolver, Log: log})
 	if err != nil {
 		log.Error("the network agent stopped", "error", err)

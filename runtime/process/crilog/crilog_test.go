@@ -175,3 +175,25 @@ func TestFollowingASilentLogMakesNoBuffers(t *testing.T) {
 		t.Errorf("a look at a silent log allocates %v times", n)
 	}
 }
+
+// A follower that is two rotations behind still gets the piece in between.
+func TestFollowOverTwoRotations(t *testing.T) {
+	dir := t.TempDir()
+	w, err := Open(dir, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	var got bytes.Buffer
+	steps := [][]string{{"1"}, {"2", "3"}, {"4"}}
+	err = Read(t.Context(), dir, Options{Follow: true, Tail: -1}, &got, nil, func() bool {
+		for _, line := range steps[0] {
+			w.write([]byte("2026-11-23T10:00:00Z stdout F " + line + "\n"))
+		}
+		steps = steps[1:]
+		return len(steps) == 0
+	})
+	if err != nil || got.String() != "1\n2\n3\n4\n" {
+		t.Errorf("followed %q, %v", got.String(), err)
+	}
+}

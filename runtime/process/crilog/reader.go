@@ -163,23 +163,31 @@ func (r *reader) catchUp() error {
 		if _, err := r.records(r.file); err != nil {
 			return err
 		}
-		now, err := os.Open(filepath.Join(r.dir, File))
+		now, err := os.Stat(filepath.Join(r.dir, File))
 		if err != nil {
 			return nil // between the steps of a rotation, or removed with its pod
 		}
-		a, err1 := r.file.Stat()
-		b, err2 := now.Stat()
-		if err1 != nil || err2 != nil || os.SameFile(a, b) {
-			now.Close()
-			return errors.Join(err1, err2)
-		}
-		// Rotated: the file we have is complete now.
-		if _, err := r.records(r.file); err != nil {
-			now.Close()
+		have, err := r.file.Stat()
+		if err != nil || os.SameFile(have, now) {
 			return err
 		}
+		old, current, err := openLogFiles(r.dir)
+		if err != nil {
+			return nil // as above
+		}
+		// Rotated: the file we have is complete now. After two rotations, old is another one.
+		_, err = r.records(r.file)
+		if old != nil {
+			if info, _ := old.Stat(); err == nil && !os.SameFile(have, info) {
+				_, err = r.records(old)
+			}
+			old.Close()
+		}
 		r.file.Close()
-		r.file = now
+		r.file = current
+		if err != nil {
+			return err
+		}
 	}
 }
 
