@@ -80,6 +80,8 @@ var decoders = map[string]string{
 	"node/internal/peers Ask":                    "session",
 	"node/image decodeRequest":                   "image",
 	"node/image decodeImages":                    "image",
+	"node/image decodeCare":                      "image",
+	"node/internal/unused Decode":                "imageledger",
 	"node/image Store.ask":                       "image",
 	"node/internal/transfer Await":               "image",
 	"node/image Store.Find":                      "image",
@@ -105,6 +107,7 @@ var decoders = map[string]string{
 	"p2p/libp2p readJoin":                        "joinframe",
 	"p2p/libp2p parseAnnouncement":               "announcement",
 	"runtime/podman logFile.piece":               "- conmon's own log",
+	"runtime/podman logWatch.take":               "- the kernel's inotify events",
 	"runtime/podman Service.load":                "- a testnet's own Podman, gone with it",
 	"runtime/podman tracesOf":                    "- what Podman orders of an OCI runtime",
 
@@ -172,6 +175,7 @@ var fuzzed = map[string]string{
 	"node/core/internal/trash FuzzNote":        "volumenote",
 	"node/core FuzzLoad":                       "marks stored",
 	"node/core FuzzReceive":                    "put digest pull chunk floor check gone have fetch tree leaves repair status",
+	"node/internal/unused FuzzLedger":          "imageledger",
 	"node/image FuzzFrame":                     "image",
 	"node/image FuzzNames":                     "image",
 	"node/image FuzzRequest":                   "image",
@@ -203,7 +207,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/trash", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/usage", "node/internal/keys", "node/internal/session", "node/internal/archive", "node/internal/relocation", "node/internal/vault", "node/image", "node/image/auth", "node/internal/transfer", "node/internal/tree", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
+var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/trash", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/usage", "node/internal/keys", "node/internal/session", "node/internal/archive", "node/internal/relocation", "node/internal/vault", "node/image", "node/image/auth", "node/internal/unused", "node/internal/transfer", "node/internal/tree", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {

@@ -187,8 +187,9 @@ var imports = map[string][]string{
 	"node/internal/metrics": {"crdt/state", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "runtime"},
 	"node/internal/host":    {"crdt/state", "node/api", "node/core", "node/names", "node/network", "runtime"},
 	"node/internal/images": {
-		"crdt", "crdt/state", "node/api", "node/api/cache", "node/core", "node/image", "node/image/auth", "p2p", "runtime", "scheduler",
+		"crdt", "crdt/state", "crdt/state/defaults", "node/api", "node/api/cache", "node/core", "node/image", "node/image/auth", "p2p", "runtime", "scheduler",
 	},
+	"node/internal/unused": {"runtime"},
 	"node/internal/ingresses": {
 		"crdt/state", "crdt/state/defaults", "node/acme", "node/api", "node/api/cache", "node/api/kinds", "node/core", "node/ingress",
 		"node/network", "runtime",
@@ -322,7 +323,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "rotation", "vault", "backup", "session", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify",
+		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify",
 	},
 }
 
@@ -340,7 +341,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument. The parts of a pure package are pure.
-var pure = []string{"node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
+var pure = []string{"node/internal/unused", "node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.

@@ -78,6 +78,7 @@ func (n *Node) makeParts() (err error) {
 	n.images = images.New(images.Config{
 		Node: name, Arch: cfg.Host.Arch, DataDir: cfg.DataDir, DiskFree: cfg.DiskFree, Images: held, Log: n.log, View: view, Cache: cfg.Cache,
 		Peers: n.peers, OpenValue: n.keys.OpenValue, Record: n.events.Record, Offer: (*meshEvents)(n).offer, Go: n.group.Go,
+		Troubles: func(list []state.Trouble) { n.host.SetTroubles("images", list) },
 	})
 	n.traffic = traffic.New(traffic.Config{
 		Node: name, DataDir: cfg.DataDir, Network: cfg.Network, Problems: cfg.NetworkProblems, PodNetwork: cfg.Core.PodRange.IsValid(),
@@ -171,6 +172,7 @@ type backend struct {
 
 var _ api.ImageFinder = backend{} // the server asks for it at run time
 
+var _ api.ImageRemover = backend{}
 var _ api.BackupInspector = backend{}
 var _ api.VolumeArchiver = backend{}
 

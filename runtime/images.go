@@ -34,8 +34,8 @@ type Images interface {
 	// the image that had it.
 	TagImage(ctx context.Context, id, name string) error
 
-	// RemoveImage removes an image that nothing uses. One that is not here is no
-	// error.
+	// RemoveImage removes an image with all its names, and fails if a container uses it.
+	// One that is not here is no error.
 	RemoveImage(ctx context.Context, id string) error
 }
 
@@ -46,8 +46,12 @@ type Image struct {
 	// Digests are those of its manifests, sha256:HEX, by which it is found, too.
 	Digests []string `json:"digests,omitempty"`
 	Size    int64    `json:"size"` // in bytes, unpacked
-	// Used is how many containers here are made from it; only FindImage knows.
+	// Used is how many containers here are made from it, those of the host included.
 	Used int `json:"used,omitempty"`
+	// Base says that another image here is built on it; only Images knows.
+	Base bool `json:"base,omitempty"`
+	// Note is added by a node to the images that it has brought. A runtime leaves it nil.
+	Note *ImageNote `json:"note,omitempty"`
 	// As is which of its names it was found by; only FindImage knows.
 	As string `json:"-"`
 	// Config is known to FindImage only.

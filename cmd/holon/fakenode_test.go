@@ -443,8 +443,9 @@ func (f *fakeNode) RevokeToken(_ context.Context, id string) error {
 // Images are two, one of which has two names; n3 never answers.
 func (f *fakeNode) Images(_ context.Context, node string) (api.ImageList, error) {
 	list := api.ImageList{Silent: []string{"n3"}, Items: []api.ImageInfo{
-		{ID: strings.Repeat("0a", 32), Names: []string{}, Size: 1200, Nodes: []string{"n2"}},
-		{ID: strings.Repeat("1b", 32), Names: []string{"localhost/shop:1", "localhost/shop:latest"}, Size: 120_000_000, Nodes: []string{"n1", "n2"}},
+		{ID: strings.Repeat("0a", 32), Names: []string{}, Size: 1200, Nodes: []string{"n2"}, Origin: api.ImageOfHost},
+		{ID: strings.Repeat("1b", 32), Names: []string{"localhost/shop:1", "localhost/shop:latest"}, Size: 120_000_000, Nodes: []string{"n1", "n2"},
+			Origin: api.ImageLoaded, NamedBy: "job/a"},
 	}}
 	switch node {
 	case "":

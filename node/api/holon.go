@@ -94,6 +94,7 @@ type Progress struct {
 //	POST   images                          an archive, its SHA-256 as a trailer; see ImageProgress
 //	POST   images/copy                     an ImageCopy; JSON lines, see Progress
 //	GET    images/find?name=NAME           an ImageHoldings
+//	DELETE images/copies?name=NAME&node=NODE&force=true    an ImageRemoved
 //	POST   images/pull                     an ImagePull; JSON lines, see Progress
 //	GET    restores/persistentvolumeclaims/NAMESPACE/NAME?id=ID    a RestorePoint, see BackupChoice; POST restores one in place
 //	GET    restores/files/NAMESPACE/NAME?ref=REF&path=PATH         a tar archive
@@ -172,6 +173,9 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 		handle("GET "+holonPath+"images/find", findImage(finder))
 		handle("POST "+holonPath+"images/pull", pullImage(finder))
 	}
+	if remover, ok := b.(ImageRemover); ok {
+		handle("DELETE "+holonPath+"images/copies", removeImage(remover))
+	}
 	if inspector, ok := b.(BackupInspector); ok {
 		backups := backupHandlers{inspector}
 		handle("POST "+holonPath+"backups/locate", backups.locate)
@@ -198,7 +202,7 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 var holonResources = []metav1.APIResource{
 	{Name: "status", SingularName: "status", Kind: "ClusterStatus", Verbs: []string{"get"}},
 	{Name: "datakeys", SingularName: "datakey", Kind: "DataKey", Verbs: []string{"create", "list"}},
-	{Name: "images", SingularName: "image", Kind: "Image", Verbs: []string{"create", "get"}},
+	{Name: "images", SingularName: "image", Kind: "Image", Verbs: []string{"create", "delete", "get"}},
 	{Name: "credentials", SingularName: "credential", Kind: "Credential", Verbs: []string{"create"}},
 	{Name: "volumes", SingularName: "volume", Kind: "Volume", Verbs: []string{"create", "delete", "get"}},
 	{Name: "tokens", SingularName: "token", Kind: "JoinToken", Verbs: []string{"create", "delete"}},

@@ -44,7 +44,21 @@ type ImageInfo struct {
 	Digests []string `json:"digests,omitempty"`
 	Size    int64    `json:"size"`
 	Nodes   []string `json:"nodes"` // that have it
+	// Origin is ImageOfHost if that is true on any of the nodes.
+	Origin     string `json:"origin,omitempty"`
+	Containers int    `json:"containers,omitempty"` // that are made from it, on all nodes
+	// NamedBy is one object that names it. Rollback says that only an earlier revision of that does, or that it has finished.
+	NamedBy  string    `json:"namedBy,omitempty"`
+	Rollback bool      `json:"rollback,omitempty"`
+	LastUsed time.Time `json:"lastUsed,omitzero"` // or brought; not known of the host's images
 }
+
+// The origins of an image.
+const (
+	ImageOfRegistry = "registry" // holon pulled it
+	ImageLoaded     = "loaded"   // holon got it from an archive or from another node, and knows no registry for it
+	ImageOfHost     = "host"     // holon did not bring it, or has no record of that
+)
 
 // ImageList is the answer to a list of images.
 type ImageList struct {

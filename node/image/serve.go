@@ -35,6 +35,8 @@ func (s *Store) Serve(ctx context.Context, _ p2p.PeerID, st p2p.Stream) {
 	switch req.Op {
 	case opAsk, opList:
 		err = s.answer(ctx, st, req)
+	case opVouch, opRemove:
+		err = s.care(ctx, st, req)
 	case opRead:
 		err = s.send(ctx, transfer.NewWriter(st), req)
 	case opGet:
@@ -76,7 +78,11 @@ func (s *Store) answer(ctx context.Context, w io.Writer, req request) error {
 }
 
 func offerOf(i runtime.Image) offer {
-	return offer{ID: i.ID, Size: i.Size, Used: i.Used, Name: i.As, Digests: i.Digests[:min(len(i.Digests), digestsMax)], Config: i.Config}
+	o := offer{ID: i.ID, Size: i.Size, Used: i.Used, Name: i.As, Digests: i.Digests[:min(len(i.Digests), digestsMax)], Config: i.Config}
+	if i.Note != nil {
+		o.Sources = i.Note.Sources
+	}
+	return o
 }
 
 // send sends the archive of an image from the client's offset on.

@@ -69,6 +69,8 @@ type Config struct {
 	Log    *slog.Logger
 	// Free tells how many bytes are free where Dir is; nil: the file system says.
 	Free func(dir string) (uint64, error)
+	// Steward is nil on a node that removes no images.
+	Steward Steward
 }
 
 // Store fetches images for one node and serves those that it has.
@@ -144,6 +146,9 @@ func (s *Store) room(what string, need, reserve uint64) error {
 		return fmt.Errorf("cannot determine the free disk space: %w", err)
 	}
 	if free < need+reserve {
+		if s.cfg.Steward != nil && reserve == Reserve { // a spare copy is worth no other image
+			s.cfg.Steward.Short(need + reserve)
+		}
 		return &SpaceError{Image: what, Need: need, Free: free, Reserve: reserve}
 	}
 	return nil

@@ -189,6 +189,11 @@ func (s *Store) bring(ctx context.Context, t *Transfer) (r Result) {
 			return r
 		}
 	}
+	if s.cfg.Steward != nil {
+		for _, h := range holders {
+			s.cfg.Steward.Arrived(id, h.Sources)
+		}
+	}
 	name := nameHere(t.ref, holders[0])
 	if r.Err = s.cfg.Images.TagImage(ctx, id, name); r.Err == nil {
 		r.Err = s.addDigests(ctx, id, name, holders[0].Digests)

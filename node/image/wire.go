@@ -13,7 +13,7 @@ import (
 // Protocol of the streams between nodes:
 //
 //	client -> server   request, one JSON line
-//	server -> client   ask, list: JSON. read, get, pull: the frames of node/internal/transfer
+//	server -> client   ask, list, vouch, remove: JSON. read, get, pull: the frames of node/internal/transfer
 const Protocol = "/holon/image/1"
 
 const (
@@ -30,6 +30,9 @@ const (
 	opRead = "read" // the archive of ID from Offset on
 	opGet  = "get"  // bring Ref to yourself; answered with waits and an end
 	opPull = "pull" // ask a registry for Ref; answered like get. Nodes before level 6 reset the stream
+	// Both are answered with a careAnswer. Nodes before level 7 reset the stream.
+	opVouch  = "vouch"  // do you have ID, and are not removing it?
+	opRemove = "remove" // carry out Removal for ID
 )
 
 type request struct {
@@ -43,6 +46,8 @@ type request struct {
 	Config bool `json:"config,omitempty"`
 	// Auths are the credentials to try for a pull.
 	Auths []runtime.Auth `json:"auths,omitempty"`
+	// Removal is the order of a remove.
+	Removal *Removal `json:"removal,omitempty"`
 }
 
 // offer answers an ask. Without an ID the node does not have the image.
@@ -54,6 +59,8 @@ type offer struct {
 	// the first versions say neither.
 	Name    string   `json:"name,omitempty"`
 	Digests []string `json:"digests,omitempty"`
+	// Sources are where a registry had it, from level 7 on: see runtime.ImageNote.
+	Sources []string `json:"sources,omitempty"`
 	// Config is sent on request, from level 6 on.
 	Config *runtime.ImageConfig `json:"config,omitempty"`
 }

@@ -31,10 +31,18 @@ const archiveFormat = "docker-archive"
 // Images implements runtime.Images.
 func (r *Runtime) Images(ctx context.Context) (list []runtime.Image, err error) {
 	err = r.look(ctx, "list images", func(ctx context.Context) error {
-		found, err := images.List(ctx, nil)
+		found, err := images.List(ctx, &images.ListOptions{All: ptr(true)})
+		bases := map[string]bool{}
 		for _, i := range found {
+			bases[bareID(i.ParentId)] = true
+		}
+		for _, i := range found {
+			id := bareID(i.ID)
+			if bases[id] && len(i.Names) == 0 {
+				continue // a step of a build
+			}
 			names, digests := namesOf(i.RepoTags, i.RepoDigests, i.Digest)
-			list = append(list, runtime.Image{ID: bareID(i.ID), Names: names, Digests: digests, Size: i.Size})
+			list = append(list, runtime.Image{ID: id, Names: names, Digests: digests, Size: i.Size, Used: i.Containers, Base: bases[id]})
 		}
 		return err
 	})
@@ -160,22 +168,8 @@ func (r *Runtime) TagImage(ctx context.Context, id, name string) error {
 	if err != nil {
 		return badImageName(op, err)
 	}
-	full := tagOf(parsed)
-	at := strings.LastIndexByte(full, ':')
-	repo, tag := full[:at], full[at+1:]
+	repo, tag := splitTag(tagOf(parsed))
 	return r.change(ctx, op, func(ctx context.Context) error { return images.Tag(ctx, id, tag, repo, nil) })
-}
-
-// RemoveImage implements runtime.Images.
-func (r *Runtime) RemoveImage(ctx context.Context, id string) error {
-	err := r.change(ctx, "remove image "+id, func(ctx context.Context) error {
-		_, errs := images.Remove(ctx, []string{id}, nil)
-		return errors.Join(errs...)
-	})
-	if isMissing(err) {
-		return nil
-	}
-	return err
 }
 
 func bareID(id string) string { return strings.TrimPrefix(id, "sha256:") }

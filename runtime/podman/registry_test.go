@@ -166,4 +166,5 @@ func TestPull(t *testing.T) {
 		left.Store(0)
 		pull(t, hub.Host+"/broken:1", runtime.Auth{})
 	})
+	t.Run("asked without a pull", func(t *testing.T) { testAskRegistry(t, r, hub) })
 }

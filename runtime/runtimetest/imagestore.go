@@ -42,6 +42,7 @@ type ImageStore struct {
 	registry map[string][]byte // by whole name; nil: it does not answer
 	loads    int
 	pulls    []string
+	disk     runtime.Space // without the images
 }
 
 var _ runtime.Images = (*ImageStore)(nil)
@@ -293,6 +294,9 @@ func (s *ImageStore) TagImage(_ context.Context, id, name string) error {
 func (s *ImageStore) RemoveImage(_ context.Context, id string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.used[id] > 0 {
+		return &runtime.Error{Kind: runtime.Failed, Op: "remove image " + id, Err: errors.New("a container uses it")}
+	}
 	delete(s.content, id)
 	for name, of := range s.names {
 		if of == id {
@@ -343,7 +347,7 @@ func (s *ImageStore) PullImage(ctx context.Context, ref string, auth runtime.Aut
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pulls = append(s.pulls, ref)
-	content, there := s.registry[FullName(ref)]
+	content, there := s.inRegistry(ref)
 	switch {
 	case s.registry == nil:
 		return runtime.Image{}, missing(ref, true, "connection refused")
@@ -357,5 +361,7 @@ func (s *ImageStore) PullImage(ctx context.Context, ref string, auth runtime.Aut
 	case !there:
 		return runtime.Image{}, missing(ref, false, "the registry has no such image")
 	}
-	return s.image(s.add(ref, content)), nil
+	pulled := s.image(s.add(ref, content))
+	pulled.Digests = append(pulled.Digests, ManifestDigest(content))
+	return pulled, nil
 }

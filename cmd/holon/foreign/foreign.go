@@ -39,6 +39,7 @@ var Counterparts = []struct {
 	{[]string{"stats"}, "holon top pods"},
 	{[]string{"info", "system", "swarm", "server", "operator"}, "holon status"},
 	{[]string{"images"}, "holon image ls"},
+	{[]string{"rmi", "image remove", "image prune"}, "holon image rm NAME"},
 	{[]string{"load", "import", "push", "pull", "image push", "image pull"}, "holon image load --help"},
 	{[]string{"build", "image build", "deploy", "stack", "service create"}, "holon compose up"},
 	{[]string{"stack rm"}, "holon compose down"},

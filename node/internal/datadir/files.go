@@ -19,12 +19,15 @@ const SnapshotsDir = "snapshots"
 // ImagesDir is where archives of images lie while they are transferred.
 const ImagesDir = "images"
 
+// ImagesFile says which images holon brought, and in which order they were last used.
+const ImagesFile = "images.json"
+
 // UsageFile has the history of what the node and its workloads use.
 const UsageFile = "usage"
 
 // Files names what a node itself keeps in its data directory, the identity last.
 func Files() []string {
-	names := []string{SnapshotsDir, ImagesDir, SharesDir, UsageFile, ChoiceFile}
+	names := []string{SnapshotsDir, ImagesDir, ImagesFile, SharesDir, UsageFile, ChoiceFile}
 	for _, name := range membershipFiles {
 		names = append(names, name+retired, name)
 	}

@@ -36,7 +36,7 @@ func (f *Fetcher) Images(ctx context.Context, node string) (api.ImageList, error
 	}
 	silent = append(silent, found.Silent...)
 	slices.Sort(silent)
-	byID := map[string]*api.ImageInfo{}
+	byID, uses := map[string]*api.ImageInfo{}, usesOf(f.cfg.Cache.Now(), "")
 	for _, name := range slices.Sorted(maps.Keys(found.Nodes)) {
 		for _, i := range found.Nodes[name] {
 			info := byID[i.ID]
@@ -44,6 +44,7 @@ func (f *Fetcher) Images(ctx context.Context, node string) (api.ImageList, error
 				info = &api.ImageInfo{ID: i.ID, Names: []string{}, Size: i.Size}
 				byID[i.ID] = info
 			}
+			describeUse(info, i, uses)
 			info.Nodes = append(info.Nodes, name)
 			info.Names = append(info.Names, i.Names...)
 			info.Digests = append(info.Digests, i.Digests...)

@@ -1,5 +1,5 @@
-// Package images decides where a node gets an image from, another node or a registry, and keeps a second copy of
-// images that only one node has. Package image does the transfers.
+// Package images decides where a node gets an image from, another node or a registry, keeps a second copy of
+// images that only one node has, and removes unused ones. Package image does the transfers, and package unused picks what goes.
 package images
 
 import (
@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"sync"
+	"time"
 
+	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
@@ -30,17 +33,20 @@ type Config struct {
 	Peers      *peers.Peers
 	OpenValue  func(core.SealedUse) ([]byte, error) // opens a pull secret
 	Record     func(core.Fact)
-	Offer      func(core.Event) // tells the core, unless it is too busy
-	Go         func(func())     // starts a goroutine that the node waits for
+	Troubles   func([]state.Trouble) // replaces what this part says is wrong on the node
+	Offer      func(core.Event)      // tells the core, unless it is too busy
+	Go         func(func())          // starts a goroutine that the node waits for
 }
 
-// Fetcher gets images for this node. It implements api.Images and api.ImageFinder.
+// Fetcher gets images for this node. It implements api.Images, api.ImageFinder and api.ImageRemover.
 type Fetcher struct {
-	cfg    Config
-	ready  chan struct{} // closed once Run has set store and pulls up
-	store  *image.Store
-	pulls  pulls   // images on their way from registries
-	silent silence // registries that did not answer
+	cfg     Config
+	ready   chan struct{} // closed once Run has set store and pulls up
+	store   *image.Store
+	books   *books
+	steward *steward // nil: the runtime cannot remove images safely
+	pulls   pulls    // images on their way from registries
+	silent  silence  // registries that did not answer
 }
 
 // New returns a Fetcher that serves its images to other nodes. Its methods wait for Run.
@@ -55,18 +61,35 @@ func New(cfg Config) *Fetcher {
 	return f
 }
 
-// Run keeps spare copies of images until ctx ends, and then waits for all transfers.
+// Run keeps spare copies of images and removes unused ones until ctx ends, and then waits for all transfers.
 func (f *Fetcher) Run(ctx context.Context) {
 	if f.cfg.Images == nil {
 		return
 	}
-	f.store = image.Start(ctx, image.Config{
-		Images: f.cfg.Images, Dir: filepath.Join(f.cfg.DataDir, datadir.ImagesDir), Self: f.cfg.Node, Arch: f.cfg.Arch,
+	f.books = openBooks(f.cfg.Images, filepath.Join(f.cfg.DataDir, datadir.ImagesFile), f.cfg.Log)
+	cfg := image.Config{
+		Images: f.books, Dir: filepath.Join(f.cfg.DataDir, datadir.ImagesDir), Self: f.cfg.Node, Arch: f.cfg.Arch,
 		Peers: f.imagePeers, Open: f.cfg.Peers.Open, Log: f.cfg.Log, Free: f.cfg.DiskFree,
-	})
-	f.startPulls(ctx, f.cfg.Images)
+	}
+	if cleaner, ok := f.cfg.Images.(runtime.ImageCleaner); ok {
+		f.steward = &steward{
+			books: f.books, cleaner: cleaner, wanted: make(chan int64, 1), leaving: map[string]time.Time{}, logins: map[string][]core.SealedUse{},
+			vouchers: func(ctx context.Context, id string) []image.Voucher { return f.store.Vouchers(ctx, id) },
+			auths: func(sealed []core.SealedUse, ref string) []runtime.Auth {
+				return f.pullSecretsOf(core.Order{Sealed: sealed}).forImage(ref)
+			},
+		}
+		cfg.Steward = f.steward
+	}
+	f.store = image.Start(ctx, cfg)
+	f.startPulls(ctx, f.books)
 	close(f.ready)
+	var collecting sync.WaitGroup
+	if f.steward != nil {
+		collecting.Go(func() { (&collector{cfg: &f.cfg, steward: f.steward}).run(ctx) })
+	}
 	f.keepImages(ctx)
+	collecting.Wait()
 	f.store.Wait()
 }
 

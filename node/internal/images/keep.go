@@ -11,6 +11,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/image"
 	"holon/node/internal/object"
+	"holon/node/internal/unused"
 	"holon/scheduler"
 )
 
@@ -69,9 +70,9 @@ type lonelyImage struct {
 	rank      int
 }
 
-// keepImage fetches an image unless two other nodes have it or it is here.
+// keepImage fetches an image unless two other nodes have it, it is here, or a user has removed it from here.
 func (f *Fetcher) keepImage(ctx context.Context, ref string) (kept bool) {
-	if f.store.Here(ctx, ref) || len(f.store.Holders(ctx, ref)) > 1 {
+	if f.store.Here(ctx, ref) || len(f.store.Holders(ctx, ref)) > 1 || f.refused(ctx, ref) {
 		return true
 	}
 	t := f.store.Bring(ref, image.Wanted{Keep: true})
@@ -84,6 +85,16 @@ func (f *Fetcher) keepImage(ctx context.Context, ref string) (kept bool) {
 	f.cfg.Log.Info("keeping a second copy of an image, in case the node that uses it is lost",
 		"image", ref, "from", strings.Join(r.From, ","), "bytes", r.Bytes, "took", r.Took)
 	return true
+}
+
+// refused goes by the ID, so that a new image under the same name is kept again.
+func (f *Fetcher) refused(ctx context.Context, ref string) (refused bool) {
+	f.books.read(func(l *unused.Ledger) { refused = len(l.Refused) > 0 })
+	if refused {
+		id, _ := f.store.Resolve(ctx, ref) // if nobody has it, the transfer says so
+		f.books.read(func(l *unused.Ledger) { _, refused = l.Refused[id] })
+	}
+	return refused
 }
 
 // lonelyImages are the images that pods of exactly one live node run from, and that
@@ -109,7 +120,7 @@ func (f *Fetcher) lonelyImages() (lonely []lonelyImage) {
 			continue
 		}
 		for _, ref := range images {
-			full := fullName(ref)
+			full := unused.FullName(ref)
 			if before, ok := on[full]; ok && before != node {
 				on[full] = several
 			} else {

@@ -12,6 +12,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/core"
 	"holon/node/image"
+	"holon/node/internal/unused"
 	"holon/runtime"
 )
 
@@ -44,6 +45,9 @@ func (f *Fetcher) Provide(ctx context.Context, o core.Order, spec runtime.Spec, 
 	}
 	if _, err := f.imageStore(ctx); err != nil {
 		return err
+	}
+	if f.steward != nil {
+		f.steward.noteLogins(o, spec)
 	}
 	secrets := f.pullSecretsOf(o)
 	original := spec.Containers
@@ -206,16 +210,6 @@ func (f *Fetcher) podFact(spec runtime.Spec, warning bool, reason, format string
 	f.cfg.Record(core.Fact{Warning: warning, Reason: reason, About: state.MakeKey(state.Pods, spec.Namespace, spec.Name), Message: fmt.Sprintf(format, args...)})
 }
 
-// fullName is the one name of all spellings of an image's: see runtime.ImageName. What is
-// no name is refused by the runtime.
-func fullName(ref string) string {
-	name, err := runtime.ParseImageName(ref)
-	if err != nil {
-		return ref
-	}
-	return name.Full
-}
-
 // silence remembers for which images no registry answered, so that a start that does
 // not need one does not wait for it each time.
 type silence struct {
@@ -229,12 +223,12 @@ func (s *silence) note(image string) {
 	if s.since == nil || len(s.since) >= silentMax {
 		s.since = map[string]time.Time{}
 	}
-	s.since[fullName(image)] = time.Now()
+	s.since[unused.FullName(image)] = time.Now()
 }
 
 func (s *silence) lately(image string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at, ok := s.since[fullName(image)]
+	at, ok := s.since[unused.FullName(image)]
 	return ok && time.Since(at) < silentFor
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holon/node/core"
+	"holon/node/internal/unused"
 	"holon/runtime"
 )
 
@@ -61,7 +62,7 @@ func (s *pulls) join(run runtime.RunID, ref string, auths []runtime.Auth) (p *pu
 			delete(s.of, key)
 		}
 	}
-	full := fullName(ref)
+	full := unused.FullName(ref)
 	before := s.of[full]
 	if before != nil && slices.Equal(before.auths, auths) && before.serves(run) {
 		first = !before.over() && !before.told[run]
@@ -107,7 +108,7 @@ func (s *pulls) taken(p *pull, run runtime.RunID) {
 func (s *pulls) underway(ref string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := s.of[fullName(ref)]
+	p := s.of[unused.FullName(ref)]
 	return p != nil && !p.over()
 }
 
@@ -155,6 +156,7 @@ func (f *Fetcher) startPulls(ctx context.Context, images runtime.Images) {
 		f.cfg.Go(func() {
 			if p.bring(ctx, images, f.pulls.permits); p.err != nil {
 				p.fail()
+				f.makeRoom(ctx, p.err)
 			}
 			p.ended = time.Now()
 			close(p.done)

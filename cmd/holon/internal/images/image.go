@@ -1,12 +1,15 @@
-// Package images is holon image: it lists the nodes' images and loads new ones.
+// Package images is holon image: it lists, loads and removes the nodes' images.
 package images
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/util/duration"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
@@ -18,10 +21,10 @@ const imagesPath = client.GroupPath + "/images"
 
 func NewCommand(a *client.App) *cobra.Command {
 	return term.GroupCommand("image", "Distribute container images without a registry",
-		`Load images into the cluster and list them. Nodes share their images, so no
-registry is needed. If the image of a pod is missing on its node, the node gets
-it from another live node before it asks a registry. It is enough to load an
-image on one node; a second node keeps a copy as soon as a pod uses it.
+		`Load images into the cluster, list and remove them. Nodes share their images, so
+no registry is needed. If the image of a pod is missing on its node, the node
+gets it from another live node before it asks a registry. It is enough to load
+an image on one node; a second node keeps a copy as soon as a pod uses it.
 
 With imagePullPolicy Always a registry is still asked first, as in Kubernetes,
 and the cluster's copy is used if no registry responds. With Never no registry
@@ -31,7 +34,7 @@ or loaded under that name. You can also refer to loaded images by digest
 		`  podman build -t localhost/shop:1 . && holon image load localhost/shop:1
   holon image load shop.tar --all
   holon image ls`,
-		imageLoadCommand(a), imageListCommand(a))
+		imageLoadCommand(a), imageListCommand(a), imageRemoveCommand(a))
 }
 
 func imageListCommand(a *client.App) *cobra.Command {
@@ -41,7 +44,11 @@ func imageListCommand(a *client.App) *cobra.Command {
 		Short: "List images and the nodes that have them",
 		Long: `List the images of all reachable nodes, or of one node. Nodes that do not
 respond are named in a warning. Nodes that run pods as host processes have no
-images.`,
+images.
+
+ORIGIN is "registry" if holon pulled the image, "loaded" if it knows no registry
+for it, and "host" if it did not bring it to one of the nodes. USE is a workload
+that names it, the containers that are made from it, or when it was last used.`,
 		Example: `  holon image ls
   holon image ls --node n2
   holon image ls -o json`,
@@ -70,7 +77,7 @@ func printImages(ctx context.Context, a *client.App, node, output string) error 
 		return term.Print(a.Out, output, list)
 	}
 	if len(list.Items) > 0 {
-		term.PrintTable(a.Out, []string{"NAME", "ID", "SIZE", "NODES"}, imageRows(list.Items))
+		term.PrintTable(a.Out, []string{"NAME", "ID", "SIZE", "NODES", "ORIGIN", "USE"}, imageRows(list.Items))
 	} else {
 		term.Fprintf(a.Err, "no images\n")
 	}
@@ -97,10 +104,25 @@ func imageRows(images []api.ImageInfo) (rows [][]string) {
 			names = []string{"<none>"}
 		}
 		for _, name := range names {
-			rows = append(rows, []string{name, image.Short(i.ID), image.Bytes(i.Size), strings.Join(i.Nodes, ",")})
+			rows = append(rows, []string{name, image.Short(i.ID), image.Bytes(i.Size), strings.Join(i.Nodes, ","), cmp.Or(i.Origin, "-"), useOf(i)})
 		}
 	}
 	return rows
+}
+
+// useOf is the strongest reason to keep an image.
+func useOf(i api.ImageInfo) string {
+	switch {
+	case i.NamedBy != "" && !i.Rollback:
+		return i.NamedBy
+	case i.Containers > 0:
+		return term.Plural(i.Containers, "container")
+	case i.NamedBy != "":
+		return "earlier " + i.NamedBy
+	case !i.LastUsed.IsZero():
+		return duration.HumanDuration(max(time.Since(i.LastUsed), 0)) + " ago"
+	}
+	return "-"
 }
 
 // completeImages completes what image load takes: a file, or the name of an image.
