@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -28,6 +27,9 @@ const (
 	userDeploysMax = 2
 	deployTimeout  = 30 * time.Minute // pulling the images, and then starting the services, may each take 15
 	lineBytesMax   = 1 << 20
+	// What a session keeps of the output of its last deployment.
+	keptLinesMax     = 400
+	keptLineBytesMax = 2000
 )
 
 // Paste is a Compose file or a manifest to deploy.
@@ -38,11 +40,52 @@ type Paste struct {
 	DryRun    bool   `json:"dryRun,omitempty"`
 }
 
-// deployLine is one line of the answer: some with Progress, then one with Done or Error.
-type deployLine struct {
-	Progress string `json:"progress,omitempty"`
-	Done     bool   `json:"done,omitempty"`
-	Error    string `json:"error,omitempty"`
+// deployment is the last one of a session. It does not end with the request that began it, because Chromium drops its connections
+// when the host's network changes, which on a node it does whenever a pod starts. The page asks how far it is.
+type deployment struct {
+	id   string // the page's choice, so that it does not take another tab's for its own
+	stop context.CancelFunc
+
+	mu    sync.Mutex
+	state deployState
+}
+
+type deployState struct {
+	Lines []string `json:"lines,omitempty"`
+	Ended bool     `json:"ended"`
+	Error string   `json:"error,omitempty"`
+}
+
+func (d *deployment) print(line string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	lines := d.state.Lines
+	d.state.Lines = append(lines[max(len(lines)+1-keptLinesMax, 0):], strings.Clone(line[:min(len(line), keptLineBytesMax)]))
+}
+
+func (d *deployment) end(failure string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.state.Ended, d.state.Error = true, failure
+}
+
+func (d *deployment) now() deployState {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.state // lines are only appended, so the copy stays as it is
+}
+
+// followDeployment answers GET, and stops the deployment for DELETE.
+func followDeployment(w http.ResponseWriter, r *http.Request, s *session) {
+	d := s.deployment.Load()
+	if d == nil || d.id != r.PathValue("id") {
+		refuse(w, http.StatusNotFound, "this deployment has not begun, or another has begun since")
+		return
+	}
+	if r.Method == http.MethodDelete {
+		d.stop()
+	}
+	answer(w, http.StatusOK, d.now())
 }
 
 // deployer runs what is pasted.
@@ -95,7 +138,7 @@ func (d *deployer) serve(w http.ResponseWriter, r *http.Request, s *session) {
 		return
 	}
 	defer d.release(s.user)
-	ctx, cancel := context.WithTimeout(r.Context(), deployTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), deployTimeout)
 	defer cancel()
 	defer context.AfterFunc(lease, cancel)()
 	api, err := s.cluster(ctx, r.PathValue("node"))
@@ -103,21 +146,23 @@ func (d *deployer) serve(w http.ResponseWriter, r *http.Request, s *session) {
 		refuse(w, http.StatusBadGateway, err.Error())
 		return
 	}
+	run, last := &deployment{id: r.PathValue("id"), stop: cancel}, s.deployment.Load()
+	if last != nil && !last.now().Ended || !s.deployment.CompareAndSwap(last, run) {
+		refuse(w, http.StatusConflict, "another file is being deployed; wait for it, or lock the console to stop it")
+		return
+	}
 	setDeadline(w, time.Now().Add(deployTimeout+requestTimeout))
-	w.Header().Set("Content-Type", "application/json")
-	say := func(line deployLine) {
-		if json.NewEncoder(w).Encode(line) != nil || http.NewResponseController(w).Flush() != nil {
-			cancel()
-		}
-	}
-	switch err := d.run(ctx, asBrowser(r, api), paste, func(text string) { say(deployLine{Progress: text}) }); {
+	switch err := d.run(ctx, asBrowser(r, api), paste, run.print); {
 	case err == nil:
-		say(deployLine{Done: true})
+		run.end("")
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		run.end("it has taken too long; deploy it again to go on")
 	case ctx.Err() != nil:
-		say(deployLine{Error: "it was stopped halfway, by locking the console or after 30 minutes; deploy it again to go on"})
+		run.end("it was stopped; deploy it again to go on")
 	default:
-		say(deployLine{Error: err.Error()})
+		run.end(err.Error())
 	}
+	answer(w, http.StatusOK, run.now())
 }
 
 // asBrowser passes the command's requests on as if they had come on the connection of the browser's.

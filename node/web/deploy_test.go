@@ -1,6 +1,9 @@
 package web
 
 import (
+	"context"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,7 +11,7 @@ import (
 )
 
 func TestAPasteRunsWithoutTheServersVariables(t *testing.T) {
-	const deploy = "/console/deploy/-"
+	const deploy = "/console/deploy/1/-"
 	b := signedIn(t)
 	d := b.console.deployer
 	d.program = filepath.Join(t.TempDir(), "holon")
@@ -22,12 +25,24 @@ func TestAPasteRunsWithoutTheServersVariables(t *testing.T) {
 	b.want(t, 401, "POST", deploy, "good", keyHeader, "")
 	b.want(t, 400, "POST", deploy, strings.Repeat("x", pasteBytesMax+1))
 	got := b.want(t, 200, "POST", deploy, "good").Body.String()
-	if want := `{"progress":"apply --pasted good \u003c\u003e"}` + "\n" + `{"done":true}` + "\n"; got != want {
+	if want := `{"lines":["apply --pasted good \u003c\u003e"],"ended":true}` + "\n"; got != want {
 		t.Errorf("the answer is %s, want %s", got, want)
 	}
 	if got := b.want(t, 200, "POST", deploy, "bad").Body.String(); !strings.Contains(got, `"error"`) {
 		t.Errorf("a command that fails gives %s", got)
 	}
+	b.want(t, 404, "GET", "/console/deploy/2", "")
+
+	gone, leave := context.WithCancel(t.Context())
+	leave()
+	r := httptest.NewRequestWithContext(gone, "POST", origin+"/console/deploy/2/-", strings.NewReader("good"))
+	r.Header = http.Header{"Origin": {origin}, keyHeader: {b.key}}
+	r.AddCookie(b.cookie)
+	b.console.ServeHTTP(httptest.NewRecorder(), r)
+	if later := b.want(t, 200, "GET", "/console/deploy/2", "").Body.String(); later != got {
+		t.Errorf("after the browser has dropped its connection, the outcome is %s", later)
+	}
+
 	for range userDeploysMax {
 		d.admit("a")
 	}

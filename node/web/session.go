@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"holon/node/api/access"
@@ -35,6 +36,7 @@ type session struct {
 	cluster     Cluster
 	life        context.Context
 	end         context.CancelFunc
+	deployment  atomic.Pointer[deployment]
 
 	mu        sync.Mutex
 	writes    context.Context // nil: read-only

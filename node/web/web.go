@@ -6,7 +6,8 @@
 //	POST   /console/session           exchanges a link for a session
 //	GET, PUT, DELETE /console/session reads it, allows or forbids changes, ends it
 //	*      /console/nodes/NODE/PATH   the API of a node; "-" is the one that the session began with
-//	POST   /console/deploy/NODE       applies a Paste there; answers in JSON lines
+//	POST   /console/deploy/ID/NODE    applies a Paste there, and answers when that has ended
+//	GET, DELETE /console/deploy/ID    tells how far that is, stops it
 //
 // The page's source is in src. 'make console' builds dist from it.
 package web
@@ -64,7 +65,9 @@ func New(redeem Redeemer) *Console {
 	c.mux.HandleFunc("PUT "+prefix+"session", c.inSession(changeSession))
 	c.mux.HandleFunc("DELETE "+prefix+"session", c.inSession(signOut))
 	c.mux.HandleFunc(prefix+"nodes/{node}/{path...}", c.inSession(forward))
-	c.mux.HandleFunc("POST "+prefix+"deploy/{node}", c.inSession(c.deployer.serve))
+	c.mux.HandleFunc("POST "+prefix+"deploy/{id}/{node}", c.inSession(c.deployer.serve))
+	c.mux.HandleFunc("GET "+prefix+"deploy/{id}", c.inSession(followDeployment))
+	c.mux.HandleFunc("DELETE "+prefix+"deploy/{id}", c.inSession(followDeployment))
 	return c
 }
 

@@ -57,7 +57,7 @@ export async function inspect(page: Page, name: string) {
     if (dir)
       await page.screenshot({
         path: join(dir, `${name}-${size.width}-${colorScheme}.png`),
-        fullPage: true,
+        fullPage: size === phone,
         caret: "initial",
       });
     const faults = await page.evaluate(async () => {

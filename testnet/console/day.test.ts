@@ -157,7 +157,6 @@ step("an edit shows its differences first, and does not overwrite somebody else'
   await edit("replicaz", "replicas");
   await sees(page.locator("ins"), "replicas: 2");
   assert.deepEqual(await page.locator("ins, del").allInnerTexts(), ["-   replicas: 1", "+   replicas: 2"]);
-  await inspect(page, "diff");
   await net.holon("--context n1 -n blog label deploy/worker tier=back");
   await press(page, "Apply");
   await sees(page, "Somebody has changed it meanwhile");
@@ -167,6 +166,7 @@ step("an edit shows its differences first, and does not overwrite somebody else'
   await press(page, "Discard my changes");
   await edit("replicas: 1", "replicas: 2");
   await press(page, "Apply");
+  await sees(page, "Your change is applied");
   await prints("-n blog get deploy worker -o jsonpath={.spec.replicas},{.metadata.labels.tier}", /^2,back$/);
   await prints("-n blog get deploy worker -o yaml", /last-applied-configuration/);
   await follow("Back to the workload");
@@ -227,7 +227,6 @@ step("a volume is backed up, moved and restored", async () => {
   await holds("new");
   await inspect(page, "volume");
   await press(page, "Restore");
-  await inspect(page, "restore");
   await confirm("loses all that was written");
   await holds("old");
 });

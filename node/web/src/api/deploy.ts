@@ -1,9 +1,9 @@
 // The file that is being deployed. It outlives its page, so that one can look at the workloads and come back to mend it.
 // It is kept nowhere else, because such files have passwords.
 import { useLayoutEffect, useState } from "preact/hooks";
-import { messageOf, readText, send } from "./http";
+import { Refusal, messageOf, send } from "./http";
 
-const linesMax = 1000;
+const askMillis = 500;
 
 export interface Draft {
   text: string;
@@ -29,38 +29,36 @@ export function useDraft(): Draft {
   return draft;
 }
 
+interface State {
+  lines?: string[];
+  ended: boolean;
+  error?: string;
+}
+
+/** The server goes on when a connection breaks, so this asks again until it has heard the end. See deploy.go. */
 export async function deploy(node: string, dryRun: boolean) {
-  const stopping = new AbortController();
-  let run: NonNullable<Draft["run"]> = { dryRun, lines: [], stop: () => stopping.abort() };
-  const update = (fields: Partial<typeof run>) => change({ run: (run = { ...run, ...fields }) });
-  const warn = (e: Event) => e.preventDefault();
-  addEventListener("beforeunload", warn);
-  update({});
-  try {
-    const body = { text: draft.text, name: draft.name.trim(), variables: draft.variables, dryRun };
-    let rest = "";
-    const response = await send(`/console/deploy/${encodeURIComponent(node)}`, { method: "POST", body, signal: stopping.signal });
-    await readText(response, (text) => {
-      const parts = (rest + text).split("\n");
-      rest = parts.pop() ?? "";
-      for (const part of parts) {
-        const { progress = "", done, error } = JSON.parse(part) as { progress?: string; done?: boolean; error?: string };
-        update(
-          done
-            ? { outcome: "done" }
-            : error
-              ? { outcome: "failed", error }
-              : { lines: [...run.lines.slice(-linesMax), progress] },
-        );
-      }
+  const url = `/console/deploy/${Math.random().toString(36).slice(2)}`;
+  const ask = async (at: string, options: Parameters<typeof send>[1]) => (await (await send(at, options)).json()) as State;
+  const stop = () => void ask(url, { method: "DELETE" }).catch(() => undefined); // the button stays until it has worked
+  const progress = { ended: false, posting: true, lines: [] as string[] };
+  const take = ({ lines = progress.lines, ended, error }: State) => {
+    if (progress.ended || (!ended && lines.length > 0 && lines.join() === progress.lines.join())) return;
+    Object.assign(progress, { lines, ended });
+    change({ run: { dryRun, lines, error, stop, outcome: ended ? (error ? "failed" : "done") : undefined } });
+  };
+  const fail = (error: unknown) => {
+    if (error instanceof Refusal) take({ ended: true, error: messageOf(error) });
+  };
+  take({ ended: false });
+  const body = { text: draft.text, name: draft.name.trim(), variables: draft.variables, dryRun };
+  void ask(`${url}/${encodeURIComponent(node)}`, { method: "POST", body, signal: new AbortController().signal })
+    .then(take, fail)
+    .finally(() => (progress.posting = false));
+  while (!progress.ended) {
+    await new Promise((wake) => setTimeout(wake, askMillis));
+    const { posting } = progress; // then the server may not have the file yet
+    await ask(url, {}).then(take, (error: unknown) => {
+      if (!posting) fail(error);
     });
-    if (!run.outcome) throw new Error("the connection was closed; deploy it again to go on");
-  } catch (error) {
-    update({
-      outcome: "failed",
-      error: stopping.signal.aborted ? "you have stopped it; what is listed above stays" : messageOf(error),
-    });
-  } finally {
-    removeEventListener("beforeunload", warn);
   }
 }

@@ -50,12 +50,9 @@ export async function call<T>(node: string, path: string, options: Options = {})
   return (await (await send(urlOf(node, path), options)).json()) as T;
 }
 
-export async function stream(node: string, path: string, signal: AbortSignal, take: (text: string) => void) {
-  await readText(await send(urlOf(node, path), { signal }), take);
-}
-
 /** Hands over the text of a long answer as it arrives. */
-export async function readText({ body }: Response, take: (text: string) => void) {
+export async function stream(node: string, path: string, signal: AbortSignal, take: (text: string) => void) {
+  const { body } = await send(urlOf(node, path), { signal });
   if (!body) return;
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   for (let part = await reader.read(); !part.done; part = await reader.read()) take(part.value);

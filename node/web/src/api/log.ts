@@ -2,7 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { lineCharsMax, linesMax, merge, parseLine } from "../model/log";
 import type { Line } from "../model/log";
-import { messageOf, stream } from "./http";
+import { Refusal, messageOf, stream } from "./http";
 
 /** A browser opens six connections to an address, and the page needs some. More logs than this are read in turn, again and again. */
 const streamsMax = 2;
@@ -30,9 +30,10 @@ async function read(node: string, { label, path }: Source, query: string, signal
   if (rest) take(parseLine(label, rest));
 }
 
-/** Starts anew when the sources or the cause change. */
+/** Starts anew when the sources or the cause change, or a connection breaks. */
 export function useLogs(node: string, sources: Source[], follow: boolean, cause: string): Logs {
   const [logs, setLogs] = useState<Logs>({ lines: [], failures: [] });
+  const [breaks, setBreaks] = useState(0);
   useEffect(() => {
     const reading = new AbortController();
     const { signal } = reading;
@@ -78,13 +79,18 @@ export function useLogs(node: string, sources: Source[], follow: boolean, cause:
       if (follow && !signal.aborted) again = window.setTimeout(() => void round(), againMillis);
     };
     if (follow && sources.length <= streamsMax)
-      for (const source of sources) read(node, source, `${tail}&follow=true`, signal, take).catch(fail(source));
+      for (const source of sources)
+        read(node, source, `${tail}&follow=true`, signal, take).catch((error: unknown) => {
+          fail(source)(error);
+          if (!signal.aborted && !(error instanceof Refusal))
+            again ??= window.setTimeout(() => setBreaks(breaks + 1), againMillis);
+        });
     else void round();
     return () => {
       reading.abort();
       clearInterval(draw);
       clearTimeout(again);
     };
-  }, [node, sources.map(({ path }) => path).join(), follow, cause]);
+  }, [node, sources.map(({ path }) => path).join(), follow, cause, breaks]);
   return logs;
 }

@@ -52,7 +52,13 @@ export function Changes(props: Parent & { writable: boolean }) {
     return () => removeEventListener("focus", refresh);
   }, []);
 
-  const complain = (error: unknown) => setToast({ tone: "bad", text: messageOf(error) });
+  const complain = (error: unknown) => {
+    const broke = error instanceof TypeError; // which is how fetch says so
+    setToast({
+      tone: "bad",
+      text: broke ? "The connection broke. Look whether it was done before you try again." : messageOf(error),
+    });
+  };
   const allow = async (on: boolean) => setWritable((await session("PUT", { writable: on })).writable);
   const perform = async (action: Action) => {
     setPending(undefined);

@@ -148,7 +148,9 @@ export function PodPanel({ node, pods, route }: { node: string; pods: Pod[]; rou
     .flatMap((pod) =>
       pod.containers.filter((name) => !container || name === container).map((name) => ({ node, pod, container: name })),
     );
-  const running = targets.find(({ pod }) => pod.ready) ?? targets.find(({ pod }) => pod.phase === "Running");
+  const running =
+    targets.find(({ pod }) => pod.ready) ??
+    targets.find(({ pod }) => pod.phase === "Running" && pod.reason !== "CrashLoopBackOff");
   const controls = shell ? (
     <button onClick={() => setShell(undefined)}>Close terminal</button>
   ) : (

@@ -25,7 +25,7 @@ function Item({ view, story: { problem, effects } }: { view: View; story: Story 
           </b>{" "}
           {problem.since && (
             <small>
-              for <Since time={localTime(view, problem.since)} />
+              began <Since time={localTime(view, problem.since)} /> ago
             </small>
           )}
         </p>

@@ -52,7 +52,7 @@ function Graph({ measure, now, total, requested, points, since, until, skew }: G
     <figure class="graph">
       <figcaption>
         {name} <strong>{shown === undefined ? "none" : spell(shown)}</strong>
-        {pointed ? `at ${dayAndClock(pointed.time - skew)}` : `now, at most ${spell(peak)}`}
+        {pointed ? `at ${dayAndClock(pointed.time - skew)}` : `now, peak ${spell(peak)}`}
       </figcaption>
       <p>
         <small>{spell(top)}</small>

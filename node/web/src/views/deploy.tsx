@@ -31,7 +31,7 @@ function Outcome({ run: { dryRun, lines, outcome, error, stop } }: { run: NonNul
   );
   return (
     <div ref={box}>
-      <Panel title={dryRun ? "What would change" : "What has changed"} aside={aside}>
+      <Panel title={dryRun ? "What would change" : "What happens"} aside={aside}>
         <pre class="screen" role="log" aria-label="Output" tabIndex={0}>
           {lines.map((line, i) => (
             <span key={i} class={line.startsWith("holon: ") ? "failure" : line.startsWith("Warning: ") ? "caution" : ""}>
@@ -56,7 +56,7 @@ export function Deploy({ view }: PageProps) {
     <>
       <Heading
         title="Deploy"
-        lead={`As 'holon apply' on ${view.node} would, with your rights. To change what runs, deploy its file again.`}
+        lead={`Paste a file, and ${view.node} runs it with your rights. To change what runs, deploy its file again.`}
       />
       <div class="panel sheet">
         <div class="beside">

@@ -11,7 +11,7 @@ import { rowsOf } from "../model/workloads";
 import { diff, written } from "../model/yaml";
 import type { Stored } from "../model/yaml";
 import { useChanges } from "../parts/changes";
-import { Heading, Panel, Problem, linkTo } from "../parts/common";
+import { Badge, Heading, Panel, Problem, linkTo } from "../parts/common";
 import type { PageProps } from "../parts/common";
 
 /** Workloads and volumes are deleted on their own pages, which know more of what is lost. */
@@ -48,6 +48,7 @@ function Editor({ view, of }: { view: View; of: string }) {
   const [text, setText] = useState("");
   const [reviewed, setReviewed] = useState<Reviewed>();
   const [theirs, setTheirs] = useState<Stored>();
+  const [applied, setApplied] = useState<string>();
   const [problem, setProblem] = useState<string>();
   const open = (object: Stored) => {
     setBase(object);
@@ -60,7 +61,7 @@ function Editor({ view, of }: { view: View; of: string }) {
     if (error instanceof Overtaken) setTheirs(error.current);
     else setProblem(messageOf(error));
   };
-  useEffect(() => void call<Stored>(view.node, path).then(open, fail), []);
+  useEffect(() => void call<Stored>(view.node, path).then(open).catch(fail), []);
   useEffect(() => scrollTo(0, 0), [reviewed, theirs, problem]);
   if (!base) return <Heading title={nameOf(ref)} lead={problem} />;
 
@@ -75,12 +76,11 @@ function Editor({ view, of }: { view: View; of: string }) {
     act({ title: "Try the change on the node", quiet: true, run });
   };
   const apply = ({ next }: Reviewed) => {
-    const run = () =>
-      save(view.node, path, base, next).then(open, (error: unknown) => {
-        fail(error);
-        throw error;
-      });
-    act({ title: `Change ${title}`, run });
+    const saved = (object: Stored) => {
+      open(object);
+      setApplied(written(object));
+    };
+    act({ title: `Change ${title}`, quiet: true, run: () => save(view.node, path, base, next).then(saved, fail) });
   };
   const erase = async () => {
     await remove(view.node, ref);
@@ -101,6 +101,11 @@ function Editor({ view, of }: { view: View; of: string }) {
         )}
       </Heading>
       <Problem text={problem} />
+      {applied === text && (
+        <p role="status">
+          <Badge tone="good">Your change is applied</Badge>
+        </p>
+      )}
       {theirs && (
         <Panel title="Somebody has changed it meanwhile">
           <p class="note" role="alert">
