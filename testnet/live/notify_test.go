@@ -119,8 +119,7 @@ kind: Job
 metadata: {name: nightly}
 spec:
   backoffLimit: 0
-  template: {spec: {restartPolicy: Never, containers: [{name: main, image: "localhost/holon-web:demo", command: [/bin/web]}]}}
-  activeDeadlineSeconds: 3
+  template: {spec: {restartPolicy: Never, containers: [{name: main, image: host, command: [sh, -c, "exit 1"]}]}}
 `
 
 const pinnedToN1 = `apiVersion: apps/v1
@@ -132,7 +131,7 @@ spec:
     metadata: {labels: {app: till}}
     spec:
       nodeSelector: {kubernetes.io/hostname: n1}
-      containers: [{name: main, image: "localhost/holon-web:demo", command: [/bin/web]}]
+      containers: [{name: main, image: host, command: [sleep, "600"]}]
 `
 
 // TestNotifyDrill has a Job fail and cuts the sender's power. Each gives one message and one all-clear.
@@ -142,7 +141,6 @@ func TestNotifyDrill(t *testing.T) {
 	if got := n.ask("n2", "notify", "add", "webhook", r.url+"/secret-typo"); got.code != 1 || !strings.Contains(got.err, "404") || strings.Contains(got.err, "secret-") {
 		t.Errorf("a wrong URL: %v", got)
 	}
-	n.must("load-image", "localhost/holon-web:demo", "/bin/web="+webProgram)
 	n.apply("n2", pinnedToN1)
 	n.on("n2", "rollout", "status", "deploy/till")
 	r.refuseOnce()
