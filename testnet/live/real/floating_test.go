@@ -47,6 +47,7 @@ func TestAnAddressOutlivesItsMachines(t *testing.T) {
 	s.anotherDeviceKeepsItsAddress()
 	s.staysThroughACrashAndAnUpdate()
 	s.movesWithADrain()
+	s.followsTheCable()
 	s.hasOneHolderWithoutTheMesh()
 	s.outlivesTwoOfThree()
 }
@@ -166,6 +167,21 @@ func (s floating) movesWithADrain() {
 	})
 	s.served()
 	s.run(holder, "uncordon", holder.Name)
+}
+
+// followsTheCable begins as systemd-networkd does when it restarts: it removes the addresses that it does not know.
+func (s floating) followsTheCable() {
+	holder := s.holder()
+	s.root(holder, "ip address del "+s.address.String()+"/32 dev eth0")
+	s.served()
+	holder = s.holder()
+	s.until("the holder calls from its own address", "src "+holder.Address().String(), shell(holder, "ip route get %s", s.visitor.Address()))
+	s.must("pull the holder's cable", holder.LinkDown)
+	s.holder(holder)
+	s.served()
+	s.must("plug it in", holder.LinkUp)
+	s.until("it is back", "Every member is reachable", holon(holder, "status"))
+	s.holder()
 }
 
 // hasOneHolderWithoutTheMesh cuts the LAN until each node holds the address, and then mends it for all but the mesh.
