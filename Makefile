@@ -42,10 +42,10 @@ GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 # Debian 12 to run containers with a network, and busybox-static is the image.
 # restic, sftp-server and sqlite3 prove the backups; uidmap and e2fsprogs, volumes without root and after a power cut.
 DEBIAN := podman runc conmon catatonit netavark aardvark-dns iptables iproute2 \
-          nftables busybox-static ca-certificates gcc libc6-dev curl restic openssh-sftp-server sqlite3 uidmap e2fsprogs
+          nftables busybox-static ca-certificates gcc libc6-dev curl restic openssh-sftp-server sqlite3 uidmap e2fsprogs git openssh-client
 
 # Commands of theirs, to look for where there is no dpkg.
-COMMANDS := podman busybox ip iptables nft gcc curl restic sqlite3
+COMMANDS := podman busybox ip iptables nft gcc curl restic sqlite3 git ssh
 
 .PHONY: help
 help: ## list the targets

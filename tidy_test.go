@@ -189,7 +189,10 @@ var imports = map[string][]string{
 	"node/internal/images": {
 		"crdt", "crdt/state", "crdt/state/defaults", "node/api", "node/api/cache", "node/core", "node/image", "node/image/auth", "p2p", "runtime", "scheduler",
 	},
-	"node/internal/unused": {"runtime"},
+	"node/internal/unused":  {"runtime"},
+	"node/internal/git":     {"crdt/state"},
+	"node/internal/gitplan": {"crdt/state"},
+	"node/internal/gitops":  {"crdt/state", "node/api", "node/api/cache", "node/api/rbac", "node/core"},
 	"node/internal/ingresses": {
 		"crdt/state", "crdt/state/defaults", "node/acme", "node/api", "node/api/cache", "node/api/kinds", "node/core", "node/ingress",
 		"node/network", "runtime",
@@ -231,6 +234,7 @@ var imports = map[string][]string{
 	"node/internal/tree":              {},
 	"cmd/holon/internal/addresses":    {"cmd/holon/client", "cmd/holon/term", "crdt/state"},
 	"cmd/holon/internal/receivers":    {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
+	"cmd/holon/internal/follow":       {"cmd/holon/client", "cmd/holon/internal/manifests", "cmd/holon/term", "crdt/state", "node/api"},
 	"cmd/holon/internal/adopt":        {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
 	"cmd/holon/internal/backups":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/offsite", "cmd/holon/term", "crdt/state", "node/api"},
 	"cmd/holon/internal/offsite":      {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
@@ -239,6 +243,7 @@ var imports = map[string][]string{
 	"cmd/holon/internal/images":       {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/image", "runtime"},
 	"cmd/holon/internal/inspect":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "crdt/state"},
 	"cmd/holon/internal/manifests": {
+		"crdt/state", "crdt/state/defaults", "node/api", // for a followed repository
 		"cmd/holon/client", "cmd/holon/compose", "cmd/holon/internal/cli", "cmd/holon/internal/images", "cmd/holon/term", "crdt/state/schema",
 		"node/web", // of it a data type
 	},
@@ -279,7 +284,7 @@ var imports = map[string][]string{
 	},
 	"cmd/holon": {
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/dist", "cmd/holon/explain", "cmd/holon/foreign", "cmd/holon/internal/adopt", "cmd/holon/internal/addresses",
-		"cmd/holon/internal/receivers",
+		"cmd/holon/internal/receivers", "cmd/holon/internal/follow",
 		"cmd/holon/internal/backups",
 		"cmd/holon/internal/cli", "cmd/holon/internal/cluster", "cmd/holon/internal/images", "cmd/holon/internal/inspect",
 		"cmd/holon/internal/manifests", "cmd/holon/internal/nodes", "cmd/holon/internal/pods", "cmd/holon/internal/workloads",
@@ -323,7 +328,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify",
+		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
 	},
 }
 
@@ -341,7 +346,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument. The parts of a pure package are pure.
-var pure = []string{"node/internal/unused", "node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
+var pure = []string{"node/internal/gitplan", "node/internal/unused", "node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.

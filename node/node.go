@@ -20,6 +20,7 @@ import (
 	"holon/node/internal/datadir"
 	"holon/node/internal/events"
 	"holon/node/internal/explain"
+	"holon/node/internal/gitops"
 	"holon/node/internal/host"
 	"holon/node/internal/images"
 	"holon/node/internal/ingresses"
@@ -72,6 +73,8 @@ type Config struct {
 	Store    Store
 	// DataDir holds the mark, which must not lie in the store's own directory.
 	DataDir string
+	// Socket is that of the node's API, in DataDir; empty: GitSources cannot be applied here.
+	Socket string
 	// Machine is where this node runs; nil: ThisMachine.
 	Machine Machine
 	Runtime runtime.Runtime
@@ -160,6 +163,7 @@ type Node struct {
 	mover      *relocation.Mover
 	saver      *saver.Saver
 	explain    *explain.Explainer
+	gitops     *gitops.Controller
 	projection *projection.Projection
 
 	pending batch         // owned by the loop
@@ -269,7 +273,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		n.loop, n.commit, n.watchTokens, n.watchEviction,
 		n.usage.Run,
 		n.host.Run, n.archives.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
-		n.filler.Run, n.rotator.Run,
+		n.filler.Run, n.rotator.Run, n.gitops.Run,
 	} {
 		n.group.Go(func() { run(ctx) })
 	}

@@ -15,6 +15,7 @@ import (
 	"holon/node/internal/datadir"
 	"holon/node/internal/events"
 	"holon/node/internal/explain"
+	"holon/node/internal/gitops"
 	"holon/node/internal/host"
 	"holon/node/internal/images"
 	"holon/node/internal/ingresses"
@@ -121,6 +122,10 @@ func (n *Node) makeParts() (err error) {
 	n.notify = notify.New(notify.Config{
 		Node: name, Cluster: cfg.Identity.Cluster, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Peers: n.peers, DiskError: n.disk.failure,
 		OpenSecret: n.keys.Open, Mutate: n.Mutate, Problems: n.explain.Problems, AwaitProblems: n.explain.AwaitProblems,
+	})
+	n.gitops = gitops.New(gitops.Config{
+		Node: name, DataDir: cfg.DataDir, Socket: cfg.Socket, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache,
+		Open: n.keys.Open, Mutate: n.Mutate, Conflicts: n.explain.ConflictsOf, Settle: n.Settle, Record: n.events.Record,
 	})
 	n.projection = projection.New(cfg.Cache, n.log, n.follow)
 	return nil

@@ -49,6 +49,7 @@ const (
 	ClusterRoleBindings = "clusterrolebindings.rbac.authorization.k8s.io"
 	Revocations         = "revocations.holon.dev" // of credentials, never deleted
 	IssuedCredentials   = "issuedcredentials.holon.dev"
+	GitSources          = "gitsources.holon.dev"
 	Receivers           = "receivers.holon.dev"
 	Snapshots           = "snapshots.holon.dev" // that nodes keep copies for
 	AddressPools        = "addresspools.holon.dev"
@@ -205,6 +206,7 @@ var kinds = []Kind{
 	{Resource: Revocations, APIVersion: "holon.dev/v1", Kind: "Revocation", Cluster: true, Source: Stored, Reader: Anybody},
 	{Resource: IssuedCredentials, APIVersion: "holon.dev/v1", Kind: "IssuedCredential", Cluster: true, Source: Stored, Reader: Anybody},
 	{Resource: Receivers, APIVersion: "holon.dev/v1", Kind: "Receiver", Cluster: true, Source: Stored, Reader: Anybody, StatusMap: "ledgers"},
+	{Resource: GitSources, APIVersion: "holon.dev/v1", Kind: "GitSource", Source: Stored, Reader: Anybody, StatusMap: "nodes"},
 	{Resource: Snapshots, APIVersion: "holon.dev/v1", Kind: "Snapshot", Short: "snap", Cluster: true, Source: Stored, Reader: Planners},
 	{Resource: AddressPools, APIVersion: "holon.dev/v1", Kind: "AddressPool", Cluster: true, Source: Stored, Reader: Planners},
 	{Resource: BackupTargets, APIVersion: "holon.dev/v1", Kind: "BackupTarget", Cluster: true, Source: Stored, Reader: Planners},

@@ -44,6 +44,7 @@ var samples = map[string]string{
 	state.AddressPools:     `"spec":{"addresses":["192.0.2.240"]}`,
 	state.BackupTargets:    `"spec":{"url":"dir:n1:/srv/backups","secretRef":{"namespace":"default","name":"s"}}`,
 	state.Receivers:        `"spec":{"type":"ntfy","secretRef":{"namespace":"default","name":"s"}}`,
+	state.GitSources:       `"spec":{"url":"https://git.example/site","serviceAccountName":"default"}`,
 	state.VolumeSnapshots:  `"spec":{"source":{"persistentVolumeClaimName":"data"}}`,
 	state.Events:           `"involvedObject":{"namespace":"default"},"reason":"Seen"`,
 	"events.events.k8s.io": `"regarding":{"namespace":"default"},"reason":"Seen","action":"See","type":"Normal","eventTime":"2026-01-02T03:04:05.000000Z","reportingController":"me","reportingInstance":"me-0"`,

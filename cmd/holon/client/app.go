@@ -27,6 +27,9 @@ type App struct {
 	Socket         string
 	RequestTimeout string
 
+	// As is the user as whom all requests over a socket are sent; empty: its owner.
+	As string
+
 	Version string
 	// LastTestnet is the directory of the test network that was started last: its nodes
 	// are found without a flag.

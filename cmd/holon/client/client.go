@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/transport"
 )
 
 // Client talks to the API of one node.
@@ -44,11 +45,18 @@ func (a *App) SocketClient(socket string) *Client {
 		DisableCompression: true,
 	}
 	return &Client{
-		http:      &http.Client{Transport: transport},
+		http:      &http.Client{Transport: actingAs(a.As, transport)},
 		base:      &url.URL{Scheme: "http", Host: "localhost"},
 		socket:    socket,
 		Server:    "the socket " + socket,
 		Namespace: "default",
 		warn:      a.Warn,
 	}
+}
+
+func actingAs(user string, next http.RoundTripper) http.RoundTripper {
+	if user == "" {
+		return next
+	}
+	return transport.NewImpersonatingRoundTripper(transport.ImpersonationConfig{UserName: user}, next)
 }

@@ -32,8 +32,9 @@ type commands struct {
 
 	sources, profiles, envFiles []string
 	name, directory             string
-	files                       []File  // read already, in place of sources
-	pasted                      *Pasted // nil: the files are this machine's
+	files                       []File    // read already, in place of sources
+	pasted                      *Pasted   // nil: the files are this machine's
+	checkout                    *Checkout // nil: the files are not from a followed repository
 	warned                      map[string]bool
 }
 

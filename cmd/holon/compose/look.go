@@ -55,11 +55,13 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 		s.Defaults, s.New = defaults.New(defaults.Project), true
 	}
 	var status api.ClusterStatus
-	nodeName = cmp.Or(nodeName, live.Node())
+	if nodeName = cmp.Or(nodeName, live.Node()); c.checkout != nil {
+		nodeName = cmp.Or(nodeName, c.checkout.Node)
+	}
 	if err := k.Get(ctx, client.StatusPath, nil, &status); err != nil && (nodeName == "" || !apierrors.IsForbidden(err)) {
 		return nil, err
 	}
-	if s.Node, err = k.node(ctx, cmp.Or(nodeName, status.Node)); err != nil {
+	if s.Node, err = k.node(ctx, cmp.Or(nodeName, status.Node)); err != nil && (c.checkout == nil || !apierrors.IsForbidden(err)) {
 		return nil, err
 	}
 	var nodes corev1.NodeList

@@ -98,6 +98,11 @@ func (c *commands) up(ctx context.Context, o upOptions, services []string) (*clu
 	if err != nil {
 		return nil, err
 	}
+	if c.checkout != nil {
+		if err := c.checkout.adjust(p, sight, &o); err != nil {
+			return nil, err
+		}
+	}
 	remembered := sight.Address
 	if sight.Address = cmp.Or(o.address, remembered); sight.Address == convert.NoAddress {
 		sight.Address = ""
@@ -129,7 +134,7 @@ func (c *commands) up(ctx context.Context, o upOptions, services []string) (*clu
 	if err != nil {
 		return nil, err
 	}
-	return k, c.remove(ctx, k, live.Unused(plan)) // only now: the old pods needed them
+	return k, c.remove(ctx, k, c.checkout.prunable(live.Unused(plan))) // only now: the old pods needed them
 }
 
 // scale applies --scale.

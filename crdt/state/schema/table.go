@@ -345,6 +345,8 @@ var (
 	t179 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// receivers.holon.dev
 	t180 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	// gitsources.holon.dev
+	t181 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 )
 
 var roots = [...]root{
@@ -358,6 +360,7 @@ var roots = [...]root{
 	{"deployments.apps", t106},
 	{"endpoints", t110},
 	{"endpointslices.discovery.k8s.io", t111},
+	{"gitsources.holon.dev", t181},
 	{"horizontalpodautoscalers.autoscaling", t112},
 	{"ingressclasses.networking.k8s.io", t117},
 	{"ingresses.networking.k8s.io", t120},

@@ -47,6 +47,9 @@ func IsSystemRole(o cache.Object) bool {
 // MayGrant refuses to whoever writes a role or a binding what he does not have himself,
 // unless he may escalate, or bind that role (as Kubernetes).
 func (a *Access) MayGrant(u User, of schema.GroupResource, key cache.Key, obj runtime.Object) error {
+	if source, is := obj.(*state.GitSource); is {
+		return a.mayFollow(u, key.Namespace, &source.Spec)
+	}
 	if of.Group != rbacv1.GroupName {
 		return nil
 	}
@@ -91,7 +94,7 @@ func (a *Access) MayChange(u User, of schema.GroupResource, key cache.Key, obj, 
 		m.SetResourceVersion("")
 		return o
 	}
-	if of.Group != rbacv1.GroupName || equality.Semantic.DeepEqual(bare(obj), bare(old)) {
+	if !changesGitSource(obj, old) && (of.Group != rbacv1.GroupName || equality.Semantic.DeepEqual(bare(obj), bare(old))) {
 		return nil
 	}
 	return a.MayGrant(u, of, key, obj)

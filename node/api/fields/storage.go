@@ -62,6 +62,10 @@ var Receiver = merged(typeRules.at(""), metadataRules.at("metadata"), rules{hono
 	"type", "secretRef", "secretRef.namespace", "secretRef.name", "after", "severity", "every", "from", "to",
 }}.at("spec"))
 
+var GitSource = merged(typeRules.at(""), metadataRules.at("metadata"), rules{honoured: []string{
+	"url", "branch", "path", "interval", "serviceAccountName", "secretName", "targetNamespace", "suspend", "majorityOnly", "sync", "rewind",
+}}.at("spec"))
+
 var VolumeSnapshot = merged(typeRules.at(""), metadataRules.at("metadata"), rules{
 	honoured: []string{"source", "source.persistentVolumeClaimName", "volumeSnapshotClassName"},
 	refused:  map[string]string{"source.volumeSnapshotContentName": "holon has no VolumeSnapshotContents: name a claim"},

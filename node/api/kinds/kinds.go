@@ -134,7 +134,7 @@ var static = slices.Concat(ordinaryKinds, grantKinds, reviewKinds, []*Kind{
 	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, networkPolicyKind, addressPoolKind,
 	eventsKind, serviceAccountKind, claimKind, volumeKind, storageClassKind,
 	autoscalerKind, oldAutoscalerKind, revocationKind, issuedKind, snapshotKind, backupTargetKind, volumeSnapshotKind,
-	receiverKind, ConflictKind, nodeMetricsKind, podMetricsKind,
+	receiverKind, gitSourceKind, ConflictKind, nodeMetricsKind, podMetricsKind,
 })
 
 var ordinaryKinds = []*Kind{

@@ -22,12 +22,15 @@ const ImagesDir = "images"
 // ImagesFile says which images holon brought, and in which order they were last used.
 const ImagesFile = "images.json"
 
+// GitDir has the checkouts of followed repositories. Every start empties it.
+const GitDir = "git"
+
 // UsageFile has the history of what the node and its workloads use.
 const UsageFile = "usage"
 
 // Files names what a node itself keeps in its data directory, the identity last.
 func Files() []string {
-	names := []string{SnapshotsDir, ImagesDir, ImagesFile, SharesDir, UsageFile, ChoiceFile}
+	names := []string{SnapshotsDir, ImagesDir, ImagesFile, GitDir, SharesDir, UsageFile, ChoiceFile}
 	for _, name := range membershipFiles {
 		names = append(names, name+retired, name)
 	}

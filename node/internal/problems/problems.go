@@ -29,6 +29,7 @@ var sources = []func(*Input) []view.Problem{
 	addresses,
 	balancers,
 	receivers,
+	gitSources,
 }
 
 // Input is what problems are derived from.

@@ -1,0 +1,52 @@
+package compose
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/compose/internal/source"
+)
+
+// checkoutWait is shorter than a person's: the commit that mends a service must not wait long behind the one that broke it.
+const checkoutWait = 10 * time.Minute
+
+// Checkout is a project in a followed repository. No node has its files, and the caller keeps it from reading any others.
+type Checkout struct {
+	Files []File
+	Node  string // the one that is asked, which an account of one namespace may not find out
+	// Prunes reports whether an object that the files no longer have may be deleted.
+	Prunes func(*unstructured.Unstructured) bool
+}
+
+// ApplyCheckout is Apply for a project in a followed repository.
+func ApplyCheckout(ctx context.Context, app *client.App, verbs Verbs, checkout Checkout, dryRun bool) error {
+	c := &commands{App: app, verbs: verbs, files: checkout.Files, checkout: &checkout}
+	_, err := c.up(ctx, upOptions{dryRun: dryRun, timeout: checkoutWait}, nil)
+	return err
+}
+
+// adjust fits an up to a checkout. Removed services go first if they may go at all, because a new one may need their ports.
+func (k *Checkout) adjust(p *project, s *sight, o *upOptions) error {
+	orphans := s.Cluster.Live.Orphans(p.Project)
+	s.Node.Remote, o.removeOrphans = true, len(k.prunable(orphans)) == len(orphans)
+	var errs []error
+	for _, name := range p.selected {
+		if builder := convert.Builder(p.Project, name); builder != "" {
+			errs = append(errs, fmt.Errorf("%s: services.%s.build: nodes do not build images; name one that a registry has",
+				source.Locate(p.files, []string{"services", builder, "build"}, ""), builder))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// prunable selects what may be deleted. Without a checkout, that is all.
+func (k *Checkout) prunable(objects convert.Live) convert.Live {
+	return slices.DeleteFunc(slices.Clone(objects), func(o *unstructured.Unstructured) bool { return k != nil && !k.Prunes(o) })
+}

@@ -1,0 +1,44 @@
+package follow
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/manifests"
+	"holon/cmd/holon/term"
+	"holon/node/api"
+)
+
+const memoryBytesMax = 1 << 30
+
+// newApplyCommand makes the command that a node runs on a checkout; see api.GitOrder.
+func newApplyCommand(a *client.App) *cobra.Command {
+	return &cobra.Command{
+		Use: "apply NODE", Hidden: true, Args: term.Args(1, 1, "the node that runs this"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var order api.GitOrder
+			if term.IsTerminal(a.In) || json.NewDecoder(a.In).Decode(&order) != nil || order.User == "" {
+				return term.Usagef("only nodes run this; to apply a repository now, use 'holon follow sync'")
+			}
+			// Compose has many ways to name a file, and its library opens most of them itself. With this root none leads out.
+			if err := errors.Join(syscall.Chroot("."), os.Chdir("/")); err != nil {
+				return fmt.Errorf("cannot confine the reading to the checkout, which needs root or user namespaces: %w", err)
+			}
+			_ = syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: memoryBytesMax, Max: memoryBytesMax}) // it fails if the limit is lower
+			account := *a
+			account.Socket, account.As, account.Namespace, account.Out = api.GitSocket, order.User, order.Namespace, io.Discard
+			outcome, err := manifests.ApplyCheckout(cmd.Context(), &account, args[0], &order)
+			if err != nil {
+				return err
+			}
+			return json.NewEncoder(term.Exact(a.Out)).Encode(outcome)
+		},
+	}
+}

@@ -1,0 +1,247 @@
+// Package follow is 'holon follow': it makes and edits GitSources, and is what a node runs to apply one.
+package follow
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/term"
+	"holon/crdt/state"
+)
+
+// homeNamespace has the sources that are for the whole cluster. Whoever may edit a namespace can act as its accounts, so it is not default.
+const homeNamespace = "holon-git"
+
+var sources = client.MustResource("gitsources")
+
+type options struct {
+	name, branch, account string
+	interval              time.Duration
+	majorityOnly, noWait  bool
+	credentials           credentials
+}
+
+// NewCommand makes 'holon follow'.
+func NewCommand(a *client.App) *cobra.Command {
+	var o options
+	c := &cobra.Command{
+		Use:   "follow URL [PATH]",
+		Short: "Apply a git repository at each new commit",
+		Long: `Make the cluster apply the manifests and Compose files under PATH at each new
+commit, and delete what a commit removes. Claims and namespaces are never
+deleted. At least one node needs git.
+
+The repository acts as a ServiceAccount. Unless you name one, holon makes one
+that may do everything in the cluster, or with -n everything in that namespace.
+Run the command again to change the settings; those that you leave out stay.`,
+		Example: `  holon follow https://git.example/me/home.git
+  holon follow https://git.example/me/home.git apps/shop -n shop --branch live
+  holon follow git@git.example:me/home.git --ssh-key ./deploy-key
+  holon follow ls`,
+		Args: term.Args(1, 2, "the URL of a git repository, and optionally a path in it"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if !strings.ContainsAny(args[0], ":/.") {
+				return term.UnknownCommand(cmd, args[0])
+			}
+			return o.follow(cmd, a, args[0], strings.Trim(path.Clean(strings.Join(args[1:], "")), "/"))
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&o.name, "name", "", "name of the source (default: that of PATH, or of the repository)")
+	f.StringVar(&o.branch, "branch", "", "branch to follow (default: the repository's own)")
+	f.DurationVar(&o.interval, "interval", state.DefaultGitInterval, "how often to ask for a new commit")
+	f.StringVar(&o.account, "service-account", "", "existing ServiceAccount to act as")
+	f.BoolVar(&o.majorityOnly, "majority-only", false, "in a split, apply only on the side with a majority")
+	f.BoolVar(&o.noWait, "no-wait", false, "return before the first commit is applied")
+	o.credentials.addFlags(f)
+	c.AddCommand(newListCommand(a), newSyncCommand(a), newSuspendCommand(a, true), newSuspendCommand(a, false), newRemoveCommand(a), newApplyCommand(a))
+	return c
+}
+
+// connect goes to the namespace of -n, or else to homeNamespace.
+func connect(a *client.App) (*client.Client, error) {
+	c, err := a.Connect()
+	if err == nil && !c.NamespaceSet {
+		c.Namespace = homeNamespace
+	}
+	return c, err
+}
+
+var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+
+func defaultName(remote state.GitRemote, dir string) string {
+	if dir == "" || strings.Contains(path.Base(dir), "compose.y") {
+		dir = path.Join(strings.TrimSuffix(strings.TrimSuffix(remote.Path, "/"), ".git"), path.Dir(dir))
+	}
+	name := notInName.ReplaceAllString(strings.ToLower(path.Base(dir)), "-")
+	return cmp.Or(strings.Trim(name[:min(len(name), 50)], "-"), "repository")
+}
+
+func (o *options) follow(cmd *cobra.Command, a *client.App, url, dir string) error {
+	ctx := cmd.Context()
+	remote, err := state.ParseGitURL(url)
+	if err != nil {
+		return term.Usagef("the URL %v", err)
+	}
+	if dir == "." {
+		dir = ""
+	}
+	c, err := connect(a)
+	if err != nil {
+		return err
+	}
+	name := cmp.Or(o.name, defaultName(remote, dir))
+	g := &state.GitSource{
+		TypeMeta:   metav1.TypeMeta{APIVersion: sources.APIVersion(), Kind: sources.Kind},
+		ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: name},
+	}
+	switch err := c.Get(ctx, sources.Path(c.Namespace, name), nil, g); {
+	case apierrors.IsNotFound(err):
+		if c.Namespace != homeNamespace {
+			g.Spec.TargetNamespace = c.Namespace
+		}
+	case err != nil:
+		return err
+	case o.name == "" && (g.Spec.URL != url || g.Spec.Path != dir):
+		return fmt.Errorf("%s already follows %s; choose another --name, or say --name %[1]s to replace that and prune what it applied", name, describe(g))
+	case g.Spec.URL != url && g.Spec.SecretName != "" && !o.credentials.given():
+		if before, _ := state.ParseGitURL(g.Spec.URL); before.Host != remote.Host || before.Scheme != remote.Scheme {
+			g.Spec.SecretName = "" // the credentials of one host are not for another
+		}
+	}
+	g.Spec.URL, g.Spec.Path, g.Spec.Sync = url, dir, request()
+	o.override(cmd, &g.Spec)
+	secret, err := o.credentials.read(ctx, a, remote, g.Spec.SecretName != "")
+	if err != nil {
+		return err
+	}
+	if err := setUp(ctx, a, c, g, secret); err != nil {
+		return err
+	}
+	term.Fprintf(a.Out, "%s follows %s\n", name, describe(g))
+	if remote.Scheme == "http" || remote.Scheme == "git" {
+		a.Warn(remote.Scheme + ":// is not authenticated: whoever is on the way to the server decides what the cluster runs")
+	}
+	if o.noWait {
+		return nil
+	}
+	return await(ctx, a, c, name)
+}
+
+// override sets what the flags name.
+func (o *options) override(cmd *cobra.Command, spec *state.GitSourceSpec) {
+	given := cmd.Flags().Changed
+	if given("branch") {
+		spec.Branch = o.branch
+	}
+	if given("interval") {
+		spec.Interval = o.interval.String()
+	}
+	if given("majority-only") {
+		spec.MajorityOnly = o.majorityOnly
+	}
+	spec.ServiceAccountName = cmp.Or(o.account, spec.ServiceAccountName)
+}
+
+func describe(g *state.GitSource) string {
+	text := strings.TrimSpace(g.Spec.URL + " " + g.Spec.Path)
+	if g.Spec.Branch != "" {
+		text += " (" + g.Spec.Branch + ")"
+	}
+	return text
+}
+
+// request is a text that no earlier sync or rewind had.
+func request() string { return time.Now().UTC().Format(time.RFC3339Nano) }
+
+func send(ctx context.Context, c *client.Client, r client.Request, body any) (err error) {
+	if r.Body, err = json.Marshal(body); err == nil {
+		_, err = c.Do(ctx, r)
+	}
+	return err
+}
+
+func patchSpec(ctx context.Context, c *client.Client, name string, spec map[string]any) error {
+	r := client.Request{Method: http.MethodPatch, Path: sources.Path(c.Namespace, name), ContentType: "application/merge-patch+json"}
+	return explainMissing(send(ctx, c, r, map[string]any{"spec": spec}), c, name)
+}
+
+func explainMissing(err error, c *client.Client, name string) error {
+	if apierrors.IsNotFound(err) {
+		return fmt.Errorf("there is no source %s in namespace %s; see 'holon follow ls', and name its namespace with -n", name, c.Namespace)
+	}
+	return err
+}
+
+const (
+	pollEvery = 300 * time.Millisecond
+	// failurePatience gives another node the time to do better.
+	failurePatience = 3 * time.Second
+)
+
+// await waits until the present spec has been applied, or has failed.
+func await(ctx context.Context, a *client.App, c *client.Client, name string) error {
+	progress := a.StartProgress("waiting for a node to fetch and apply it")
+	defer progress.Stop()
+	var last state.GitSummary
+	for since := time.Now(); ; {
+		var g state.GitSource
+		if err := c.Get(ctx, sources.Path(c.Namespace, name), nil, &g); err != nil {
+			return explainMissing(err, c, name)
+		}
+		s := g.Summary()
+		if s.State != last.State || s.Node != last.Node {
+			last, since = s, time.Now()
+		}
+		switch final := s.State == state.GitReadFailed || s.State == state.GitApplyFailed; {
+		case s.State == state.GitSuspended:
+			return errors.New("it is suspended; 'holon follow resume " + name + "' lets it go on")
+		case s.Failed && (final || time.Since(since) > failurePatience):
+			return failure(&g, &s)
+		case s.State == state.GitApplied:
+			progress.Stop()
+			for _, text := range s.Run.Warnings {
+				a.Warn(text)
+			}
+			term.Fprintf(a.Out, "%s applied commit %s (%s): %s%s\n",
+				s.Node, s.Run.Commit.Short(), s.Run.Commit.Subject, term.Plural(int(s.Run.Objects), "object"), unpruned(&s))
+			return nil
+		}
+		select {
+		case <-time.After(pollEvery):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func failure(g *state.GitSource, s *state.GitSummary) error {
+	name := g.Name
+	if g.Namespace != homeNamespace {
+		name += " -n " + g.Namespace
+	}
+	if s.State == state.GitOlderCommit {
+		return fmt.Errorf("%s; if it was reset on purpose, run: holon follow sync %s --rewind", s.Message, name)
+	}
+	return fmt.Errorf("%s: %s; the cluster keeps trying until 'holon follow rm %s'", s.Node, s.Message, name)
+}
+
+func unpruned(s *state.GitSummary) string {
+	if s.Run.Unpruned == 0 {
+		return ""
+	}
+	return "; pruning " + term.Plural(int(s.Run.Unpruned), "object") + " waits for a majority"
+}

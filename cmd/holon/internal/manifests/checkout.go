@@ -1,0 +1,234 @@
+package manifests
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/compose"
+	"holon/cmd/holon/term"
+	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/node/api"
+)
+
+const checkoutObjectsMax = 2000
+
+// neverPruned hold data, or other objects, that no commit could bring back.
+var neverPruned = []string{
+	"PersistentVolumeClaim", "PersistentVolume", "Namespace", "CustomResourceDefinition", "VolumeSnapshot", "Snapshot", "Node", "Revocation",
+}
+
+// checkoutRun applies one commit.
+type checkoutRun struct {
+	app     *client.App
+	node    string
+	order   *api.GitOrder
+	earlier map[string]*api.GitObject // by their marks
+	present map[string]bool           // the marks of what the commit has
+	outcome api.GitOutcome
+}
+
+// ApplyCheckout applies the manifests and Compose projects of a followed repository, and prunes what they no longer have.
+// Nothing is written unless all of them can be read, and nothing is pruned unless all of them were applied.
+func ApplyCheckout(ctx context.Context, a *client.App, node string, order *api.GitOrder) (api.GitOutcome, error) {
+	run := &checkoutRun{app: a, node: node, order: order, earlier: map[string]*api.GitObject{}, present: map[string]bool{}}
+	for i := range order.Applied {
+		o := &order.Applied[i]
+		run.earlier[state.GitMark(order.SourceUID, o.Resource, o.Namespace, o.Name)] = o
+	}
+	err := run.all(ctx)
+	return run.outcome, err
+}
+
+func (run *checkoutRun) all(ctx context.Context) error {
+	files, err := readCheckout(filepath.Join(run.order.Root, run.order.Path))
+	if err != nil {
+		return err
+	}
+	c, err := run.app.Connect()
+	if err != nil {
+		return err
+	}
+	docs, resources, err := run.parse(ctx, c, files.manifests)
+	if err != nil {
+		return err
+	}
+	if err := run.projects(ctx, files.projects, true); err != nil {
+		return err
+	}
+	switch {
+	case len(run.present) == 0:
+		return fmt.Errorf("there is no manifest or Compose file in %s", cmp.Or(run.order.Path, "the repository"))
+	case len(run.present) > checkoutObjectsMax:
+		return fmt.Errorf("there are more than %d objects; follow their directories one by one", checkoutObjectsMax)
+	case run.order.Check:
+		return nil
+	}
+	clear(run.present) // a dry run knows no images, so it may name a project's objects differently
+	var failed error
+	o := &Options{DryRun: "none", Validate: "strict"}
+	for i, d := range docs {
+		if _, _, err := run.write(ctx, c, o, resources[i], d.object); err != nil {
+			run.app.PrintError(d.source + ": " + client.ErrorText(err))
+			failed = term.ErrPrinted
+		}
+	}
+	if err := cmp.Or(run.projects(ctx, files.projects, false), failed); err != nil {
+		return err
+	}
+	run.outcome.Objects = int32(len(run.present))
+	return run.prune(ctx, c)
+}
+
+// rankOf puts first what other objects need, because a repository's files are in no order.
+func rankOf(d document) int {
+	first := []string{"Role", "ClusterRole", "ServiceAccount", "ConfigMap", "Secret", "Namespace"}
+	return -slices.Index(first, d.object.GetKind())
+}
+
+func (run *checkoutRun) parse(ctx context.Context, c *client.Client, files []manifestFile) (docs []document, resources []client.Resource, err error) {
+	for _, f := range files {
+		more, err := parseManifest(f.name, f.data)
+		if err != nil {
+			return nil, nil, err
+		}
+		docs = append(docs, more...)
+	}
+	slices.SortStableFunc(docs, func(a, b document) int { return rankOf(a) - rankOf(b) })
+	if resources, err = resolve(ctx, c, docs); err != nil {
+		return nil, nil, err
+	}
+	for i, d := range docs {
+		mark := run.mark(resources[i], d.object)
+		switch {
+		case d.object.GetName() == "":
+			return nil, nil, fmt.Errorf("%s: apply needs metadata.name", d.source)
+		case run.present[mark]:
+			return nil, nil, fmt.Errorf("%s: %s is in the repository twice", d.source, resources[i].Name(d.object.GetName()))
+		}
+		run.present[mark] = true
+	}
+	return docs, resources, validateStrict(docs, resources)
+}
+
+func (run *checkoutRun) mark(r client.Resource, o *unstructured.Unstructured) string {
+	return state.GitMark(run.order.SourceUID, r.GroupResource(), o.GetNamespace(), o.GetName())
+}
+
+// marked notes that the commit has an object, and returns it with its mark.
+func (run *checkoutRun) marked(r client.Resource, o *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	mark := run.mark(r, o)
+	run.present[mark], o = true, o.DeepCopy()
+	if metadata := fieldsOf(o.Object, "metadata"); metadata != nil && metadata["labels"] == nil {
+		delete(metadata, "labels") // which charts leave as null
+	}
+	return o, unstructured.SetNestedField(o.Object, mark, "metadata", "labels", state.GitLabel)
+}
+
+// write is a writer. Apply removes the fields that its annotation has and the manifest lacks. After a merge the object also has
+// those of texts whose annotation lost, so it is applied once more against each of these.
+func (run *checkoutRun) write(
+	ctx context.Context, c *client.Client, o *Options, r client.Resource, obj *unstructured.Unstructured,
+) (*unstructured.Unstructured, string, error) {
+	obj, err := run.marked(r, obj)
+	if err != nil {
+		return nil, "", err
+	}
+	apply := clientSideApply(run.app)
+	result, verb, err := apply(ctx, c, o, r, obj)
+	earlier := run.earlier[run.mark(r, obj)]
+	for i := 0; err == nil && earlier != nil && i < len(earlier.Lost); i++ {
+		patch, _ := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]string{corev1.LastAppliedConfigAnnotation: earlier.Lost[i]}}})
+		_, err = c.Do(ctx, client.Request{
+			Method: http.MethodPatch, Path: r.Path(obj.GetNamespace(), obj.GetName()), Query: o.query(), ContentType: string(types.MergePatchType), Body: patch,
+		})
+		if err == nil {
+			result, verb, err = apply(ctx, c, o, r, obj)
+		}
+	}
+	return result, verb, err
+}
+
+// projects goes on after a project that fails.
+func (run *checkoutRun) projects(ctx context.Context, projects [][]compose.File, dryRun bool) (failed error) {
+	verbs := composeVerbs(run.app, &Options{DryRun: "none", Validate: "strict"}, run.write)
+	apply := verbs.Apply
+	verbs.Apply = func(ctx context.Context, c *client.Client, item client.Item) (err error) {
+		// Only a project's first up writes its record, so the next commit would seem to have removed it.
+		if item.Kind != "ConfigMap" || !strings.HasPrefix(item.Object.GetName(), defaults.ProjectRecord("")) {
+			item.Object, err = run.marked(item.Resource, item.Object)
+		}
+		if err != nil || dryRun {
+			return err
+		}
+		return apply(ctx, c, item)
+	}
+	prunes := func(o *unstructured.Unstructured) bool {
+		return run.order.Prune && run.earlier[run.mark(client.MustResource(o.GetKind()), o)] != nil
+	}
+	for _, files := range projects {
+		err := compose.ApplyCheckout(ctx, run.app, verbs, compose.Checkout{Files: files, Node: run.node, Prunes: prunes}, dryRun)
+		if err != nil && !errors.Is(err, term.ErrPrinted) {
+			run.app.PrintError(client.ErrorText(err))
+		}
+		if err != nil {
+			failed = term.ErrPrinted
+		}
+	}
+	return failed
+}
+
+func (run *checkoutRun) prune(ctx context.Context, c *client.Client) (failed error) {
+	for _, o := range run.order.Applied {
+		mark := state.GitMark(run.order.SourceUID, o.Resource, o.Namespace, o.Name)
+		if run.present[mark] || slices.Contains(neverPruned, o.Kind) {
+			continue
+		}
+		if err := run.pruneOne(ctx, c, &o, mark); err != nil {
+			run.app.PrintError(fmt.Sprintf("cannot prune %s %s: %s", o.Kind, o.Name, client.ErrorText(err)))
+			failed = term.ErrPrinted
+		}
+	}
+	return failed
+}
+
+func (run *checkoutRun) pruneOne(ctx context.Context, c *client.Client, o *api.GitObject, mark string) error {
+	r, err := c.ResourceOf(ctx, o.APIVersion, o.Kind)
+	if err != nil {
+		return err
+	}
+	name := strings.TrimPrefix(o.Namespace+"/"+r.Name(o.Name), "/")
+	live, err := c.DoObject(ctx, client.Request{Path: r.Path(o.Namespace, o.Name)})
+	if apierrors.IsNotFound(err) { // Compose has removed it
+		run.outcome.Pruned = append(run.outcome.Pruned, name)
+		return nil
+	}
+	if err != nil || live.GetLabels()[state.GitLabel] != mark || live.GetDeletionTimestamp() != nil {
+		return err
+	}
+	switch policy, _, _ := unstructured.NestedString(live.Object, "spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted"); {
+	case policy == "Delete":
+		run.app.Warn(name + " is not pruned, because its claims would go with it; delete it yourself")
+	case !run.order.Prune:
+		run.outcome.Unpruned++
+	default:
+		if err := deleteObject(ctx, c, deleteOptions{grace: -1}, client.Item{Resource: r, Object: live}); err != nil && !apierrors.IsNotFound(err) {
+			return err
+		}
+		run.outcome.Pruned = append(run.outcome.Pruned, name)
+	}
+	return nil
+}

@@ -1,0 +1,25 @@
+package access
+
+import (
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"holon/crdt/state"
+	"holon/node/api/rbac"
+)
+
+// mayFollow refuses a GitSource to whoever could not act as its account, or read its Secret, without it:
+// the repository decides what the account does, and the URL where the Secret goes.
+func (a *Access) mayFollow(u User, namespace string, spec *state.GitSourceSpec) error {
+	err := a.Allows(u, rbac.Request{Verb: "impersonate", Resource: state.ServiceAccounts, Namespace: namespace, Name: spec.ServiceAccountName})
+	if err != nil || spec.SecretName == "" {
+		return err
+	}
+	return a.Allows(u, rbac.Request{Verb: "get", Resource: state.Secrets, Namespace: namespace, Name: spec.SecretName})
+}
+
+// changesGitSource reports whether an update gives a GitSource another spec.
+func changesGitSource(obj, old runtime.Object) bool {
+	next, is := obj.(*state.GitSource)
+	before, was := old.(*state.GitSource)
+	return is && (!was || next.Spec != before.Spec)
+}

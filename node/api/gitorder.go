@@ -1,0 +1,31 @@
+package api
+
+// A node applies a commit by running its own program as `holon follow apply`, with a GitOrder on standard input. It prints a
+// GitOutcome. Both ends are the same build, so neither is a format that has to last.
+
+// GitSocket is where that program finds the node's socket once it has confined itself to its working directory.
+const GitSocket = "/holon.sock"
+
+// GitOrder is one checkout to read or to apply.
+type GitOrder struct {
+	SourceUID  string
+	User       string // as whom every request is sent
+	Namespace  string // as -n
+	Root, Path string // the checkout, and what is followed in it
+	Check      bool   // only read
+	Prune      bool
+	Applied    []GitObject // by earlier runs
+}
+
+// GitObject is an object that has a GitSource's mark.
+type GitObject struct {
+	APIVersion, Kind, Resource, Namespace, Name string
+	// Lost are the texts that were applied to it on another side of a split, and whose annotation has lost the merge.
+	Lost []string
+}
+
+// GitOutcome is what a run that did not fail has done.
+type GitOutcome struct {
+	Objects, Unpruned int32
+	Pruned            []string
+}

@@ -1,0 +1,73 @@
+package kinds
+
+import (
+	"cmp"
+	"io/fs"
+	"regexp"
+	"strings"
+	"time"
+
+	apivalidation "k8s.io/apimachinery/pkg/api/validation"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"holon/crdt/state"
+	"holon/node/api/fields"
+)
+
+var gitSourceKind = served(state.GitSources, Kind{
+	Verbs:    allVerbs,
+	Make:     func() runtime.Object { return &state.GitSource{} },
+	Fields:   fields.GitSource,
+	Validate: on(validGitSource),
+	columns:  []metav1.TableColumnDefinition{nameColumn, column("URL"), column("Commit"), column("State"), column("Age")},
+	row:      row(gitSourceRow),
+})
+
+func gitSourceRow(g *state.GitSource) []any {
+	s := g.Summary()
+	return []any{g.Name, g.Spec.URL, cmp.Or(s.Run.Commit.Short(), "<none>"), s.State, age(g.CreationTimestamp)}
+}
+
+const gitTextMax = 255 // bytes of a branch, a path or a request
+
+var gitBranch = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+@#=,-]*$`)
+
+func validGitSource(g *state.GitSource) field.ErrorList {
+	errs := apivalidation.ValidateObjectMeta(&g.ObjectMeta, true, apivalidation.NameIsDNSLabel, field.NewPath("metadata"))
+	at, spec := field.NewPath("spec"), &g.Spec
+	switch remote, err := state.ParseGitURL(spec.URL); {
+	case err != nil: // without the value, which may hold a password
+		errs = append(errs, field.Invalid(at.Child("url"), field.OmitValueType{}, err.Error()))
+	case remote.Scheme == "ssh" && spec.SecretName == "":
+		errs = append(errs, field.Required(at.Child("secretName"), "SSH needs a Secret with "+state.GitSSHKey+" and "+state.GitKnownHosts))
+	case remote.Scheme != "ssh" && remote.Scheme != "https" && spec.SecretName != "":
+		errs = append(errs, field.Forbidden(at.Child("secretName"), "credentials are only sent over HTTPS and SSH"))
+	}
+	if spec.ServiceAccountName == "" {
+		errs = append(errs, field.Required(at.Child("serviceAccountName"), "the ServiceAccount with whose rights the objects are applied"))
+	}
+	interval, _ := time.ParseDuration(spec.Interval)
+	for _, f := range []struct {
+		name, value string
+		good        bool
+		want        string
+	}{
+		{"branch", spec.Branch, gitBranch.MatchString(spec.Branch) && !strings.Contains(spec.Branch, ".."), "the name of a branch"},
+		{"path", spec.Path, fs.ValidPath(spec.Path), "a path inside the repository, such as apps/shop"},
+		{"interval", spec.Interval, interval == spec.Period(), "a duration from 5s to 24h, such as 1m"},
+		{"serviceAccountName", spec.ServiceAccountName, validation.IsDNS1123Subdomain(spec.ServiceAccountName) == nil, "the name of a ServiceAccount"},
+		{"secretName", spec.SecretName, validation.IsDNS1123Subdomain(spec.SecretName) == nil, "the name of a Secret"},
+		{"targetNamespace", spec.TargetNamespace, validation.IsDNS1123Label(spec.TargetNamespace) == nil, "the name of a namespace"},
+		{"sync", spec.Sync, true, ""}, {"rewind", spec.Rewind, true, ""},
+	} {
+		if len(f.value) > gitTextMax {
+			errs = append(errs, field.TooLong(at.Child(f.name), "", gitTextMax))
+		} else if f.value != "" && !f.good {
+			errs = append(errs, field.Invalid(at.Child(f.name), f.value, "must be "+f.want))
+		}
+	}
+	return errs
+}

@@ -1,0 +1,147 @@
+package gitops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"holon/crdt/state"
+	"holon/node/api/cache"
+	"holon/node/core"
+	"holon/node/internal/git"
+	"holon/node/internal/gitplan"
+	"holon/node/internal/object"
+)
+
+// shelf has the checkouts of a source by their commits: that of the newest run, and that of the branch's head.
+type shelf map[string]git.Checkout
+
+// task is one look or one run. It has a shelf of its own, so it shares nothing with the Controller.
+type task struct {
+	cfg    *Config
+	source *state.GitSource
+	dir    string
+	shelf  shelf
+}
+
+// root is where the child sees the checkout. It is the same on every node and at every commit, because it shows in Compose's bind mounts.
+func (t *task) root() string { return path.Join("/srv/holon", t.source.Namespace, t.source.Name) }
+
+// jail is the directory that the child sees as /.
+func (t *task) jail(commit string) string { return filepath.Join(t.dir, commit) }
+
+func (t *task) look(ctx context.Context, look *gitplan.Look) gitplan.Sight {
+	checkout, err := t.find(ctx, look)
+	switch {
+	case errors.Is(err, git.ErrMissing):
+		return gitplan.Sight{Reason: state.GitMissing, Message: err.Error()}
+	case err != nil:
+		return gitplan.Sight{Reason: state.GitFetchFailed, Message: err.Error()}
+	}
+	sight := gitplan.Sight{Head: checkout.Commit}
+	// The commit of a run with this spec has been read before.
+	if _, run := t.source.Status.Newest(t.source.Spec.Line()); sight.Head.ID == run.Commit.ID && run.Spec == t.source.Spec.Digest() {
+		return sight
+	}
+	if err := t.check(ctx, &checkout); err != nil {
+		sight.Reason, sight.Message = state.GitReadFailed, "commit "+sight.Head.Short()+": "+err.Error()
+	}
+	return sight
+}
+
+// find returns the branch's head, and fetches it unless it is known or on the shelf.
+func (t *task) find(ctx context.Context, look *gitplan.Look) (git.Checkout, error) {
+	secret, err := t.secret()
+	if err != nil {
+		return git.Checkout{}, err
+	}
+	remote := git.Remote{URL: t.source.Spec.URL, Branch: t.source.Spec.Branch, Secret: secret}
+	head, err := remote.Head(ctx)
+	if err != nil || head == look.Known.ID {
+		return git.Checkout{Commit: look.Known}, err
+	}
+	if checkout, held := t.shelf[head]; held {
+		return checkout, nil
+	}
+	for commit := range t.shelf {
+		if commit != look.Keep {
+			delete(t.shelf, commit)
+			err = errors.Join(err, os.RemoveAll(t.jail(commit)))
+		}
+	}
+	incoming := t.jail("incoming")
+	defer os.RemoveAll(incoming)
+	if err := errors.Join(err, os.MkdirAll(incoming+t.root(), 0o700)); err != nil {
+		return git.Checkout{}, err
+	}
+	checkout, err := remote.Fetch(ctx, head, t.jail("git"), incoming+t.root())
+	if _, held := t.shelf[checkout.Commit.ID]; err != nil || held {
+		return checkout, err
+	}
+	if err := os.Rename(incoming, t.jail(checkout.Commit.ID)); err != nil {
+		return checkout, err
+	}
+	if t.shelf == nil {
+		t.shelf = shelf{}
+	}
+	t.shelf[checkout.Commit.ID] = checkout
+	return checkout, nil
+}
+
+func (t *task) secret() (map[string][]byte, error) {
+	name := t.source.Spec.SecretName
+	if name == "" {
+		return nil, nil
+	}
+	sealed, there := t.cfg.Cache.Get(cache.Key{Resource: state.Secrets, Namespace: t.source.Namespace, Name: name})
+	if !there {
+		return nil, fmt.Errorf("there is no Secret %s in namespace %s", name, t.source.Namespace)
+	}
+	opened, err := t.cfg.Open(sealed)
+	if err != nil {
+		return nil, err
+	}
+	secrets, err := object.Typed[corev1.Secret]([]cache.Object{opened})
+	if err != nil {
+		return nil, err
+	}
+	return secrets[0].Data, nil
+}
+
+// check reads a checkout without changing anything.
+func (t *task) check(ctx context.Context, checkout *git.Checkout) error {
+	followed := strings.TrimSuffix(path.Join("/", t.source.Spec.Path), "/") + "/"
+	for _, name := range checkout.Submodules { // its files would count as removed
+		if dir := "/" + name + "/"; strings.HasPrefix(dir, followed) || strings.HasPrefix(followed, dir) {
+			return fmt.Errorf("%s is a submodule, which is not fetched; follow its repository too, and a path without it here", name)
+		}
+	}
+	order := t.order()
+	order.Check, order.Prune = true, true
+	order.Applied, _ = t.applied()
+	_, _, err := t.child(ctx, checkout.Commit.ID, order)
+	return err
+}
+
+func (t *task) apply(ctx context.Context, a *gitplan.Apply) gitplan.Outcome {
+	order := t.order()
+	applied, rivals := t.applied()
+	order.Applied, order.Prune = applied, a.Prune
+	done, warnings, err := t.child(ctx, a.Commit.ID, order)
+	if err != nil {
+		return gitplan.Outcome{Error: abridged(err.Error()), Warnings: warnings}
+	}
+	if len(done.Pruned) > 0 {
+		t.cfg.Record(core.Fact{
+			About: keyOf(t.source), Reason: "Pruned", Message: abridged("commit " + a.Commit.Short() + " no longer has " + strings.Join(done.Pruned, ", ")),
+		})
+	}
+	t.settle(ctx, append(rivals, t.rivalSyncs()...))
+	return gitplan.Outcome{Objects: done.Objects, Unpruned: done.Unpruned, Warnings: warnings}
+}
