@@ -131,10 +131,10 @@ var ScaleKind = schema.GroupVersionKind{Group: "autoscaling", Version: "v1", Kin
 
 // static is the table of kinds that never change, in the order of discovery.
 var static = slices.Concat(ordinaryKinds, grantKinds, reviewKinds, []*Kind{
-	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, networkPolicyKind, addressPoolKind,
+	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, networkPolicyKind,
 	eventsKind, serviceAccountKind, claimKind, volumeKind, storageClassKind,
 	autoscalerKind, oldAutoscalerKind, revocationKind, issuedKind, snapshotKind, backupTargetKind, volumeSnapshotKind,
-	receiverKind, gitSourceKind, ConflictKind, nodeMetricsKind, podMetricsKind,
+	addressPoolKind, receiverKind, gitSourceKind, ConflictKind, nodeMetricsKind, podMetricsKind,
 })
 
 var ordinaryKinds = []*Kind{
