@@ -97,7 +97,6 @@ print("<%%s>" %% socket.inet_ntoa(answer[39:43]) if answer[:2] == b"id" else ans
 	s.until("kubectl reaches the holder", `"node":"`+holder.Name+`"`, client("kubectl", "get --raw /apis/holon.dev/v1/status"))
 	version := s.run(holder, "get", "ingress/web", "-o", "jsonpath={.metadata.resourceVersion}")
 
-
 	s.must("the holder loses power", holder.PowerCut)
 	s.until("kubectl reaches the next holder", `"node":"`+other.Name+`"`, client("kubectl", "get --raw /apis/holon.dev/v1/status"))
 	s.until("a watch has to list again", "was not issued by this process",
