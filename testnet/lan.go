@@ -259,9 +259,11 @@ func (l *lan) judge() {
 		holders := map[int][]string{}
 		for _, h := range l.each() {
 			link := l.link[h.node.index]
-			if holders[link] = holders[link]; h.has(a) {
-				holders[link] = append(holders[link], h.node.name)
+			names := holders[link]
+			if h.has(a) {
+				names = append(names, h.node.name)
 			}
+			holders[link] = names // also if there are none
 		}
 		for _, link := range slices.Sorted(maps.Keys(holders)) {
 			want := 1

@@ -96,7 +96,7 @@ func TestDevicesAndNFS(t *testing.T) {
 
 	fuse, err := unix.Open("/dev/fuse", unix.O_RDWR|unix.O_CLOEXEC, 0)
 	must(err)
-	defer unix.Close(fuse) //nolint:errcheck // ends what hangs
+	defer unix.Close(fuse) // ends what hangs
 	point := points()[0]
 	must(unix.Mount("silent", point, "fuse", 0, fmt.Sprintf("fd=%d,rootmode=40000,user_id=0,group_id=0", fuse)))
 	must(exec.Command("podman", "--url", url, "kill", "holon-"+filepath.Base(filepath.Dir(point))+"-hub-0").Run())

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"runtime"
+	goruntime "runtime"
 
 	"golang.org/x/net/dns/dnsmessage"
 	"golang.org/x/sys/unix"
@@ -19,8 +19,8 @@ import (
 // dial connects from the host's network. It brings its thread back instead of letting it end: the hosts that a thread
 // has started would end with it.
 func (h *Host) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
+	goruntime.LockOSThread()
+	defer goruntime.UnlockOSThread()
 	home, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return nil, err
