@@ -103,7 +103,7 @@ step("the same page is one click away on the other side", async () => {
   await turnTo(page, "Services");
   await sees(page, "its node is out of reach");
   await page.locator('a[href="http://shop.example/"]').waitFor();
-  await sees(panel("Floating addresses"), /^n[45]$/);
+  await sees(panel("Floating addresses"), /^n[1-5]$/); // the split leaves the LAN whole, so the holder may be on either side
   await inspect(page, "services");
   await turnTo(page, "Compare");
   await sees(page, /n4 and n1 differ/);
