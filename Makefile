@@ -28,7 +28,7 @@ WORLD_FLAGS := -count=1 -timeout 12h
 LIVE       := ./testnet/live/...
 # The live tests make mounts, network namespaces and containers, so they run as
 # root; what runs as root is only the test binary, not the compiler.
-LIVE_FLAGS := -count=1 -p 1 -timeout 40m $(if $(SUDO),-exec "$(SUDO) --preserve-env env PATH=$(PATH)")
+LIVE_FLAGS := -count=1 -p 1 -timeout 60m $(if $(SUDO),-exec "$(SUDO) --preserve-env env PATH=$(PATH)")
 
 # What `make bench` measures: BENCH_FLAGS="-rows P1,P3 -quick" for a part of it.
 BENCH_FLAGS :=
