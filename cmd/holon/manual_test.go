@@ -57,12 +57,17 @@ func checkCommandLine(c manual.Command) error {
 		return nil
 	case err != nil:
 		return err
-	case flags.NArg() > 0 && cmd.HasSubCommands():
+	case flags.NArg() > 0 && cmd.HasSubCommands() && !isItsURL(cmd.Use, flags.Arg(0)):
 		return fmt.Errorf("%s has no command %q", cmd.CommandPath(), flags.Arg(0))
 	case flags.NArg() == 0 && (c.Inline || flags.Changed("help")):
 		return nil
 	}
 	return errors.Join(cmd.ValidateArgs(flags.Args()), cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups())
+}
+
+// isItsURL reports whether a word is the URL of a command that takes one in place of a subcommand.
+func isItsURL(usage, word string) bool {
+	return strings.Contains(usage, " URL") && (word == "URL" || strings.Contains(word, ":"))
 }
 
 func TestManualCommandLines(t *testing.T) {
@@ -77,7 +82,7 @@ func TestManualCommandLines(t *testing.T) {
 			}
 		}
 	}
-	for _, planted := range []string{"stauts", "node froget n3", "up --jion TOKEN", "up --join", "testnet up --nodes many", "drain"} {
+	for _, planted := range []string{"stauts", "node froget n3", "up --jion TOKEN", "up --join", "testnet up --nodes many", "drain", "follow lss"} {
 		if checkCommandLine(manual.Command{Args: strings.Fields(planted)}) == nil {
 			t.Errorf("the planted mistake in 'holon %s' was not caught", planted)
 		}
