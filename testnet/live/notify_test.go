@@ -202,12 +202,13 @@ func TestNotifyInASplit(t *testing.T) {
 // TestNotifyOfAFullDisk fills the disk of the node that sends.
 func TestNotifyOfAFullDisk(t *testing.T) {
 	t.Parallel()
-	peer, r := startDaemon(t, filepath.Join(t.TempDir(), "wide"), loneAddress(), nil).awaitUp(), startReceiver(t)
+	const noServices = "--service-path=none" // only one node of a host can have the range, and the other would report that too
+	peer, r := startDaemon(t, filepath.Join(t.TempDir(), "wide"), loneAddress(), nil, noServices).awaitUp(), startReceiver(t)
 	dir := filepath.Join(t.TempDir(), "small")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	d := startDaemon(t, dir, loneAddress(), onSmallDisk(dir, ""), "--join", peer.must("token", "create"))
+	d := startDaemon(t, dir, loneAddress(), onSmallDisk(dir, ""), noServices, "--join", peer.must("token", "create"))
 	d.root = "/proc/" + itoa(d.cmd.Process.Pid) + "/root"
 	d.awaitUp().must(r.add()...)
 	r.expect("test", nil)
