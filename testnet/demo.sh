@@ -228,10 +228,8 @@ figure "$victim is back, exactly $scaled replicas in all views" "$(seconds_since
 holder=$(holon get addresspool default -o 'jsonpath={.status.addresses[0].node}')
 pause "cut the power of $holder"
 title "Power cut of the node that holds $address"
-at=$(now)
 run testnet kill "$holder" --dir "$dir/net"
 wait_address
-figure "power cut of $holder, until $address answers again" "$(seconds_since "$at") s"
 run testnet start "$holder" --dir "$dir/net"
 for n in n1 n2 n3 n4 n5; do wait_pages "$n" "$scaled" only; done
 run address ls
