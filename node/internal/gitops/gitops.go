@@ -156,7 +156,7 @@ func (c *Controller) round(ctx context.Context) {
 func (c *Controller) moment(s *source) *gitplan.Moment {
 	view := c.cfg.View()
 	m := &gitplan.Moment{
-		Now: time.Duration(c.cfg.Now()), Time: time.Now().UTC().Format(time.RFC3339), Self: c.cfg.Node, Reached: []string{c.cfg.Node},
+		Now: c.cfg.Now(), Time: time.Now().UTC().Format(time.RFC3339), Self: c.cfg.Node, Reached: []string{c.cfg.Node},
 		Whole: true, Majority: view.Majority, Source: s.object, Held: slices.Collect(maps.Keys(s.shelf)),
 	}
 	for i := range view.Members {
@@ -203,7 +203,7 @@ func (c *Controller) step(ctx context.Context, s *source) bool {
 		c.start(ctx, s, func(ctx context.Context) func() {
 			sight := t.look(ctx, step.Look)
 			sight.Message = abridged(sight.Message)
-			return func() { s.shelf = t.shelf; s.Looked(time.Duration(c.cfg.Now()), sight) }
+			return func() { s.shelf = t.shelf; s.Looked(c.cfg.Now(), sight) }
 		})
 	case step.Apply != nil:
 		c.start(ctx, s, func(ctx context.Context) func() {
