@@ -337,8 +337,8 @@ func TestDoorSpeaksNothingElse(t *testing.T) {
 }
 
 // The first answers take longer than a stranger may stay.
+// This test is not parallel: the door dismisses a newcomer that is silent for strangerTime, as one that waits for a processor can be.
 func TestNewcomersQueueAtABusyDoor(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t)
 	a := c.member("a")
 	var inside atomic.Int32
