@@ -294,8 +294,11 @@ func (m *Mesh) lookAround() {
 
 // pruneDuplicates closes all but one connection to a peer. Only the lower peer
 // ID does so, and it keeps its oldest own one, one on the LAN before one through a router, and that before any circuit;
-// a connection that carries streams of the owner, or circuits, stays until they end.
+// a connection that carries streams of the owner, or circuits, stays until they end, and for duplicateAge more: their last
+// bytes may still be on the way, and closing would drop those.
 func (m *Mesh) pruneDuplicates() {
+	before := m.lastUsed
+	m.lastUsed = map[network.Conn]time.Time{}
 	for _, id := range m.end.net.Peers() {
 		conns := m.end.net.ConnsToPeer(id)
 		if len(conns) < 2 || m.self > id {
@@ -305,7 +308,10 @@ func (m *Mesh) pruneDuplicates() {
 			return cmp.Or(m.keepRank(a)-m.keepRank(b), a.Stat().Opened.Compare(b.Stat().Opened))
 		})
 		for _, c := range conns[1:] {
-			if time.Since(c.Stat().Opened) > duplicateAge && !carriesStreams(c) {
+			if m.lastUsed[c] = before[c]; before[c].IsZero() || carriesStreams(c) {
+				m.lastUsed[c] = time.Now()
+			}
+			if time.Since(m.lastUsed[c]) > duplicateAge {
 				c.Close()
 			}
 		}

@@ -116,6 +116,7 @@ type Mesh struct {
 	places   *allowance
 	gossip   *gossip
 	circuits *circuitTransport
+	lastUsed map[network.Conn]time.Time // of second connections; only pruneDuplicates touches it
 
 	ctx     context.Context
 	cancel  context.CancelFunc
