@@ -17,6 +17,8 @@ import (
 // to keep their exported names.
 var public = map[string]string{
 	"crdt/state/defaults": "its types are in the options of convert and podspec",
+	"node/network/float":  "the simulator runs it, and testnet has no internal folder in common with node",
+	"p2p/ports":           "shared by p2p, node and cmd, which have no internal folder in common",
 	"runtime/join":        "shared by runtime and node, which have no internal folder in common",
 	"runtime/share":       "shared by runtime and node, which have no internal folder in common",
 }
