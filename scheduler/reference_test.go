@@ -29,7 +29,22 @@ func reference(x *world) []scheduler.Decision {
 	done := *x
 	done.slots = slices.Clone(x.slots)
 	var decisions []scheduler.Decision
+	var todo []int
 	for i := range done.slots {
+		todo = append(todo, i)
+	}
+	for tried := -1; tried < len(decisions); { // a slot that found no node may find one once others are placed
+		tried = len(decisions)
+		var more []scheduler.Decision
+		more, todo = referencePass(x, &done, todo)
+		decisions = append(decisions, more...)
+	}
+	return decisions
+}
+
+// referencePass decides some slots in done, which began as x, and returns those that found no node.
+func referencePass(x, done *world, todo []int) (decisions []scheduler.Decision, unplaced []int) {
+	for _, i := range todo {
 		s := &done.slots[i]
 		if runner := done.runner(s); runner != "" && runner == s.Home.Node {
 			continue
@@ -41,7 +56,8 @@ func reference(x *world) []scheduler.Decision {
 		case node != "" && !home, node == "" && !home && (!x.w.StandIn || x.awaited(s)), x.halted():
 			continue
 		case node == "":
-			if node = firstOf(&done, s); node == "" {
+			if node = firstOf(done, s); node == "" {
+				unplaced = append(unplaced, i)
 				continue
 			}
 		}
@@ -54,13 +70,15 @@ func reference(x *world) []scheduler.Decision {
 		decisions = append(decisions, d)
 		done.apply(scheduler.Plan{Decisions: decisions[len(decisions)-1:]})
 	}
-	return decisions
+	return decisions, unplaced
 }
 
 func firstOf(x *world, s *state.Slot) string {
 	blind := *x
 	blind.refusals = maps.Clone(x.refusals)
 	maps.DeleteFunc(blind.refusals, func(r refusal, _ string) bool { return r.slot == s.ID })
+	blind.slots = slices.Clone(x.slots)
+	blind.slots[s.ID.Index] = state.Slot{ID: s.ID} // or a home that refused it would seem to run it, and every node to fit
 	mark := marks(x, fitting(&blind, s))
 	able := fitting(x, s)
 	unsteady := func(name string) int {
