@@ -30,7 +30,7 @@ func (ad *Adviser) Check(key state.Key, registers map[string][]byte) error {
 				given[a] = pool
 			}
 		}
-		total += len(pool.Addresses) * number(pool.Key != key)
+		total += len(pool.Addresses) * step.Count(pool.Key != key)
 	}
 	for _, a := range wanted {
 		why := ad.obstacle(a)

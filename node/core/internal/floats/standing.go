@@ -33,14 +33,7 @@ type candidate struct {
 
 // better is negative if a must have the address rather than b. Only this moves an address from a working holder.
 func better(a, b *candidate) int {
-	return cmp.Or(cmp.Compare(b.needed, a.needed), cmp.Compare(number(a.avoid), number(b.avoid)))
-}
-
-func number(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
+	return cmp.Or(cmp.Compare(b.needed, a.needed), cmp.Compare(step.Count(a.avoid), step.Count(b.avoid)))
 }
 
 // standing is how one address stands in this node's view.
@@ -124,7 +117,7 @@ func (s *standing) lineUp(nodes []*node) {
 			if e := &service.Endpoints[i]; e.Ready && byName[e.Node] != nil && !counted[e.Node] {
 				counted[e.Node] = true
 				byName[e.Node].served++
-				byName[e.Node].needed += number(service.ExternalLocal)
+				byName[e.Node].needed += step.Count(service.ExternalLocal)
 			}
 		}
 	}
