@@ -42,7 +42,8 @@ type members struct {
 	chosen bool
 }
 
-// otherMembers lists one context for each other server that has the same CA as that of the current context.
+// otherMembers finds the cluster's other nodes in the kubeconfig, one context per server. A server belongs to the same cluster
+// if it uses the same CA as the current context.
 func otherMembers(config *clientcmdapi.Config, current string) (others []string) {
 	own := config.Clusters[config.Contexts[current].Cluster]
 	if own == nil || own.InsecureSkipTLSVerify || len(own.CertificateAuthorityData) == 0 && own.CertificateAuthority == "" {

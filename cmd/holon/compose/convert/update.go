@@ -41,7 +41,7 @@ func memoryOf(workload *unstructured.Unstructured) (m memory, ok bool) {
 type Cluster struct {
 	Live     Live             // the project's objects
 	Others   Live             // what else its namespace has
-	Pods     []corev1.Pod     // of the namespace, and those of others that publish ports
+	Pods     []corev1.Pod     // this namespace's pods, plus pods elsewhere that publish ports
 	Services []corev1.Service // of all namespaces, if the project publishes ports
 	Nodes    []corev1.Node    // nil: nothing is known, and nothing is checked
 

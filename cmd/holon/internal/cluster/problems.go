@@ -69,7 +69,7 @@ func printEffects(w io.Writer, effects []view.Problem) {
 	}
 }
 
-// The exit codes of --check are those of Nagios plugins, which most monitors know.
+// --check exits like a Nagios plugin, because most monitoring tools understand these codes.
 const (
 	checkOK = iota
 	checkWarning

@@ -1,4 +1,4 @@
-// Package follow is 'holon follow': it makes and edits GitSources, and is what a node runs to apply one.
+// Package follow implements 'holon follow'. Users run it to create and edit GitSources; a node runs it to apply one.
 package follow
 
 import (
@@ -133,7 +133,7 @@ func (o *options) follow(cmd *cobra.Command, a *client.App, url, dir string) err
 	}
 	term.Fprintf(a.Out, "%s follows %s\n", name, describe(g))
 	if remote.Scheme == "http" || remote.Scheme == "git" {
-		a.Warn(remote.Scheme + ":// is not authenticated: whoever is on the way to the server decides what the cluster runs")
+		a.Warn(remote.Scheme + ":// is not authenticated: anyone who can tamper with the connection can change what the cluster runs")
 	}
 	if o.noWait {
 		return nil

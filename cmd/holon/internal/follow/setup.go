@@ -123,7 +123,7 @@ func tearDown(ctx context.Context, c *client.Client, name string) error {
 	}
 	account, binding, secret := helpersOf(&g)
 	for _, h := range []helper{binding, account, secret} {
-		if ours, _ := h.isFor(ctx, c, &g); !ours { // whoever may not read it has not made it
+		if ours, _ := h.isFor(ctx, c, &g); !ours { // if we can't read it, we didn't create it, so leave it alone
 			continue
 		}
 		if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: h.path()}); err != nil {

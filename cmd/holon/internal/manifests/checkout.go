@@ -138,8 +138,9 @@ func (run *checkoutRun) marked(r client.Resource, o *unstructured.Unstructured) 
 	return o, unstructured.SetNestedField(o.Object, mark, "metadata", "labels", state.GitLabel)
 }
 
-// write is a writer. Apply removes the fields that its annotation has and the manifest lacks. After a merge the object also has
-// those of texts whose annotation lost, so it is applied once more against each of these.
+// write applies one object. Apply only removes fields that the last-applied annotation lists. If two nodes applied different
+// commits during a split, the merged object has fields from both but only one annotation, so we apply again against each
+// earlier manifest to remove its leftover fields too.
 func (run *checkoutRun) write(
 	ctx context.Context, c *client.Client, o *Options, r client.Resource, obj *unstructured.Unstructured,
 ) (*unstructured.Unstructured, string, error) {

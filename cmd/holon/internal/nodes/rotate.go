@@ -31,7 +31,7 @@ const (
 	restartInterval = 250 * time.Millisecond
 )
 
-// rotation is what `node evict --rotate` is about to do.
+// rotation is the plan for `node evict --rotate`: which nodes are evicted and which are kept.
 type rotation struct {
 	evict   []api.MemberInfo
 	keep    []api.RotationMember
