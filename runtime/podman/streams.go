@@ -81,11 +81,15 @@ func sendInput(stream io.Writer, in io.Reader) {
 // takes the first. kubectl sends two, one too large, so that the program draws anew.
 const resizeApart = 100 * time.Millisecond
 
+// resizeSends is how often a size is sent, with a pause four times as long each time. A busy conmon can still
+// find two at once, and Podman refuses one just before the program begins. Setting the same size again does nothing.
+const resizeSends = 4
+
 // passSizes passes on terminal sizes until ctx ends, of those that come together the last.
-// One that is refused (the program has just ended, or has not begun) is tried once more.
 func passSizes(ctx context.Context, sizes <-chan runtime.Size, resize func(context.Context, runtime.Size) error) {
-	var wanted *runtime.Size
+	var wanted runtime.Size
 	var due <-chan time.Time
+	sent := 0
 	for {
 		select {
 		case <-ctx.Done():
@@ -95,15 +99,15 @@ func passSizes(ctx context.Context, sizes <-chan runtime.Size, resize func(conte
 				sizes = nil
 				continue
 			}
-			if wanted == nil {
+			if due == nil || sent > 0 {
 				due = time.After(resizeApart)
 			}
-			wanted = &size
+			wanted, sent = size, 0
 		case <-due:
-			if err := resize(ctx, *wanted); err != nil && ctx.Err() == nil {
-				_ = resize(ctx, *wanted)
+			_ = resize(ctx, wanted) // it is sent again, or the program has ended
+			if sent, due = sent+1, nil; sent < resizeSends {
+				due = time.After(resizeApart << (2 * sent))
 			}
-			wanted = nil
 		}
 	}
 }
