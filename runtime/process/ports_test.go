@@ -107,7 +107,7 @@ func TestPortPlans(t *testing.T) {
 // A Service may still lead to the address of a pod that has just ended, above all right after a restart of the daemon.
 func TestAddressesAreGivenInTurn(t *testing.T) {
 	cfg := testConfig(t)
-	cfg.Subnet = netip.MustParsePrefix("127.77.200.0/29")
+	cfg.Subnet = netip.MustParsePrefix("127.76.200.0/29")
 	cleaned(t, cfg.Dir)
 	r := open(t, cfg)
 	replace := func(old, next runtime.RunID, want string) {
@@ -119,36 +119,36 @@ func TestAddressesAreGivenInTurn(t *testing.T) {
 		}
 	}
 	ensure(t, r, shPod("a", "sleep 1000"))
-	replace("a", "b", "127.77.200.3")
+	replace("a", "b", "127.76.200.3")
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
 	r = open(t, cfg)
-	replace("b", "c", "127.77.200.4")
+	replace("b", "c", "127.76.200.4")
 }
 
 func TestAddressesAreReused(t *testing.T) {
 	cfg := testConfig(t)
-	cfg.Subnet = netip.MustParsePrefix("127.77.200.0/29") // .2 to .6
+	cfg.Subnet = netip.MustParsePrefix("127.76.200.0/29") // .2 to .6
 	cleaned(t, cfg.Dir)
 	r := open(t, cfg)
 	for i := 2; i <= 6; i++ {
 		id := fmt.Sprint("p", i)
 		ensure(t, r, shPod(id, "sleep 1000"))
-		if ip := statusOf(t, r, runtime.RunID(id)).IP; ip != fmt.Sprint("127.77.200.", i) {
+		if ip := statusOf(t, r, runtime.RunID(id)).IP; ip != fmt.Sprint("127.76.200.", i) {
 			t.Errorf("pod %d has %s", i, ip)
 		}
 	}
 	wantKind(t, "a sixth pod", r.EnsurePod(ctx, shPod("p7", "sleep 1000")), runtime.PortTaken, "no free address")
 	stop(t, r, "p4", 0)
 	ensure(t, r, shPod("p8", "sleep 1000"))
-	if ip := statusOf(t, r, "p8").IP; ip != "127.77.200.4" {
+	if ip := statusOf(t, r, "p8").IP; ip != "127.76.200.4" {
 		t.Errorf("the address of the stopped pod was not given again: %s", ip)
 	}
 }
 
 func TestForwardUDPAndHalfClose(t *testing.T) {
-	echo, err := net.ListenPacket("udp", "127.77.200.9:0")
+	echo, err := net.ListenPacket("udp", "127.76.200.9:0")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -66,12 +66,13 @@ func shimCommand(t testing.TB) []string {
 	return []string{"/usr/bin/env", "GORACE=atexit_sleep_ms=0", self(t), "shim"}
 }
 
-const testHostIP = "127.77.200.1"
+// Testnets begin at 127.77, and their tests take any socket there for one of their own.
+const testHostIP = "127.76.200.1"
 
 func testConfig(t testing.TB) Config {
 	return Config{
 		Dir: t.TempDir(), Node: "n1", Cluster: "test", Shim: shimCommand(t),
-		Subnet: netip.MustParsePrefix("127.77.200.0/24"), HostIP: testHostIP, LogBytesMax: 64 << 10,
+		Subnet: netip.MustParsePrefix("127.76.200.0/24"), HostIP: testHostIP, LogBytesMax: 64 << 10,
 		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}
 }

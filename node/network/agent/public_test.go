@@ -362,9 +362,9 @@ func TestPublicPortsWithoutSteering(t *testing.T) {
 
 // In a testnet, listening at a floating address is what holding it means.
 func TestASharedHostAnswersAtHeldAddresses(t *testing.T) {
-	floating := netip.MustParseAddr("127.77.200.1")
+	floating := netip.MustParseAddr("127.75.200.1")
 	place := network.Place{
-		Range: netip.MustParsePrefix("10.96.0.0/16"), Local: netip.MustParsePrefix("127.236.0.0/16"), NodePorts: []netip.Addr{netip.MustParseAddr("127.77.0.1")},
+		Range: netip.MustParsePrefix("10.96.0.0/16"), Local: netip.MustParsePrefix("127.236.0.0/16"), NodePorts: []netip.Addr{netip.MustParseAddr("127.75.0.1")},
 	}
 	pod := echo(t)
 	c := begin(t, filepath.Join(t.TempDir(), "net.sock"), "1")
