@@ -31,7 +31,7 @@ func (p *performer) sites() error {
 	}
 	ctx, all := p.t.Context(), p.fabric.Hosts
 	shop, till, a, b := all[0], all[1], all[2], all[3]
-	shop.Flags = []string{"--advertise", siteName}
+	shop.Advertise = siteName
 	publish := func() error {
 		return hosts.Each(all, func(h *hosts.Host) error { return h.Resolve(ctx, siteName, shop.Address()) })
 	}

@@ -42,7 +42,9 @@ func (h *Host) Start(ctx context.Context, token string) error {
 		return fmt.Errorf("the daemon of %s runs already", h.Name)
 	}
 	args := []string{cmp.Or(h.Program, h.fabric.cfg.Holon), "up", "--data-dir", h.at("data"), "--runtime", "podman", "--podman-url", podmanURL}
-	args = append(args, h.Flags...)
+	if h.Advertise != "" {
+		args = append(args, "--advertise", h.Advertise)
+	}
 	if !h.joined && token != "" {
 		args = append(args, "--join", token)
 	}

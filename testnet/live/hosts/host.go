@@ -12,8 +12,8 @@ import (
 
 // Host is one of them. Its files outlive its power.
 type Host struct {
-	Name  string
-	Flags []string // more for `holon up`
+	Name      string
+	Advertise string // for `holon up --advertise`
 	// Program is the holon that Start runs, if it is not that of the fabric.
 	Program string
 
