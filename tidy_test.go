@@ -45,6 +45,7 @@ var imports = map[string][]string{
 	"p2p":                   {},
 	"p2p/cert":              {"p2p"},
 	"p2p/swim":              {},
+	"p2p/quorum":            {},
 	"p2p/p2ptest":           {"p2p"},
 	"p2p/libp2p":            {"p2p/hostaddr", "p2p", "p2p/cert", "p2p/pairing", "p2p/ports"},
 	"p2p/pairing":           {"p2p/cert"},
@@ -90,6 +91,10 @@ var imports = map[string][]string{
 		"crdt", "crdt/state", "crdt/state/valid", "node/core/clock", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/network", "runtime",
 		"scheduler",
 	},
+	"node/core/internal/votes":     {"crdt/state", "crdt/state/valid", "node/core/replica", "p2p", "p2p/quorum"},
+	"node/core/internal/referee":   {"crdt", "crdt/state", "p2p", "scheduler"},
+	"node/core/internal/leases":    {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/edits", "p2p/quorum"},
+	"node/core/internal/fences":    {"crdt/state", "p2p/quorum", "runtime"},
 	"node/core/internal/relocate":  {"crdt/state"},
 	"node/core/internal/trash":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/pressure", "node/core/replica", "runtime"},
 	"node/core/internal/scale":     {"crdt", "crdt/state", "node/core/autoscale", "runtime", "scheduler"},
@@ -325,7 +330,7 @@ var imports = map[string][]string{
 // core, this is also the order in which settle runs them. Other imports need a row in the table above.
 var parts = map[string][]string{
 	"node/core/internal": {
-		"frame", "step", "roster", "catalog", "gc", "storage", "workload", "plan", "move", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
+		"frame", "step", "roster", "votes", "catalog", "gc", "referee", "leases", "storage", "workload", "plan", "move", "fences", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
 		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
@@ -346,7 +351,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument. The parts of a pure package are pure.
-var pure = []string{"node/internal/gitplan", "node/internal/unused", "node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
+var pure = []string{"node/internal/gitplan", "node/internal/unused", "node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "p2p/quorum", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.

@@ -120,6 +120,8 @@ type Info struct {
 	Routable bool
 	// Secluded says that this host has no route to the addresses of pods: only Dial reaches them.
 	Secluded bool
+	// Guards says that it honours Spec.Guard.
+	Guards bool
 	// Storage is where images and what containers write lie on this host; empty: beside the
 	// node's own data, or nobody knows.
 	Storage string
@@ -177,6 +179,9 @@ type Spec struct {
 	// What the pod has of the host instead of its own. In the host's network its address is
 	// HostIP, its ports are the host's, and so is its host name.
 	HostNetwork, HostPID, HostIPC bool `json:",omitempty"`
+	// Guard, unless it is empty, is the path of a lease file (see runtime/guard). No program of the pod starts once its deadline
+	// has passed, and all of them are killed when it passes, without any help from the daemon.
+	Guard string `json:",omitempty"`
 	// Protect, if not nil, is called by a Routable runtime with the pod's address before it starts containers. If it fails,
 	// none starts.
 	Protect func(ctx context.Context, ip string) error `json:"-"`

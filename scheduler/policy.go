@@ -101,9 +101,9 @@ func (v *View) replacedAt(w *state.Workload, s *state.Slot) time.Duration {
 
 // silence is how long the home of a slot is out of reach before another node runs it.
 // A Job that does not say waits as long as its home would take to move: what it does
-// may be done once more, but not for every short silence.
+// may be done once more, but not for every short silence. One with a lease waits for that instead.
 func (v *View) silence(w *state.Workload) time.Duration {
-	if w.Job != nil && w.UnreachableDelay == 0 {
+	if w.Job != nil && w.UnreachableDelay == 0 && w.Term == 0 {
 		return v.lostAfter(w)
 	}
 	return w.UnreachableDelay

@@ -35,6 +35,7 @@ type CronJob struct {
 	Invalid           string         // see Workload
 	Awaits            int            // see Workload
 	Conflicts         []Conflict
+	AtMostOnce        bool // its Jobs are
 	Deleting          bool // it is marked: no Job of it begins any more
 	template          map[string]any
 	labels, notes     map[string]string
@@ -142,6 +143,11 @@ func (c *CronJob) read(value map[string]any) error {
 	c.StartingDeadline = DeadlineOf(&typed)
 	c.Succeeded, c.Failed = int(or(spec.SuccessfulJobsHistoryLimit, 3)), int(or(spec.FailedJobsHistoryLimit, 1))
 	c.labels, c.notes = spec.JobTemplate.Labels, spec.JobTemplate.Annotations
+	if text, there := typed.Annotations[valid.AtMostOnceAnnotation]; there {
+		c.notes = withLabels(c.notes, map[string]string{valid.AtMostOnceAnnotation: text})
+	}
+	term, _ := valid.TermOf(c.notes[valid.AtMostOnceAnnotation])
+	c.AtMostOnce = term > 0
 	stored, _ := value["spec"].(map[string]any)
 	template, _ := stored["jobTemplate"].(map[string]any)
 	c.template, _ = template["spec"].(map[string]any)

@@ -38,6 +38,7 @@ type Job struct {
 	Elapsed     time.Duration
 	Expired     bool       // its deadline is over
 	Owner       *CronOwner // the CronJob that it goes with, if any
+	Due         time.Time  // for which its CronJob made it; zero: somebody else did
 
 	Succeeded, Failed int
 	State             JobState
@@ -108,6 +109,7 @@ func (w *Workload) fromJob(value map[string]any) error {
 		after := time.Duration(*ttl) * time.Second
 		job.TTL = &after
 	}
+	job.Due, _ = time.Parse(time.RFC3339, j.Annotations[ScheduledAt])
 	w.Replicas = job.Completions
 	if job.Single {
 		w.Replicas = job.Parallelism

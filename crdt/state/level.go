@@ -16,7 +16,7 @@ import (
 // honours a field of pods that the one before passes over: such a node would run the pod
 // without it. FirstLevel is that of a node which does not say.
 const (
-	Level      = 7
+	Level      = 8
 	FirstLevel = 1
 	// VolumesLevel is that from which on nodes know the PersistentVolumes that users write. Others
 	// would start the pods of their claims with empty ones.
@@ -27,6 +27,8 @@ const (
 	DataLevel = 7
 	// DevicesLevel is the first that knows devices and NFS. An older node would start a pod without its device, or with an empty volume.
 	DevicesLevel = 7
+	// QuorumLevel is the first at which nodes are referees and voters. An older node would start a pod without its lease.
+	QuorumLevel = 8
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that
@@ -64,6 +66,8 @@ func needsDevicesLevel(field string, value []byte) bool {
 	return false
 }
 
+const atMostOncePath = "/metadata/annotations/holon.dev~1at-most-once"
+
 // kindSince are the kinds of workloads that later levels brought.
 var kindSince = map[string]int{ReplicaSets: 2, ReplicationControllers: 2}
 
@@ -86,6 +90,12 @@ func LevelOf(resource string, registers map[string]crdt.Register) (level int, fi
 	}
 	if level = kindSince[resource]; level > 0 {
 		fields = append(fields, "the kind "+builtin.Look(resource).Kind)
+	}
+	for _, path := range []string{atMostOncePath, "/spec/jobTemplate" + atMostOncePath} {
+		if v := registers[path].Value; v != nil && string(v) != `"false"` {
+			level = QuorumLevel
+			fields = append(fields, FieldName(path))
+		}
 	}
 	at := strings.TrimSuffix(podSpecAt(resource), "/spec")
 	for path, register := range registers {

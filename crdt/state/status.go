@@ -55,6 +55,10 @@ type NodeStatus struct {
 	Floating Floating `cbor:"34,keyasint,omitzero"`
 	// Balancing is zero for a node that does not answer for LoadBalancer Services.
 	Balancing Balancing `cbor:"35,keyasint,omitzero" json:",omitzero"`
+	// Votes is which voters it knows.
+	Votes Votes `cbor:"44,keyasint,omitzero" json:",omitzero"`
+	// Witness says that it runs no pods, and is a member in order to vote.
+	Witness bool `cbor:"45,keyasint,omitempty" json:",omitempty"`
 	// Replica is the ID under which the node writes records, so that its writes can
 	// be told by its name.
 	Replica crdt.ReplicaID `cbor:"24,keyasint,omitzero"`
@@ -96,6 +100,8 @@ type RunStatus struct {
 	Stopping     bool              `cbor:"11,keyasint,omitempty"`
 	Namespace    string            `cbor:"12,keyasint,omitempty"` // of the Pod object
 	Name         string            `cbor:"13,keyasint,omitempty"` // of the Pod object
+	// Fence is the fencing number of the lease that it runs under; 0: it has none.
+	Fence uint64 `cbor:"22,keyasint,omitempty" json:",omitempty"`
 }
 
 // Phase is where a pod is in its life, with Kubernetes' words.
@@ -148,7 +154,7 @@ func (r *RunStatus) Equal(o *RunStatus) bool {
 	return r.Slot == o.Slot && r.Run == o.Run && r.Revision == o.Revision && r.Phase == o.Phase && r.Ready == o.Ready &&
 		r.Refused == o.Refused && r.Message == o.Message && r.IP == o.IP && r.Started == o.Started && r.Stopping == o.Stopping &&
 		r.Namespace == o.Namespace && r.Name == o.Name && r.Warming == o.Warming && r.Created == o.Created && slices.Equal(r.Containers, o.Containers) &&
-		slices.Equal(r.Init, o.Init) && r.Initializing == o.Initializing
+		slices.Equal(r.Init, o.Init) && r.Initializing == o.Initializing && r.Fence == o.Fence
 }
 
 // ServiceRange is the one that the node was started with.

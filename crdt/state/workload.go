@@ -160,6 +160,9 @@ func DecodeWorkload(key Key, rec *crdt.Record) (*Workload, error) {
 	if w.Keeps() {
 		w.Roams, w.StandIn = w.StandIn, false
 	}
+	if w.Term > 0 { // a second pod of a slot would only wait for the lease of the first
+		w.MaxSurge, w.MaxUnavailable = 0, max(w.MaxUnavailable, 1)
+	}
 	life := LifeOf(rec.Live())
 	w.Deleting = life.Deleting
 	err = DecodeRegisters(key, rec.Live(), map[string]any{PodEnded: &w.Ended, PodEvicted: &w.Evicted})

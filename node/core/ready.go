@@ -75,6 +75,8 @@ type Ack struct {
 	Binding state.Binding
 	// Undeleted answers UndeleteVolume.
 	Undeleted *Undeleted
+	// Voters answers RecoverQuorum: the names of the new ones.
+	Voters []string
 	// Remaining answers ShutDown.
 	Remaining Remaining
 }

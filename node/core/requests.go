@@ -153,6 +153,8 @@ type (
 	Restarting struct{ For time.Duration }
 	// ShutDown says that this node's machine shuts down; with Halt, its containers end now. Repeat it to learn how far that is.
 	ShutDown struct{ Halt bool }
+	// RecoverQuorum chooses new voters among the members in reach, after most of the former ones were lost for good.
+	RecoverQuorum struct{ DryRun bool }
 	// FirstMember is the operation with which the creator of a cluster admits itself
 	// and makes what every cluster has.
 	FirstMember struct {
@@ -196,6 +198,7 @@ func (Vouch) op()         {}
 func (CheckVouchers) op() {}
 
 func (UndeleteVolume) op() {}
+func (RecoverQuorum) op()  {}
 
 // KeepWinner is a Settle.Loser that stands for the winner.
 const KeepWinner = edits.KeepWinner

@@ -16,6 +16,7 @@ import (
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
 	"holon/node/core/internal/trash"
+	"holon/node/core/internal/votes"
 	"holon/node/core/podspec"
 	"holon/node/core/pressure"
 )
@@ -46,6 +47,8 @@ type (
 
 	View       = report.View
 	MemberView = report.MemberView
+	QuorumView = votes.View
+	VoterView  = votes.Voter
 	Awaiting   = roster.Awaiting
 	Double     = roster.Double
 	Lacked     = storage.Lacked

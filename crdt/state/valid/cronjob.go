@@ -35,6 +35,7 @@ func CronJob(c *batchv1.CronJob) field.ErrorList {
 		errs = append(errs, field.Invalid(field.NewPath("metadata", "name"), c.Name, fmt.Sprintf("must be no more than %d characters", cronNameMax)))
 	}
 	spec, at := &c.Spec, field.NewPath("spec")
+	errs = append(errs, validateAtMostOnce(c.Annotations, &spec.JobTemplate.Spec.Template.Spec)...)
 	if _, err := ScheduleOf(c); err != nil {
 		errs = append(errs, err)
 	}

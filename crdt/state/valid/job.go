@@ -31,6 +31,7 @@ func DefaultJob(j *batchv1.Job) {
 func Job(j *batchv1.Job) field.ErrorList {
 	errs := validateMetadata(&j.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
 	errs = append(errs, validatePolicies(j.Annotations)...)
+	errs = append(errs, validateAtMostOnce(j.Annotations, &j.Spec.Template.Spec)...)
 	spec, at := &j.Spec, field.NewPath("spec")
 	for name, bounded := range map[string]struct {
 		value *int32

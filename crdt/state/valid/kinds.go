@@ -100,7 +100,7 @@ func validateMetadata(m *metav1.ObjectMeta, namespaced bool, name apivalidation.
 // Namespace says what is wrong with a namespace.
 func Namespace(n *corev1.Namespace) field.ErrorList {
 	m := &n.ObjectMeta
-	return slices.Concat(validateMetadata(m, false, apivalidation.ValidateNamespaceName), validateClusterKeep(m), validateBalancerPorts(m))
+	return slices.Concat(validateMetadata(m, false, apivalidation.ValidateNamespaceName), validateClusterKeep(m), validateBalancerPorts(m), validateLeaseMode(m.Annotations))
 }
 
 // DrainAnnotation is holon's own, see state.DrainAnnotation; DrainOn its only value.
@@ -214,6 +214,7 @@ func ConfigMapUpdate(c, old *corev1.ConfigMap) field.ErrorList {
 func Pod(p *corev1.Pod) field.ErrorList {
 	errs := validateMetadata(&p.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
 	errs = append(errs, validatePolicies(p.Annotations)...)
+	errs = append(errs, validateAtMostOnce(p.Annotations, &p.Spec)...)
 	errs = append(errs, validateExtras(p.Annotations, &p.Spec, field.NewPath("metadata"))...)
 	return append(errs, validatePodSpec(&p.Spec, field.NewPath("spec"))...)
 }

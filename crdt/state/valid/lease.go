@@ -9,6 +9,7 @@ import (
 // Lease says what is wrong with a lease.
 func Lease(l *coordinationv1.Lease) field.ErrorList {
 	errs := validateMetadata(&l.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
+	errs = append(errs, validateLeaseMode(l.Annotations)...)
 	at := field.NewPath("spec")
 	if d := l.Spec.LeaseDurationSeconds; d != nil && *d <= 0 {
 		errs = append(errs, field.Invalid(at.Child("leaseDurationSeconds"), *d, "must be greater than 0"))

@@ -27,6 +27,8 @@ type Policy struct {
 	// StopWhenAlone is how long a node without a majority in sight goes on running the
 	// workload. 0: for ever.
 	StopWhenAlone time.Duration
+	// Term is that of the lease without which no pod of the workload runs. 0: they need none.
+	Term time.Duration
 }
 
 // Never is a delay without an end.
@@ -54,8 +56,10 @@ const (
 // PolicyOf reads the policy of a workload, of whose kind a slot gets a stand-in if
 // nothing is said. What is malformed counts as not said.
 func PolicyOf(standsIn bool, annotations map[string]string, tolerations []corev1.Toleration) Policy {
+	term, _ := TermOf(annotations[AtMostOnceAnnotation])
 	p := Policy{
-		StandIn:          standsIn,
+		StandIn:          standsIn || term > 0,
+		Term:             term,
 		UnreachableDelay: patience(tolerations, corev1.TaintNodeUnreachable),
 		NotReadyDelay:    patience(tolerations, corev1.TaintNodeNotReady),
 	}
@@ -190,6 +194,8 @@ func AdviseAnnotations(kind string, annotations map[string]string) (advice []str
 		if slices.Contains([]string{"Deployment", "Pod", "StatefulSet", "DaemonSet", "Job"}, kind) {
 			known = known || policyAnnotations[name] != nil
 		}
+		known = known || name == AtMostOnceAnnotation && slices.Contains(runAtMostOnce, kind)
+		known = known || name == LeaseAnnotation && (kind == "Lease" || kind == "Namespace")
 		known = known || name == KeepDeleted && (kind == "PersistentVolumeClaim" || kind == "Namespace")
 		known = known || name == BalancerPorts && kind == "Namespace"
 		if strings.HasPrefix(name, ownPrefix) && !known {
@@ -204,7 +210,7 @@ func AdviseTemplate(annotations map[string]string) (advice []string) {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
 		switch {
 		case isExtra(name):
-		case policyAnnotations[name] != nil:
+		case policyAnnotations[name] != nil, name == AtMostOnceAnnotation:
 			advice = append(advice, fmt.Sprintf("spec.template.metadata.annotations[%s]: has no effect on a pod template; set it in the metadata of the workload", name))
 		case strings.HasPrefix(name, ownPrefix):
 			advice = append(advice, fmt.Sprintf("spec.template.metadata.annotations[%s]: this version of holon does not know this annotation, so it has no effect", name))

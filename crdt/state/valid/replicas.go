@@ -60,6 +60,7 @@ func replicas(kind string, meta *metav1.ObjectMeta, count *int32, minReady int32
 	at := field.NewPath("spec")
 	errs := validateMetadata(meta, true, apivalidation.NameIsDNSSubdomain)
 	errs = append(errs, validatePolicies(meta.Annotations)...)
+	errs = append(errs, validateAtMostOnce(meta.Annotations, &t.Spec)...)
 	errs = append(errs, nonNegative(int64(Deref(count)), at.Child("replicas"))...)
 	errs = append(errs, nonNegative(int64(minReady), at.Child("minReadySeconds"))...)
 	errs = append(errs, validateSelector(selector, t, at, kind)...)

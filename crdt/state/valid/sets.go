@@ -55,6 +55,7 @@ const ordinalMax = 10_000
 func StatefulSet(s *appsv1.StatefulSet) field.ErrorList {
 	errs := validateMetadata(&s.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
 	errs = append(errs, validatePolicies(s.Annotations)...)
+	errs = append(errs, validateAtMostOnce(s.Annotations, &s.Spec.Template.Spec)...)
 	spec, at := &s.Spec, field.NewPath("spec")
 	errs = append(errs, nonNegative(int64(Deref(spec.Replicas)), at.Child("replicas"))...)
 	errs = append(errs, nonNegative(int64(spec.MinReadySeconds), at.Child("minReadySeconds"))...)
@@ -147,6 +148,9 @@ func StatefulSetUpdate(s, old *appsv1.StatefulSet) field.ErrorList {
 func DaemonSet(d *appsv1.DaemonSet) field.ErrorList {
 	errs := validateMetadata(&d.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
 	errs = append(errs, validatePolicies(d.Annotations)...)
+	if _, there := d.Annotations[AtMostOnceAnnotation]; there {
+		errs = append(errs, field.Forbidden(atMostOncePath, "the pods of a DaemonSet never leave their nodes, so they need no lease"))
+	}
 	if d.Annotations[StandInAnnotation] == StandInAllow {
 		errs = append(errs, field.Forbidden(field.NewPath("metadata", "annotations").Key(StandInAnnotation), "the pods of a DaemonSet are tied to their nodes, so they cannot have stand-ins"))
 	}

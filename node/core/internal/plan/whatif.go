@@ -14,6 +14,7 @@ import (
 // Fates are what would become of slots if nodes were lost.
 type Fates struct {
 	Majority bool // more than half of the members would be seen
+	Quorum   bool // a majority of the voters would be, or there are no voters
 	Slots    []Fate
 }
 

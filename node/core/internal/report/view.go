@@ -11,6 +11,7 @@ import (
 	"holon/node/core/internal/snapshots"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
+	"holon/node/core/internal/votes"
 	"holon/node/core/replica"
 	"holon/p2p"
 	"holon/p2p/swim"
@@ -52,6 +53,8 @@ type View struct {
 	Doubles []roster.Double
 	// Lacked are claims in reach whose data is not there any more.
 	Lacked []storage.Lacked
+	// Quorum is who votes.
+	Quorum votes.View
 }
 
 // MemberView is one member as this node sees it. Status is shared: read only.

@@ -22,6 +22,7 @@ type Host struct {
 	OS, Arch     string
 	Kernel       string
 	HolonVersion string
+	Witness      bool   // see state.NodeStatus
 	DiskError    string // why this node cannot store anything; empty: it can
 	Wall         int64  // the wall clock, in milliseconds since 1970; 0: unknown. See ClusterTime
 	Spare        pressure.Spare

@@ -1,0 +1,72 @@
+package valid
+
+import (
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+)
+
+// The annotations with which an object asks for agreement by the voters.
+const (
+	// AtMostOnceAnnotation is "true", "false" or the term of the lease that each pod of a workload runs under.
+	AtMostOnceAnnotation = "holon.dev/at-most-once"
+	// LeaseAnnotation is LeaseMajority or LeaseEachSide, on a Lease or on its Namespace.
+	LeaseAnnotation = "holon.dev/lease"
+)
+
+// The values of LeaseAnnotation.
+const (
+	LeaseMajority = "majority"
+	LeaseEachSide = "each-side"
+)
+
+// The term of a pod's lease. The guard kills a tenth of it early, which below TermMin leaves no time for the kill.
+const (
+	TermDefault = 15 * time.Second
+	TermMin     = 5 * time.Second
+	TermMax     = 2 * time.Minute
+)
+
+// TermOf reads the value of AtMostOnceAnnotation; 0 means that pods need no lease.
+func TermOf(text string) (time.Duration, error) {
+	switch text {
+	case "true":
+		return TermDefault, nil
+	case "false":
+		return 0, nil
+	}
+	term, err := time.ParseDuration(text)
+	if err != nil || term < TermMin || term > TermMax {
+		return 0, fmt.Errorf(`must be "true", "false" or the term of the lease, from %v to %v`, TermMin, TermMax)
+	}
+	return term, nil
+}
+
+var runAtMostOnce = []string{"Deployment", "StatefulSet", "Job", "CronJob", "Pod", "ReplicaSet", "ReplicationController"}
+
+var atMostOncePath = field.NewPath("metadata", "annotations").Key(AtMostOnceAnnotation)
+
+// validateAtMostOnce refuses pods whose processes the guard could not end: it has to be the first one in their PID namespace.
+func validateAtMostOnce(annotations map[string]string, spec *corev1.PodSpec) field.ErrorList {
+	text, there := annotations[AtMostOnceAnnotation]
+	if !there {
+		return nil
+	}
+	switch term, err := TermOf(text); {
+	case err != nil:
+		return field.ErrorList{field.Invalid(atMostOncePath, text, err.Error())}
+	case term > 0 && (spec.HostPID || Deref(spec.ShareProcessNamespace)):
+		return field.ErrorList{field.Forbidden(atMostOncePath, "holon could not be sure to end all processes of a pod with hostPID or shareProcessNamespace")}
+	}
+	return nil
+}
+
+func validateLeaseMode(annotations map[string]string) field.ErrorList {
+	if mode, there := annotations[LeaseAnnotation]; there && mode != LeaseMajority && mode != LeaseEachSide {
+		at := field.NewPath("metadata", "annotations").Key(LeaseAnnotation)
+		return field.ErrorList{field.NotSupported(at, mode, []string{LeaseMajority, LeaseEachSide})}
+	}
+	return nil
+}

@@ -1,0 +1,17 @@
+package state
+
+// Votes is what a node's status says about the voters. It is zero for a node that has heard of none.
+type Votes struct {
+	// Generation, Origin and Epoch name the newest set of voters that the node knows. See quorum.Era.
+	Generation uint32 `cbor:"1,keyasint,omitempty"`
+	Origin     uint64 `cbor:"2,keyasint,omitempty"`
+	Epoch      uint64 `cbor:"3,keyasint,omitempty"`
+	// Resigns says that the node is about to leave the cluster, so another one should vote in its place.
+	Resigns bool `cbor:"4,keyasint,omitempty"`
+}
+
+// FenceEnv is the variable in which the containers of a pod that runs at most once find its fencing number.
+const FenceEnv = "HOLON_FENCE"
+
+// AwaitsLease is the reason of a pod that may start only under a lease, and has none yet.
+const AwaitsLease = "WaitingForLease"
