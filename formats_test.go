@@ -111,6 +111,7 @@ var decoders = map[string]string{
 	"runtime/podman Service.load":                "- a testnet's own Podman, gone with it",
 	"runtime/podman tracesOf":                    "- what Podman orders of an OCI runtime",
 
+	"runtime/guard decode":                 "lease",
 	"runtime/process/statefile Decode":     "pod start state",
 	"runtime/process/shim readSecrets":     "- memory between a daemon and the shim that it starts",
 	"runtime/process Runtime.launch":       "- a pipe between a daemon and the shim that it starts",
@@ -194,6 +195,7 @@ var fuzzed = map[string]string{
 	"p2p/libp2p FuzzReadMessage":               "message message-zstd addrrecords",
 	"p2p/swim FuzzDecode":                      "swim-ping swim-ack swim-pingreq swim-vouch swim-nack swim-gossip",
 	"runtime/podman FuzzLogFile":               "-",
+	"runtime/guard FuzzLease":                  "lease",
 	"runtime/process FuzzFiles":                "pod start state",
 	"runtime/process/crilog FuzzLog":           "log",
 	"crdt/state/valid FuzzParseSchedule":       "-",
@@ -207,7 +209,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/trash", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/usage", "node/internal/keys", "node/internal/session", "node/internal/archive", "node/internal/relocation", "node/internal/vault", "node/image", "node/image/auth", "node/internal/unused", "node/internal/transfer", "node/internal/tree", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
+var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/trash", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/usage", "node/internal/keys", "node/internal/session", "node/internal/archive", "node/internal/relocation", "node/internal/vault", "node/image", "node/image/auth", "node/internal/unused", "node/internal/transfer", "node/internal/tree", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/guard", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {

@@ -52,6 +52,7 @@ var imports = map[string][]string{
 	"runtime":               {"runtime/termlog", "runtime/unmount"},
 	"runtime/runtimetest":   {"runtime"},
 	"runtime/podman":        {"runtime"},
+	"runtime/guard":         {},
 	"runtime/termlog":       {},
 	"runtime/unmount":       {},
 	"node/core/replica":     {"crdt", "crdt/state", "node/core/internal/frame", "p2p"}, // of p2p the names of peers, and how much a frame carries
@@ -266,7 +267,7 @@ var imports = map[string][]string{
 		"node/api/kinds", "node/api/view", "node/core", "node/image", "node/network", "node/network/agent", "p2p", "p2p/cert", "runtime",
 	},
 	"cmd/holon/term":   {},                                                                                // streams and flags
-	"cmd/holon/local":  {},                                                                                // files and processes
+	"cmd/holon/local":  {"runtime", "runtime/guard"},                                                      // files and processes
 	"cmd/holon/client": {"cmd/holon/local", "cmd/holon/term", "crdt/state", "node/api", "node/api/kinds"}, // of the last two the kinds
 	"cmd/holon/testnet": {
 		"cmd/holon/client", "cmd/holon/local", "cmd/holon/term", "node/api", "runtime", "runtime/podman", "runtime/process",

@@ -71,6 +71,9 @@ func (n *LocalNode) stopPods(ctx context.Context) error {
 	if err := errors.Join(n.stopProcesses(ctx, id), n.stopContainers(ctx, id)); err != nil {
 		return err
 	}
+	if err := local.RemoveLeases(n.Dir); err != nil {
+		return err
+	}
 	if err := node.UnmountShares(ctx, n.Dir); err != nil {
 		return err
 	}
@@ -182,7 +185,7 @@ func (n *LocalNode) Snapshots() int {
 // ownFiles is all that holon puts into a data directory. The identity is last, so a deletion that was cut short can go on.
 // Nothing else is deleted: `--data-dir /srv` must not cost the user /srv.
 var ownFiles = slices.Concat([]string{
-	local.PodmanDir(""), local.ProcessDir(""), local.SocketName, local.PIDFileName, local.KubeconfigName,
+	local.PodmanDir(""), local.ProcessDir(""), local.LeasesName, local.SocketName, local.PIDFileName, local.KubeconfigName,
 	local.NetworkPIDName, networkLog, meshDir, foundingFile, rejoiningFile, enabledSocketFile, podmanURLFile,
 }, agent.Files(local.NetworkSocketName), node.Files())
 
@@ -191,6 +194,9 @@ func (n *LocalNode) Delete() (foreign []string, err error) {
 	err = n.locked(func() error {
 		entries, err := os.ReadDir(n.Dir)
 		if err != nil {
+			return err
+		}
+		if err := local.RemoveLeases(n.Dir); err != nil {
 			return err
 		}
 		var halfWritten []string

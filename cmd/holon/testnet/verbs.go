@@ -287,7 +287,7 @@ func (t *testnet) tearDown(ctx context.Context, keep bool) error {
 	}))
 	failed = append(failed, t.endService(ctx))
 	for _, n := range t.state.Nodes {
-		failed = append(failed, runtime.ForgetMemory(runtime.MemoryDir(local.PodmanDir(t.nodeDir(n))), ""))
+		failed = append(failed, runtime.ForgetMemory(runtime.MemoryDir(local.PodmanDir(t.nodeDir(n))), ""), local.RemoveLeases(t.nodeDir(n)))
 	}
 	if err := errors.Join(failed...); err != nil {
 		return err
