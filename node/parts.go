@@ -196,6 +196,7 @@ type requests interface {
 	Compact(ctx context.Context, k cache.Key, recreate bool) (string, error)
 	Rebalance(ctx context.Context, most int, dryRun bool) (api.Rebalanced, error)
 	WhatIf(ctx context.Context, lose []string) (api.WhatIf, error)
+	RecoverQuorum(ctx context.Context, dryRun bool) (api.QuorumRecovered, error)
 	CreateToken(ctx context.Context, uses int, ttl time.Duration) (string, api.TokenInfo, error)
 	Tokens(ctx context.Context) ([]api.TokenInfo, error)
 	RevokeToken(ctx context.Context, id string) error

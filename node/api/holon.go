@@ -73,6 +73,8 @@ type Progress struct {
 //
 //	GET    status          GET status?watch=1   the latter in JSON lines
 //	GET    status/all                      a view.ReachList
+//	GET    status/quorum                   a Quorum
+//	POST   quorum/recover                  a QuorumRecovery; answers a QuorumRecovered
 //	GET    view            GET view?watch=1     a view.Frame, or lines of them
 //	GET    view/problems   also with watch=1    a view.ProblemList, or lines of them
 //	GET    usage           GET usage?history=nodes     GET usage?workload=KEY     a view.Usage
@@ -147,6 +149,11 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 	if rotator, ok := b.(KeyRotator); ok {
 		handle("GET "+holonPath+"rotation", rotationHandlers{rotator}.plan)
 		handle("POST "+holonPath+"rotation", rotationHandlers{rotator}.rotate)
+	}
+	if keeper, ok := b.(QuorumKeeper); ok {
+		quorum := quorumHandlers{keeper, views.rightsOf}
+		handle("GET "+holonPath+"status/quorum", quorum.show)
+		handle("POST "+holonPath+"quorum/recover", quorum.recoverVoters)
 	}
 	if archiver, ok := b.(VolumeArchiver); ok {
 		archives := archiveHandlers{archiver}
@@ -335,6 +342,9 @@ type ClusterStatus struct {
 	PodRange string `json:"podRange,omitempty"`
 	// FloatingServer is the URL of the API at a floating address; empty if there is none that works with every holder.
 	FloatingServer string `json:"floatingServer,omitempty"`
+	// Voters says in words who votes; empty unless that matters to this cluster. NoQuorum: there are voters, and no majority of them in reach.
+	Voters   string `json:"voters,omitempty"`
+	NoQuorum bool   `json:"noQuorum,omitempty"`
 }
 
 // ServerOf is the URL of a member's API.

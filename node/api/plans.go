@@ -123,6 +123,9 @@ type WhySlot struct {
 	StandIn string          `json:"standIn,omitempty"` // while it stands in
 	Runs    []string        `json:"runs"`              // "web-abc-x1y2z on n3: Running", and why what does not run does not
 	Reasons []string        `json:"reasons"`
+	// Holder is the node in reach that holds the slot's lease, if its workload runs at most once.
+	Holder string `json:"leaseHolder,omitempty"`
+	Fence  uint64 `json:"fence,omitempty"`
 }
 
 // Rebalanced is the answer to `holon rebalance`.
@@ -151,6 +154,8 @@ type WhatIf struct {
 	Majority bool   `json:"majorityView"`
 	Fits     bool   `json:"fits"` // every slot would run somewhere
 	Slots    []Fate `json:"slots"`
+	// NoQuorum: the voters would have no majority.
+	NoQuorum bool `json:"noQuorum,omitempty"`
 	// Data are the claims on these nodes, and BackupTargets those that are directories on them.
 	Data          []LostData `json:"data"`
 	BackupTargets []string   `json:"backupTargets,omitempty"`

@@ -226,6 +226,7 @@ func (s *Server) prepare(
 			warn.add("%s", text)
 		}
 	}
+	s.adviseAtMostOnce(k, value, oldValue, warn)
 	if old != nil && reflect.DeepEqual(value["spec"], oldValue["spec"]) {
 		return value, nil
 	}

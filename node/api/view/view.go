@@ -29,6 +29,14 @@ type Member struct {
 	Server    string    `json:"server,omitempty"`
 	CPU       int64     `json:"cpuMillis"` // allocatable
 	Memory    int64     `json:"memoryBytes"`
+	Voter     bool      `json:"voter,omitempty"`
+	Witness   bool      `json:"witness,omitempty"` // it runs no pods
+}
+
+// Fence says that a pod holds the lease of its slot.
+type Fence struct {
+	Node  string `json:"node"`
+	Fence uint64 `json:"fence,string"` // JavaScript's numbers are too short for it
 }
 
 // Ref names an object.

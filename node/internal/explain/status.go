@@ -26,6 +26,7 @@ func (x *Explainer) Status(context.Context) (api.ClusterStatus, error) {
 	s.Runtime = strings.TrimSpace(rt.Name + " " + rt.Version)
 	s.ServicePath = x.cfg.Traffic.Path()
 	s.FloatingServer = x.floatingServer(v)
+	s.Voters, s.NoQuorum = x.votersLine(v), len(v.Quorum.Voters) > 0 && !v.Quorum.InReach
 	if r := x.cfg.PodRange; r.IsValid() {
 		s.PodRange = r.String()
 	}

@@ -68,6 +68,7 @@ func (x *Explainer) sections() []view.Section {
 		{Name: "status", Basis: func() any { return x.cfg.Now() }, Build: x.statusEntries}, // it has too many sources to track
 		{Name: "problems", Basis: func() any { return x.problemList() }, Build: x.problemEntries},
 		{Name: "members", Basis: func() any { return x.cfg.View() }, Build: x.memberEntries},
+		{Name: "fences", Basis: func() any { return x.cfg.View() }, Build: x.fenceEntries},
 		{Name: "workloads", Basis: func() any { return x.reasonChanges.Load() }, Build: x.workloadEntries},
 		{Name: "conflicts", Basis: func() any { return [2]any{x.conflictChanges.Load(), x.cfg.View()} }, Build: x.conflictEntries},
 		view.Objects("pods", c, state.Pods, x.podSummary),
@@ -93,12 +94,12 @@ func (x *Explainer) statusEntries(view.Entries) view.Entries {
 }
 
 func (x *Explainer) memberEntries(view.Entries) view.Entries {
-	all := view.Entries{}
-	for _, m := range x.cfg.View().Members {
+	all, v := view.Entries{}, x.cfg.View()
+	for _, m := range v.Members {
 		if m.State == "left" {
 			continue
 		}
-		member := view.Member{Name: m.Name, State: m.State}
+		member := view.Member{Name: m.Name, State: m.State, Voter: isVoter(&v.Quorum, m.Name), Witness: isWitness(m)}
 		_, member.LastHeard = x.history.Member(m.Name)
 		if s := m.Status; s != nil {
 			member.Server, member.CPU, member.Memory = s.Server, s.Allocatable.CPU, s.Allocatable.Memory

@@ -8,6 +8,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/kinds"
 	"holon/node/core"
 	"holon/node/internal/object"
 )
@@ -31,7 +32,8 @@ func (x *Explainer) Why(_ context.Context, k cache.Key) (api.Why, error) {
 	if !ok && there && k.Resource != state.Pods && !state.IsWorkload(k.Resource) {
 		return x.whyIn(k, "it exists, but 'holon why' explains only workloads, pods, Services and Ingresses: see 'holon describe'"), nil
 	}
-	if _, exists := x.cfg.Cache.Get(owner); !ok || !exists {
+	workload, exists := x.cfg.Cache.Get(owner)
+	if !ok || !exists {
 		return api.Why{}, fmt.Errorf("%w: no workload %s %s/%s", api.ErrNotFound, k.Resource, k.Namespace, k.Name)
 	}
 	e := said.(core.Explanation)
@@ -51,6 +53,9 @@ func (x *Explainer) Why(_ context.Context, k cache.Key) (api.Why, error) {
 		why.Slots = append(why.Slots, api.WhySlot{
 			Index: s.Slot.ID.Index, Home: s.Slot.Home.Node, Term: s.Slot.Home.Term, StandIn: s.StandIn, Reasons: s.Reasons, Runs: runs[s.Slot.ID],
 		})
+	}
+	if term := kinds.LeaseTerm(workload.Value()); term > 0 && owner.Resource != state.DaemonSets {
+		whyLeased(&why, e.Slots, term, x.cfg.View())
 	}
 	return why, nil
 }

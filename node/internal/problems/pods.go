@@ -47,6 +47,7 @@ type pod struct {
 	slot     state.SlotIndex
 	node     string
 	state    podState
+	leased   bool  // it is a bare Pod that runs at most once, and has not ended
 	flaw     *flaw // nil for a pod that is ready and has not crashed, and for one that is over or lost
 }
 
@@ -70,6 +71,7 @@ const (
 	notReady     = "NotReady"
 	podFailed    = "PodFailed"
 	waitsForNode = "WaitsForNode"
+	awaitsLease  = state.AwaitsLease
 )
 
 func (in *Input) pods() []item[pod] { return in.finder.pods.of(in.Cache, state.Pods, podOf) }
@@ -78,6 +80,8 @@ func podOf(o cache.Object) pod {
 	ref, value := object.PodRef(o), o.Value()
 	p := pod{workload: ref.Workload, slot: ref.Slot.Index, node: ref.Node}
 	status, _ := value["status"].(map[string]any)
+	p.leased = ref.Workload.Resource() == state.Pods && kinds.LeaseTerm(value) > 0 &&
+		status["phase"] != string(corev1.PodSucceeded) && status["phase"] != string(corev1.PodFailed)
 	switch {
 	case status["phase"] == string(corev1.PodSucceeded):
 	case status["reason"] == "NodeUnreachable" && status["phase"] != string(corev1.PodFailed):
@@ -114,6 +118,11 @@ func judge(s *corev1.PodStatus, created time.Time) (podState, *flaw) {
 	containers := slices.Concat(s.InitContainerStatuses, s.ContainerStatuses)
 	if s.Phase == corev1.PodFailed {
 		return failing, failure(s, containers)
+	}
+	for i := range containers {
+		if w := containers[i].State.Waiting; w != nil && w.Reason == state.AwaitsLease {
+			return starting, &flaw{reason: awaitsLease, cause: sentence(quote(strings.TrimSuffix("its pod waits for a lease: "+w.Message, ": ")))}
+		}
 	}
 	for i := range containers {
 		if f := stuck(&containers[i], created); f != nil {

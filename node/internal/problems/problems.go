@@ -18,6 +18,7 @@ import (
 var sources = []func(*Input) []view.Problem{
 	nodes, // first, because the others blame them
 	members,
+	voters,
 	rotation,
 	troubles,
 	workloads,
@@ -82,6 +83,8 @@ type Finder struct {
 	credentials digest[credential]
 	pools       digest[[]state.FloatingAddress]
 	services    digest[[]string]
+	leased      [len(leasedResources)]digest[bool]
+	leases      digest[string]
 }
 
 // Find lists the problems, the worst first. Unless again is zero, the list may be different then although nothing has changed.

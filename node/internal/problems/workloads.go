@@ -143,6 +143,8 @@ func (in *Input) ofSlot(slot *core.SlotExplanation, pods []*item[pod], finite bo
 		return best, in.waiting(away, why)
 	case found == nil:
 		return best, nil
+	case found.reason == awaitsLease && !in.View.Quorum.InReach:
+		found.causedBy = votersID
 	case found.unreported && dataIsOn.MatchString(why):
 		return best, in.waiting(pods[0], why)
 	case found.unreported:
@@ -169,6 +171,8 @@ func (in *Input) stateNow(slot *core.SlotExplanation, of *item[pod]) (podState, 
 	case p.state == failing, !f.calm.IsZero() && !in.Reached(f.calm):
 		return failing, f
 	case p.state == ready:
+	case f.reason == awaitsLease && in.leaseOverdue(of):
+		return failing, f
 	case f.unreported && slot.Pending:
 		return failing, &flaw{reason: unplaced, cause: sentence(quote(strings.Join(slot.Reasons, "; "))), unreported: true}
 	case f.unreported && in.lasted(of.Namespace+"/"+of.Name, readyPatience), !f.due.IsZero() && in.Reached(f.due):
@@ -216,6 +220,8 @@ func (f *finding) advice(workload view.Ref) (next, line string) {
 		return "Read its log.", command(workload.Namespace, logs...)
 	case imageMissing:
 		return "Check the image's name and the registry's credentials, or bring it with 'holon image load'.", command(workload.Namespace, "describe", "pod", f.pod)
+	case awaitsLease:
+		return "See who holds the lease, and whether its node reaches a majority of the voters.", why
 	case cannotStart:
 		return "Supply what it lacks, or correct its manifest.", command(workload.Namespace, "describe", "pod", f.pod)
 	}

@@ -1,0 +1,69 @@
+package problems
+
+import (
+	"testing"
+	"time"
+
+	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/crdt/state/valid"
+	"holon/node/core"
+)
+
+func annotated(key, value string) fields {
+	return fields{"metadata": fields{"annotations": fields{key: value}}}
+}
+
+func TestVotersOutOfReachMatterOnlyWhileSomethingNeedsThem(t *testing.T) {
+	c := newCluster(t)
+	c.View.Quorum.Voters = []core.VoterView{{Name: "n1", InReach: true}, {Name: "n2"}, {Name: "n3"}}
+	needs := func(want bool) {
+		t.Helper()
+		c.find()
+		if c.Now = c.Now.Add(votersPatience); want {
+			c.has("critical cluster/voters <> n1 reaches no majority of the voters | Out of reach: n2, n3.")
+		} else {
+			c.has()
+		}
+	}
+	needs(false)
+	c.put(state.Leases, "shop", "leader", fields{})
+	needs(false)
+	c.put(state.Namespaces, "", defaults.ClusterRecord, annotated(defaults.MajorityLeases.Annotation(), "adopted"))
+	needs(true)
+	c.put(state.Namespaces, "", "shop", annotated(valid.LeaseAnnotation, valid.LeaseEachSide))
+	needs(false)
+	c.put(state.Leases, "shop", "leader", annotated(valid.LeaseAnnotation, valid.LeaseMajority))
+	needs(true)
+	c.put(state.Leases, "shop", "leader", fields{})
+	needs(false)
+	c.put(state.CronJobs, "shop", "bill", fields{"spec": fields{"jobTemplate": annotated(valid.AtMostOnceAnnotation, "true")}})
+	needs(true)
+	c.View.Quorum.InReach = true
+	needs(false)
+}
+
+func TestLostVotersLeadToARecovery(t *testing.T) {
+	c := newCluster(t)
+	c.View.Quorum.Voters = []core.VoterView{{Name: "n1", InReach: true}, {Name: "n4", Lost: true}, {Name: "n5"}}
+	c.has()
+	c.View.Quorum.Voters[2].Lost = true
+	c.has("notice cluster/voters <> Too many voters are lost for good: n4, n5 ... holon quorum recover")
+	c.workload(state.Deployments, "db", annotated(valid.AtMostOnceAnnotation, "true"), run{node: "n1", status: waits(state.AwaitsLease, "no majority")})
+	c.has("critical cluster/voters")
+	c.Now = c.due
+	c.has("critical cluster/voters", "critical deployments/shop/db <cluster/voters> ... Its pod waits for a lease: no majority.")
+}
+
+func TestAPodMayWaitForTheLeaseOfItsPredecessor(t *testing.T) {
+	c := newCluster(t)
+	c.View.Quorum = core.QuorumView{InReach: true, Voters: []core.VoterView{{Name: "n1", InReach: true}}}
+	c.workload(state.Deployments, "db", annotated(valid.AtMostOnceAnnotation, "2m"), run{node: "n1", status: waits(state.AwaitsLease, "n2 holds it")})
+	c.has()
+	c.Now = noon.Add(2 * time.Minute)
+	c.has()
+	c.Now = c.due
+	c.has("critical deployments/shop/db <> ... n2 holds it. | See who holds the lease ... holon why deployment/db -n shop")
+	c.View.Quorum.Calm = time.Hour
+	c.has()
+}
