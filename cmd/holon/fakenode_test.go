@@ -290,7 +290,7 @@ func (f *fakeNode) WhatIf(_ context.Context, lose []string) (api.WhatIf, error) 
 	w := api.WhatIf{Node: "n1", Lose: lose, Majority: len(lose) == 1, Fits: len(lose) == 1, Slots: []api.Fate{
 		{Kind: "Deployment", Namespace: "default", Name: "web", From: "n2", To: "n1", State: "moves", Why: "n1 chosen"},
 	}}
-	if !w.Fits {
+	if w.NoQuorum = !w.Majority; !w.Fits {
 		w.Slots = append(w.Slots, api.Fate{Kind: "Pod", Namespace: "default", Name: "alone", From: "n3", State: "stays", Why: "gets no stand-in"})
 	}
 	return w, nil

@@ -124,7 +124,7 @@ func newRootCommand(a *app) *cobra.Command {
 	addGrouped(root, groupCluster,
 		cluster.NewStatusCommand(c), ui.NewCommand(c), receivers.NewCommand(c), cluster.NewWhyCommand(c), inspect.NewEventsCommand(c), inspect.NewTopCommand(c),
 		nodes.NewCordonCommand(c), nodes.NewDrainCommand(c), nodes.NewUncordonCommand(c), cluster.NewRebalanceCommand(c),
-		cluster.NewWhatIfCommand(c), addresses.NewCommand(c), images.NewCommand(c), nodes.NewVolumeCommand(c), backups.NewCommand(c),
+		cluster.NewWhatIfCommand(c), cluster.NewQuorumCommand(c), addresses.NewCommand(c), images.NewCommand(c), nodes.NewVolumeCommand(c), backups.NewCommand(c),
 		snapshot.NewCommand(c), snapshot.NewRestoreCommand(c), cluster.NewSecretsCommand(c),
 		cluster.NewConflictsCommand(c), cluster.NewCompactCommand(c), cluster.NewSyncCommand(c), adopt.NewCommand(c))
 	addGrouped(root, groupTestnet, testnet.NewCommand(c))

@@ -140,10 +140,14 @@ func printWhatIf(a *client.App, w api.WhatIf) {
 	term.PrintWrapped(a.Out, "", fmt.Sprintf("Without %s, as seen by %s: %s", strings.Join(w.Lose, ", "), w.Node, map[bool]string{
 		true: "a majority is left, so replicas move for good", false: "no majority is left, so other nodes only run stand-ins",
 	}[w.Majority]))
+	if w.NoQuorum {
+		term.PrintWrapped(a.Out, "", "The voters would have no majority: pods that run at most once would stop on all nodes, and Leases by "+
+			"majority could not be taken or renewed, until voters return or you run 'holon quorum recover'.")
+	}
 	defer printLostData(a, w)
 	switch {
 	case len(w.Slots) > 0:
-	case len(w.Data)+len(w.BackupTargets) > 0:
+	case len(w.Data)+len(w.BackupTargets) > 0, w.NoQuorum:
 		term.Fprintf(a.Out, "no replicas run there\n")
 		return
 	default:

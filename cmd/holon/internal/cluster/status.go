@@ -1,5 +1,5 @@
 // Package cluster has the verbs about the cluster as a whole: status, why, what-if, rebalance,
-// conflicts, compact, sync and secrets.
+// quorum, conflicts, compact, sync and secrets.
 package cluster
 
 import (
@@ -74,6 +74,9 @@ func printClusterStatus(w io.Writer, s api.ClusterStatus) {
 	term.Fprintf(w, "%d objects; container runtime of this node: %s\n", s.Records, cmp.Or(s.Runtime, "none"))
 	if s.ServicePath != "" {
 		term.PrintWrapped(w, "Path to Services: ", s.ServicePath)
+	}
+	if s.Voters != "" {
+		term.PrintWrapped(w, "Voters: ", s.Voters)
 	}
 	notes := s.Notes
 	if s.Problems == nil { // an older node
