@@ -20,7 +20,8 @@ const (
 
 // backupHooks gives the pod the hooks of a service.
 func (s *service) backupHooks() {
-	for name, text := range s.c.extension(s.Extensions, s.path(""), addressKey, clientAddressKey, valid.BackupBeforeAnnotation, valid.BackupAfterAnnotation) {
+	known := []string{addressKey, clientAddressKey, atMostOnceKey, valid.BackupBeforeAnnotation, valid.BackupAfterAnnotation}
+	for name, text := range s.c.extension(s.Extensions, s.path(""), known...) {
 		metav1.SetMetaDataAnnotation(&s.pod.ObjectMeta, s.ownAnnotation(name), text)
 	}
 }

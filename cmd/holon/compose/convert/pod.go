@@ -36,6 +36,7 @@ type pod struct {
 	hasDevices  bool
 	writesShare bool     // of an NFS server
 	lenders     []string // the nodes that have the volumes that it borrows
+	atMostOnce  string   // the value of its workload's annotation; empty: none
 }
 
 // service is one service during its conversion.
@@ -187,6 +188,7 @@ func (s *service) convert() {
 	s.annotate(&s.pod.ObjectMeta, "labels", s.Labels)
 	s.annotate(&s.pod.ObjectMeta, "annotations", s.Annotations)
 	s.backupHooks()
+	s.reviewAtMostOnce()
 	s.unhealthyAfter = s.healthCheck()
 	if image := s.c.imageOf(s.Name); len(image.IDs) > 0 || image.Config != nil {
 		s.pod.memory.Images[s.Name] = image

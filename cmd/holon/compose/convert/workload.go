@@ -25,7 +25,10 @@ const retriesMax = 1000
 func (s *service) workload() *unstructured.Unstructured {
 	deploy, meta := valid.Deref(s.Deploy), s.placedMeta(Name(s.Name))
 	s.annotate(&meta, "deploy.labels", deploy.Labels)
-	s.guardShare(&meta)
+	leased := s.runAtMostOnce(&meta)
+	if !leased { // a lease keeps two writers apart, and still lets the service fail over
+		s.guardShare(&meta)
+	}
 	metav1.SetMetaDataAnnotation(&meta, memoryAnnotation, encode(s.pod.memory))
 	policy, retries := s.restartPolicy()
 	template := &s.pod.PodTemplateSpec
@@ -33,6 +36,9 @@ func (s *service) workload() *unstructured.Unstructured {
 
 	replicas, selector := clamp(s.GetScale()), &metav1.LabelSelector{MatchLabels: s.labels()}
 	stamp := func(more ...any) {
+		if leased { // only a new container gets a fence
+			more = append(more, atMostOnceKey)
+		}
 		metav1.SetMetaDataAnnotation(&template.ObjectMeta, RevisionAnnotation, digest(template, s.pod.follows, more))
 	}
 	delay := seconds(time.Duration(valid.Deref(deploy.UpdateConfig).Delay))
