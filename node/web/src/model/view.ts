@@ -20,6 +20,8 @@ export interface Status {
   sentences: string[];
   /** The sentences that no problem repeats. */
   notes?: string[];
+  /** There are voters, and no majority of them is in reach. */
+  noQuorum?: boolean;
 }
 export interface Member {
   name: string;
@@ -28,6 +30,14 @@ export interface Member {
   server?: string;
   cpuMillis: number;
   memoryBytes: number;
+  voter?: boolean;
+  /** It runs no pods, and is a member in order to vote. */
+  witness?: boolean;
+}
+/** A pod holds the lease of its slot. */
+export interface Fence {
+  node: string;
+  fence: string;
 }
 export interface Slot {
   index: number;
@@ -153,6 +163,7 @@ interface Entries {
   members: Member;
   workloads: Workload;
   pods: Pod;
+  fences: Fence;
   jobs: Job;
   cronJobs: CronJob;
   problems: Problem;
@@ -189,6 +200,7 @@ const empty: Sections = {
   members: none,
   workloads: none,
   pods: none,
+  fences: none,
   jobs: none,
   cronJobs: none,
   problems: none,

@@ -14,7 +14,7 @@ interface Props {
 const count = (doubled: Doubled[]) => plural(doubled.flatMap(({ slots }) => slots).length, "pod");
 const names = (doubled: Doubled[]) => list(doubled.map(({ workload, slots }) => `${workloadName(workload)} ${ranges(slots)}`));
 
-export function SplitFacts({ islands, edits }: Props) {
+export function SplitFacts({ islands, edits, noQuorum }: Props & { noQuorum?: boolean }) {
   const major = islands.find((island) => island.majority);
   const heard = islands.filter((island) => island.witness).length;
   const { surely, perhaps } = doubledOn(islands);
@@ -23,6 +23,7 @@ export function SplitFacts({ islands, edits }: Props) {
     <dl class="facts">
       <Fact name="Majority" value={major ? list(namesOf(major)) : heard === islands.length ? "No side has it" : "Not here"}>
         Every side accepts edits. Only a majority moves pods for good.
+        {noQuorum && " This side has no majority of the voters, so pods that run at most once do not run here."}
       </Fact>
       <Fact
         name="Doubled: running on both sides"

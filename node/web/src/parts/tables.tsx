@@ -84,9 +84,11 @@ function State({ view, pod }: { view: View; pod: Pod }) {
       </Badge>
     );
   const tone = pod.ready || pod.phase === "Succeeded" ? "good" : isFinished(pod) || pod.lastExit ? "bad" : "warn";
+  const lease = view.fences.get(`${pod.namespace}/${pod.name}`);
   return (
     <>
-      <Badge tone={tone}>{podState(pod)}</Badge> <small>{pod.message}</small>
+      <Badge tone={tone}>{podState(pod)}</Badge> {lease && lease.node === pod.node && <Badge>Fence {lease.fence}</Badge>}{" "}
+      <small>{pod.message}</small>
     </>
   );
 }

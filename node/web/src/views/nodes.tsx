@@ -16,6 +16,15 @@ const states = {
   unreachable: <Badge tone="bad">Out of reach</Badge>,
 };
 
+function State({ view, name }: { view: View; name: string }) {
+  const member = view.members.get(name);
+  return (
+    <>
+      {states[member?.state ?? "unreachable"]} {member?.voter && <Badge>Voter</Badge>} {member?.witness && <Badge>Witness</Badge>}
+    </>
+  );
+}
+
 function gauge(measure: Measure, node: NodeUse | undefined, pods: Pod[]) {
   const [used, total] = [node?.[measure.field] ?? 0, node?.[measure.total]];
   if (!total) return null;
@@ -53,7 +62,7 @@ function All({ view }: { view: View }) {
               </a>
             ),
           },
-          { head: "State", cell: (name) => states[view.members.get(name)?.state ?? "unreachable"] },
+          { head: "State", cell: (name) => <State view={view} name={name} /> },
           ...measures.map((measure) => ({
             head: `${measure.name} used`,
             class: "gauge",
@@ -80,7 +89,7 @@ function One({ view, name }: { view: View; name: string }) {
   return (
     <>
       <Heading title={`Node ${name}`}>
-        {states[view.members.get(name)?.state ?? "unreachable"]}
+        <State view={view} name={name} />
         <a class="button" href={linkTo({ page: "whatif", of: name })}>
           What if it fails?
         </a>

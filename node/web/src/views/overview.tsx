@@ -131,7 +131,13 @@ export function Overview({ view, route }: PageProps) {
         )}
       </Heading>
       <Problems view={view} problems={all(view.problems)} />
-      {split ? <SplitFacts islands={islands} edits={edits} /> : bare ? <NothingRuns /> : status && <CalmFacts view={view} />}
+      {split ? (
+        <SplitFacts islands={islands} edits={edits} noQuorum={status?.noQuorum} />
+      ) : bare ? (
+        <NothingRuns />
+      ) : (
+        status && <CalmFacts view={view} />
+      )}
       <Sea view={view} islands={islands} use={use} />
       {status && <BrokenLinks view={view} />}
       {edits.length > 0 && <SplitEdits islands={islands} edits={edits} />}

@@ -26,6 +26,7 @@ interface LostData {
 }
 interface WhatIf {
   majorityView: boolean;
+  noQuorum?: boolean;
   slots: Fate[];
   /** Absent if the node runs an earlier version. */
   data?: LostData[];
@@ -63,7 +64,7 @@ function Losses({ view, data }: { view: View; data: LostData[] }) {
   );
 }
 
-function Outcome({ view, majorityView, slots, data, backupTargets }: WhatIf & { view: View }) {
+function Outcome({ view, majorityView, noQuorum, slots, data, backupTargets }: WhatIf & { view: View }) {
   const gone = data?.filter((lost) => !lost.lastGood);
   const [nowhere, moving] = [slots.filter((fate) => !fate.to), slots.filter((fate) => fate.to)];
   return (
@@ -71,6 +72,7 @@ function Outcome({ view, majorityView, slots, data, backupTargets }: WhatIf & { 
       <dl class="facts" aria-live="polite">
         <Fact name="Majority" value={majorityView ? "Holds" : "Lost"}>
           {majorityView ? "Pods could move for good." : "Stand-ins would run, but no pod would move for good."}
+          {noQuorum && " The voters would have no majority, so pods that run at most once would stop."}
         </Fact>
         <Fact name="Would run elsewhere" value={plural(moving.length, "pod")}>
           {list(moving.map(replica))}
