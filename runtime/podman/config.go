@@ -2,6 +2,7 @@ package podman
 
 import (
 	"log/slog"
+	"path/filepath"
 	"time"
 )
 
@@ -27,10 +28,16 @@ type Config struct {
 	LogBytesMax int64
 	// PullTimeout bounds the download of one image; 0: 30 minutes.
 	PullTimeout time.Duration
+	// GuardProgram names a static program that calls guard.Init, and that any user may run. It is asked for each container of a
+	// pod with a Guard. Nil: such pods are refused.
+	GuardProgram func() string
 	// Logger gets what happens between calls (connection lost and found
 	// again); nil: nothing is logged.
 	Logger *slog.Logger
 }
+
+// GuardDir is the place in Config.Dir for a copy of the GuardProgram. Its name is no RunID.
+func GuardDir(dir string) string { return filepath.Join(dir, "guard-program") }
 
 // ServiceConfig describes a private Podman service.
 type ServiceConfig struct {

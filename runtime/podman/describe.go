@@ -80,6 +80,7 @@ func (r *Runtime) description(s session) *description {
 			host, err := system.Info(ctx, nil)
 			if err == nil {
 				d.info = describe(host, isLocal(ctx))
+				d.info.Guards = isLocal(ctx) && r.cfg.GuardProgram != nil // another host has another clock
 			}
 			return err
 		})

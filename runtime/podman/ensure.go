@@ -217,6 +217,9 @@ func (r *Runtime) runAttempt(ctx context.Context, spec runtime.Spec, index, numb
 	if err := r.showOwn(ctx, s, &spec, c, number, box.ip); err != nil {
 		return typed(op, err)
 	}
+	if err := r.giveGuard(ctx, op, s, &spec); err != nil {
+		return err
+	}
 	var made types.ContainerCreateResponse
 	err = r.change(ctx, op, func(ctx context.Context) (err error) {
 		made, err = containers.CreateWithSpec(ctx, s, nil)
@@ -258,13 +261,14 @@ func (r *Runtime) showOwn(ctx context.Context, s *specgen.SpecGenerator, spec *r
 
 // startMade starts a container that was made before, maybe before a reboot, which
 // takes the files of Secrets, or a power cut, which takes others. If the name of its image
-// stands for another one now, it is made anew, as each try is by Kubernetes.
+// stands for another one now, it is made anew, as each try is by Kubernetes. So is one with a guard, whose
+// lease may be of the boot before, and whose program of the version before.
 func (r *Runtime) startMade(ctx context.Context, spec runtime.Spec, index int, box *sandbox, v *podView) error {
 	c := spec.Containers[index]
 	a := v.newest(c.Name)
 	if now, err := r.FindImage(ctx, c.Image); err != nil {
 		return err
-	} else if now.ID != bareID(a.ImageID) {
+	} else if now.ID != bareID(a.ImageID) || spec.Guard != "" {
 		if err := r.removeContainer(ctx, a.ID); err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"holon/runtime"
+	"holon/runtime/guard"
 	"holon/runtime/runtimetest"
 )
 
@@ -31,6 +32,9 @@ const (
 var testService *Service
 
 func TestMain(m *testing.M) {
+	if guard.IsInit(os.Args) {
+		os.Exit(guard.Init(os.Args))
+	}
 	os.Exit(runTests(m))
 }
 
@@ -39,7 +43,7 @@ func runTests(m *testing.M) (code int) {
 	if err != nil {
 		return complain(err)
 	}
-	if err := keepFromHub(dir); err != nil {
+	if err := errors.Join(findGuard(dir), keepFromHub(dir)); err != nil { // in this order: Go's caches are in the real home
 		return complain(err)
 	}
 	before := leavings(dir)
@@ -101,7 +105,7 @@ func testConfig(t testing.TB, cluster, node string) Config {
 	return Config{
 		URL: testService.URL, Cluster: cluster, Node: node,
 		HostIP: "127.0.0.1", Dir: filepath.Join(testService.Dir, "volumes", cluster+"-"+node), LogBytesMax: testLogMax,
-		Logger: slog.New(slog.NewTextHandler(testWriter{t}, nil)),
+		Logger: slog.New(slog.NewTextHandler(testWriter{t}, nil)), GuardProgram: func() string { return testGuard },
 	}
 }
 

@@ -48,6 +48,9 @@ func checkSpec(spec runtime.Spec) error {
 			}
 		}
 	}
+	if err := checkGuard(spec); err != nil {
+		return err
+	}
 	return checkMounts(spec)
 }
 

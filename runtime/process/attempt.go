@@ -125,7 +125,7 @@ func (r *Runtime) plan(p *pod, spec runtime.Container, n int) (*shim.Order, []st
 	command, args, env := resolved.Resolve(p.record.IP)
 	order := &shim.Order{
 		Argv: append(command, args...), WorkingDir: dir, PodDir: dir, PodIP: p.record.IP,
-		Private: r.private, LogBytesMax: r.cfg.LogBytesMax,
+		Private: r.private, LogBytesMax: r.cfg.LogBytesMax, Guard: p.record.Spec.Guard,
 	}
 	var secrets []string
 	order.Env, secrets = splitSecrets(spec, env)

@@ -186,6 +186,7 @@ func (r *Runtime) Info(context.Context) (runtime.Info, error) {
 		Name:          "process",
 		Version:       cmp.Or(r.cfg.Version, version()),
 		HostPortsOnly: !r.cfg.Subnet.IsValid(),
+		Guards:        true,
 		Notes:         r.notes,
 	}, nil
 }

@@ -48,6 +48,13 @@ func newShimProgram(cfg Config) *shimProgram {
 	return &shimProgram{dir: shimDir(cfg.Dir), fallback: cfg.Shim, log: cfg.Logger, content: embeddedShim}
 }
 
+// GuardProgram returns a function that names a static program which can be the guard in a container: holon-shim, which it installs
+// in dir on first use, or else fallback.
+func GuardProgram(dir, fallback string, log *slog.Logger) func() string {
+	p := &shimProgram{dir: dir, fallback: []string{fallback}, log: log, content: embeddedShim}
+	return func() string { return p.command()[0] }
+}
+
 // command returns the argv of a shim with these arguments.
 func (p *shimProgram) command(args ...string) []string {
 	p.mu.Lock()
@@ -112,11 +119,12 @@ func hasDigest(path string, want []byte) bool {
 	return err == nil && bytes.Equal(hash.Sum(nil), want)
 }
 
-// writeExecutable holds off forks: a child that inherited the open file would make running it fail with ETXTBSY.
+// writeExecutable holds off forks: a child that inherited the open file would make running it fail with ETXTBSY. The mode is
+// for the users of containers; the directory keeps out those of the host.
 func writeExecutable(path string, content []byte) error {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	return statefile.Replace(path, content, 0o700, statefile.Volatile)
+	return statefile.Replace(path, content, 0o755, statefile.Volatile)
 }
 
 // unloadEmbeddedShim takes the embedded program out of the daemon's resident memory. Its pages are a read-only part of holon's

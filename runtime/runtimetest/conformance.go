@@ -70,6 +70,11 @@ var cases = []subtest{
 	{"ChangesFires", false, testChanges},
 	{"CloseLeavesPodsAndNoGoroutine", false, testClose},
 
+	{"GuardsIsTrue", false, testGuardsIsTrue},
+	{"GuardGate", true, testGuardGate},
+	{"GuardDeadline", true, testGuardDeadline},
+	{"GuardKilled", true, testGuardKilled},
+
 	{"UsageOfRunning", false, testUsage},
 	{"UsageOfMemory", true, testUsageMemory},
 	{"DirSize", false, testDirSize},

@@ -14,6 +14,8 @@
 //   - EnsurePod that fails with PortTaken leaves nothing running and succeeds
 //     once the port is free.
 //   - A follower of a log sees the last words of a container that StopPod ends.
+//   - A start without a lease either fails with Failed, or gives a container that
+//     exits with 137. Both say why, and the program has not run.
 package runtimetest
 
 import (

@@ -107,16 +107,17 @@ func (d *daemon) saveRuntime() error {
 
 func (d *daemon) openRuntime(ctx context.Context) (err error) {
 	o := &d.options
-	if o.runtime == "podman" {
-		d.runtime, err = podman.New(ctx, podman.Config{
-			URL: o.podmanURL, Cluster: d.identity.Cluster, Node: d.identity.Name, HostIP: o.hostIP,
-			Dir: local.PodmanDir(o.dataDir), Logger: d.log,
-		})
-		return err
-	}
 	self, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("cannot find the holon executable: %w", err)
+	}
+	if o.runtime == "podman" {
+		dir := local.PodmanDir(o.dataDir)
+		d.runtime, err = podman.New(ctx, podman.Config{
+			URL: o.podmanURL, Cluster: d.identity.Cluster, Node: d.identity.Name, HostIP: o.hostIP,
+			Dir: dir, Logger: d.log, GuardProgram: process.GuardProgram(podman.GuardDir(dir), self, d.log),
+		})
+		return err
 	}
 	var subnet netip.Prefix
 	if o.podSubnet != "" {

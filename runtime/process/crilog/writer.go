@@ -89,6 +89,11 @@ func (w *Writer) Copy(stream string, r *os.File) {
 	}
 }
 
+// Say adds a line of holon's own to the program's standard error.
+func (w *Writer) Say(line string) {
+	w.write(fmt.Appendf(nil, "%s stderr F %s\n", time.Now().UTC().Format(time.RFC3339Nano), line))
+}
+
 func (w *Writer) write(records []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

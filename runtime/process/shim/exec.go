@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"holon/runtime/guard"
 	"holon/runtime/process/proc"
 	"holon/runtime/process/statefile"
 )
@@ -61,6 +62,15 @@ func enterContainer(dir string, order *Order) error {
 	for _, group := range groups {
 		if err := proc.WriteCgroup(group, "cgroup.procs", "0"); err != nil {
 			return fmt.Errorf("enter control group: %w", err)
+		}
+	}
+	if order.Guard != "" { // from here on, the command is killed with its group
+		lease, err := guard.Open(order.Guard)
+		if err == nil {
+			err = errors.Join(lease.Gate(), lease.Close())
+		}
+		if err != nil {
+			return err
 		}
 	}
 	if order.Private && len(order.Mounts) > 0 {

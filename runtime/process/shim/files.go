@@ -34,6 +34,7 @@ type Order struct {
 	Notes       []string // for the operator: what is not as asked
 	Message     Message  `json:",omitzero"`
 	Identity    Identity `json:",omitzero"`
+	Guard       string   `json:",omitempty"` // the lease file, see runtime.Spec
 }
 
 // Cgroups tell a shim where its container belongs.

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"holon/runtime/guard"
 	"holon/runtime/process/proc"
 	"holon/runtime/process/statefile"
 )
@@ -25,6 +26,7 @@ func (s *supervisor) keep() error {
 	s.state.Phase, s.state.FinishedAt = Exited, time.Now()
 	s.state.ExitCode = proc.ExitCode(status)
 	s.state.OOMKilled = proc.OOMKills(s.order.Cgroups.Events) > oomBefore
+	leaseEnded := s.guard.killedIt(status)
 	var notes []string
 	if s.state.Message != "" {
 		notes = append(notes, s.state.Message)
@@ -33,6 +35,9 @@ func (s *supervisor) keep() error {
 		notes = append(notes, err.Error())
 	}
 	s.drain()
+	if leaseEnded {
+		s.log.Say(guard.Killed)
+	}
 	if s.state.OOMKilled {
 		notes = append(notes, "killed by the kernel: the memory limit was reached")
 	}
@@ -74,6 +79,8 @@ func (s *supervisor) reapMain() (unix.WaitStatus, error) {
 			return 0, fmt.Errorf("wait for the program: %w", err)
 		case pid == s.state.Main.PID:
 			return status, nil
+		case s.guard != nil && pid == s.guard.backstop.PID:
+			s.order.killAll(s.state.Main)
 		}
 	}
 }

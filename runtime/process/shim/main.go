@@ -23,6 +23,7 @@ type Answer struct {
 //
 //	run DIR                 supervise the attempt in DIR
 //	exec DIR -- COMMAND...  become a command in its running container
+//	backstop DIR            kill that container when its lease or its shim ends
 //	check                   do nothing, to show that the program can run here
 func Main(args []string) int {
 	dropOOMShield(oomScoreFile)
@@ -31,6 +32,8 @@ func Main(args []string) int {
 		return 0
 	case len(args) == 2 && args[0] == "run":
 		return run(args[1])
+	case len(args) == 2 && args[0] == "backstop":
+		return backstop(args[1])
 	case len(args) >= 4 && args[0] == "exec" && args[2] == "--":
 		return execIn(args[1], args[3:])
 	}

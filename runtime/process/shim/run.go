@@ -29,6 +29,7 @@ type supervisor struct {
 	pipes sync.WaitGroup // the readers of stdout and stderr
 	// message is what the program may write its end's reason to; nil: it cannot.
 	message *os.File
+	guard   *guarded // nil: it has no lease
 }
 
 func run(dir string) int {
@@ -36,8 +37,7 @@ func run(dir string) int {
 	unix.CloseOnExec(answerFD)
 	unix.CloseOnExec(secretsFD)
 	reply := os.NewFile(answerFD, "answer")
-	// A handler, not SIG_IGN: the program must not inherit ignored signals.
-	signal.Notify(make(chan os.Signal, 1), unix.SIGHUP, unix.SIGINT, unix.SIGTERM, unix.SIGQUIT, unix.SIGPIPE)
+	surviveSignals()
 
 	s := &supervisor{dir: dir}
 	err := s.start()
@@ -53,6 +53,11 @@ func run(dir string) int {
 		return 1
 	}
 	return 0
+}
+
+// surviveSignals uses a handler, not SIG_IGN: the program must not inherit ignored signals.
+func surviveSignals() {
+	signal.Notify(make(chan os.Signal, 1), unix.SIGHUP, unix.SIGINT, unix.SIGTERM, unix.SIGQUIT, unix.SIGPIPE)
 }
 
 // shrink makes the collector eager, now that it cannot delay the start. It collects at once only if there is much to gain, as when
@@ -102,9 +107,14 @@ func (s *supervisor) start() error {
 			return PortError(f.Listen, err)
 		}
 	}
-	if s.state.Main, err = s.launch(); err != nil {
+	if s.guard, err = startGuard(s.dir, &s.order); err == nil {
+		s.state.Main, err = s.launch()
+	}
+	if err != nil {
+		s.guard.abandon()
 		return err
 	}
+	s.guard.watch(&s.order, s.state.Main)
 	s.state.Phase, s.state.StartedAt = Running, time.Now()
 	return statefile.Write(filepath.Join(s.dir, StateFile), &s.state, statefile.Durable)
 }
@@ -130,7 +140,7 @@ func (s *supervisor) launch() (proc.ID, error) {
 		// The thread is the program's parent: it must live as long as the shim
 		// (PDEATHSIG), and it is in the program's namespace and groups.
 		goruntime.LockOSThread()
-		id, err := s.order.spawn(files[0], files[1])
+		id, err := s.order.spawn(files[0], files[1], s.guard.gate)
 		done <- result{id, err}
 		select {}
 	}()

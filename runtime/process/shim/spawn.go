@@ -13,8 +13,8 @@ import (
 	"holon/runtime/process/proc"
 )
 
-// spawn runs on a locked thread that nothing else uses afterwards.
-func (o *Order) spawn(stdout, stderr *os.File) (proc.ID, error) {
+// spawn runs on a locked thread that nothing else uses afterwards. gate has the last word.
+func (o *Order) spawn(stdout, stderr *os.File, gate func() error) (proc.ID, error) {
 	if err := o.enterNamespace(); err != nil {
 		return proc.ID{}, err
 	}
@@ -52,6 +52,10 @@ func (o *Order) spawn(stdout, stderr *os.File) (proc.ID, error) {
 		attr.Sys.UseCgroupFD, attr.Sys.CgroupFD = true, int(group.Fd())
 	}
 	restore := o.Identity.rank()
+	if err := gate(); err != nil {
+		restore()
+		return proc.ID{}, err
+	}
 	p, err := os.StartProcess(path, o.Argv, attr)
 	restore()
 	if err != nil {
