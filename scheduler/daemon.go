@@ -20,6 +20,9 @@ var daemonTolerates = []string{
 // nothing is known of the node yet.
 func (v *View) Hosts(w *state.Workload, n *Node, placed bool) (why string) {
 	d := v.demand(w)
+	if n.witness() {
+		return witnesses
+	}
 	if n.Unknown && placed {
 		return ""
 	}

@@ -21,7 +21,13 @@ const (
 	shortCPU    = "Insufficient cpu"
 	shortMemory = "Insufficient memory"
 	tooManyPods = "Too many pods"
+	witnesses   = "node(s) were witnesses"
 )
+
+// WitnessLabel is "true" on a node that only votes. It has room for no pod, and DaemonSets leave it out whatever they tolerate.
+const WitnessLabel = "holon.dev/witness"
+
+func (n *Node) witness() bool { return n.Allocatable.Pods == 0 && n.Labels[WitnessLabel] == "true" }
 
 // demand is what every slot of a workload asks of a node.
 type demand struct {
@@ -109,6 +115,8 @@ func (d *demand) abides(taint corev1.Taint) bool {
 func (d *demand) shortage(n *Node) string {
 	want, free := d.requests, n.Allocatable.Sub(n.Used)
 	switch {
+	case n.witness():
+		return witnesses
 	case want.CPU > 0 && want.CPU > free.CPU:
 		return shortCPU
 	case want.Memory > 0 && want.Memory > free.Memory:

@@ -85,7 +85,10 @@ func (m *images) find(ctx context.Context, p *project, built map[string]string, 
 	return found, nil
 }
 
-func hasImages(m api.MemberInfo) bool { return m.State != "left" && m.Runtime != "process" }
+// hasImages leaves out nodes with plain processes, and witnesses.
+func hasImages(m api.MemberInfo) bool {
+	return m.State != "left" && m.Runtime != "process" && m.Runtime != "none"
+}
 
 // policyOf says when the image of some services is pulled.
 func policyOf(p *project, name string, services []string, flag string) string {

@@ -26,6 +26,9 @@ func (d *daemon) hostFacts() core.Host {
 		Allocatable:  state.Resources{CPU: int64(goruntime.NumCPU()) * 1000, Memory: allocatableMemory(), Pods: maxPods},
 		NetworkError: d.networkError(),
 	}
+	if d.options.witness {
+		h.Witness, h.Allocatable.Pods = true, 0
+	}
 	return h
 }
 

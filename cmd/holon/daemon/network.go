@@ -122,6 +122,12 @@ func (d *daemon) openNetwork(ctx context.Context) error {
 		return err
 	}
 	d.serviceRange = place.Range
+	if d.options.witness {
+		if os.Geteuid() == 0 {
+			d.endNetwork() // of an earlier start
+		}
+		return nil
+	}
 	if os.Geteuid() != 0 {
 		d.printf("Services: their addresses and names do not work on this host, because that needs root; everything else works")
 		return nil

@@ -29,6 +29,9 @@ const runtimeInfoTimeout = 5 * time.Second
 // runtime: without its volumes a database would start empty. It keeps what it found if that
 // has any, or is Podman, which may just be slow.
 func (o *options) checkRuntime() (kept string, keep bool, err error) {
+	if o.witness {
+		return "", false, o.checkWitness()
+	}
 	kept, err = currentRuntime(o.dataDir)
 	if errors.As(err, new(term.PermanentError)) && o.runtime != "auto" {
 		return "", false, nil // which of the two it is, is said now
@@ -51,6 +54,10 @@ func (d *daemon) chooseRuntime(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
+	case o.witness:
+		d.runtime = noRuntime{o.dataDir}
+		d.printf("runtime: none, because this node is a witness: it votes, and runs no pods")
+		return nil
 	case o.runtime == "auto" && keep:
 		o.runtime = kept
 	case o.runtime == "auto":

@@ -43,6 +43,7 @@ type options struct {
 	join        string
 	byCode      bool // the command is `join`
 	noIntroduce bool
+	witness     bool
 	install     bool
 	verbose     bool
 	// serviceRange is where Services have their addresses; empty: state.ServiceRange.
@@ -86,6 +87,10 @@ takes them over. To stop the pods as well, use 'holon down'.
 With --install the node runs as a systemd service and starts at boot; 'holon
 uninstall' undoes that. Flags can also be set in /etc/holon/config.yaml.
 
+--witness makes a member that only votes, so that two nodes still have a
+majority when one of them fails. It runs no pods, and needs neither a container
+runtime nor root.
+
 --profile sets how quickly an unresponsive node counts as unreachable: within
 3 s with lan, within 30 s with edge, which is for slow or lossy links between
 nodes. Use the same profile on all nodes; 'holon status' lists nodes that have
@@ -93,6 +98,7 @@ another one.`,
 		Example: `  holon up                               # the first node
   holon up --join holon1.AAAA...         # another node, with a token from 'holon token create'
   holon up --name shop3 --no-introduce   # a less trusted node that cannot admit others
+  holon up --witness --join holon1.A...  # a third member that only votes
   holon up --profile edge                # for nodes far apart; use it on all of them
   holon up --advertise shop.example.org  # behind a router that forwards ports 6473-6475 to it
   holon up --install                     # as a systemd service that starts at boot`,
@@ -125,6 +131,7 @@ func newOptions(version string) *options {
 	f.StringVar(&o.profile, "profile", "lan", "how quickly a node counts as unreachable: lan, or edge for slow or lossy links")
 	f.StringVar(&o.join, "join", "", "join the cluster that this token is for")
 	f.BoolVar(&o.noIntroduce, "no-introduce", false, "never admit other nodes to the cluster through this one")
+	f.BoolVar(&o.witness, "witness", false, "only vote: run no pods, and need no container runtime")
 	f.BoolVar(&o.install, "install", false, "install and start a systemd service with these flags instead of running in the foreground")
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "log every request")
 	f.StringVar(&o.podmanURL, "podman-url", "", "URL of the Podman service (default: the one that Podman itself would use)")
@@ -173,6 +180,9 @@ func (o *options) complete() error {
 	case "auto", "podman", "process":
 	default:
 		return term.Usagef("--runtime %q is not auto, podman or process", o.runtime)
+	}
+	if o.witness && (o.runtime != "auto" || len(o.devices) > 0) {
+		return term.Usagef("--witness runs no pods, so it cannot be used together with --runtime or --device")
 	}
 	if swimProfiles[o.profile] == nil {
 		return term.Usagef("--profile %q is not lan or edge", o.profile)

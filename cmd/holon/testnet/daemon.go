@@ -28,12 +28,16 @@ func (t *testnet) daemonArgs(n *node, token string) []string {
 		"--listen", fmt.Sprintf("/ip4/%s/udp/%d/quic-v1", ip, meshPort),
 		"--listen", fmt.Sprintf("/ip4/%s/tcp/%d", ip, meshPort),
 		"--api-listen", ip + ":" + strconv.Itoa(apiPort),
-		"--runtime", t.state.Runtime,
 		"--host-ip", ip,
 		"--pod-subnet", strings.TrimSuffix(ip, "1") + "0/24",
 		"--service-range", serviceRange.String(),
 		"--service-listen", t.servicesOf(n).String(),
 		"--testnet-control",
+	}
+	if n.Witness {
+		args = append(args, "--witness")
+	} else {
+		args = append(args, "--runtime", t.state.Runtime)
 	}
 	if t.crowded() {
 		args = append(args, "--service-path", "proxy") // every packet of the machine would pass every node's nftables

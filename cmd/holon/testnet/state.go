@@ -53,6 +53,7 @@ type node struct {
 	Name    string        `json:"name"`
 	Index   int           `json:"index"` // from 1
 	Process local.Process `json:"process"`
+	Witness bool          `json:"witness,omitempty"`
 	// PausedPods says that `pause --all` stopped the pods, too.
 	PausedPods bool `json:"pausedPods,omitempty"`
 }

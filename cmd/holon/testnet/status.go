@@ -98,6 +98,9 @@ func (t *testnet) status(ctx context.Context) []nodeStatus {
 
 func (t *testnet) nodeStatus(ctx context.Context, n *node) nodeStatus {
 	s := nodeStatus{Name: n.Name, State: "down", Server: t.server(n), Runtime: t.state.Runtime, Log: t.logFile(n)}
+	if n.Witness {
+		s.Runtime = "none"
+	}
 	state, err := n.Process.State()
 	if err != nil {
 		return s

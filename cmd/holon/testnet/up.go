@@ -24,10 +24,11 @@ const timeoutPerPair = 50 * time.Millisecond
 
 // upOptions are the flags of `testnet up`.
 type upOptions struct {
-	nodes   int
-	runtime string
-	podman  string
-	timeout time.Duration
+	nodes     int
+	witnesses int
+	runtime   string
+	podman    string
+	timeout   time.Duration
 }
 
 func (t *commands) upCommand() *cobra.Command {
@@ -50,6 +51,7 @@ func (t *commands) upCommand() *cobra.Command {
 	}
 	f := c.Flags()
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes")
+	f.IntVar(&o.witnesses, "witnesses", 0, "how many of the nodes, the last ones, only vote and run no pods")
 	f.StringVar(&o.runtime, "runtime", "auto", "container runtime: podman, process (plain host processes) or auto, which uses podman "+
 		"if it works here")
 	f.StringVar(&o.podman, "podman", "", "URL of a Podman service to use, such as unix:///run/podman/podman.sock (default: a private one)")
@@ -64,6 +66,8 @@ func (o upOptions) check() error {
 	switch {
 	case o.nodes < 1 || o.nodes > maxNodes:
 		return term.Usagef("--nodes %d is not between 1 and %d", o.nodes, maxNodes)
+	case o.witnesses < 0 || o.witnesses >= o.nodes:
+		return term.Usagef("--witnesses %d is not between 0 and %d: they count among --nodes, and one node must run pods", o.witnesses, o.nodes-1)
 	case o.runtime != "auto" && o.runtime != "podman" && o.runtime != "process":
 		return term.Usagef("--runtime %q is not auto, podman or process", o.runtime)
 	case o.runtime == "process" && o.podman != "":
@@ -105,7 +109,7 @@ func (t *commands) up(ctx context.Context, o upOptions) error {
 func (t *commands) create(ctx context.Context, o upOptions) (n *testnet, unlock func(), err error) {
 	n = &testnet{App: t.App}
 	for k := 1; k <= o.nodes; k++ {
-		n.state.Nodes = append(n.state.Nodes, &node{Name: "n" + strconv.Itoa(k), Index: k})
+		n.state.Nodes = append(n.state.Nodes, &node{Name: "n" + strconv.Itoa(k), Index: k, Witness: k > o.nodes-o.witnesses})
 	}
 	err = t.changeRegistry(ctx, func(r *registry) error {
 		octet, release, err := r.freeOctet(o.nodes)

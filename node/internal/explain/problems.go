@@ -99,7 +99,7 @@ func (x *Explainer) problemInput(now time.Time, basis *problemBasis) problems.In
 }
 
 func unable(m core.MemberView) bool {
-	return m.InReach() && m.Status != nil && !m.Status.Enforcement.Able
+	return m.InReach() && m.Status != nil && !m.Status.Enforcement.Able && !m.Status.Witness
 }
 
 // AwaitProblems returns the list as soon as it differs from last, or the error of ctx. Do not change the slice.

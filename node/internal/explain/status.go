@@ -38,7 +38,9 @@ func (x *Explainer) Status(context.Context) (api.ClusterStatus, error) {
 		if m.Status != nil {
 			info.Runtime, info.Server = m.Status.Runtime, m.Status.Server
 			info.Advertised = advertisedServer(info.Server, x.cfg.Peers.Advertised(m.Peer))
-			info.NoPolicies = m.Status.Enforcement.WhyNot()
+			if !m.Status.Witness { // or Compose would leave all pods without isolation
+				info.NoPolicies = m.Status.Enforcement.WhyNot()
+			}
 			info.Level = max(m.Status.Level, state.FirstLevel)
 		}
 		if m.State == "unreachable" {

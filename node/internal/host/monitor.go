@@ -122,7 +122,7 @@ func (m *Monitor) lookAtHost(ctx context.Context) core.Host {
 	if unread == nil {
 		h.Resolver = runtime.DNS(names.ParseResolver(string(resolver)))
 	}
-	if m.cfg.Devices != nil && h.Runtime.Name != "" {
+	if m.cfg.Devices != nil && h.Runtime.Name != "" && !h.Witness {
 		h.Devices = m.cfg.Devices(&h.Runtime)
 	}
 	h.Enforcement = m.enforcement(&h.Runtime)
@@ -147,6 +147,8 @@ func (m *Monitor) volumeSpace(ctx context.Context) core.Gauge {
 func (m *Monitor) enforcement(info *runtime.Info) state.Enforcement {
 	kernel, carried := m.cfg.Network.(interface{ CanEnforce() error })
 	switch {
+	case m.cfg.Facts.Witness:
+		return state.Enforcement{Reason: "it is a witness, which runs no pods"}
 	case info.Name == "":
 		return state.Enforcement{Reason: "its runtime has not answered yet"}
 	case info.Name == "process":

@@ -116,7 +116,7 @@ func (f *Fetcher) imagePeers() (peers []image.Peer) {
 	return peers
 }
 
-// hasImages leaves out nodes that are out of reach or run plain processes.
+// hasImages leaves out nodes that are out of reach, run plain processes or run nothing.
 func hasImages(m *core.MemberView) bool {
-	return m.InReach() && m.Status != nil && m.Status.Runtime != "process"
+	return m.InReach() && m.Status != nil && m.Status.Runtime != "process" && !m.Status.Witness
 }

@@ -44,6 +44,9 @@ func (c *Catalog) Labels(name string) map[string]string {
 	return nodeLabels(name, c.nodes[name].Labels, c.statuses.Of(name))
 }
 
+// witnessRole is what the column ROLES shows. It decides nothing, because users may have given it to any node.
+const witnessRole = "node-role.kubernetes.io/witness"
+
 // nodeLabels are what users wrote and what every node has.
 func nodeLabels(name string, stored map[string]string, s *state.NodeStatus) map[string]string {
 	labels := map[string]string{"kubernetes.io/hostname": name}
@@ -56,6 +59,10 @@ func nodeLabels(name string, stored map[string]string, s *state.NodeStatus) map[
 		}
 	}
 	maps.Copy(labels, stored)
+	delete(labels, scheduler.WitnessLabel) // only the node itself says that
+	if s != nil && s.Witness {
+		labels[scheduler.WitnessLabel], labels[witnessRole] = "true", ""
+	}
 	return labels
 }
 

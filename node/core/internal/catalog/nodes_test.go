@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"holon/crdt/state"
+	"holon/scheduler"
 )
 
 // TestNodesHaveTheLabelsOfTheKubelet, and what users write wins.
@@ -16,5 +17,15 @@ func TestNodesHaveTheLabelsOfTheKubelet(t *testing.T) {
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("the labels are %v, want %v", got, want)
+	}
+}
+
+func TestOnlyItsStatusMakesANodeAWitness(t *testing.T) {
+	got := nodeLabels("n1", map[string]string{scheduler.WitnessLabel: "false"}, &state.NodeStatus{Witness: true})
+	if _, role := got[witnessRole]; !role || got[scheduler.WitnessLabel] != "true" {
+		t.Errorf("a witness has the labels %v", got)
+	}
+	if got := nodeLabels("n1", map[string]string{scheduler.WitnessLabel: "true"}, &state.NodeStatus{}); got[scheduler.WitnessLabel] != "" {
+		t.Errorf("another node has the labels %v", got)
 	}
 }
