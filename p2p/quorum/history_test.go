@@ -1,0 +1,148 @@
+package quorum
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	histories = flag.Uint64("histories", 300, "how many histories to play")
+	first     = flag.Uint64("first", 1, "the seed of the first history")
+)
+
+// checks is what is known to be true of a world.
+type checks struct {
+	violation string
+	fences    map[string]uint64 // the newest that a program has started with
+	// parents has the value that each one was written over, newest the last that any client was told, and emptied those of
+	// which a client was told that they are gone. A value begins with the generation in which it was written.
+	parents map[string]string
+	newest  map[string]string
+	emptied map[string]bool
+
+	runs, answers, recoveries int
+	rested                    bool
+}
+
+func newChecks() checks {
+	return checks{fences: map[string]uint64{}, parents: map[string]string{}, newest: map[string]string{}, emptied: map[string]bool{}}
+}
+
+func (c *checks) fail(format string, args ...any) {
+	if c.violation == "" {
+		c.violation = fmt.Sprintf(format, args...)
+	}
+}
+
+func (c *checks) started(nodes []*node, n *node, name string) {
+	fence := n.guards[name].Fence
+	for _, other := range nodes {
+		if g := other.guards[name]; other != n && g != nil && g.running {
+			c.fail("overlap: %s runs on %s with fence %d and on %s with %d", name, other.seat.Node, g.Fence, n.seat.Node, fence)
+		}
+	}
+	if fence <= c.fences[name] {
+		c.fail("fence %d of %s comes after %d", fence, name, c.fences[name])
+	}
+	c.fences[name] = fence
+	c.runs++
+}
+
+func (c *checks) follows(value, ancestor string) bool {
+	for value != ancestor && value != "" {
+		value = c.parents[value]
+	}
+	return value == ancestor
+}
+
+// operate reads or writes the register "chain", whose values have to form one, or the register "gap", which is also emptied.
+func (w *world) operate(n *node) {
+	name, writes, empties := "chain", w.rng.IntN(2) == 0, false
+	if w.rng.IntN(2) == 0 {
+		name, empties = "gap", w.rng.IntN(2) == 0
+	}
+	era := n.m.Config().Era
+	history := fmt.Sprint(name, era.Origin)
+	before, emptied, base := w.newest[history], map[string]bool{}, ""
+	ticket := n.m.Update(n.clock(), name, 5*time.Second, func(v Value, _ *Value) Value {
+		if base = string(v.Data); !writes {
+			return v
+		}
+		if empties {
+			return Value{}
+		}
+		w.seq++
+		w.parents[fmt.Sprint(w.seq)] = base
+		return Value{Data: fmt.Append(nil, w.seq)}
+	})
+	for value := range w.emptied {
+		emptied[value] = true
+	}
+	n.waiting[ticket] = func(r Result) {
+		got := string(r.Value.Data)
+		if w.answers++; r.Err != nil || n.m.Config().Era.Origin != era.Origin {
+			return
+		}
+		switch newest := w.newest[history]; {
+		case name == "gap" && emptied[base]:
+			w.fail("lost value: %s is back after the register was emptied", base)
+		case name == "gap":
+			if writes && empties && base != "" {
+				w.emptied[base] = true
+			}
+		case !w.follows(got, before):
+			w.fail("lost value: %s does not follow %s, which was known before", got, before)
+		case w.follows(got, newest):
+			w.newest[history] = got
+		case !w.follows(newest, got):
+			w.fail("lost value: %s and %s were both chosen", got, newest)
+		}
+	}
+}
+
+func TestHistories(t *testing.T) {
+	count := *histories
+	if os.Getenv("HOLON_TEST_LONG") != "" {
+		count = max(count, 100_000)
+	}
+	var runs, answers, recoveries, rested, changes int
+	for seed := *first; seed < *first+count; seed++ {
+		w := play(seed, "")
+		if w.violation != "" {
+			t.Fatalf("seed %d, at %v: %s", seed, w.now, w.violation)
+		}
+		runs, answers, recoveries, changes = runs+w.runs, answers+w.answers, recoveries+w.recoveries, changes+int(w.configs()[0].Era.Epoch)/2
+		if w.rested {
+			rested++
+		}
+	}
+	t.Logf("%d histories: %d runs, %d answers, %d changes of voters, %d recoveries; %d came to rest", count, runs, answers, changes, recoveries, rested)
+	if count >= 100 && (changes == 0 || recoveries == 0 || 2*rested < int(count)) {
+		t.Error("the histories do not put the rules to the test")
+	}
+}
+
+// TestEachRuleIsNeeded begins at a seed that failed when it was written, and looks further if the histories have changed.
+func TestEachRuleIsNeeded(t *testing.T) {
+	for rule, want := range map[Rule]struct {
+		seed  uint64
+		words string
+	}{
+		JointRule: {1, ""}, CarryRule: {1, "overlap"}, EpochRule: {1, ""}, LearnRule: {1, "stuck"}, DiskRule: {1, ""},
+		RestartRule: {1, "overlap"}, CountRule: {1, "overlap"}, MarginRule: {1, "overlap"}, CalmRule: {1, "overlap"}, WriteBackRule: {1, "lost value"},
+	} {
+		t.Run(string(rule), func(t *testing.T) {
+			for seed := want.seed; seed < want.seed+3000; seed++ {
+				if v := play(seed, rule).violation; v != "" && strings.HasPrefix(v, want.words) {
+					t.Logf("seed %d: %s", seed, v)
+					return
+				}
+			}
+			t.Error("no history fails without it")
+		})
+	}
+}
