@@ -80,7 +80,7 @@ var imports = map[string][]string{
 	"node/core/internal/move":    {"crdt/state", "scheduler"},
 	"node/core/internal/parttest": {
 		"crdt", "crdt/state", "node/core/clock", "node/core/edits", "node/core/internal/catalog", "node/core/internal/roster",
-		"node/core/internal/step", "node/core/internal/workload", "node/core/replica", "p2p/swim",
+		"node/core/internal/step", "node/core/internal/votes", "node/core/internal/workload", "node/core/replica", "p2p/swim",
 	},
 	"node/core/internal/plan":   {"crdt", "crdt/state", "node/core/rollout", "runtime", "scheduler"},
 	"node/core/internal/report": {"crdt/state", "node/core/clock", "node/core/replica", "p2p", "p2p/swim"},
@@ -92,10 +92,10 @@ var imports = map[string][]string{
 		"crdt", "crdt/state", "crdt/state/valid", "node/core/clock", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/network", "runtime",
 		"scheduler",
 	},
-	"node/core/internal/votes":     {"crdt/state", "crdt/state/valid", "node/core/replica", "p2p", "p2p/quorum"},
+	"node/core/internal/votes":     {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "p2p", "p2p/quorum"},
 	"node/core/internal/referee":   {"crdt", "crdt/state", "p2p", "scheduler"},
-	"node/core/internal/leases":    {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/edits", "p2p/quorum"},
-	"node/core/internal/fences":    {"crdt/state", "p2p/quorum", "runtime"},
+	"node/core/internal/leases":    {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "p2p/quorum"},
+	"node/core/internal/fences":    {"crdt/state", "crdt/state/valid", "p2p", "p2p/quorum", "runtime"},
 	"node/core/internal/relocate":  {"crdt/state"},
 	"node/core/internal/trash":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/pressure", "node/core/replica", "runtime"},
 	"node/core/internal/scale":     {"crdt", "crdt/state", "node/core/autoscale", "runtime", "scheduler"},
@@ -230,7 +230,7 @@ var imports = map[string][]string{
 	"node/internal/relocation":        {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
 	"node/internal/archive":           {"crdt", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
 	"node/internal/volumes":           {"crdt", "crdt/state", "node/api", "node/api/cache", "node/core", "runtime"},
-	"node/internal/worker":            {"node/core", "runtime"},
+	"node/internal/worker":            {"node/core", "runtime", "runtime/guard"},
 	"node/internal/target":            {},
 	"node/internal/target/targettest": {"node/internal/target"},
 	"node/internal/restic":            {"crdt/state"}, // in its tests: retention is compared with restic's
@@ -263,6 +263,7 @@ var imports = map[string][]string{
 	"node/image":      {"node/internal/transfer", "p2p", "runtime"},
 	"node/image/auth": {"runtime"}, // of it a data type
 	"node": {
+		"runtime/guard",
 		"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/state/schema", "node/api", "node/api/access", "node/api/cache",
 		"node/api/kinds", "node/api/view", "node/core", "node/image", "node/network", "node/network/agent", "p2p", "p2p/cert", "runtime",
 	},
@@ -331,7 +332,7 @@ var imports = map[string][]string{
 // core, this is also the order in which settle runs them. Other imports need a row in the table above.
 var parts = map[string][]string{
 	"node/core/internal": {
-		"frame", "step", "roster", "votes", "catalog", "gc", "referee", "leases", "storage", "workload", "plan", "move", "fences", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
+		"frame", "step", "roster", "catalog", "votes", "gc", "referee", "leases", "storage", "workload", "plan", "move", "fences", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
 		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",

@@ -20,6 +20,7 @@ import (
 // batch is what several Readies ask for, to be made durable by one sync.
 type batch struct {
 	persist []crdt.KV
+	guards  []core.Guard
 	changed []core.Change
 	derived []core.Derived
 	carry   *network.Update
@@ -36,6 +37,7 @@ type batch struct {
 	facts   []core.Fact
 
 	expendable []core.KeptVolume
+	spreads    bool
 }
 
 // batchPersistMax bounds what piles up while a disk does not answer.
@@ -43,6 +45,7 @@ const batchPersistMax = 4096
 
 func (b *batch) add(r core.Ready) {
 	b.persist = append(b.persist, r.Persist...)
+	b.guards, b.spreads = append(b.guards, r.Guards...), b.spreads || r.Spreads
 	b.changed = append(b.changed, r.Changed...)
 	b.derived = append(b.derived, r.Derived...)
 	b.carry = traffic.Merge(b.carry, r.Services)
@@ -71,7 +74,7 @@ func (b *batch) add(r core.Ready) {
 }
 
 func (b *batch) empty() bool {
-	return len(b.persist)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.moves)+len(b.backups)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil && b.expendable == nil
+	return !b.spreads && len(b.persist)+len(b.guards)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.moves)+len(b.backups)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil && b.expendable == nil
 }
 
 // diskState says whether the store takes writes. While it does not, nothing is
@@ -111,7 +114,7 @@ func (n *Node) commit(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case b := <-n.commits:
-			if !n.persist(ctx, b) {
+			if n.tellGuards(b.guards, false); !n.persist(ctx, b) {
 				return
 			}
 			n.release(ctx, b)
@@ -183,6 +186,7 @@ func (n *Node) showDiskFailure(text string) (again func()) {
 // release lets out what a durable batch brought: first to peers, because they only
 // begin with it now, then to readers here, then to askers, then to the runtime.
 func (n *Node) release(ctx context.Context, b batch) {
+	n.tellGuards(b.guards, true)
 	if b.members != nil {
 		n.mesh.SetMembers(b.members)
 		if err := datadir.Remember(n.cfg.DataDir, b.members); err != nil {

@@ -61,7 +61,7 @@ func (n *Node) admitted() bool {
 // SayRestarting tells the others that this node will be back soon, unless it was
 // emptied before: then nothing waits for it.
 func (n *Node) SayRestarting(ctx context.Context) {
-	if n.view.Load().Draining {
+	if n.lengthen(ctx, true); n.view.Load().Draining {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -161,6 +161,9 @@ func (n *Node) Pods() int { return n.view.Load().Runs }
 func (n *Node) Leave(ctx context.Context, progress func(string)) error {
 	if err := n.Drain(ctx, progress); err != nil {
 		return err
+	}
+	if err := n.insist(ctx, core.Resign{}); err != nil {
+		progress(fmt.Sprintf("no other node has taken over the vote of %s: %v; see 'holon quorum'", n.cfg.Identity.Name, err))
 	}
 	if _, err := n.ask(ctx, core.Leave{}); err != nil {
 		return err

@@ -44,6 +44,7 @@ import (
 	"holon/p2p"
 	"holon/p2p/cert"
 	"holon/runtime"
+	"holon/runtime/guard"
 )
 
 // Bounds of the shell.
@@ -73,6 +74,8 @@ type Config struct {
 	Store    Store
 	// DataDir holds the mark, which must not lie in the store's own directory.
 	DataDir string
+	// LeaseDir holds the lease files for the guards of pods, best in memory; empty: no pod starts that runs at most once.
+	LeaseDir string
 	// Socket is that of the node's API, in DataDir; empty: GitSources cannot be applied here.
 	Socket string
 	// Machine is where this node runs; nil: ThisMachine.
@@ -234,7 +237,10 @@ func (cfg *Config) load(s Store) (*core.Core, error) {
 	}
 	cc.Epoch, cc.Seed = boot.Epoch, boot.Seed
 	cc.Replica, cc.Former, cc.Doubt = boot.Replica, boot.Former, boot.Doubt
-	cfg.Store = store
+	if cc.Guarded, err = guardedIn(guard.Dir(cfg.LeaseDir)); err != nil {
+		cfg.Logger.Warn("cannot read the leases of pods; those that run at most once start again", "error", err)
+	}
+	cfg.Store, cc.Votes = store, true
 	return core.New(*cc, cfg.Clock(), store.Load)
 }
 

@@ -36,6 +36,7 @@ import (
 	"holon/node/internal/volumes"
 	"holon/node/internal/worker"
 	"holon/runtime"
+	"holon/runtime/guard"
 )
 
 // makeParts builds the parts of the shell. Each gets only what it needs, and imports only parts made before it.
@@ -96,7 +97,7 @@ func (n *Node) makeParts() (err error) {
 	}
 	n.restorer, n.filler = restore.New(restoring), restore.NewFiller(restoring)
 	n.worker = worker.New(worker.Config{
-		Shares:  sharesIn(cfg.DataDir),
+		Shares: sharesIn(cfg.DataDir), Leases: guard.Dir(cfg.LeaseDir),
 		Runtime: cfg.Runtime, Volumes: cfg.Volumes, Log: n.log, Host: n.host, Meter: n.meter, Keys: n.keys, Images: n.images,
 		Traffic: n.traffic, Ingresses: n.ingresses, Fill: n.filler.Fill, Tell: n.tell, Record: n.events.Record, Go: n.group.Go,
 	})
@@ -152,11 +153,12 @@ type Backend interface {
 
 // Backend hands each request of the API to the part that serves it.
 func (n *Node) Backend() Backend {
-	return backend{n, n.notify, n.events, n.meter, n.usage, n.metrics, n.volumes, n.archives, n.keys, n.rotator, n.checker, n.backup, n.sessions, n.restorer, n.images, n.mover, n.explain}
+	return backend{n, agreer{n.cfg.Cache, n.ask}, n.notify, n.events, n.meter, n.usage, n.metrics, n.volumes, n.archives, n.keys, n.rotator, n.checker, n.backup, n.sessions, n.restorer, n.images, n.mover, n.explain}
 }
 
 type backend struct {
 	requests
+	agreer
 	*notify.Notifier
 	*events.Journal
 	*host.Meter

@@ -35,12 +35,23 @@ func (n *Node) Mutate(ctx context.Context, m api.Mutation) (cache.Object, error)
 		return cache.Object{}, fmt.Errorf("%w: %v", api.ErrInvalid, err)
 	}
 	before, _ := n.cfg.Cache.Get(m.Key)
-	ack, err := n.ask(ctx, op)
+	var request core.Op = op
+	contends := m.Conditional && !op.Upsert || m.Resource == state.Leases
+	if contends {
+		request = core.Contend(op)
+	}
+	ack, err := n.ask(ctx, request)
 	if err != nil {
 		return cache.Object{}, object.APIError(err)
 	}
+	if contends {
+		warnOf(&m, &op, ack.Agreement)
+	}
 	if m.New == nil {
 		return before, nil
+	}
+	if ack.Lease != nil {
+		return votedLease(n.cfg.Cache, &ack)
 	}
 	after, ok := n.cfg.Cache.Get(m.Key)
 	if !ok { // deleted again meanwhile

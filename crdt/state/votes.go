@@ -1,5 +1,7 @@
 package state
 
+import "slices"
+
 // Votes is what a node's status says about the voters. It is zero for a node that has heard of none.
 type Votes struct {
 	// Generation, Origin and Epoch name the newest set of voters that the node knows. See quorum.Era.
@@ -15,3 +17,11 @@ const FenceEnv = "HOLON_FENCE"
 
 // AwaitsLease is the reason of a pod that may start only under a lease, and has none yet.
 const AwaitsLease = "WaitingForLease"
+
+// AgreedPath is the hidden register of a Lease that mirrors what the voters have chosen.
+const AgreedPath = "#agreed"
+
+// DiskFails reports whether a node says that it cannot store anything. s may be nil.
+func (s *NodeStatus) DiskFails() bool {
+	return s != nil && slices.ContainsFunc(s.Conditions, func(c Condition) bool { return c.Reason == DiskFailure })
+}

@@ -34,9 +34,10 @@ func (s *Server) serverSideApply(w http.ResponseWriter, r *http.Request, t *targ
 	force := isTrue(r, "force")
 	opts.applies = true
 	exact := cache.MetaString(config, "resourceVersion") != ""
+	opts.unconditional = !exact
 	for try := 1; ; try++ {
 		code, present := http.StatusOK, (*cache.Object)(nil)
-		current, err := t.find(s.config.Cache)
+		current, err := s.find(r.Context(), t)
 		switch {
 		case err == nil:
 			present = &current

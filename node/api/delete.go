@@ -25,7 +25,7 @@ func (s *Server) delete(w http.ResponseWriter, r *http.Request, t *target) error
 	if err != nil {
 		return err
 	}
-	o, err := t.find(s.config.Cache)
+	o, err := s.find(r.Context(), t)
 	if err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (s *Server) deleteObject(
 	default:
 		m := Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value(), Cascade: state.Cascade(kinds.Deref(opts.PropagationPolicy))}
 		if opts.Preconditions != nil && opts.Preconditions.ResourceVersion != nil {
-			m.Token = o.Token
+			m.Token, m.Conditional, m.Warn = o.Token, true, warn.say
 		}
 		held, err = s.remove(ctx, t, m)
 	}

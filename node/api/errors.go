@@ -54,7 +54,9 @@ func ofBackend(err error, gr schema.GroupResource, name string) error {
 		return tooMany("%v", err)
 	case errors.Is(err, ErrNoRoom):
 		return statusError(http.StatusInsufficientStorage, "InsufficientStorage", "%v", err)
-	case errors.Is(err, ErrSealed), errors.Is(err, ErrNotDurable), errors.Is(err, ErrUnreachable), errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, ErrUnknown):
+		return apierrors.NewTimeoutError(err.Error(), 1)
+	case errors.Is(err, ErrNoQuorum), errors.Is(err, ErrSealed), errors.Is(err, ErrNotDurable), errors.Is(err, ErrUnreachable), errors.Is(err, context.DeadlineExceeded):
 		return apierrors.NewServiceUnavailable(err.Error())
 	}
 	return apierrors.NewInternalError(err)

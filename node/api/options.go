@@ -24,6 +24,8 @@ type warnings struct {
 
 func warningsTo(w http.ResponseWriter) *warnings { return &warnings{header: w.Header()} }
 
+func (w *warnings) say(text string) { w.add("%s", text) }
+
 func (w *warnings) add(format string, args ...any) {
 	text := format
 	if len(args) > 0 {
@@ -48,6 +50,8 @@ type writeOptions struct {
 	validation string // Strict, Warn or Ignore
 	manager    string // who the fields that change belong to
 	applies    bool   // a server-side apply: the object names the owners itself
+	// unconditional: the name or the resourceVersion of the object is the server's doing, and no wish of the client.
+	unconditional bool
 }
 
 func writeOptionsOf(r *http.Request) (writeOptions, error) {

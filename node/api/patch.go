@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -50,8 +51,9 @@ func (s *Server) patch(w http.ResponseWriter, r *http.Request, t *target) error 
 
 // patchWith applies a patch to the present object, and starts again if that changes meanwhile.
 func (s *Server) patchWith(w http.ResponseWriter, r *http.Request, t *target, p *patcher, opts writeOptions) error {
+	opts.unconditional = !p.conditional()
 	for try := 1; ; try++ {
-		current, err := t.find(s.config.Cache)
+		current, err := s.find(r.Context(), t)
 		if err != nil {
 			return err
 		}
@@ -126,6 +128,11 @@ func patcherOf(w http.ResponseWriter, r *http.Request, gvk schema.GroupVersionKi
 		return nil, err
 	}
 	return &patcher{media: media, body: body, gvk: gvk, make: make}, nil
+}
+
+// conditional reports whether the patch may have a precondition. One that only seems to costs a question to the referee.
+func (p *patcher) conditional() bool {
+	return bytes.Contains(p.body, []byte(`resourceVersion"`)) || p.media == string(types.JSONPatchType) && bytes.Contains(p.body, []byte(`"test"`))
 }
 
 // apply returns the patched object; original is not changed.

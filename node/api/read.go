@@ -45,7 +45,7 @@ func (s *Server) look(w http.ResponseWriter, r *http.Request, t *target) (cache.
 	if t.kind.Measured {
 		return s.gatherOne(w, r, t)
 	}
-	o, err := t.find(s.config.Cache)
+	o, err := s.find(r.Context(), t)
 	if lease, ok := s.nodeLease(t.key()); ok && apierrors.IsNotFound(err) {
 		o, err = lease, nil
 	}

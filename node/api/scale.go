@@ -59,6 +59,7 @@ func (s *Server) setScale(w http.ResponseWriter, r *http.Request, t *target) err
 		if err != nil {
 			return apierrors.NewInternalError(err)
 		}
+		opts.unconditional = !exact
 		stored, err := s.replace(r.Context(), t, current, scaled, opts, warningsTo(w))
 		if apierrors.IsConflict(err) && !exact && try < patchTries {
 			awaitShown(r.Context(), s.config.Cache, t.key(), func(o cache.Object, there bool) bool { return !there || o.Token != current.Token })
@@ -124,7 +125,7 @@ func scaleWishOf(w http.ResponseWriter, r *http.Request) (func(cache.Object) (sc
 		if err := kinds.IntoGo(patched, scale); err != nil {
 			return nil, false, apierrors.NewBadRequest(fmt.Sprintf("the patched object is not a Scale: %v", err))
 		}
-		return scale, scale.ResourceVersion != present.ResourceVersion, nil
+		return scale, p.conditional() || scale.ResourceVersion != present.ResourceVersion, nil
 	}, nil
 }
 

@@ -42,6 +42,7 @@ func (s *Server) noteStaleness(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet {
 		return
 	}
+	s.catchUp(w, r)
 	if text := staleness(s.config.Backend.Unheard()); text != "" {
 		w.Header().Set(StalenessHeader, text)
 	}

@@ -101,7 +101,7 @@ func (s *Server) writeStatus(ctx context.Context, t *target, current cache.Objec
 	}
 	mutation := Mutation{Key: current.Key, UID: cache.UIDOf(old), Old: old, New: next, Status: true}
 	if m.GetResourceVersion() != "" {
-		mutation.Token = current.Token
+		mutation.Token, mutation.Conditional, mutation.Warn = current.Token, !opts.unconditional, warn.say
 	}
 	return s.mutate(ctx, t, mutation)
 }

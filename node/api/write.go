@@ -94,6 +94,7 @@ func (s *Server) createObject(ctx context.Context, t *target, obj runtime.Object
 		return cache.Object{}, err
 	}
 	generated := m.GetName() == "" && m.GetGenerateName() != ""
+	opts.unconditional = generated
 	for try := 1; ; try++ {
 		if generated {
 			m.SetName(generateName(m.GetGenerateName()))
@@ -155,7 +156,9 @@ func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object,
 	delete(value, "status")
 	named := *t
 	named.name = cache.MetaString(value, "name")
-	if there, taken := s.config.Cache.Get(named.key()); taken {
+	if there, taken, err := s.taken(ctx, &named); err != nil {
+		return cache.Object{}, err
+	} else if taken {
 		err := apierrors.NewAlreadyExists(t.kind.GroupResource(), named.name)
 		if cache.MetaString(there.Value(), "deletionTimestamp") != "" {
 			err.ErrStatus.Message = "object is being deleted: " + err.ErrStatus.Message
@@ -174,7 +177,7 @@ func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object,
 		m["uid"], m["creationTimestamp"] = randomUID(), time.Now().UTC().Format(time.RFC3339)
 		return cache.Object{Key: named.key(), Source: untried{value}}, nil
 	}
-	stored, err := s.mutate(ctx, &named, Mutation{Key: named.key(), New: value})
+	stored, err := s.mutate(ctx, &named, Mutation{Key: named.key(), New: value, Conditional: !opts.unconditional, Warn: warn.say})
 	if err == nil {
 		warnPending(stored, warn)
 	}
@@ -318,7 +321,7 @@ func (s *Server) update(w http.ResponseWriter, r *http.Request, t *target) error
 	if err := isNamed(t, obj); err != nil {
 		return err
 	}
-	current, err := t.find(s.config.Cache)
+	current, err := s.find(r.Context(), t)
 	if err != nil {
 		return err
 	}
@@ -403,7 +406,7 @@ func (s *Server) replace(
 	if current.IsGiven() || access.IsSystemRole(current) { // whoever changes it makes it his own
 		value["metadata"] = clientMetadata(value, nil)
 		delete(value, "status")
-		stored, err := s.mutate(ctx, t, Mutation{Key: current.Key, New: value})
+		stored, err := s.mutate(ctx, t, Mutation{Key: current.Key, New: value, Conditional: true, Warn: warn.say})
 		if apierrors.IsAlreadyExists(err) {
 			err = apierrors.NewConflict(t.kind.GroupResource(), t.name, ErrConflict)
 		}
@@ -411,7 +414,7 @@ func (s *Server) replace(
 	}
 	mutation := Mutation{Key: current.Key, UID: cache.UIDOf(current.Value()), Old: oldValue, New: value}
 	if m.GetResourceVersion() != "" {
-		mutation.Token = current.Token
+		mutation.Token, mutation.Conditional, mutation.Warn = current.Token, !opts.unconditional, warn.say
 	}
 	stored, err := s.mutate(ctx, t, mutation)
 	if err == nil {
@@ -474,6 +477,9 @@ func (s *Server) mutate(ctx context.Context, t *target, m Mutation) (cache.Objec
 	stored, err := s.config.Backend.Mutate(ctx, m)
 	if err != nil {
 		return cache.Object{}, ofBackend(err, t.kind.GroupResource(), m.Name)
+	}
+	if m.Resource == state.Leases && m.New != nil && stored.RV != 0 {
+		return stored, nil // and not the next holder's
 	}
 	shown, ok := awaitShown(ctx, s.config.Cache, m.Key, func(o cache.Object, there bool) bool {
 		if m.New == nil {
@@ -554,6 +560,11 @@ type Mutation struct {
 	// Cascade is what becomes of what depends on an object that is deleted. One that has
 	// finalizers afterwards is only marked, and there until they are gone.
 	Cascade state.Cascade
+	// Conditional: the client counts on being the only one whose write succeeds, as it creates a name or has given a
+	// precondition. Other nodes are then asked first, as they are for every write of a Lease.
+	Conditional bool
+	// Warn, unless it is nil, tells the client something.
+	Warn func(text string)
 	// Actor is the user name, for Events and logs.
 	Actor string
 }

@@ -70,6 +70,10 @@ type Config struct {
 	Tunnel   *state.Tunnel
 	// Carried is what the data path had been told when this daemon started; nil: none has outlived the daemon before.
 	Carried []network.Service
+	// Votes says that the node takes part in the quorum registers. Without it, it never grants or gets a lease.
+	Votes bool
+	// Guarded is what the guards of pods had been told when this daemon started.
+	Guarded []Guard
 	// Level is what the node understands of workloads. 0: state.Level; a test plays an older one.
 	Level int
 	// Ablate switches one rule off, for tests that show that it is needed.

@@ -10,10 +10,13 @@ import (
 	"holon/node/core/edits"
 	"holon/node/core/internal/backups"
 	"holon/node/core/internal/catalog"
+	"holon/node/core/internal/fences"
 	"holon/node/core/internal/floats"
 	"holon/node/core/internal/gc"
+	"holon/node/core/internal/leases"
 	"holon/node/core/internal/move"
 	"holon/node/core/internal/plan"
+	"holon/node/core/internal/referee"
 	"holon/node/core/internal/relocate"
 	"holon/node/core/internal/report"
 	"holon/node/core/internal/roster"
@@ -25,6 +28,7 @@ import (
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
 	"holon/node/core/internal/trash"
+	"holon/node/core/internal/votes"
 	"holon/node/core/internal/workload"
 	"holon/node/core/replica"
 	"holon/p2p"
@@ -40,9 +44,13 @@ type Core struct {
 
 	roster    *roster.Roster
 	catalog   *catalog.Catalog
+	votes     *votes.Votes
 	gc        *gc.Collector
+	referee   *referee.Referee
+	leases    *leases.Leases
 	storage   *storage.Storage
 	plan      *plan.Planner
+	fences    *fences.Fences
 	run       *run.Runner
 	relocate  *relocate.Relocator
 	trash     *trash.Trash
@@ -57,6 +65,8 @@ type Core struct {
 	// The core's own share of the next Ready.
 	changed []Change
 	acks    []Ack
+
+	behind []catchingUp
 }
 
 // New makes a core from what its disk holds. load calls f for every stored pair
@@ -90,14 +100,21 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 		return err
 	}
 	c.catalog = catalog.New(c.env, c.roster)
-	c.cluster = &workload.Cluster{Env: c.env, Roster: c.roster, Statuses: c.roster.Statuses, Catalog: c.catalog}
+	voting := votes.Config{Peer: cfg.Peer, Replica: cfg.Replica, Seed: cfg.Seed, Votes: cfg.Votes && cfg.Level >= state.QuorumLevel}
+	if c.votes, err = votes.New(c.env, c.roster, c.catalog, voting, load); err != nil {
+		return err
+	}
+	c.cluster = &workload.Cluster{Env: c.env, Roster: c.roster, Statuses: c.roster.Statuses, Catalog: c.catalog, Votes: c.votes}
 	c.gc = gc.New(c.env, c.roster, c.catalog)
+	c.referee = referee.New(c.env, c.roster, referee.Config{Peer: cfg.Peer, Epoch: cfg.Epoch, Join: c.join})
+	c.leases = leases.New(c.env, c.roster, c.votes, c.referee, cfg.Seed)
+	c.fences = fences.New(c.env, c.roster, c.votes, cfg.Guarded)
 	c.storage = storage.New(c.env, c.roster, c.catalog, cfg.FormerNames)
 	c.plan = plan.New(c.cluster, c.gc, c.storage, plan.Config{RankDelay: cfg.RankDelay, LostAfter: cfg.LostAfter})
 	c.mover = move.New(c.cluster, c.plan)
 	c.show = show.New(c.cluster, c.gc, c.storage, c.plan)
 	c.services = services.New(c.cluster, c.plan, c.show, services.Config{ServiceRange: cfg.ServiceRange, RankDelay: cfg.RankDelay})
-	c.run = run.New(c.cluster, c.storage, c.plan, c.services, run.Config{RootCA: cfg.RootCA, OrphanGrace: cfg.OrphanGrace})
+	c.run = run.New(c.cluster, c.storage, c.plan, c.fences, c.services, run.Config{RootCA: cfg.RootCA, OrphanGrace: cfg.OrphanGrace})
 	c.relocate = relocate.New(c.cluster, c.storage, c.plan, c.run)
 	if c.trash, err = trash.New(c.env, c.roster, c.storage, c.run, load); err != nil {
 		return err
@@ -129,8 +146,13 @@ func (c *Core) Step(now Instant, ev Event) Ready {
 func (c *Core) settle() {
 	c.roster.Step()
 	c.apply(c.replica.Tick(c.env.Now))
+	c.catchUp()
+	c.votes.Step()
+	c.referee.Step()
+	c.leases.Step()
 	c.storage.Step()
 	c.plan.Step()
+	c.fences.Step()
 	c.run.Step()
 	c.relocate.Step()
 	c.trash.Step()
@@ -143,7 +165,7 @@ func (c *Core) settle() {
 	c.backups.Step()
 	c.report.Step()
 	c.apply(c.replica.Save(c.env.Now))
-	if c.follow(); c.storage.Pending() || c.plan.Pending() {
+	if c.follow(); c.storage.Pending() || c.plan.Pending() || c.fences.Pending() {
 		c.env.Wake(c.env.Now) // what this Step wrote is planned with in the next one
 	}
 }
@@ -152,7 +174,9 @@ func (c *Core) settle() {
 func (c *Core) follow() {
 	for read := 0; read < c.env.Journal.Len(); { // a part may note more while it reads
 		read = c.env.Journal.Len()
-		for _, p := range [...]interface{ Follow() }{c.roster, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.floats, c.scale, c.snapshots, c.backups, c.report} {
+		for _, p := range [...]interface{ Follow() }{
+			c.roster, c.votes, c.referee, c.leases, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.floats, c.scale, c.snapshots, c.backups, c.report,
+		} {
 			p.Follow()
 		}
 	}
@@ -171,7 +195,7 @@ func (c *Core) ready() Ready {
 	if r.Derived, r.Explained = c.show.Take(); c.scale.TakeSurvey() {
 		r.Survey = &Survey{}
 	}
-	r.Expendable = c.trash.Take()
+	r.Guards, r.Expendable, r.Spreads = c.fences.Take(), c.trash.Take(), c.referee.Sending() || c.votes.Machine().Sending()
 	c.env.Out, c.changed, c.acks = step.Output{}, nil, nil
 	return r
 }

@@ -163,7 +163,7 @@ func (c *Core) handle(ev Event) {
 	case CopyEnded:
 		c.snapshots.Ended(ev.Order, ev.Copy)
 	case Asked:
-		c.acks = append(c.acks, c.answer(ev.ID, ev.Op))
+		c.request(ev.ID, ev.Op)
 	case Woke:
 	}
 }

@@ -24,18 +24,28 @@ func (c *Core) receive(from p2p.PeerID, data []byte) {
 		c.roster.Complain(from, err)
 		return
 	}
+	var err error
 	switch row.Handler {
 	case frame.Statuses:
-		if err := c.roster.Statuses.Receive(from, data); err != nil {
+		err = c.roster.Statuses.Receive(from, data)
+	case frame.Referee:
+		err = c.referee.Receive(from, data)
+	case frame.Votes:
+		err = c.votes.Receive(from, data)
+	case frame.Replica:
+		c.replicate(from, data)
+	}
+	if err != nil {
+		c.roster.Complain(from, err)
+	}
+}
+
+func (c *Core) replicate(from p2p.PeerID, data []byte) {
+	for out := range c.replica.Receive(c.env.Now, from, data) {
+		for _, err := range out.Refused {
 			c.roster.Complain(from, err)
 		}
-	case frame.Replica:
-		for out := range c.replica.Receive(c.env.Now, from, data) {
-			for _, err := range out.Refused {
-				c.roster.Complain(from, err)
-			}
-			c.apply(out)
-		}
+		c.apply(out)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 // Ready is what must happen next, in field order:
 //
 //	Persist  durable before anything after it is performed
+//	Guards   until when pods may run under their leases; those marked Sooner also come before Persist
 //	Members  the set of peers that may speak
 //	Send     envelopes to peers; those marked Early need not wait for Persist; what
 //	         Spread gives goes with them
@@ -31,6 +32,7 @@ import (
 //	Wake     replaces any earlier wake; a late or doubled one is harmless
 type Ready struct {
 	Persist []crdt.KV
+	Guards  []Guard
 	Members []p2p.Member // not nil: the set of peers that may speak has changed
 	Send    []Envelope
 	Changed []Change
@@ -54,6 +56,9 @@ type Ready struct {
 	Facts     []Fact
 	Wake      Instant
 
+	// Spreads says that Spread has something, even if nothing else is to be done.
+	Spreads bool
+
 	// Expendable, unless it is nil, lists the volumes of deleted claims, oldest first. Once that is durable, the
 	// shell may remove them by itself if the disk is too full to persist anything.
 	Expendable []KeptVolume
@@ -75,6 +80,9 @@ type Ack struct {
 	Binding state.Binding
 	// Undeleted answers UndeleteVolume.
 	Undeleted *Undeleted
+	// Agreement and Lease answer Contend and ReadLease.
+	Agreement Agreement
+	Lease     *Lease
 	// Voters answers RecoverQuorum: the names of the new ones.
 	Voters []string
 	// Remaining answers ShutDown.

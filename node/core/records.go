@@ -97,6 +97,7 @@ func (c *Core) apply(out replica.Output) {
 	}
 	for _, m := range out.Merged {
 		c.env.Edits.Merged(m.Key, m.Ours, m.Theirs, c.scale.Merge(m.Key, m.Ours, m.Theirs, m.Joined))
+		c.leases.Merged(m.Key, m.Ours, m.Theirs)
 	}
 	if out.Claimed {
 		c.env.Journal.Note(step.ContextGrew)

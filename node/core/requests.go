@@ -2,7 +2,6 @@ package core
 
 import (
 	"crypto/ed25519"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/edits"
+	"holon/node/core/internal/leases"
 	"holon/node/core/internal/move"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
@@ -155,6 +155,10 @@ type (
 	ShutDown struct{ Halt bool }
 	// RecoverQuorum chooses new voters among the members in reach, after most of the former ones were lost for good.
 	RecoverQuorum struct{ DryRun bool }
+	// Lengthen has the leases lengthened that would end while this daemon is away: those of other nodes that need its vote,
+	// and with Own those of its own pods. Resign gives its vote to another member. Both fail with ErrStays until they are done.
+	Lengthen struct{ Own bool }
+	Resign   struct{}
 	// FirstMember is the operation with which the creator of a cluster admits itself
 	// and makes what every cluster has.
 	FirstMember struct {
@@ -198,6 +202,8 @@ func (Vouch) op()         {}
 func (CheckVouchers) op() {}
 
 func (UndeleteVolume) op() {}
+func (Lengthen) op()       {}
+func (Resign) op()         {}
 func (RecoverQuorum) op()  {}
 
 // KeepWinner is a Settle.Loser that stands for the winner.
@@ -206,8 +212,8 @@ const KeepWinner = edits.KeepWinner
 // Why a request fails, besides BudgetError. Nothing was written.
 var (
 	ErrNotFound = step.ErrNotFound
-	ErrExists   = errors.New("already exists")
-	ErrConflict = errors.New("the object has been changed since it was read")
+	ErrExists   = step.ErrExists
+	ErrConflict = step.ErrConflict
 	ErrInvalid  = step.ErrInvalid
 	// ErrStays: not now; it may be possible later.
 	ErrStays = step.ErrStays
@@ -215,6 +221,9 @@ var (
 	ErrBehind = step.ErrBehind
 	// ErrTwice: another node may not run it while it runs.
 	ErrTwice = step.ErrTwice
+	// ErrNoQuorum: too few voters answer. ErrUnknown is the exception: they may have taken the write.
+	ErrNoQuorum = leases.ErrNoQuorum
+	ErrUnknown  = leases.ErrUnknown
 )
 
 // answer gives a request to the part that it is for.
@@ -260,6 +269,46 @@ func (c *Core) answer(id uint64, op Op) Ack {
 		ack.Err = c.roster.CheckVouchers(op.Key, op.Peers)
 	case Restarting:
 		c.roster.AnnounceRestart(op.For)
+	case RecoverQuorum:
+		ack.Voters, ack.Err = c.votes.Recover(op.DryRun)
+	case Lengthen:
+		others := c.votes.AnnounceRestart()
+		ack.Err = unless((!op.Own || c.fences.AnnounceRestart()) && others)
+	case Resign:
+		ack.Err = unless(c.votes.Resign())
+	case WhatIf:
+		ack.Fates, ack.Err = c.plan.WhatIf(op.Lose)
+	case DeletePod:
+		ack.Err = c.mover.DeletePod(op.Slot)
+	case Evict:
+		ack.Err = c.mover.Evict(move.Eviction(op))
+	case Rebalance:
+		ack.Moves, ack.Err = c.mover.Rebalance(op.Max, op.DryRun)
+	case Drain:
+		c.run.Drain(op.On)
+		c.env.Journal.Note(step.DrainAsked)
+	case StopAll:
+		c.run.StopAll()
+	case ShutDown:
+		ack.Remaining = c.run.ShutDown(op.Halt)
+	case Dismiss:
+		c.show.Dismiss(op.Pod, op.UID)
+	default:
+		c.answerVolumes(op, &ack)
+	}
+	return ack
+}
+
+func unless(done bool) error {
+	if done {
+		return nil
+	}
+	return ErrStays
+}
+
+// answerVolumes is answer for the requests about the data of claims.
+func (c *Core) answerVolumes(op Op, ack *Ack) {
+	switch op := op.(type) {
 	case AbandonVolume:
 		ack.Key, ack.Err = op.Claim, c.storage.Abandon(op.Claim, c.plan.UnheardUser(op.Claim), op.Force)
 	case RestoreVolume:
@@ -286,25 +335,7 @@ func (c *Core) answer(id uint64, op Op) Ack {
 		ack.Binding.Volume, ack.Err = c.storage.BeginRebind(Rebinding(op))
 	case EndRebind:
 		ack.Binding, ack.Err = c.storage.EndRebind(op.Rebinding, op.Reason, op.What)
-	case WhatIf:
-		ack.Fates, ack.Err = c.plan.WhatIf(op.Lose)
-	case DeletePod:
-		ack.Err = c.mover.DeletePod(op.Slot)
-	case Evict:
-		ack.Err = c.mover.Evict(move.Eviction(op))
-	case Rebalance:
-		ack.Moves, ack.Err = c.mover.Rebalance(op.Max, op.DryRun)
-	case Drain:
-		c.run.Drain(op.On)
-		c.env.Journal.Note(step.DrainAsked)
-	case StopAll:
-		c.run.StopAll()
-	case ShutDown:
-		ack.Remaining = c.run.ShutDown(op.Halt)
-	case Dismiss:
-		c.show.Dismiss(op.Pod, op.UID)
 	default:
 		ack.Err = fmt.Errorf("core: unknown request %T", op)
 	}
-	return ack
 }

@@ -2,6 +2,7 @@ package core
 
 import (
 	"iter"
+	"slices"
 
 	"holon/crdt"
 	"holon/node/core/internal/roster"
@@ -15,7 +16,9 @@ func (c *Core) Replica() crdt.ReplicaID { return c.replica.ID() }
 // calls it once per batch, when it hands the batch to the disk, and sends the
 // envelopes once that is durable. So the disk sets the pace: what one sync makes
 // durable shares a frame, and a write that comes alone waits for nothing.
-func (c *Core) Spread() []Envelope { return c.roster.Address(c.replica.Spread()) }
+func (c *Core) Spread() []Envelope {
+	return slices.Concat(c.roster.Address(c.replica.Spread()), c.referee.Spread(), c.votes.Spread())
+}
 
 // Snapshot gives every stored record, one decoded at a time, for a shell that has
 // just started; later changes come with Ready, and derived objects with the first

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"holon/node/core/internal/backups"
+	"holon/node/core/internal/fences"
+	"holon/node/core/internal/leases"
 	"holon/node/core/internal/move"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/relocate"
@@ -61,6 +63,7 @@ type (
 	AccountToken = podspec.AccountToken
 	Target       = run.Target
 	Probe        = run.Probe
+	Guard        = fences.Guard
 	Hook         = run.Hook
 	Measure      = run.Measure
 	Dirs         = run.Dirs
@@ -75,6 +78,7 @@ type (
 // What requests and their answers carry.
 type (
 	Token       = roster.Token
+	Lease       = leases.Lease
 	KeptVolume  = storage.KeptVolume
 	Fates       = plan.Fates
 	Fate        = plan.Fate

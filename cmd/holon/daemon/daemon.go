@@ -184,7 +184,7 @@ func (d *daemon) run(ctx context.Context) error {
 	restart := func() { d.rekeying.Store(true); stop(nil) }
 	d.node, err = node.New(node.Config{
 		Identity: d.identity, Store: d.store, DataDir: d.options.dataDir, Runtime: d.runtime, Volumes: d.runtime.VolumeStore(),
-		Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
+		LeaseDir: local.LeaseDir(d.options.dataDir), Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
 		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.serviceRange, PodRange: d.place.Pods, Tunnel: tunnel, Carried: carried},
 		Host: d.hostFacts(), NetworkProblems: d.networkProblems, Devices: devices, Socket: filepath.Join(d.options.dataDir, local.SocketName),
 		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked,

@@ -8,15 +8,11 @@ import (
 	"holon/node/api/fields"
 )
 
-// notExclusive is said to whoever makes a lease, and not with each renewal.
-const notExclusive = "a Lease does not exclude clients on the other side of a partition: each side grants it, and for a " +
-	"moment two nodes may"
-
 // leaseDefinition is added to the static table as any kind that is defined at run time would be. The core has
 // the same row, because it has to merge Leases.
 var leaseDefinition = Definition{
-	Kind:   *state.Builtin().Look(state.Leases),
-	Fields: fields.Lease, AdviseCreate: notExclusive,
+	Kind:    *state.Builtin().Look(state.Leases),
+	Fields:  fields.Lease,
 	Columns: leaseColumns, Row: row(leaseRow),
 	before: state.Claims,
 }

@@ -76,7 +76,7 @@ func (e Edits) newConflicts(key state.Key, ours, theirs, joined *crdt.Record) {
 // workloads are buried with what they run.
 func (e Edits) collapse(key state.Key, joined *crdt.Record) {
 	live := joined.Live()
-	if live == nil || isWorkload(key) {
+	if live == nil || isWorkload(key) || agreed(joined) {
 		return
 	}
 	for _, uid := range slices.SortedFunc(maps.Keys(joined.Objects), crdt.UID.Compare) {
@@ -91,6 +91,16 @@ func (e Edits) collapse(key state.Key, joined *crdt.Record) {
 			e.Tell(true, key, "NameConflict", "cannot delete the younger object %s: %v", uid, err)
 		}
 	}
+}
+
+// agreed reports whether the voters say which object of a record counts.
+func agreed(rec *crdt.Record) bool {
+	for _, o := range rec.Objects {
+		if o.Registers[state.AgreedPath].Value != nil {
+			return true
+		}
+	}
+	return false
 }
 
 func isWorkload(key state.Key) bool {

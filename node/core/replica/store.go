@@ -90,6 +90,14 @@ func (e *Stored) Token() uint64 {
 	return e.token
 }
 
+// Fingerprint is that of the live objects; zero for none.
+func (e *Stored) Fingerprint() crdt.Fingerprint {
+	if e == nil {
+		return crdt.Fingerprint{}
+	}
+	return e.print
+}
+
 func (e *Stored) vector() crdt.Vector { return crdt.ViewVector(e.encoded) }
 
 func (s *store) keys() []state.Key {

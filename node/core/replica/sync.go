@@ -33,6 +33,7 @@ type syncer struct {
 	pulls   map[p2p.PeerID]*pull
 	waiting []p2p.PeerID           // peers that have something, in order of arrival
 	pause   map[p2p.PeerID]Instant // peers not to be pulled from before
+	caught  map[p2p.PeerID]Instant // when the last pull began that was completed
 	nextID  uint64
 	digest  Instant    // when the next digest is due
 	turn    int        // whose turn it is
@@ -60,10 +61,11 @@ type pull struct {
 	check    *check     // not nil: the records are here, the stale path is under way
 	tries    int        // for the answer that is awaited
 	heard    Instant
+	since    Instant
 }
 
 func newSyncer(seed uint64) syncer {
-	return syncer{noise: seed, pulls: map[p2p.PeerID]*pull{}, pause: map[p2p.PeerID]Instant{}, differs: map[p2p.PeerID]Instant{}}
+	return syncer{noise: seed, caught: map[p2p.PeerID]Instant{}, pulls: map[p2p.PeerID]*pull{}, pause: map[p2p.PeerID]Instant{}, differs: map[p2p.PeerID]Instant{}}
 }
 
 // apart is d, give or take a quarter: nodes that were started or healed at one moment
@@ -115,6 +117,19 @@ func (r *Replica) receiveDigest(from p2p.PeerID, d digestBody) {
 	r.startPull(from)
 }
 
+// CatchUp reports whether all is here that the peers in reach had at an instant, and else pulls from them.
+func (r *Replica) CatchUp(now, since Instant) (done bool, out Output) {
+	r.begin(now)
+	done = true
+	for _, peer := range r.peers.InReach() {
+		if r.sync.caught[peer] < since {
+			done = false
+			r.startPull(peer)
+		}
+	}
+	return done, r.end()
+}
+
 func (r *Replica) startPull(from p2p.PeerID) {
 	s := &r.sync
 	if s.pulls[from] != nil || slices.Contains(s.waiting, from) || r.now < s.pause[from] {
@@ -124,7 +139,7 @@ func (r *Replica) startPull(from p2p.PeerID) {
 		s.waiting = append(s.waiting, from)
 		return
 	}
-	s.pulls[from] = &pull{}
+	s.pulls[from] = &pull{since: r.now}
 	r.askChunk(from)
 }
 
@@ -232,6 +247,7 @@ func (r *Replica) endChunks(from p2p.PeerID, p *pull, floor []byte) (err error) 
 func (r *Replica) completePull(from p2p.PeerID, p *pull) {
 	r.store.context.Union(p.cover)
 	r.store.dirty = true
+	r.sync.caught[from] = p.since
 	r.meet(from)
 	r.takeFloor(p.floor)
 	r.out.Claimed = true

@@ -15,6 +15,11 @@ func APIError(err error) error {
 	if text, ok := strings.CutPrefix(fmt.Sprint(err), core.ErrInvalid.Error()+": "); ok && errors.Is(err, core.ErrInvalid) {
 		return fmt.Errorf("%w: %s", api.ErrInvalid, text)
 	}
+	for from, to := range map[error]error{core.ErrNoQuorum: api.ErrNoQuorum, core.ErrUnknown: api.ErrUnknown} {
+		if errors.Is(err, from) {
+			return fmt.Errorf("%w: %s", to, strings.TrimPrefix(err.Error(), from.Error()+": "))
+		}
+	}
 	for from, to := range map[error]error{
 		core.ErrNotFound: api.ErrNotFound, core.ErrExists: api.ErrExists, core.ErrConflict: api.ErrConflict,
 		crdt.ErrTooLarge: api.ErrInvalid, crdt.ErrDead: api.ErrNotFound,

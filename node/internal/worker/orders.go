@@ -76,6 +76,9 @@ func (w *Worker) carryOut(ctx context.Context, o core.Order) error {
 	if o.Kind == core.Update {
 		return w.cfg.Runtime.UpdateFiles(ctx, spec)
 	}
+	if o.Fence != 0 {
+		spec.Guard = w.cfg.Leases.Path(string(o.Run), o.Fence)
+	}
 	err = w.cfg.Images.Provide(ctx, o, spec, func(spec runtime.Spec) error {
 		return w.cfg.Shares.With(ctx, spec, w.cfg.Host.Current().Runtime, func(spec runtime.Spec) error { return w.start(ctx, o, spec) })
 	})

@@ -14,6 +14,7 @@ import (
 	"holon/node/internal/nfs"
 	"holon/node/internal/traffic"
 	"holon/runtime"
+	"holon/runtime/guard"
 )
 
 // OrdersMax is how many starts the runtime works on at once, and as many stops.
@@ -31,6 +32,7 @@ type Config struct {
 	Traffic   *traffic.Carrier
 	Ingresses *ingresses.Controller
 	Shares    *nfs.Mounter
+	Leases    guard.Dir
 	Fill      func(core.Order) error // makes a volume from a backup
 	Tell      func(context.Context, core.Event) bool
 	Record    func(core.Fact)

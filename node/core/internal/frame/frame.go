@@ -19,6 +19,9 @@ const (
 	Tree                      // any -> peer: sums of a store that differs although it must not
 	Leaves                    // peer -> asker: the keys under the sums that differ
 	Repair                    // any -> peer: records to be joined plainly
+	Turns                     // node <-> referee: whose turn it is to write a key; see referee
+	Quorum                    // any <-> voter: see p2p/quorum
+	Restart                   // voter -> all: "lengthen your leases, there is no majority without me"; it has no body
 )
 
 // Handler is who takes a frame.
@@ -28,6 +31,8 @@ const (
 	Replica  Handler = iota // it also refuses the kinds of later versions
 	Detector                // the failure detector, which is exempt from the sender's rate limit
 	Statuses
+	Referee
+	Votes
 )
 
 // Row says how a kind of frame is treated.
@@ -45,6 +50,9 @@ var rows = [256]Row{
 	StatusAsk: {Handler: Statuses, Liveness: true},
 	Put:       {Handler: Replica, Gossip: true},
 	Have:      {Handler: Replica, Gossip: true},
+	Turns:     {Handler: Referee},
+	Quorum:    {Handler: Votes},
+	Restart:   {Handler: Votes},
 	// The others are the replica's, and come straight from their sender.
 }
 

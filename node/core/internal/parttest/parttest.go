@@ -17,6 +17,7 @@ import (
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
+	"holon/node/core/internal/votes"
 	"holon/node/core/internal/workload"
 	"holon/node/core/replica"
 	"holon/p2p/swim"
@@ -63,6 +64,9 @@ func New(t testing.TB, members int) *Node {
 	}
 	n.Env.Records, n.Catalog = n.replica, catalog.New(n.Env, n.Roster)
 	n.Cluster = &workload.Cluster{Env: n.Env, Roster: n.Roster, Statuses: n.Roster.Statuses, Catalog: n.Catalog}
+	if n.Cluster.Votes, err = votes.New(n.Env, n.Roster, n.Catalog, votes.Config{Peer: "p0"}, empty); err != nil {
+		t.Fatal(err)
+	}
 	n.Readers = n.Catalog.Readers()
 	for i := range members {
 		n.Names = append(n.Names, fmt.Sprint("n", i))

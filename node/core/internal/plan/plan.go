@@ -92,7 +92,7 @@ func (pl *Planner) Follow() {
 			pl.refusals.unread[ch.Node] = true
 		case ch.Is(step.ContextGrew):
 			maps.Copy(pl.due, pl.strays)
-		case ch.Is(step.ClockChanged):
+		case ch.Is(step.ClockChanged | step.VotersChanged):
 			for uid := range pl.catalog.CronJobs() {
 				pl.replan(uid)
 			}

@@ -63,13 +63,18 @@ func (pl *Planner) WhatIf(lose []string) (*Fates, error) {
 	view.Majority = pl.roster.MajorityWithout(lose)
 	b := booking{view: view, of: map[crdt.UID]booked{}}
 	b.bookAll(pl.cluster)
-	fates := &Fates{Majority: view.Majority}
+	voters := pl.cluster.Votes
+	fates := &Fates{Majority: view.Majority, Quorum: len(voters.View().Voters) == 0 || voters.QuorumWithout(lose...)}
 	for _, uid := range byUrgency(pl.catalog, pl.catalog.Workloads()) {
 		w := pl.catalog.Workload(uid)
 		slots := workload.Of(w).Slots(pl.cluster, view, w)
 		placed := scheduler.Place(view, w, slots)
 		for i := range slots {
-			if f, changes := pl.fate(view, w, &slots[i], &placed, i); changes {
+			f, changes := pl.fate(view, w, &slots[i], &placed, i)
+			if w.Term > 0 && !fates.Quorum && f.From != "" {
+				f.To, f.Home, f.State, f.Why, changes = "", false, FateStopped, "it runs at most once, and its lease needs a majority of the voters", true
+			}
+			if changes {
 				fates.Slots = append(fates.Slots, f)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"holon/node/core/internal/snapshots"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
+	"holon/node/core/internal/votes"
 	"holon/node/core/internal/workload"
 )
 
@@ -29,6 +30,7 @@ type Reporter struct {
 	env       *step.Env
 	roster    *roster.Roster
 	statuses  *roster.Statuses
+	votes     *votes.Votes
 	storage   *storage.Storage
 	plan      *plan.Planner
 	run       *run.Runner
@@ -51,7 +53,7 @@ type Reporter struct {
 // New makes a reporter that has reported nothing.
 func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, rn *run.Runner, sc *scale.Controller, sn *snapshots.Controller, cfg Config) *Reporter {
 	return &Reporter{
-		env: c.Env, roster: c.Roster, statuses: c.Statuses, storage: st, plan: pl, run: rn, scale: sc, snapshots: sn, cfg: cfg,
+		env: c.Env, roster: c.Roster, statuses: c.Statuses, votes: c.Votes, storage: st, plan: pl, run: rn, scale: sc, snapshots: sn, cfg: cfg,
 		viewDue: true, membersDue: true, heard: map[string]bool{},
 	}
 }
@@ -66,7 +68,7 @@ func (rp *Reporter) Follow() {
 			rp.viewDue, rp.membersDue = true, true
 		case step.StatusHeard:
 			rp.viewDue, rp.heard[ch.Node] = true, true
-		case step.ObjectChanged, step.PlainRecordChanged, step.ClockChanged, step.PlanMade:
+		case step.ObjectChanged, step.PlainRecordChanged, step.ClockChanged, step.VotersChanged, step.PlanMade:
 			rp.viewDue = true
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/core/internal/fences"
 	"holon/node/core/internal/gc"
 	"holon/node/core/internal/parttest"
 	"holon/node/core/internal/plan"
@@ -24,7 +25,7 @@ func newReporter(t *testing.T) (*parttest.Node, *Reporter) {
 	n.Env.Clocks.HearOwn(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli(), n.Env.Now)
 	collector, st := gc.New(n.Env, n.Roster, n.Catalog), storage.New(n.Env, n.Roster, n.Catalog, nil)
 	pl := plan.New(n.Cluster, collector, st, plan.Config{LostAfter: time.Hour})
-	rn, board := run.New(n.Cluster, st, pl, nil, run.Config{}), show.New(n.Cluster, collector, st, pl).Board()
+	rn, board := run.New(n.Cluster, st, pl, fences.New(n.Env, n.Roster, n.Cluster.Votes, nil), nil, run.Config{}), show.New(n.Cluster, collector, st, pl).Board()
 	rp := New(n.Cluster, st, pl, rn, scale.New(n.Cluster, pl, board), snapshots.New(n.Env, n.Roster, board), Config{Epoch: 1, Level: state.Level})
 	n.Parts = []parttest.Part{st, pl, rn, rp}
 	n.Settle(0)

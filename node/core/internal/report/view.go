@@ -136,7 +136,7 @@ func (rp *Reporter) summarize(v *View) {
 	v.At, v.Records, v.Aside, v.Held = env.Now, env.Records.Len(), env.Records.Aside(), env.Records.Held()
 	v.Draining, v.Runs, v.Staying, v.Grace, v.Blind = runner.Drained, runner.Runs, runner.Staying, runner.Grace, !rp.run.Observed()
 	v.ClockOff, v.time = env.Clocks.Off(env.Now, rp.statuses.Believed), env.Clocks.Kept()
-	v.Awaiting, v.Lacked, v.Strays = rp.roster.Levels.Awaiting(), rp.storage.Lacked(), nil
+	v.Awaiting, v.Lacked, v.Quorum, v.Strays = rp.roster.Levels.Awaiting(), rp.storage.Lacked(), rp.votes.View(), nil
 	for i := range v.Members {
 		if m := &v.Members[i]; m.Status != nil && m.InReach() {
 			v.Strays = append(v.Strays, rp.snapshots.Strays(m.Status, m.Name)...)

@@ -38,6 +38,14 @@ func (ro *Roster) Member(name string) (m Member, ok bool) {
 	return Member{b.peer, b.Addrs, b.Born, b.Left, b.state, b.since, b.restarting, b.flaps.Until, b.shutOut(), b.standing == cert.Pending && !b.Left}, true
 }
 
+// NameOf is the name under which a peer was admitted, or its ID if its record is not here.
+func (ro *Roster) NameOf(peer p2p.PeerID) string {
+	if b := ro.byPeer[peer]; b != nil {
+		return b.Name
+	}
+	return string(peer)
+}
+
 // Names yields the names of all members, also of those that have left, in no particular order.
 func (ro *Roster) Names() iter.Seq[string] { return maps.Keys(ro.byName) }
 

@@ -56,6 +56,7 @@ func (rn *Runner) drive(r *record) {
 	case rn.shutdown == halting:
 		rn.halt(r)
 	case !r.admitted:
+	case here && rn.lapsed(r), !here && rn.awaitsLease(r):
 	case rn.killCondemned(r):
 	case rn.pod(r).Over():
 		if !rn.endLast(r) {

@@ -64,7 +64,7 @@ func (g *gate) ask(c *candidate) (p permit) {
 		return p
 	}
 	s, ok := g.catalog.Slots(w.UID)[c.slot.Index]
-	if !ok || s.Run.Nonce != c.nonce || c.revision != s.Run.Revision && c.revision != s.Run.Prev {
+	if !ok || s.Run.Nonce != c.nonce || c.revision != s.Run.Revision && (c.revision != s.Run.Prev || w.Term > 0) {
 		return p // the pod was deleted, or its revision is over
 	}
 	if g.assigned(w, &s) {

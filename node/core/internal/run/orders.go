@@ -49,7 +49,9 @@ type Order struct {
 	Notice time.Duration
 	// Ends says what of Stop or Kill comes before the rest: groups of containers that end
 	// one after the other, each once it has been told (all are told at the beginning).
-	Ends    [][]Ending
+	Ends [][]Ending
+	// Fence, unless it is 0, is that of the lease under which the containers of Spec run.
+	Fence   uint64
 	NewName string
 	Volume  string
 	// Fill, unless it is zero, is what Provision puts into the volume first. Until that is complete, the answer is Pulling.
@@ -102,6 +104,7 @@ func (rn *Runner) Ordered(o Order, err *runtime.Error) {
 		r.failed, r.pulling, r.reason, r.message, r.retryAt = 0, 0, "", "", 0
 		if o.Kind == Stop {
 			rn.podEnded(r)
+			rn.fences.Release(r.id)
 			if pod := rn.seen[r.id]; pod.Claims != nil {
 				rn.rejudgeSlotOf(&pod)
 			}

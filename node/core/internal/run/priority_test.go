@@ -15,7 +15,7 @@ import (
 func TestTheUrgentAreAdmittedFirst(t *testing.T) {
 	n := parttest.New(t, 1)
 	n.Put(state.MakeKey(state.PriorityClasses, "", "high"), map[string]any{"value": int64(100)})
-	rn := New(n.Cluster, nil, nil, nil, Config{})
+	rn := New(n.Cluster, nil, nil, nil, nil, Config{})
 	for i, class := range []string{"", "high", "unknown", "high", ""} {
 		born := crdt.Stamp{Time: uint64(10 - i)}
 		rn.put(&record{id: state.RunID(fmt.Sprint(i)), wanted: true, template: &corev1.PodTemplateSpec{Spec: corev1.PodSpec{PriorityClassName: class}}},

@@ -49,7 +49,7 @@ func (rn *Runner) reportRun(r *record) state.RunStatus {
 	p := rn.pod(r)
 	s, alive := p.Report(rn.env.Now, r.wanted && !r.evicted && rn.shutdown != halting, &pod.Trouble{Refused: r.refused, Reason: r.reason, Message: r.message, Failed: r.failed})
 	s.Slot, s.Run, s.Revision, s.Refused, s.Message = r.slot.ID, r.id, r.revision, r.refused, r.message
-	s.IP, s.Stopping = rn.addressOf(r), !r.wanted
+	s.IP, s.Stopping, s.Fence = rn.addressOf(r), !r.wanted, rn.fences.Of(r.id).Fence
 	s.Namespace, s.Name = r.workload.Namespace, r.name()
 	due := p.WarmUntil(rn.env.Now, s.Ready, alive, pod.Reliance{MinReady: r.workload.MinReady, Adopted: r.ensured == 0, Hasty: rn.env.Ablate == step.LastRule})
 	if s.Warming = rn.env.Now < due; s.Warming {

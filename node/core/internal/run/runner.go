@@ -12,6 +12,7 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/internal/catalog"
+	"holon/node/core/internal/fences"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
@@ -52,6 +53,7 @@ type Runner struct {
 	storage  *storage.Storage
 	cluster  *workload.Cluster
 	plan     *plan.Planner
+	fences   *fences.Fences
 	services Services
 	cfg      Config
 	changes  step.Cursor
@@ -99,9 +101,9 @@ type Output struct {
 }
 
 // New makes a runner without runs.
-func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, services Services, cfg Config) *Runner {
+func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, fs *fences.Fences, services Services, cfg Config) *Runner {
 	return &Runner{
-		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, cluster: c, plan: pl, services: services, cfg: cfg,
+		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, cluster: c, plan: pl, fences: fs, services: services, cfg: cfg,
 		runs: map[state.RunID]*record{}, of: map[crdt.UID]map[state.RunID]*record{}, seen: map[state.RunID]runtime.Status{},
 		gate: gate{env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, plan: pl}, moves: moves{},
 		pending: true, rejudgeAll: true, rejudge: map[crdt.UID]bool{}, held: map[crdt.UID]bool{},
@@ -173,6 +175,7 @@ func (rn *Runner) Step() {
 	if rn.Follow(); rn.env.Passive {
 		return
 	}
+	rn.followLeases()
 	now := rn.env.Now
 	for _, uid := range rn.permits.Ring(now) {
 		rn.workloadChanged(uid, true)
@@ -207,6 +210,7 @@ func (rn *Runner) reconcile() {
 		rn.drive(rn.runs[id])
 	}
 	rn.sweepOrphans()
+	rn.dropLeases()
 	rn.storage.BringBack()
 	rn.endPauses()
 }

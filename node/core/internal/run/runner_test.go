@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/core/internal/fences"
 	"holon/node/core/internal/gc"
 	"holon/node/core/internal/parttest"
 	"holon/node/core/internal/plan"
@@ -28,7 +29,7 @@ func newRunner(t *testing.T, members int) (*parttest.Node, *Runner) {
 	n.Env.Host.Runtime.Name, n.Env.Host.Allocatable = "fake", parttest.Room
 	st := storage.New(n.Env, n.Roster, n.Catalog, nil)
 	pl := plan.New(n.Cluster, gc.New(n.Env, n.Roster, n.Catalog), st, plan.Config{LostAfter: time.Hour})
-	rn := New(n.Cluster, st, pl, noServices{}, Config{OrphanGrace: orphanGrace})
+	rn := New(n.Cluster, st, pl, fences.New(n.Env, n.Roster, n.Cluster.Votes, nil), noServices{}, Config{OrphanGrace: orphanGrace})
 	n.Readers[state.Claims], n.Parts = st.ReadClaim, []parttest.Part{st, pl, rn}
 	n.Idle()
 	rn.Observe(nil)

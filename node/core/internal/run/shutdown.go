@@ -79,14 +79,15 @@ func (rn *Runner) awaitsStandIn(r *record) bool {
 }
 
 // halt ends the containers of a pod, with their hooks and its grace period, and keeps the pod. A Job's pod is
-// removed instead: it would count as failed, or as done if its program answers SIGTERM with code 0.
+// removed instead: it would count as failed, or as done if its program answers SIGTERM with code 0. So is a pod
+// with a lease, which is then given back.
 func (rn *Runner) halt(r *record) {
 	at := rn.pod(r).LastRunning()
 	if at < 0 {
 		return
 	}
 	o := rn.stopOf(r)
-	if workload.TraitsOf(r.workload).Finite {
+	if workload.TraitsOf(r.workload).Finite || r.workload.Term > 0 {
 		r.stopped = true
 	} else {
 		last := rn.ending(r, at)

@@ -1,12 +1,15 @@
 package run
 
 import (
+	"strconv"
+
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/clock"
 	"holon/node/core/internal/workload"
 	"holon/node/core/podspec"
 	"holon/node/network"
+	"holon/runtime"
 )
 
 // specify adds to an order what the runtime makes a pod from, as the records say now.
@@ -17,6 +20,12 @@ func (rn *Runner) specify(r *record, o *Order) (err error) {
 	}
 	if err := rn.giveDevices(r, o.Spec); err != nil {
 		return err
+	}
+	if o.Fence = rn.fences.Of(r.id).Fence; o.Fence != 0 {
+		for i := range o.Spec.Containers {
+			c := &o.Spec.Containers[i]
+			c.Env = append(c.Env, runtime.Env{Name: state.FenceEnv, Value: strconv.FormatUint(o.Fence, 10)})
+		}
 	}
 	credentials, absent := pod.PullSecrets()
 	o.Sealed, o.NoPullSecret = append(o.Sealed, credentials...), absent

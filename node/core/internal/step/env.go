@@ -97,6 +97,8 @@ type Say func(format string, args ...any)
 var (
 	ErrNotFound = edits.ErrNotFound
 	ErrInvalid  = edits.ErrInvalid
+	ErrExists   = errors.New("already exists")
+	ErrConflict = errors.New("the object has been changed since it was read")
 	ErrStays    = errors.New("the pod stays where it is")
 	ErrBehind   = errors.New("not known here yet")
 	ErrTwice    = errors.New("it must not run twice")

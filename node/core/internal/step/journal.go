@@ -47,6 +47,9 @@ const (
 	PolicyChanged   // a NetworkPolicy
 	PodMetaChanged  // the labels and annotations that users wrote on a derived pod
 
+	// votes
+	VotersChanged // who votes, or whether enough of them are in reach
+
 	// storage
 	ClaimChanged   // {Slot.Workload} a claim that it uses
 	VolumeChanged  // {Key} a PersistentVolume that a user wrote, or the claim that has it

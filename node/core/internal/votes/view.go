@@ -1,7 +1,12 @@
-// Package votes keeps the cluster's voters.
 package votes
 
-import "holon/node/core/internal/step"
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"holon/node/core/internal/step"
+)
 
 // View is what a node knows of the voters.
 type View struct {
@@ -22,4 +27,18 @@ type Voter struct {
 	Name    string
 	InReach bool
 	Lost    bool // for good: the node has left the cluster, or no longer has the database with which it voted
+}
+
+// Lacks says what is missing for agreement, after the word "needs".
+func (v View) Lacks() string {
+	missing := slices.DeleteFunc(slices.Concat(v.Voters, v.Next), func(one Voter) bool { return one.InReach })
+	switch {
+	case len(v.Voters) == 0 && len(v.Awaits) > 0:
+		return "voters, which are chosen once these members are in reach and up to date: " + strings.Join(v.Awaits, ", ")
+	case len(v.Voters) == 0:
+		return "voters, and none have been chosen yet"
+	case v.InReach:
+		return fmt.Sprintf("a majority of the voters (%s), and too few have answered in time", names(v.Voters))
+	}
+	return fmt.Sprintf("a majority of the voters (%s), and this node cannot reach %s", names(v.Voters), names(slices.Compact(missing)))
 }

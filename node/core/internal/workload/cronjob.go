@@ -63,6 +63,9 @@ func (c *Cluster) PlanCron(j *state.CronJob) (actions []step.Action, again step.
 	if !ok || j.StartingDeadline > 0 && now.Sub(due) > j.StartingDeadline {
 		return actions, again
 	}
+	if j.AtMostOnce && !c.Votes.View().InReach { // its Job could not start here, and would clash with that of the other side
+		return actions, again
+	}
 	return append(actions, c.cronRun(j, jobs, due)...), again
 }
 

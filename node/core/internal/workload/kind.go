@@ -7,6 +7,7 @@ import (
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
+	"holon/node/core/internal/votes"
 	"holon/scheduler"
 )
 
@@ -66,8 +67,12 @@ func Of(w *state.Workload) Kind {
 	return replicaSet{}
 }
 
-// TraitsOf is short for Of(w).Traits().
-func TraitsOf(w *state.Workload) Traits { return Of(w).Traits() }
+// TraitsOf are those of a workload's kind. One that runs at most once is Exclusive, whatever its kind.
+func TraitsOf(w *state.Workload) Traits {
+	t := Of(w).Traits()
+	t.Exclusive = t.Exclusive || w.Term > 0
+	return t
+}
 
 // Cluster is what kinds may read.
 type Cluster struct {
@@ -75,6 +80,7 @@ type Cluster struct {
 	Roster   *roster.Roster
 	Statuses *roster.Statuses
 	Catalog  *catalog.Catalog
+	Votes    *votes.Votes
 }
 
 // Display is where a kind shows its API objects.

@@ -1,0 +1,69 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"holon/crdt/state"
+	"holon/node/api/cache"
+)
+
+// Errors of a Backend that asks the voters.
+var (
+	// ErrNoQuorum: too few of them answer, and nothing was written.
+	ErrNoQuorum = errors.New("no majority")
+	// ErrUnknown: they have not confirmed a write, which may still take effect.
+	ErrUnknown = errors.New("outcome unknown")
+)
+
+// StaleRV is the resourceVersion of an answer that is not what the cache shows. No node issues it, so a write that names it conflicts.
+const StaleRV = 1
+
+// Agreer is a Backend that can ask other nodes before it answers a read.
+type Agreer interface {
+	// ReadLease asks the voters for a Lease, and has the cache show it. voted is false if it is no lock, and they were not asked.
+	ReadLease(ctx context.Context, k cache.Key) (o cache.Object, voted bool, err error)
+	// CatchUp returns once the cache shows what the members in reach had.
+	CatchUp(ctx context.Context) error
+}
+
+// find is t.find, but by the voters for a Lease that is a lock.
+func (s *Server) find(ctx context.Context, t *target) (cache.Object, error) {
+	if agreer, ok := s.config.Backend.(Agreer); ok && t.kind.Key() == state.Leases {
+		if o, voted, err := agreer.ReadLease(ctx, t.key()); err != nil || voted {
+			return o, ofBackend(err, t.kind.GroupResource(), t.name)
+		}
+	}
+	return t.find(s.config.Cache)
+}
+
+// taken finds the object that has the name of a new one. A Lease may have been deleted through another node a moment ago.
+func (s *Server) taken(ctx context.Context, t *target) (o cache.Object, there bool, err error) {
+	if o, there = s.config.Cache.Get(t.key()); !there || t.kind.Key() != state.Leases {
+		return o, there, nil
+	}
+	if o, err = s.find(ctx, t); apierrors.IsNotFound(err) {
+		return o, false, nil
+	}
+	return o, err == nil, err
+}
+
+// catchUp keeps a client that comes from another node from going back in time: its resourceVersion means nothing here, but
+// whatever it has seen, some member has. If that member is out of reach, StalenessHeader says so.
+func (s *Server) catchUp(w http.ResponseWriter, r *http.Request) {
+	agreer, ok := s.config.Backend.(Agreer)
+	if !ok || r.Method != http.MethodGet || r.URL.RawQuery == "" {
+		return
+	}
+	rv, err := parseRV(r.URL.Query().Get("resourceVersion"))
+	if err != nil || rv == 0 || s.config.Cache.Issued(rv) {
+		return
+	}
+	if agreer.CatchUp(r.Context()) != nil || len(s.config.Backend.Unheard()) > 0 {
+		warningsTo(w).add("the resourceVersion is from another node or an earlier start, and this node has not heard from all members: " +
+			"its answer may be older than what you have seen")
+	}
+}
