@@ -5,6 +5,7 @@ package podman
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 
 	"github.com/containers/podman/v5/pkg/specgen"
@@ -19,6 +20,12 @@ func checkGuard(spec runtime.Spec) error {
 		return errors.New("a pod that holds a lease cannot have hostPID or shareProcessNamespace")
 	}
 	return nil
+}
+
+// limitsCPU is false where Podman drops CPU limits. A program that yielded there would yield to the whole host.
+func limitsCPU(rootful bool) bool {
+	_, notV2 := os.Stat(filepath.Join(cgroupRoot, "cgroup.controllers"))
+	return (rootful || notV2 == nil) && hasController(cgroupRoot, "cpu")
 }
 
 // giveGuard makes the guard the init of a container whose pod holds a lease.
@@ -46,7 +53,7 @@ func (r *Runtime) giveGuard(ctx context.Context, op string, s *specgen.SpecGener
 	s.Init, s.InitPath = ptr(true), r.cfg.GuardProgram()
 	s.PidNS = specgen.Namespace{NSMode: specgen.Private} // whatever containers.conf says
 	s.Mounts = append(s.Mounts, bind(spec.Guard, guard.MountPath, "ro", relabel))
-	if limits := s.ResourceLimits; limits != nil && limits.CPU != nil && limits.CPU.Quota != nil {
+	if limits := s.ResourceLimits; limits != nil && limits.CPU != nil && limits.CPU.Quota != nil && limitsCPU(info.Routable) {
 		s.Env[guard.YieldEnv] = "1"
 	}
 	if filepath.Dir(s.InitPath) == GuardDir(r.cfg.Dir) { // Podman does not label an init for SELinux, but it does label a mount

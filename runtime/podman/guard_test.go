@@ -71,7 +71,11 @@ func TestTheGuardIsAnInit(t *testing.T) {
 	}
 	log := func() string { return logOf(t, r, spec.ID, runtime.LogOptions{Tail: -1}) }
 	await(t, r, "an orphan is reaped, and the lease is read-only", func() bool { return strings.Contains(log(), "ready") })
-	if !strings.Contains(log(), "foreground nice 19.") {
+	want := "foreground"
+	if limitsCPU(os.Geteuid() == 0) {
+		want += " nice 19."
+	}
+	if !strings.Contains(log(), want) {
 		t.Errorf("the program must have the terminal, and yield to its guard: %q", log())
 	}
 	if err := r.StopContainer(t.Context(), spec.ID, "main", 0, 20*time.Second); err != nil {
