@@ -306,6 +306,7 @@ var imports = map[string][]string{
 
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
 	"testnet": {
+		"crdt/state/valid", "p2p/quorum",
 		"node/network/float",
 		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "scheduler", "node/core", "node/network", "p2p", "p2p/cert", "p2p/swim",
 		"runtime", "runtime/runtimetest", "testnet/check", "testnet/story",

@@ -40,6 +40,8 @@ type Counts struct {
 	AddressesTaken, Handovers                        int // of floating addresses
 	SubnetsMoved                                     int // after a collision
 	Ended, Released, Collected                       int // deleted; finalizers taken; deleted with their owners
+	FencedStarts, Fenced, Recoveries                 int // pods that started under a lease, and that their guards ended
+	RacesWon, RacesLost                              int // conditional writes
 	Torn                                             int // crashes between a drop and what follows from it
 	Unsynced                                         int // batches that a crash took before they were durable
 	Conflicts                                        int // registers written on both sides
@@ -82,6 +84,7 @@ func (c *Counts) accounts(now, before core.Counters) {
 // rare are shown by stories, and by the histories of kind policies: nodes that keep the rules forge nothing and flood
 // nobody, and what the fingerprints find is what all else has missed.
 var rare = map[string]bool{
+	"FencedStarts": true, "Fenced": true, "Recoveries": true, "RacesWon": true, "RacesLost": true,
 	"Undeleted": true, "WaitsEnded": true, "WaitsCut": true,
 	"BackupsMade": true, "BackupsForgotten": true, "BackupHooks": true, "Freezes": true, "Thaws": true,
 	"Connections": true, "Unattended": true, "Found": true, "Collisions": true, "Regranted": true, "Shared": true, "SubnetsMoved": true, "AddressesTaken": true, "Handovers": true,

@@ -82,6 +82,9 @@ var kinds = map[string]func(*Config, *Shape){
 	},
 	"snapshots":       func(_ *Config, s *Shape) { s.Snapshots, s.Calm = true, 50*time.Second },
 	"snapshots-split": func(_ *Config, s *Shape) { s.Snapshots, s.Calm, s.Odds = true, 50*time.Second, 2 },
+	"agreement": func(c *Config, s *Shape) {
+		c.Votes, c.Nodes, s.Ops, s.Every, s.Odds = true, []int{3, 3, 4, 2, 3, 5, 3}[c.Seed%7], s.Ops/2, 600*time.Millisecond, 4
+	},
 	"crons": func(_ *Config, s *Shape) {
 		s.Crons, s.Ops, s.Every, s.Calm = true, s.Ops/2, 3*time.Second, 3*time.Minute
 	},

@@ -113,6 +113,15 @@ func (n *network) partition() {
 	n.cutApart()
 }
 
+// isolate puts a node on a side of its own.
+func (n *network) isolate(one *Node) {
+	n.w.reach.note()
+	n.w.Counts.Partitions++
+	n.side[one.index] = 3 + one.index
+	n.w.did("partition %v", n.side)
+	n.cutApart()
+}
+
 // oneWay makes one node deaf to another.
 func (n *network) oneWay() {
 	w := n.w

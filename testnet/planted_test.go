@@ -37,6 +37,8 @@ var plantedKinds = map[Bug]string{
 	MoveRunning:  "relocations",
 	DropStaged:   "relocations",
 	KeepAddress:  "lan",
+	NoReferee:    "agreement", GuardInside: "agreement", NoStartGate: "agreement", NoJoint: "agreement", NoRestartWait: "agreement",
+	CountAfter: "agreement", AnyDisk: "agreement", LateKill: "agreement", NoCalm: "agreement", StrictEpochs: "agreement",
 	KeepSubnet:   "services",
 	ReuseIPs:     "services-split",
 	DeafPath:     "services",
@@ -55,6 +57,7 @@ func TestPlantedBugs(t *testing.T) {
 	for _, bug := range []Bug{
 		SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen,
 		ForgetWaits, KeepAddress, KeepGrant,
+		NoReferee, GuardInside, NoStartGate, NoJoint, NoRestartWait, CountAfter, AnyDisk, LateKill, NoCalm, StrictEpochs,
 		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged, SkipFill, HastyBackup, StayFrozen, TrustFuture,
 	} {
 		t.Run(string(bug), func(t *testing.T) {

@@ -33,8 +33,12 @@ func (w *World) setAside(n *Node) {
 }
 
 func newHost(w *World, name string) *runtimetest.Host {
+	startDelay := 300 * time.Millisecond
+	if w.cfg.Votes { // guards have to see the instant of a start, and delay the order instead
+		startDelay = 0
+	}
 	return runtimetest.NewHost(runtimetest.HostConfig{
-		Node: name, StartDelay: 300 * time.Millisecond, RemoveDelay: 50 * time.Millisecond, Program: w.program,
+		Node: name, StartDelay: startDelay, RemoveDelay: 50 * time.Millisecond, Program: w.program,
 		OnHost: w.cfg.Moves, InTurn: w.cfg.Services && w.cfg.Bug != ReuseIPs,
 	})
 }

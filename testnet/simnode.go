@@ -210,6 +210,7 @@ func (n *Node) start() {
 	}
 	cfg.Ablate = n.w.cfg.Bug.ablates()
 	n.identify(&cfg)
+	n.w.guards.configure(n, &cfg)
 	if n.w.cfg.Services {
 		n.joinPodNetwork(&cfg)
 		cfg.Carried = n.path.table.List()
@@ -224,6 +225,7 @@ func (n *Node) start() {
 	n.allow(c.Speakers())
 	for change := range c.Snapshot() {
 		n.seen[change.Key], n.newest[change.Key] = change.Record, change.Record
+		n.w.rivals.shown(n, &change)
 	}
 	n.counted = core.Counters{}
 	n.recallClusterIPs()
@@ -291,6 +293,8 @@ func (n *Node) hear(ev core.Event) {
 func (n *Node) ask(op core.Op, answer func(core.Ack)) {
 	if m, ok := op.(core.Mutate); ok {
 		n.w.did("%s: %s create=%v delete=%v", n.name, m.Key, m.Create, m.Delete)
+	} else if m, ok := op.(core.Contend); ok {
+		n.w.did("%s: %s from %s to %s, delete=%v", n.name, m.Key, m.Old[holderPath], m.New[holderPath], m.Delete)
 	} else {
 		n.w.did("%s: %T", n.name, op)
 	}
@@ -335,7 +339,7 @@ func (n *Node) step(ev core.Event) {
 	n.rewake(ready.Wake)
 	carries := w.cfg.Services && ready.Services != nil
 	if !carries && len(ready.Persist)+len(ready.Acks)+len(ready.Changed)+len(ready.Run)+len(ready.Members)+len(ready.Send)+
-		len(ready.Derived)+len(ready.Probe)+len(ready.Hook)+len(ready.Copies)+len(ready.Relocate)+len(ready.Backups) == 0 {
+		len(ready.Guards)+len(ready.Derived)+len(ready.Probe)+len(ready.Hook)+len(ready.Copies)+len(ready.Relocate)+len(ready.Backups) == 0 {
 		return
 	}
 	synced := max(n.disk.freeAt, w.now)
@@ -351,6 +355,7 @@ func (n *Node) step(ev core.Event) {
 			}
 			return
 		}
+		w.guards.tell(n, ready.Guards, false)
 		n.disk.apply(ready.Persist)
 		for _, enter := range issued {
 			enter()
@@ -366,6 +371,7 @@ func (n *Node) step(ev core.Event) {
 
 // release lets out what has become durable.
 func (n *Node) release(ready *core.Ready) {
+	n.w.guards.tell(n, ready.Guards, true)
 	if ready.Members != nil {
 		n.allow(ready.Members)
 	}
@@ -376,6 +382,7 @@ func (n *Node) release(ready *core.Ready) {
 	}
 	for _, change := range ready.Changed {
 		n.w.ledger.Released(n.name, "showed", change.Key, change.Record, n.disk.written)
+		n.w.rivals.shown(n, &change)
 		if n.seen[change.Key] = change.Record; change.Record == nil {
 			delete(n.seen, change.Key)
 		}
@@ -470,7 +477,7 @@ func (n *Node) rewake(at time.Duration) {
 func (n *Node) tellHost() {
 	n.step(core.HostChanged{Host: core.Host{
 		Wall: n.clock.reads(n.w.now), Spare: n.spare(), Enforcement: state.Enforcement{Able: n.enforces},
-		Runtime: runtime.Info{Name: "sim"}, RuntimeError: n.down, Allocatable: n.room(), HostIP: n.hostIP(), Addresses: n.addresses(), Devices: n.devices,
+		Runtime: runtime.Info{Name: "sim", Guards: true}, RuntimeError: n.down, Allocatable: n.room(), HostIP: n.hostIP(), Addresses: n.addresses(), Devices: n.devices,
 	}})
 }
 
@@ -541,7 +548,7 @@ func (n *Node) execute(o core.Order) {
 		n.auditRedone(o.Spec)
 	}
 	boot := n.boot
-	n.w.after(time.Duration(1+n.w.rng.IntN(20))*time.Millisecond, func() {
+	n.w.after(time.Duration(1+n.w.rng.IntN(20))*time.Millisecond+n.w.guards.lag(&o), func() {
 		n.guarded(boot, func() { n.carryOut(o) })
 	})
 }
@@ -584,6 +591,7 @@ func (n *Node) carryOut(o core.Order) {
 			return
 		}
 	}
+	n.w.guards.started(n, &o)
 	n.observe()
 	n.step(core.Ordered{Order: o, Err: typed(err)})
 }

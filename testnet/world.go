@@ -9,6 +9,7 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core"
+	"holon/p2p/quorum"
 	"holon/testnet/check"
 )
 
@@ -32,6 +33,8 @@ type Config struct {
 	Services bool
 	// LAN: nodes have cards on a LAN, and hold floating addresses there.
 	LAN bool
+	// Votes: nodes vote, and guard the pods that run at most once.
+	Votes bool
 	// Bug plants a known bug, to show that a checker catches it.
 	Bug Bug
 }
@@ -87,6 +90,17 @@ const (
 	DeafPath     Bug = "deaf-path"     // the data path keeps its first table: auditRoute
 	KeepGrant    Bug = "keep-grant"    // a Service keeps the port of a floating address that an older one has: judgeBalancers
 	ChooseAnew   Bug = "choose-anew"   // a Service gets the best address that is free now: auditClusterIPs
+	// These are caught by guards.started and by the rivals. See p2p/quorum for those that leave out one of its rules.
+	NoReferee     Bug = "no-referee"    // conditional writes stay local
+	GuardInside   Bug = "guard-inside"  // the guard is a part of the daemon
+	NoStartGate   Bug = "no-start-gate" // it is not asked when a container starts
+	NoJoint       Bug = "no-joint"
+	NoRestartWait Bug = "no-restart-wait"
+	CountAfter    Bug = "count-after"
+	AnyDisk       Bug = "any-disk"
+	LateKill      Bug = "late-kill"
+	NoCalm        Bug = "no-calm"
+	StrictEpochs  Bug = "strict-epochs"
 )
 
 // ablates is the core's rule that a bug switches off.
@@ -95,6 +109,8 @@ func (b Bug) ablates() core.Rule {
 		EagerHomes: core.MajorityRule, RunTwice: core.SetRule, NoStalePath: core.StaleRule, NoIngestRule: core.IngestRule,
 		HastyBackup: core.CommitRule, StayFrozen: core.ThawRule, TrustFuture: core.FutureRule,
 		MoveRunning: core.StopRule, DropStaged: core.AwaitRule,
+		NoJoint: core.Rule(quorum.JointRule), NoRestartWait: core.Rule(quorum.RestartRule), CountAfter: core.Rule(quorum.CountRule),
+		AnyDisk: core.Rule(quorum.DiskRule), LateKill: core.Rule(quorum.MarginRule), NoCalm: core.Rule(quorum.CalmRule), StrictEpochs: core.Rule(quorum.LearnRule),
 		ForgetWaits:  core.WaitRule,
 		KeepGrant:    core.GrantRule,
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
@@ -110,6 +126,8 @@ func (b Bug) ablates() core.Rule {
 func (b Bug) Rule() string {
 	return map[Bug]string{
 		SendFirst: "before it was on its disk", AckFirst: "acknowledged", ReuseCounters: "twice",
+		NoReferee: "two holders", GuardInside: "runs twice", NoStartGate: "runs twice", NoRestartWait: "runs twice", CountAfter: "runs twice",
+		LateKill: "runs twice", NoCalm: "runs twice", StrictEpochs: "stuck", NoJoint: "anytime", AnyDisk: "anytime",
 		DeafSync:     "differs between",
 		EvictEagerly: "MiB left", EvictAll: "after another pod", TakeBack: "that it has evicted",
 		TwoBearers: "was replaced", DropUnseen: "does not know what some",
@@ -143,6 +161,8 @@ type World struct {
 	restores *restores
 	archive  *archive
 	lan      *lan
+	guards   *guards
+	rivals   *rivals
 	// probesTake is how much longer than usual containers take to answer a probe.
 	probesTake time.Duration
 	// formers are machines that were replaced and may come back.
@@ -219,6 +239,9 @@ func New(cfg Config) *World {
 	w.archive = newArchive(w)
 	if cfg.LAN {
 		w.lan = newLAN(w)
+	}
+	if cfg.Votes {
+		w.guards, w.rivals = &guards{w, map[*Node]*leaseFiles{}, map[string]fenced{}, map[string]bool{}}, newRivals(w)
 	}
 	w.announced = map[clusterIP]bool{}
 	w.keys = newClusterKeys(w.rng)

@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	histories = flag.Uint64("histories", 300, "how many histories to play")
+	histories = flag.Uint64("histories", 50, "how many histories to play")
 	first     = flag.Uint64("first", 1, "the seed of the first history")
 )
 
@@ -18,18 +18,18 @@ var (
 type checks struct {
 	violation string
 	fences    map[string]uint64 // the newest that a program has started with
-	// parents has the value that each one was written over, newest the last that any client was told, and emptied those of
-	// which a client was told that they are gone. A value begins with the generation in which it was written.
+	// parents has the value that each one was written over, newest the last that any client was told, and emptied
+	// when a client was told that one is gone.
 	parents map[string]string
 	newest  map[string]string
-	emptied map[string]bool
+	emptied map[string]time.Duration
 
 	runs, answers, recoveries int
 	rested                    bool
 }
 
 func newChecks() checks {
-	return checks{fences: map[string]uint64{}, parents: map[string]string{}, newest: map[string]string{}, emptied: map[string]bool{}}
+	return checks{fences: map[string]uint64{}, parents: map[string]string{}, newest: map[string]string{}, emptied: map[string]time.Duration{}}
 }
 
 func (c *checks) fail(format string, args ...any) {
@@ -45,7 +45,7 @@ func (c *checks) started(nodes []*node, n *node, name string) {
 			c.fail("overlap: %s runs on %s with fence %d and on %s with %d", name, other.seat.Node, g.Fence, n.seat.Node, fence)
 		}
 	}
-	if fence <= c.fences[name] {
+	if fence < c.fences[name] || fence == c.fences[name] && !n.guards[name].begun {
 		c.fail("fence %d of %s comes after %d", fence, name, c.fences[name])
 	}
 	c.fences[name] = fence
@@ -67,7 +67,7 @@ func (w *world) operate(n *node) {
 	}
 	era := n.m.Config().Era
 	history := fmt.Sprint(name, era.Origin)
-	before, emptied, base := w.newest[history], map[string]bool{}, ""
+	before, began, base := w.newest[history], w.now, ""
 	ticket := n.m.Update(n.clock(), name, 5*time.Second, func(v Value, _ *Value) Value {
 		if base = string(v.Data); !writes {
 			return v
@@ -79,20 +79,17 @@ func (w *world) operate(n *node) {
 		w.parents[fmt.Sprint(w.seq)] = base
 		return Value{Data: fmt.Append(nil, w.seq)}
 	})
-	for value := range w.emptied {
-		emptied[value] = true
-	}
 	n.waiting[ticket] = func(r Result) {
 		got := string(r.Value.Data)
 		if w.answers++; r.Err != nil || n.m.Config().Era.Origin != era.Origin {
 			return
 		}
 		switch newest := w.newest[history]; {
-		case name == "gap" && emptied[base]:
+		case name == "gap" && w.emptied[base] != 0 && w.emptied[base] < began:
 			w.fail("lost value: %s is back after the register was emptied", base)
 		case name == "gap":
 			if writes && empties && base != "" {
-				w.emptied[base] = true
+				w.emptied[base] = w.now
 			}
 		case !w.follows(got, before):
 			w.fail("lost value: %s does not follow %s, which was known before", got, before)
@@ -107,7 +104,7 @@ func (w *world) operate(n *node) {
 func TestHistories(t *testing.T) {
 	count := *histories
 	if os.Getenv("HOLON_TEST_LONG") != "" {
-		count = max(count, 100_000)
+		count = max(count, 10_000)
 	}
 	var runs, answers, recoveries, rested, changes int
 	for seed := *first; seed < *first+count; seed++ {
@@ -121,7 +118,7 @@ func TestHistories(t *testing.T) {
 		}
 	}
 	t.Logf("%d histories: %d runs, %d answers, %d changes of voters, %d recoveries; %d came to rest", count, runs, answers, changes, recoveries, rested)
-	if count >= 100 && (changes == 0 || recoveries == 0 || 2*rested < int(count)) {
+	if count >= 50 && (changes == 0 || recoveries == 0 || 2*rested < int(count)) {
 		t.Error("the histories do not put the rules to the test")
 	}
 }

@@ -89,7 +89,7 @@ type node struct {
 // guarded is a lease file, and the program under it.
 type guarded struct {
 	Lease
-	running bool
+	running, begun bool
 }
 
 var leased = []string{"a", "b"}
@@ -216,18 +216,19 @@ func (n *node) commit(life int, out *Output, sent []Envelope, leases map[string]
 	})
 }
 
-// guard writes the lease file. A new one starts the program, which may take long.
+// guard writes the lease file. The program starts a while later, or starts again if the renewal came too late for it.
 func (n *node) guard(name string, l Lease) {
 	g, w := n.guards[name], n.w
 	if g == nil {
 		g = &guarded{}
 		n.guards[name] = g
-		w.after(w.upTo(time.Second), func() {
-			if g.running = n.guards[name] == g && n.clock() < g.Until; g.running {
-				w.started(w.nodes, n, name)
-			}
-		})
 	}
+	w.after(w.upTo(time.Second), func() {
+		if !g.running && n.guards[name] == g && n.clock() < g.Until {
+			w.started(w.nodes, n, name)
+			g.running, g.begun = true, true
+		}
+	})
 	g.Lease = l
 	w.after(n.until(l.Until)+w.upTo(killMax), func() { g.running = g.running && n.clock() < g.Until })
 }

@@ -2,6 +2,7 @@ package valid
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -48,7 +49,7 @@ var runAtMostOnce = []string{"Deployment", "StatefulSet", "Job", "CronJob", "Pod
 
 var atMostOncePath = field.NewPath("metadata", "annotations").Key(AtMostOnceAnnotation)
 
-// validateAtMostOnce refuses pods whose processes the guard could not end: it has to be the first one in their PID namespace.
+// validateAtMostOnce refuses pods whose processes the guard could not end in time. It has to be the first one in their PID namespace.
 func validateAtMostOnce(annotations map[string]string, spec *corev1.PodSpec) field.ErrorList {
 	text, there := annotations[AtMostOnceAnnotation]
 	if !there {
@@ -59,8 +60,17 @@ func validateAtMostOnce(annotations map[string]string, spec *corev1.PodSpec) fie
 		return field.ErrorList{field.Invalid(atMostOncePath, text, err.Error())}
 	case term > 0 && (spec.HostPID || Deref(spec.ShareProcessNamespace)):
 		return field.ErrorList{field.Forbidden(atMostOncePath, "holon could not be sure to end all processes of a pod with hostPID or shareProcessNamespace")}
+	case term > 0 && slices.ContainsFunc(slices.Concat(spec.InitContainers, spec.Containers), starvesGuard):
+		return field.ErrorList{field.Forbidden(atMostOncePath, "a CPU limit below 100m could keep holon from ending the pod in time; raise or remove it")}
 	}
 	return nil
+}
+
+// starvesGuard reports whether a container gets so little processor time that its guard, which shares it, may wake too late.
+func starvesGuard(c corev1.Container) bool {
+	const milliMin = 100
+	limit := c.Resources.Limits.Cpu().MilliValue()
+	return limit > 0 && limit < milliMin
 }
 
 func validateLeaseMode(annotations map[string]string) field.ErrorList {

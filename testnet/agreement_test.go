@@ -1,0 +1,224 @@
+package testnet
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holon/crdt/state"
+	"holon/crdt/state/valid"
+	"holon/node/core"
+)
+
+func TestAgreementInHistories(t *testing.T) {
+	playKinds(t, 40, func(c Counts) bool { return c.Fenced > 0 && c.FencedStarts > 0 && c.RacesWon > 0 && c.RacesLost > 0 }, "agreement")
+}
+
+// newVotingStage has a Deployment of one pod that runs at most once.
+func newVotingStage(t *testing.T, nodes int) *stage {
+	s := newStageOf(t, Config{Nodes: nodes, Votes: true})
+	s.node(1).putOnce("once0")
+	s.Run(100 * time.Millisecond)
+	s.node(1).put(state.MakeKey(state.Deployments, "default", "once0"), map[string]any{"spec": map[string]any{"replicas": int64(1)}})
+	s.Run(3 * time.Second)
+	return s
+}
+
+// holder is the node that runs it; nil if none does.
+func (s *stage) holder() *Node {
+	for _, n := range s.nodes {
+		for _, p := range n.host.Statuses(s.now) {
+			if alive(&p) {
+				return n
+			}
+		}
+	}
+	return nil
+}
+
+func (s *stage) voters(n *Node) string {
+	var names []string
+	for _, v := range n.core.View().Quorum.Voters {
+		names = append(names, v.Name)
+	}
+	return strings.Join(names, " ")
+}
+
+func TestAPodThatRunsAtMostOnceFailsOver(t *testing.T) {
+	for name, fault := range map[string]func(*stage, *Node){
+		"cut":           func(s *stage, n *Node) { s.net.isolate(n) },
+		"power cut":     func(s *stage, n *Node) { s.crash(n, true) },
+		"killed daemon": func(s *stage, n *Node) { s.crash(n, false) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newVotingStage(t, 3)
+			first := s.holder()
+			fault(s, first)
+			s.within(simTerm+time.Second, "another node runs it", func() bool { return s.holder() != nil && s.holder() != first })
+		})
+	}
+}
+
+func TestALeaseIsRenewedWithoutTheDisk(t *testing.T) {
+	s := newVotingStage(t, 3)
+	s.Run(10 * time.Second)
+	holder, before := s.holder(), s.node(1).disk.copy()
+	s.always(time.Minute, "it runs on", func() bool { return s.holder() == holder })
+	for key, value := range s.node(1).disk.pairs {
+		if strings.HasPrefix(key, "q/") && !slices.Equal(value, before.pairs[key]) {
+			t.Errorf("%s was written", key)
+		}
+	}
+}
+
+// With two nodes there is one voter, so this restarts a holder that votes, a holder that does not, and the voter of another.
+func TestAPlannedRestartEndsNoRun(t *testing.T) {
+	for _, at := range []int{1, 2} {
+		s := newVotingStage(t, 2)
+		s.node(1).drainOf(s.node(3 - at).name)
+		s.within(time.Minute, "it runs where it is wanted", func() bool { return s.holder() == s.node(at) })
+		s.Run(time.Second)
+		starts := s.Counts.FencedStarts
+		for _, n := range s.nodes {
+			done := false
+			s.within(time.Second, "the leases are lengthened", func() bool {
+				n.ask(core.Lengthen{Own: true}, func(ack core.Ack) { done = ack.Err == nil })
+				return done
+			})
+			n.must(core.Restarting{For: 30 * time.Second})
+			s.Run(300 * time.Millisecond)
+			s.crash(n, false)
+			s.Run(4 * simTerm)
+			n.start()
+			s.Run(time.Minute)
+		}
+		if held := s.guards.on(s.node(at)).guards; s.Counts.FencedStarts != starts || s.holder() != s.node(at) || held[0].Term != simTerm {
+			t.Errorf("on n%d: %d more starts, and the lease is %+v", at, s.Counts.FencedStarts-starts, held)
+		}
+	}
+}
+
+func TestVotersFollowTheMembers(t *testing.T) {
+	s := newVotingStage(t, 4)
+	if got := s.voters(s.node(4)); got != "n1 n2 n3" {
+		t.Fatalf("the voters are %s", got)
+	}
+	s.crash(s.node(2), true)
+	s.always(9*time.Minute, "a voter that is away keeps its vote", func() bool { return s.voters(s.node(1)) == "n1 n2 n3" })
+	s.within(2*time.Minute, "n4 takes over", func() bool { return s.voters(s.node(1)) == "n1 n3 n4" })
+	s.node(1).must(core.EvictMember{Member: "n2", Gone: true})
+	holder := s.holder()
+	for _, n := range []*Node{s.node(1), s.node(3)} {
+		done := false
+		s.within(5*time.Second, n.name+" resigns", func() bool {
+			n.ask(core.Resign{}, func(ack core.Ack) { done = ack.Err == nil })
+			return done
+		})
+	}
+	s.within(time.Second, "only n4 votes", func() bool { return s.voters(s.node(4)) == "n4" })
+	s.always(3*simTerm, "the pod has run all along", func() bool { return s.holder() == holder })
+}
+
+func TestLostVotersAreRecovered(t *testing.T) {
+	s := newVotingStage(t, 3)
+	var ack core.Ack
+	recoverOn := func(n *Node) {
+		n.ask(core.RecoverQuorum{}, func(a core.Ack) { ack = a })
+		s.Run(time.Second)
+	}
+	if recoverOn(s.node(3)); !errors.Is(ack.Err, core.ErrInvalid) {
+		t.Fatalf("a recovery with all voters in reach: %v", ack.Err)
+	}
+	s.crash(s.node(1), true)
+	s.crash(s.node(2), true)
+	s.Run(2 * simTerm)
+	if recoverOn(s.node(3)); ack.Err != nil || !slices.Equal(ack.Voters, []string{"n3"}) {
+		t.Fatalf("the voters are %v: %v", ack.Voters, ack.Err)
+	}
+	s.always(valid.TermMax-time.Second, "earlier leases may still run", func() bool { return s.holder() == nil })
+	s.within(10*time.Second, "it runs again", func() bool { return s.holder() == s.node(3) })
+	if fence := s.guards.fences["once0/0"].fence; fence != 1<<32+1 {
+		t.Errorf("the fence is %d", fence)
+	}
+}
+
+func TestADueTimeIsNotStartedAgain(t *testing.T) {
+	s := newStageOf(t, Config{Nodes: 3, Votes: true})
+	s.tellClocks()
+	s.node(1).putOnce("once-cron")
+	s.within(2*time.Minute, "a Job starts", func() bool { return s.holder() != nil })
+	first := s.holder()
+	s.crash(first, true)
+	other := s.nodes[(first.index+1)%3]
+	s.within(3*simTerm, "the Job fails", func() bool {
+		for key, rec := range other.seen {
+			if w, _ := state.DecodeWorkload(key, rec); w != nil && w.Job != nil {
+				return w.Job.State == state.JobFailed
+			}
+		}
+		return false
+	})
+	s.within(time.Minute, "the next one starts", func() bool { return s.Counts.FencedStarts == 2 })
+}
+
+func TestACreateOutlivesItsReferee(t *testing.T) {
+	s := newStageOf(t, Config{Nodes: 3, Votes: true})
+	s.Run(5 * time.Second)
+	s.crash(s.node(3), true)
+	const names = 20
+	made := 0
+	for i := range names {
+		for _, n := range s.nodes[:2] {
+			s.rivals.take(n, state.MakeKey(state.ConfigMaps, "default", string(rune('a'+i))), false, func(won bool) {
+				if won {
+					made++
+				}
+			})
+		}
+	}
+	if s.Run(4 * time.Second); made != names || s.Counts.RacesLost != names {
+		t.Errorf("of %d names, %d were made and %d refused", names, made, s.Counts.RacesLost)
+	}
+}
+
+func TestASideWithoutAMajorityGrantsNoLease(t *testing.T) {
+	s := newStageOf(t, Config{Nodes: 3, Votes: true})
+	namespace, key := state.MakeKey(state.Namespaces, "", "default"), state.MakeKey(state.Leases, "default", "leader")
+	s.node(1).put(namespace, annotated(valid.LeaseAnnotation, valid.LeaseMajority))
+	s.Run(time.Second)
+	take := func(n *Node) (won bool) {
+		s.rivals.take(n, key, false, func(w bool) { won = w })
+		s.Run(4 * time.Second)
+		return won
+	}
+	take(s.node(1))
+	s.net.isolate(s.node(1))
+	if take(s.node(1)) || !take(s.node(2)) {
+		t.Fatal("the wrong side has granted it")
+	}
+	s.node(1).ask(core.ReadLease{Key: key}, func(ack core.Ack) {
+		if !errors.Is(ack.Err, core.ErrNoQuorum) || !strings.Contains(ack.Err.Error(), "cannot reach n2, n3") || !strings.Contains(ack.Err.Error(), "=each-side") {
+			t.Errorf("the refusal is: %v", ack.Err)
+		}
+	})
+	s.node(1).put(namespace, annotated(valid.LeaseAnnotation, valid.LeaseEachSide))
+	s.Run(time.Second)
+	if s.rivals.forget(); !take(s.node(1)) {
+		t.Error("the advice does not help")
+	}
+}
+
+func TestANodeCatchesUpWhenAsked(t *testing.T) {
+	s := newStageOf(t, Config{Nodes: 3})
+	key, shown := state.MakeKey(state.ConfigMaps, "default", "news"), false
+	s.cfg.Loss = 1
+	s.node(1).put(key, map[string]any{"data": map[string]any{"a": "b"}})
+	s.Run(10 * time.Millisecond)
+	s.cfg.Loss = 0
+	s.node(2).ask(core.CatchUp{}, func(ack core.Ack) { shown = ack.Err == nil && s.node(2).seen[key] != nil })
+	if s.Run(50 * time.Millisecond); !shown {
+		t.Error("n2 has answered without what n1 has, or not at all")
+	}
+}
