@@ -180,7 +180,8 @@ func TestDeletedDataMakesRoom(t *testing.T) {
 		waiting = append(waiting, "deleted")
 		awaitVolumes(t, d.ask, waiting...)
 	}
-	shell(t, `dd if=/dev/zero of="$1" bs=64k 2>/dev/null || true`, filepath.Join(d.root+dir, "filler"))
+	// Only what is free now: a writer that went on until it failed would also take the room that the node makes meanwhile.
+	shell(t, `dd if=/dev/zero of="$1/filler" bs=64k count=$(($(stat -fc '%a * %S' "$1") / 65536)) 2>/dev/null || true`, d.root+dir)
 	d.ask("create", "namespace", "refused")
 	awaitVolumes(t, d.ask, "deleted")
 	eventually(t, "an Event says why the older one has gone", func() error { return says(d.ask("events", "-n", "older"), "VolumeRemovedEarly") })
