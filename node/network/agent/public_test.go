@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -113,9 +114,10 @@ func (n *netns) who(protocol, address string, port int) string {
 	if err == nil {
 		defer c.Close()
 		if protocol == "udp" {
-			c.Write([]byte("??"))
+			err = askAgainAndAgain(c, word)
+		} else {
+			_, err = io.ReadFull(c, word)
 		}
-		_, err = io.ReadFull(c, word)
 	}
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -124,6 +126,18 @@ func (n *netns) who(protocol, address string, port int) string {
 		return err.Error()
 	}
 	return string(word)
+}
+
+// askAgainAndAgain is a client of UDP. A datagram is lost if it arrives just as its port changes hands.
+func askAgainAndAgain(c net.Conn, answer []byte) (err error) {
+	for range 12 {
+		c.SetDeadline(time.Now().Add(5 * time.Second))
+		c.Write([]byte("??"))
+		if _, err = io.ReadFull(c, answer); !errors.Is(err, os.ErrDeadlineExceeded) {
+			break
+		}
+	}
+	return err
 }
 
 // expect leaves IPv6 out for pods, which have none.
