@@ -111,6 +111,14 @@ var decoders = map[string]string{
 	"runtime/podman Service.load":                "- a testnet's own Podman, gone with it",
 	"runtime/podman tracesOf":                    "- what Podman orders of an OCI runtime",
 
+	"p2p/quorum decodeMessage":               "quorum",
+	"p2p/quorum Machine.load":                "quorummarks quorumregister",
+	"p2p/quorum Machine.choose":              "quorum",
+	"node/core/internal/referee decodeNotes": "turns",
+	"node/core/internal/leases decodeLease":  "agreed",
+	"node/core/internal/leases markOf":       "registers",
+	"node/core/internal/fences admitStart":   "starts",
+
 	"runtime/guard decode":                 "lease",
 	"runtime/process/statefile Decode":     "pod start state",
 	"runtime/process/shim readSecrets":     "- memory between a daemon and the shim that it starts",
@@ -136,6 +144,8 @@ var decoders = map[string]string{
 // fuzzed are the targets that read each format, by package and name; of the API, which reads
 // Kubernetes' formats, one that sends whole requests.
 var fuzzed = map[string]string{
+	"p2p/quorum FuzzReceive":                   "quorum",
+	"node/core/internal/referee FuzzReceive":   "turns",
 	"crdt FuzzDecode":                          "record",
 	"crdt FuzzDecodeContext":                   "context",
 	"crdt/badger FuzzScanLog":                  "-",

@@ -2,6 +2,7 @@ package testnet
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -220,5 +221,85 @@ func TestANodeCatchesUpWhenAsked(t *testing.T) {
 	s.node(2).ask(core.CatchUp{}, func(ack core.Ack) { shown = ack.Err == nil && s.node(2).seen[key] != nil })
 	if s.Run(50 * time.Millisecond); !shown {
 		t.Error("n2 has answered without what n1 has, or not at all")
+	}
+}
+
+// cutOffHolder isolates the node that runs the pod just after it has lengthened its lease, and returns the others.
+func (s *stage) cutOffHolder() (others []*Node) {
+	holder := s.holder()
+	holder.ask(core.Lengthen{Own: true}, func(core.Ack) {})
+	s.Run(time.Second)
+	s.net.isolate(holder)
+	return slices.DeleteFunc(slices.Clone(s.nodes), func(n *Node) bool { return n == holder })
+}
+
+// ambushes are what shows the bugs that random histories of this length seldom do. Each plays on four nodes, of which three vote.
+var ambushes = map[Bug]func(s *stage){
+	NoRestartWait: func(s *stage) {
+		for _, n := range s.cutOffHolder() {
+			s.crash(n, false)
+			n.start()
+		}
+	},
+	AnyDisk: func(s *stage) {
+		for _, n := range s.cutOffHolder() {
+			s.crash(n, true)
+			maps.DeleteFunc(n.disk.pairs, func(key string, _ []byte) bool { return strings.HasPrefix(key, "q/r/") })
+			n.doubt = "it has lost writes"
+			n.start()
+		}
+	},
+	NoCalm: func(s *stage) {
+		others := s.cutOffHolder()
+		s.crash(others[0], true)
+		s.crash(others[1], true)
+		s.Run(simTerm)
+		others[2].must(core.RecoverQuorum{})
+	},
+	NoJoint: func(s *stage) {
+		key := state.MakeKey(state.Leases, "default", "leader")
+		s.node(1).put(state.MakeKey(state.Namespaces, "", "default"), annotated(valid.LeaseAnnotation, valid.LeaseMajority))
+		s.Run(time.Second)
+		s.rivals.elect(s.node(1), key)
+		s.Run(time.Second)
+		for _, n := range s.nodes[:3] {
+			n.ask(core.Resign{}, func(core.Ack) {})
+		}
+		s.Run(3 * time.Second)
+		s.rivals.elect(s.node(4), key)
+	},
+	CountAfter: func(s *stage) { // the answers to a renewal wait for a daemon that is stopped
+		holder := s.holder()
+		lease := s.guards.on(holder).guards[0]
+		s.Run(lease.Until - simTerm*9/10 + simTerm/3 - s.now + time.Microsecond)
+		holder.paused, holder.pausedAt = true, s.now
+		s.Run(simTerm / 2)
+		s.net.isolate(holder)
+		holder.resume()
+	},
+	LateKill: func(s *stage) {
+		for range 8 { // a guard is not always slow enough
+			s.crash(s.holder(), false)
+			s.Run(2 * simTerm)
+			s.recover()
+			s.Run(2 * simTerm)
+		}
+	},
+}
+
+func TestEachRuleOfTheVotersIsNeeded(t *testing.T) {
+	for bug, ambush := range ambushes {
+		for _, planted := range []Bug{NoBug, bug} {
+			s := &stage{t: t, World: New(Config{Seed: 7, Nodes: 4, DelayMax: 2 * time.Millisecond, SyncMax: 2 * time.Millisecond, Votes: true, Bug: planted})}
+			s.Run(5 * time.Second)
+			s.node(1).putOnce("once0")
+			s.Run(3 * time.Second)
+			ambush(s)
+			s.Run(3 * simTerm)
+			bad := s.Violations()
+			if caught := slices.ContainsFunc(bad, func(b string) bool { return strings.Contains(b, bug.Rule()) }); planted == NoBug && len(bad) > 0 || planted == bug && !caught {
+				t.Errorf("the ambush for %s finds %q with the bug %q", bug, bad, planted)
+			}
+		}
 	}
 }

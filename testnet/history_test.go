@@ -17,6 +17,7 @@ var (
 	histories = flag.Int("histories", enough, "how many histories to play")
 	ops       = flag.Int("ops", 200, "client operations per history")
 	first     = flag.Uint64("first", 1, "seed of the first history")
+	planted   = flag.String("bug", "", "the bug to plant in the history of -seed")
 	kind      = flag.String("kind", "", "what is worse than usual: see kinds in history_test.go")
 )
 
@@ -107,7 +108,9 @@ func historyOf(seed uint64, kind string) (Config, Shape) {
 // what they did. A failure names its seed.
 func TestHistories(t *testing.T) {
 	if *seed != 0 {
-		w, bad := Play(historyOf(*seed, *kind))
+		cfg, shape := historyOf(*seed, *kind)
+		cfg.Bug = Bug(*planted)
+		w, bad := Play(cfg, shape)
 		t.Logf("seed %d: %+v trace %x", *seed, w.Counts, w.Trace())
 		t.Logf("%s\n%s%s", strings.Join(w.Log(), "\n"), w.Dump(), w.table())
 		for _, b := range bad {

@@ -37,8 +37,10 @@ var plantedKinds = map[Bug]string{
 	MoveRunning:  "relocations",
 	DropStaged:   "relocations",
 	KeepAddress:  "lan",
-	NoReferee:    "agreement", GuardInside: "agreement", NoStartGate: "agreement", NoJoint: "agreement", NoRestartWait: "agreement",
-	CountAfter: "agreement", AnyDisk: "agreement", LateKill: "agreement", NoCalm: "agreement", StrictEpochs: "agreement",
+	NoReferee:    "agreement",
+	GuardInside:  "agreement",
+	NoStartGate:  "agreement",
+	StrictEpochs: "agreement",
 	KeepSubnet:   "services",
 	ReuseIPs:     "services-split",
 	DeafPath:     "services",
@@ -48,7 +50,7 @@ var plantedKinds = map[Bug]string{
 }
 
 // plantedFirst is where to begin with a bug that few histories show: at one that has.
-var plantedFirst = map[Bug]uint64{EmptyData: 11, KeepGrant: 7, NoOrphanRule: 174, NoRelease: 28, TwoWriters: 116}
+var plantedFirst = map[Bug]uint64{NoStartGate: 15, EmptyData: 11, KeepGrant: 7, NoOrphanRule: 174, NoRelease: 28, TwoWriters: 116}
 
 // TestPlantedBugs shows that every rule is needed: each bug is caught, by the
 // rule that is there for it, within a few histories.
@@ -57,7 +59,7 @@ func TestPlantedBugs(t *testing.T) {
 	for _, bug := range []Bug{
 		SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen,
 		ForgetWaits, KeepAddress, KeepGrant,
-		NoReferee, GuardInside, NoStartGate, NoJoint, NoRestartWait, CountAfter, AnyDisk, LateKill, NoCalm, StrictEpochs,
+		NoReferee, GuardInside, NoStartGate, StrictEpochs,
 		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged, SkipFill, HastyBackup, StayFrozen, TrustFuture,
 	} {
 		t.Run(string(bug), func(t *testing.T) {

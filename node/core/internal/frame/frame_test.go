@@ -24,6 +24,9 @@ func TestFramesKeepTheirNumbersAndTreatment(t *testing.T) {
 		{Tree, 13, direct},
 		{Leaves, 14, direct},
 		{Repair, 15, direct},
+		{Turns, 16, Row{Handler: Referee}},
+		{Quorum, 17, Row{Handler: Votes}},
+		{Restart, 18, Row{Handler: Votes}},
 	} {
 		if row := Of([]byte{want.kind, 0xa0}); want.kind != want.number || row != want.row {
 			t.Errorf("frame %d has the number %d and is treated as %+v, want %+v", want.number, want.kind, row, want.row)
@@ -32,7 +35,7 @@ func TestFramesKeepTheirNumbersAndTreatment(t *testing.T) {
 }
 
 func TestOtherFramesGoToTheReplicaToBeRefused(t *testing.T) {
-	for _, data := range [][]byte{nil, {0}, {Repair + 1}, {255}} {
+	for _, data := range [][]byte{nil, {0}, {Restart + 1}, {255}} {
 		if row := Of(data); row != (Row{Handler: Replica}) {
 			t.Errorf("%v is treated as %+v", data, row)
 		}

@@ -143,12 +143,13 @@ func (ls *Leases) changed(key state.Key) {
 	if now.Sum = sumOf(live.UID, fieldsOf(live)); now != was.mark {
 		ls.shown[key] = shown{now, ls.env.Token(key)}
 	}
-	if len(liveUIDs(rec)) > 1 && ls.referee.Judges(key) {
+	if (len(liveUIDs(rec)) > 1 || ls.env.Records.Purged(live.UID)) && ls.referee.Judges(key) {
 		ls.untidy[key] = true
 	}
 }
 
-// Step reads the registers of Leases that were deleted without the voters, as with their namespace, or that have two objects.
+// Step reads the registers of Leases that were deleted without the voters, as with their namespace, and of those whose records
+// show one that is gone.
 func (ls *Leases) Step() {
 	if ls.Follow(); len(ls.untidy) == 0 || !ls.votes.View().InReach {
 		return

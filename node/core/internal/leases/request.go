@@ -34,8 +34,8 @@ type request struct {
 
 	before []crdt.UID // the live objects of the record
 	seen   *Lease     // the one that it shows; nil: none
-	agreed bool       // that was chosen by the present generation of voters
-	loose  bool       // and has been changed without them since
+	mark   mark       // of that
+	loose  bool       // it has been changed without the voters
 
 	tried   bool   // a change was made, which may have been sent
 	made    *Lease // by the last one
@@ -66,7 +66,7 @@ func (ls *Leases) begin(key state.Key, w *Write, done func(*Lease, error)) {
 	if live := rec.Live(); live != nil {
 		m := markOf(live)
 		r.seen = &Lease{UID: live.UID, Number: m.Number, Fields: fieldsOf(live)}
-		r.agreed, r.loose = m.Number > 0 && m.Origin == ls.origin(), m.Sum != sumOf(live.UID, r.seen.Fields)
+		r.mark, r.loose = m, m.Sum != sumOf(live.UID, r.seen.Fields)
 	}
 	ls.votes.Update(string(key), r.change, func(v quorum.Value, err error) { done(r.end(v, err)) })
 }
@@ -101,11 +101,12 @@ func (r *request) reconcile(stored *Lease) *Lease {
 	if stored != nil && r.ls.deleted(r.key, stored.UID) {
 		stored = nil
 	}
+	agreed := r.mark.Number > 0 && r.mark.Origin == r.ls.origin() // a node may learn of the voters only after the request began
 	switch s := r.seen; {
 	case s == nil || r.ls.deleted(r.key, s.UID):
-	case stored == nil && !r.agreed:
+	case stored == nil && !agreed:
 		return &Lease{UID: s.UID, Number: s.Number + 1, Fields: s.Fields}
-	case stored != nil && r.agreed && r.loose && stored.UID == s.UID && stored.Number == s.Number:
+	case stored != nil && agreed && r.loose && stored.UID == s.UID && stored.Number == s.Number:
 		return &Lease{UID: s.UID, Number: s.Number + 1, Fields: s.Fields, Writers: withWriter(stored, 0)}
 	}
 	return stored

@@ -1,0 +1,20 @@
+package leases
+
+import (
+	"fmt"
+	"testing"
+
+	"holon/crdt"
+	"holon/testnet/golden"
+)
+
+func TestGolden(t *testing.T) {
+	sample := &Lease{crdt.UID{1}, 2, map[string][]byte{"/spec": []byte(`{"holderIdentity":"a"}`)}, []uint64{3, 4}}
+	golden.Check(t, golden.Format{Name: "agreed.v1", Make: func(*testing.T) []byte { return sample.encode() }, Read: func(data []byte) (string, error) {
+		l, err := decodeLease(data)
+		if err != nil {
+			return "", err
+		}
+		return fmt.Sprintf("%s number %d by %v\n%q\nsum %d\n", l.UID, l.Number, l.Writers, l.Fields, sumOf(l.UID, l.Fields)), nil
+	}})
+}
