@@ -146,6 +146,9 @@ var decoders = map[string]string{
 var fuzzed = map[string]string{
 	"p2p/quorum FuzzReceive":                   "quorum",
 	"node/core/internal/referee FuzzReceive":   "turns",
+	"p2p/quorum FuzzLoad":                      "quorummarks quorumregister",
+	"node/core/internal/leases FuzzLease":      "agreed",
+	"node/core/internal/fences FuzzStarts":     "starts",
 	"crdt FuzzDecode":                          "record",
 	"crdt FuzzDecodeContext":                   "context",
 	"crdt/badger FuzzScanLog":                  "-",
@@ -219,7 +222,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/trash", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/usage", "node/internal/keys", "node/internal/session", "node/internal/archive", "node/internal/relocation", "node/internal/vault", "node/image", "node/image/auth", "node/internal/unused", "node/internal/transfer", "node/internal/tree", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/guard", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
+var decoderDirs = []string{"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/trash", "node/core/internal/referee", "node/core/internal/leases", "node/core/internal/fences", "p2p/quorum", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/usage", "node/internal/keys", "node/internal/session", "node/internal/archive", "node/internal/relocation", "node/internal/vault", "node/image", "node/image/auth", "node/internal/unused", "node/internal/transfer", "node/internal/tree", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/guard", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {

@@ -36,7 +36,7 @@ func (w *World) playAgreement() {
 	}
 	w.calm()
 	w.recoverVoters()
-	w.Run(2 * simTerm)
+	w.Run(3 * simTerm)
 	for s := 0; s < 2*int(valid.TermMax/time.Second) && !w.allOnceRun(); s++ { // a lease may have been lengthened
 		w.Run(time.Second)
 	}
@@ -206,6 +206,9 @@ func (w *World) judgeAgreement() {
 		q := n.core.View().Quorum
 		if !q.InReach || len(q.Next) > 0 || len(q.Voters) != min((len(w.nodes)-1)/2*2+1, 5) || slices.ContainsFunc(q.Voters, func(v core.VoterView) bool { return v.Lost }) {
 			w.violate("eventually: the voters are stuck for %s: %+v", n.name, q)
+		}
+		if int(q.Recoveries) > w.Counts.Recoveries {
+			w.violate("eventually: %s knows of a recovery that nobody asked for", n.name)
 		}
 		w.rivals.judgeMirrors(n)
 	}

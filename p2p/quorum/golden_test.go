@@ -62,3 +62,14 @@ func FuzzReceive(f *testing.F) {
 		m.Flush()
 	})
 }
+
+func FuzzLoad(f *testing.F) {
+	f.Add(encode(marks{sampleConfig, sampleBallot, true}), encode(register{tenure{2, 1}, sampleBallot, sampleBallot, sampleValue, 0}))
+	f.Fuzz(func(t *testing.T, marks, register []byte) {
+		m, err := New(Options{Self: Seat{"n0", "a"}, TermMax: termMax}, 0, []Pair{{marksKey, marks}, {registerPrefix + "x", register}})
+		if err == nil {
+			m.Hold(0, "x", term, nil)
+			m.Tick(time.Minute)
+		}
+	})
+}

@@ -9,12 +9,13 @@ import (
 )
 
 // The Jobs of a CronJob share one lease for each index. Its register lists the attempts that were started under it, so the
-// attempt of a node that was lost is not made again by another.
+// attempt of a node that was lost, or of a pod that was deleted, is not made again.
 
 // start is an attempt that was given the lease.
 type start struct {
-	Due   int64  `json:"due"` // in seconds since 1970
-	Nonce uint64 `json:"nonce,omitempty"`
+	Due int64 `json:"due"` // in seconds since 1970
+	// Failures is how many attempts were known to have failed by then. Only a failure that was recorded earns another start.
+	Failures int `json:"failures,omitempty"`
 }
 
 // startsMax is how many due times are remembered. What was due before all of them counts as started.
@@ -30,7 +31,8 @@ func (f *Fences) admit(w *state.Workload, s *state.Slot) quorum.Admit {
 		return nil
 	}
 	now, _ := f.env.Clocks.Kept().At(f.env.Now)
-	next := start{w.Job.Due.Unix(), s.Run.Nonce}
+	_, failures := w.Job.Retry(s.ID.Index)
+	next := start{w.Job.Due.Unix(), failures}
 	return func(data []byte) ([]byte, bool) { return admitStart(data, next, now.Unix()) }
 }
 
@@ -40,7 +42,7 @@ func admitStart(data []byte, next start, now int64) ([]byte, bool) {
 	if len(data) > 0 && json.Unmarshal(data, &starts) != nil {
 		return nil, false
 	}
-	repeats := slices.ContainsFunc(starts, func(s start) bool { return s.Due == next.Due && s.Nonce >= next.Nonce })
+	repeats := slices.ContainsFunc(starts, func(s start) bool { return s.Due == next.Due && s.Failures >= next.Failures })
 	forgotten := len(starts) >= startsMax && !slices.ContainsFunc(starts, func(s start) bool { return s.Due <= next.Due || s.Due > now })
 	if repeats || forgotten {
 		return nil, false

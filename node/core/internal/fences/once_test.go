@@ -53,3 +53,14 @@ func TestGolden(t *testing.T) {
 		},
 	})
 }
+
+func FuzzStarts(f *testing.F) {
+	f.Add([]byte(`[{"due":60},{"due":120,"failures":1}]`), int64(180))
+	f.Fuzz(func(t *testing.T, data []byte, due int64) {
+		if next, ok := admitStart(data, start{Due: due}, due); ok {
+			if _, again := admitStart(next, start{Due: due}, due); again {
+				t.Fatalf("%d starts twice after %s", due, data)
+			}
+		}
+	})
+}

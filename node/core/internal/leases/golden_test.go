@@ -1,6 +1,7 @@
 package leases
 
 import (
+	"bytes"
 	"fmt"
 	"testing"
 
@@ -17,4 +18,17 @@ func TestGolden(t *testing.T) {
 		}
 		return fmt.Sprintf("%s number %d by %v\n%q\nsum %d\n", l.UID, l.Number, l.Writers, l.Fields, sumOf(l.UID, l.Fields)), nil
 	}})
+}
+
+func FuzzLease(f *testing.F) {
+	f.Add((&Lease{crdt.UID{1}, 2, map[string][]byte{"/spec": []byte(`{}`)}, []uint64{3}}).encode())
+	f.Fuzz(func(t *testing.T, data []byte) {
+		l, err := decodeLease(data)
+		if err != nil {
+			return
+		}
+		if again, err := decodeLease(l.encode()); err != nil || !bytes.Equal(again.encode(), l.encode()) {
+			t.Fatalf("%+v became %+v: %v", l, again, err)
+		}
+	})
 }

@@ -23,8 +23,12 @@ import (
 	"holon/scheduler"
 )
 
-// resendPause is how long any question waits for its answer before it is repeated.
-const resendPause = 250 * time.Millisecond
+const (
+	// resendPause is how long any question waits for its answer before it is repeated.
+	resendPause = 250 * time.Millisecond
+	// bootWait is how long a node that has started waits to hear of all members, before it takes the silent ones for absent.
+	bootWait = 3 * time.Second
+)
 
 // Config is what the part needs of the core.
 type Config struct {
@@ -103,7 +107,7 @@ func (rf *Referee) survey() {
 
 // of is the referee of a key; empty while a node that has just started does not know who is there.
 func (rf *Referee) of(key state.Key) p2p.PeerID {
-	if rf.survey(); !rf.roster.Settled() && rf.env.Now < rf.env.Booted+rf.roster.BootGrace() {
+	if rf.survey(); !rf.roster.Settled() && rf.env.Now < rf.env.Booted+bootWait {
 		return ""
 	}
 	return rf.peers[scheduler.Order(state.DerivedUID("referee", string(key)), rf.able)[0]]

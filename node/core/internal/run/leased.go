@@ -62,7 +62,7 @@ func (rn *Runner) awaitsLease(r *record) bool {
 
 // giveUp fails the Job of a CronJob whose pod was started before, and has left no result.
 func (rn *Runner) giveUp(r *record) {
-	const why = "it was started before, on a node that has not said how it ended, and it must not start twice"
+	const why = "it was started before and has left no result, and it must not start twice"
 	w := r.workload
 	a := state.Attempt{Node: rn.env.Node, Nonce: r.slot.Run.Nonce, Finished: rn.env.Timestamp(), Over: true, Evicted: why}
 	rn.env.Warn(w.Key, "NotRepeated", "slot %d is given up: %s", r.slot.ID.Index, why)

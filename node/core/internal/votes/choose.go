@@ -47,9 +47,10 @@ func (v *Votes) look() {
 		v.lookAgainSoon()
 	case len(c.Voters) == 0:
 		next.Awaits = v.found()
-	case !next.InReach && v.roster.Alone(): // its database is a copy, and nobody else ever voted
-		v.machine.Recover(v.env.Now, []quorum.Seat{v.ownSeat()})
 	case next.InReach && v.steers(&next):
+		for _, name := range v.roster.LiveNodes() { // word of the last change may have been lost
+			v.tell(name)
+		}
 		if seats := v.choose(&c); c.Joint() || !sameSeats(seats, c.Voters) {
 			v.machine.Steer(v.env.Now, seats)
 			v.lookAgainSoon()
@@ -245,7 +246,8 @@ func (v *Votes) found() (awaits []string) {
 }
 
 // Recover replaces voters that have no majority in reach with members that are, and returns their names. It also founds
-// the voters of a cluster that waits in vain for a member.
+// the voters of a cluster that waits in vain for a member. Only a person may decide that: even a node that knows of no other
+// member may merely have just joined (seed 183 of the kind agreement).
 func (v *Votes) Recover(dryRun bool) ([]string, error) {
 	able := v.able()
 	switch old := v.roster.Levels.TooOld(state.QuorumLevel); {
