@@ -129,8 +129,8 @@ func TestEachRuleIsNeeded(t *testing.T) {
 		seed  uint64
 		words string
 	}{
-		JointRule: {1, ""}, CarryRule: {1, "overlap"}, EpochRule: {1, ""}, LearnRule: {1, "stuck"}, DiskRule: {1, ""},
-		RestartRule: {1, "overlap"}, CountRule: {1, "overlap"}, MarginRule: {1, "overlap"}, CalmRule: {1, "overlap"}, WriteBackRule: {1, "lost value"},
+		JointRule: {1, "overlap"}, CarryRule: {5, "overlap"}, EpochRule: {85, "lost value"}, LearnRule: {1, "stuck"}, DiskRule: {1, "lost value"},
+		RestartRule: {1, "overlap"}, CountRule: {82, "overlap"}, MarginRule: {21, "overlap"}, CalmRule: {68, "overlap"}, WriteBackRule: {178, "lost value"},
 	} {
 		t.Run(string(rule), func(t *testing.T) {
 			for seed := want.seed; seed < want.seed+3000; seed++ {
