@@ -142,15 +142,20 @@ func (w *World) planRestart(n *Node) {
 	lengthen()
 }
 
-// recoverVoters is a careful administrator, who acts when all nodes agree that most voters are gone for good.
+// recoverVoters is a careful administrator, who acts when all nodes agree that most voters are gone for good,
+// or when no disk is left that knows of any (seed 329).
 func (w *World) recoverVoters() {
+	lost, unknown := true, true
 	for _, n := range w.nodes {
 		if !n.up || n.paused {
 			return
 		}
-		if q := n.core.View().Quorum; int(q.Recoveries) < w.Counts.Recoveries || !mostLost(q.Voters) && !mostLost(q.Next) {
-			return
-		}
+		q := n.core.View().Quorum
+		lost = lost && int(q.Recoveries) >= w.Counts.Recoveries && (mostLost(q.Voters) || mostLost(q.Next))
+		unknown = unknown && len(q.Voters) == 0
+	}
+	if !lost && !unknown {
+		return
 	}
 	w.Counts.Recoveries++
 	w.rivals.forget()

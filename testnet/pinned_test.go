@@ -33,6 +33,8 @@ func TestPinnedHistories(t *testing.T) {
 		{268, "returns", "a slot that was evicted from its data, since given up, followed another slot by a minority's word"},
 		{493, "returns", "two machines of one name, of which nobody could decide, ran the same slot of a set"},
 		{1043, "lossy", "a newcomer that knew only itself took itself for a majority"},
+		{183, "agreement", "a newcomer that knew of no other member recovered the voters by itself"},
+		{329, "agreement", "no disk was left that knew the voters"},
 	} {
 		t.Run(pin.why, func(t *testing.T) {
 			t.Parallel()

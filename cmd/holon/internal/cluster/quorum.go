@@ -81,7 +81,7 @@ func quorumVerdict(q *api.Quorum) string {
 	case len(q.Voters) == 0 && len(q.Awaits) > 0:
 		return "there are no voters until these members are in reach and up to date: " + strings.Join(q.Awaits, ", ")
 	case len(q.Voters) == 0:
-		return "there are no voters yet"
+		return "there are no voters yet; if that lasts, see 'holon quorum recover'"
 	case q.InReach:
 		return "this side can agree"
 	case q.LostForGood:
