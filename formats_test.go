@@ -113,6 +113,9 @@ var decoders = map[string]string{
 
 	"p2p/quorum decodeMessage":               "quorum",
 	"p2p/quorum Machine.load":                "quorummarks quorumregister",
+	"p2p/quorum New":                         "- a random number",
+	"p2p/quorum Machine.generation":          "- a random number",
+	"node/core/internal/leases sumOf":        "- a hash of this process",
 	"p2p/quorum Machine.choose":              "quorum",
 	"node/core/internal/referee decodeNotes": "turns",
 	"node/core/internal/leases decodeLease":  "agreed",

@@ -1,11 +1,13 @@
 package valid
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -71,6 +73,18 @@ func starvesGuard(c corev1.Container) bool {
 	const milliMin = 100
 	limit := c.Resources.Limits.Cpu().MilliValue()
 	return limit > 0 && limit < milliMin
+}
+
+// LeaseMode is what the annotations of a Lease and of its Namespace choose; "": the cluster's default applies.
+func LeaseMode(namespace, name, own, ofNamespace string) string {
+	chosen := cmp.Or(own, ofNamespace)
+	switch {
+	case namespace == metav1.NamespaceSystem && name == "holon-update": // `holon update` has to work on every side
+		return LeaseEachSide
+	case namespace == corev1.NamespaceNodeLease:
+		return cmp.Or(chosen, LeaseEachSide)
+	}
+	return chosen
 }
 
 func validateLeaseMode(annotations map[string]string) field.ErrorList {

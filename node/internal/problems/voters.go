@@ -107,7 +107,7 @@ func (f *Finder) NeedsVoters(now *cache.State, v *core.View) bool {
 				ofNamespace[l.Namespace] = leaseMode(*o)
 			}
 		}
-		return cmp.Or(l.summary, ofNamespace[l.Namespace], usual) == valid.LeaseMajority
+		return cmp.Or(valid.LeaseMode(l.Namespace, l.Name, l.summary, ofNamespace[l.Namespace]), usual) == valid.LeaseMajority
 	})
 }
 

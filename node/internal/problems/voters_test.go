@@ -32,6 +32,8 @@ func TestVotersOutOfReachMatterOnlyWhileSomethingNeedsThem(t *testing.T) {
 	c.put(state.Namespaces, "", defaults.ClusterRecord, annotated(defaults.MajorityLeases.Annotation(), "adopted"))
 	needs(true)
 	c.put(state.Namespaces, "", "shop", annotated(valid.LeaseAnnotation, valid.LeaseEachSide))
+	c.put(state.Leases, "kube-system", "holon-update", fields{})
+	c.put(state.Leases, "kube-node-lease", "n1", fields{})
 	needs(false)
 	c.put(state.Leases, "shop", "leader", annotated(valid.LeaseAnnotation, valid.LeaseMajority))
 	needs(true)

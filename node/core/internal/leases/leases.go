@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
@@ -27,9 +25,6 @@ var (
 	ErrNoQuorum = errors.New("no majority")     // nothing was written
 	ErrUnknown  = errors.New("outcome unknown") // the write may take effect or not
 )
-
-// updateLease is the one by which nodes take turns at `holon update`, which has to work on every side.
-var updateLease = state.MakeKey(state.Leases, defaults.ClusterRecord, "holon-update")
 
 // tidyingMax bounds the reads that this node makes of its own accord at once.
 const tidyingMax = 64
@@ -73,26 +68,21 @@ func (ls *Leases) register(key state.Key, path string) []byte {
 	return nil
 }
 
-func says(value []byte, word string) bool { return bytes.Equal(value, []byte(`"`+word+`"`)) }
+// word is the text of an annotation whose values need no escapes in JSON.
+func word(value []byte) string { return string(bytes.Trim(value, `"`)) }
 
 // ByMajority reports whether a request for a key goes to the voters. next are the fields that it is to have, if any.
 func (ls *Leases) ByMajority(key state.Key, next map[string][]byte) bool {
-	resource, namespace, _ := key.Split()
+	resource, namespace, name := key.Split()
 	if resource != state.Leases {
 		return false
 	}
-	own := ls.register(key, modePath)
-	if says(next[modePath], valid.LeaseMajority) {
-		return true
-	} else if ls.env.Records.Record(key).Live() == nil {
-		own = next[modePath]
+	own := word(ls.register(key, modePath))
+	if wish := word(next[modePath]); wish == valid.LeaseMajority || ls.env.Records.Record(key).Live() == nil {
+		own = wish
 	}
-	for _, mode := range [][]byte{own, ls.register(state.MakeKey(state.Namespaces, "", namespace), modePath)} {
-		if mode != nil {
-			return says(mode, valid.LeaseMajority) && key != updateLease
-		}
-	}
-	return key != updateLease && namespace != corev1.NamespaceNodeLease && ls.majorityIsDefault()
+	mode := valid.LeaseMode(namespace, name, own, word(ls.register(state.MakeKey(state.Namespaces, "", namespace), modePath)))
+	return mode == valid.LeaseMajority || mode == "" && ls.majorityIsDefault()
 }
 
 func (ls *Leases) majorityIsDefault() bool {
@@ -102,7 +92,7 @@ func (ls *Leases) majorityIsDefault() bool {
 		level := ls.roster.Levels.Of(name)
 		return level > 0 && level < state.QuorumLevel
 	}
-	return says(choice, string(defaults.Adopted)) && max(len(nodes), len(voters)) >= 3 && (len(voters) > 0 || !slices.ContainsFunc(nodes, old))
+	return word(choice) == string(defaults.Adopted) && max(len(nodes), len(voters)) >= 3 && (len(voters) > 0 || !slices.ContainsFunc(nodes, old))
 }
 
 // failure puts an error of the voters into words.
