@@ -22,6 +22,8 @@ type rivals struct {
 	made     map[state.Key]crdt.UID
 	doomed   map[crdt.UID]bool
 	won      int
+	// recoveries is counted because a read that spans one may get an older value (seed 1131).
+	recoveries int
 }
 
 // holderPath is the register that rivals write.
@@ -35,6 +37,7 @@ func newRivals(w *World) *rivals {
 
 // forget is for a recovery, after which the voters know only what some record says.
 func (r *rivals) forget() {
+	r.recoveries++
 	r.replaced, r.made, r.doomed = map[string]bool{}, map[state.Key]crdt.UID{}, map[crdt.UID]bool{}
 }
 
@@ -53,12 +56,12 @@ func (r *rivals) elect(n *Node, key state.Key) {
 	if ns := n.seen[state.MakeKey(state.Namespaces, "", "default")].Live(); ns == nil || len(ns.Registers) == 0 {
 		return // it does not know yet that Leases are locks there
 	}
-	gone := maps.Clone(r.replaced)
+	gone, recoveries := maps.Clone(r.replaced), r.recoveries
 	n.ask(core.ReadLease{Key: key}, func(ack core.Ack) {
 		if ack.Err != nil {
 			return
 		}
-		if ack.Lease != nil && gone[string(ack.Lease.Fields[holderPath])] {
+		if ack.Lease != nil && r.recoveries == recoveries && gone[string(ack.Lease.Fields[holderPath])] {
 			r.w.violate("anytime: %s has two holders: %s reads %s, which had been replaced", key, n.name, ack.Lease.Fields[holderPath])
 		}
 		r.take(n, key, r.w.rng.IntN(8) == 0, func(bool) {})
