@@ -16,7 +16,7 @@ import (
 )
 
 // It is the turn of the node that a Lease names. The Lease does not expire: a node that never came back is the reason to stop.
-// Nor is it a lock, as the core knows by its name: each side of a partition has its own, which is harmless, because pods run on without their daemons.
+// Nor is it a lock (see valid.LeaseMode): each side of a partition has its own, which is harmless, because pods run on without their daemons.
 const (
 	leaseName  = "holon-update"
 	leasesPath = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
