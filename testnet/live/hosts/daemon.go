@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -88,6 +89,25 @@ func (h *Host) Stop(ctx context.Context) error { return h.daemon.end(ctx, syscal
 
 // Kill ends the daemon by SIGKILL; containers go on.
 func (h *Host) Kill(ctx context.Context) error { return h.daemon.kill(ctx) }
+
+// Pause suspends the daemon by SIGSTOP; containers go on.
+func (h *Host) Pause() error {
+	if !h.daemon.running() {
+		return fmt.Errorf("the daemon of %s does not run", h.Name)
+	}
+	return h.daemon.self.Signal(syscall.SIGSTOP)
+}
+
+// Resume undoes Pause. The signal goes to nsenter, which stops when its child does and passes it on.
+func (h *Host) Resume() error {
+	if !h.daemon.running() {
+		return nil
+	}
+	if err := h.daemon.outer.Signal(syscall.SIGCONT); !errors.Is(err, os.ErrProcessDone) {
+		return err
+	}
+	return nil
+}
 
 // KillNetwork ends the network process by SIGKILL.
 func (h *Host) KillNetwork(ctx context.Context) error {

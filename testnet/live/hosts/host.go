@@ -67,6 +67,7 @@ func (h *Host) spawn(ctx context.Context, what string, env []string, args ...str
 	if err != nil {
 		return nil, err
 	}
+	p.outer = cmd.Process
 	return p, p.await(ctx, func() error { return p.behind(cmd.Process.Pid) })
 }
 
@@ -112,6 +113,9 @@ func (h *Host) PowerOn(ctx context.Context) error {
 func (h *Host) PowerCut(ctx context.Context) error {
 	if h.first == nil {
 		return nil
+	}
+	if err := h.Resume(); err != nil { // a stopped nsenter would not bury the daemon
+		return err
 	}
 	if err := h.first.kill(ctx); err != nil { // returns when all have ended
 		return err

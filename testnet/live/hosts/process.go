@@ -29,6 +29,7 @@ type process struct {
 	log   string
 	pid   int
 	self  *os.Process   // by pidfd, so that it is this process that is signalled
+	outer *os.Process   // the nsenter that waits for it, if any
 	ended chan struct{} // closed when it has ended and was waited for
 }
 
