@@ -12,6 +12,11 @@ bin/_avahi:
 		for deb in *.deb; do dpkg-deb -x $$deb . && rm $$deb || exit 1; done
 	mv $@.new $@
 
+FAULTS := 100
+.PHONY: test-fencing
+test-fencing: needs deps build ## FAULTS=100 cuts, power cuts and SIGSTOPs against a pod that must run at most once
+	HOLON_TEST_FAULTS=$(FAULTS) go test $(GOTAGS) $(LIVE_FLAGS) -timeout 0 -v -run TestAFencedPodNeverRunsTwice ./testnet/live/real
+
 # Debian's Prometheus cannot discover Kubernetes.
 bin/_prometheus:
 	@command -v micromamba >/dev/null || { echo "test-prometheus gets Prometheus from conda-forge with micromamba: install that first"; exit 1; }

@@ -43,23 +43,36 @@ func newSite(t *testing.T) *site {
 
 // newBareSite is a site whose hosts have only their images, and some more such hosts.
 func newBareSite(t *testing.T, more int) (*site, []*hosts.Host) {
+	made := filepath.Join(binDir(t), "_real")
+	if _, err := os.Stat(made); err != nil {
+		t.Fatalf("%v; make it with 'make bin/_real'", err)
+	}
+	s := newSiteOf(t, hosts.Config{Hosts: 4 + more, ImageStore: filepath.Join(made, "store")})
+	s.made, s.nodes, s.visitor = made, s.fabric.Hosts[:3], s.fabric.Hosts[3]
+	return s, s.fabric.Hosts[4:]
+}
+
+func binDir(t *testing.T) string {
 	bin, err := filepath.Abs(cmp.Or(os.Getenv("HOLON_BIN"), "../../../bin"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &site{t: t, made: filepath.Join(bin, "_real"), dir: t.TempDir()}
-	if _, err := os.Stat(s.made); err != nil {
-		t.Fatalf("%v; make it with 'make bin/_real'", err)
-	}
+	return bin
+}
+
+// newSiteOf boots hosts that are all meant to be nodes.
+func newSiteOf(t *testing.T, cfg hosts.Config) *site {
+	s := &site{t: t, dir: t.TempDir()}
 	dir, err := os.MkdirTemp("", "hosts")
 	if err != nil {
 		t.Fatal(err)
 	}
-	fabric, err := hosts.New(t.Context(), hosts.Config{Dir: dir, Holon: filepath.Join(bin, "holon"), Hosts: 4 + more, ImageStore: filepath.Join(s.made, "store")})
+	cfg.Dir, cfg.Holon = dir, filepath.Join(binDir(t), "holon")
+	fabric, err := hosts.New(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.fabric, s.nodes, s.visitor = fabric, fabric.Hosts[:3], fabric.Hosts[3]
+	s.fabric, s.nodes = fabric, fabric.Hosts
 	t.Cleanup(func() {
 		if t.Failed() {
 			s.showState()
@@ -68,7 +81,7 @@ func newBareSite(t *testing.T, more int) (*site, []*hosts.Host) {
 			t.Error(err)
 		}
 	})
-	return s, fabric.Hosts[4:]
+	return s
 }
 
 func (s *site) showState() {
