@@ -6,6 +6,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
 )
 
 // python is Debian's own: the packages of others do not see python3-kubernetes.
@@ -14,7 +17,12 @@ const python = "/usr/bin/python3"
 // pebbleTrust is made before the nodes, which are told of it when they start.
 var pebbleTrust authority
 
-// TestMain has one testnet for all tests, each of which keeps to a namespace of its own.
+// netDir is the directory of the testnet.
+var netDir string
+
+var nodes = []string{"n1", "n2", "n3"}
+
+// TestMain has one testnet for all tests, each of which keeps to a namespace of its own and mends what it has broken.
 func TestMain(m *testing.M) {
 	code, err := onTestnet(m.Run)
 	if err != nil {
@@ -30,18 +38,9 @@ func onTestnet(run func() int) (code int, err error) {
 		return 0, err
 	}
 	defer os.RemoveAll(dir)
-	net := filepath.Join(dir, "net")
+	netDir = filepath.Join(dir, "net")
 	if pebbleTrust, err = newAuthority(dir); err != nil {
 		return 0, err
-	}
-	testnet := func(verb string, args ...string) error {
-		c := exec.Command("../../bin/holon", append([]string{"testnet", verb, "--dir", net}, args...)...)
-		c.Env = append(os.Environ(), "SSL_CERT_FILE="+pebbleTrust.cert)
-		out, err := c.CombinedOutput()
-		if err != nil {
-			return fmt.Errorf("testnet %s: %w (is there a bin/holon? 'make build' writes it)\n%s", verb, err, out)
-		}
-		return nil
 	}
 	if err := testnet("up", "--nodes", "3", "--runtime", "process"); err != nil {
 		return 0, err
@@ -51,10 +50,42 @@ func onTestnet(run func() int) (code int, err error) {
 			err = down
 		}
 	}()
-	if err := os.Setenv("KUBECONFIG", filepath.Join(net, "kubeconfig")); err != nil {
+	if err := os.Setenv("KUBECONFIG", filepath.Join(netDir, "kubeconfig")); err != nil {
 		return 0, err
 	}
 	return run(), nil
+}
+
+func testnet(verb string, args ...string) error {
+	_, err := holon(append([]string{"testnet", verb, "--dir", netDir}, args...)...)
+	return err
+}
+
+func holon(args ...string) ([]byte, error) {
+	c := exec.Command("../../bin/holon", args...)
+	c.Env = append(os.Environ(), "SSL_CERT_FILE="+pebbleTrust.cert)
+	out, err := c.CombinedOutput()
+	if err != nil {
+		return nil, fmt.Errorf("holon %q: %w (is there a bin/holon? 'make build' writes it)\n%s", args, err, out)
+	}
+	return out, nil
+}
+
+// configOf leads a client to one node.
+func configOf(t *testing.T, node string) *rest.Config {
+	t.Helper()
+	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(clientcmd.NewDefaultClientConfigLoadingRules(),
+		&clientcmd.ConfigOverrides{CurrentContext: node}).ClientConfig()
+	check(t, err)
+	return config
+}
+
+// scaled is how much of something to do: short in 'make test', long in 'make test-long'.
+func scaled(short, long int) int {
+	if os.Getenv("HOLON_TEST_LONG") != "" {
+		return long
+	}
+	return short
 }
 
 // play runs a client until it has seen all that it must.

@@ -14,7 +14,6 @@ import (
 	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/events"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -69,9 +68,7 @@ func (s *sites) Reconcile(ctx context.Context, of ctrl.Request) (ctrl.Result, er
 // manage runs the controller under a name until stop is called. One of those that run leads.
 func manage(t *testing.T, name, node string) (_ client.Client, stop func()) {
 	t.Helper()
-	rest, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(clientcmd.NewDefaultClientConfigLoadingRules(),
-		&clientcmd.ConfigOverrides{CurrentContext: node}).ClientConfig()
-	check(t, err)
+	rest := configOf(t, node)
 	again := true // a process has one controller of a name, but here are two
 	m, err := ctrl.NewManager(rest, ctrl.Options{
 		Logger: logr.Discard(), Metrics: server.Options{BindAddress: "0"}, Controller: config.Controller{SkipNameValidation: &again},

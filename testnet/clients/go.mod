@@ -5,6 +5,7 @@ module holon/testnet/clients
 go 1.26.6
 
 require (
+	github.com/anishathalye/porcupine v1.3.1
 	github.com/go-logr/logr v1.4.3
 	github.com/miekg/dns v1.1.62
 	k8s.io/api v0.35.0
