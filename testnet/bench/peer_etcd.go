@@ -29,11 +29,16 @@ const etcdMembers = 3
 
 // startEtcd starts a cluster under dir. With sockets, clients are served on unix
 // sockets, so that only what members say to each other crosses loopback.
-func startEtcd(ctx context.Context, dir string, size int, sockets bool) (_ *etcd, err error) {
+func startEtcd(ctx context.Context, dir string, size int, sockets bool) (*etcd, error) {
 	binary, err := exec.LookPath("etcd")
 	if err != nil {
 		return nil, fmt.Errorf("%w; 'make bench' installs etcd-server", err)
 	}
+	return startEtcdFrom(ctx, binary, dir, size, sockets)
+}
+
+// startEtcdFrom is startEtcd with another build of etcd.
+func startEtcdFrom(ctx context.Context, binary, dir string, size int, sockets bool) (_ *etcd, err error) {
 	e := &etcd{dir: dir, size: size, sockets: sockets}
 	defer func() {
 		if err != nil {
