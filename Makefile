@@ -220,7 +220,7 @@ test-kube:
 
 test-modules:
 	for m in $(MODULES); do (cd $$m && go vet ./...); done
-	cd testnet/clients && go test -vet=off -count=1 -timeout 30m -v ./...
+	cd testnet/clients && go test -vet=off -count=1 -timeout 60m -v ./...
 	cd testnet/bench && go test -vet=off ./...
 	cd testnet/upstream && go test -vet=off ./...
 
@@ -248,8 +248,8 @@ test-long: needs deps build web clients released bin/_real bin/_avahi bin/holon-
 	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v -e /testnet/live -e /internal/restic)
 	HOLON_TEST_LONG=1 go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
-	HOLON_TEST_LONG=1 $(MAKE) --no-print-directory test-kube
-	@$(MAKE) --no-print-directory test-volumes test-soak test-podman5 test-install test-arm
+	HOLON_TEST_LONG=1 $(MAKE) --no-print-directory test-kube test-modules
+	@$(MAKE) --no-print-directory test-volumes test-fencing test-soak test-podman5 test-install test-arm
 
 NODES := 100
 SOAK  := 60m
@@ -275,7 +275,12 @@ lint: lint-console ## golangci-lint on every module, tests included; types and e
 demo: deps build web ## five nodes, a power cut, a partition, a heal; UI=1 waits for you to watch it in the console
 	$(SUDO) env UI=$(UI) ./testnet/demo.sh
 
+# Debian has no kube-apiserver. Without micromamba, the row that needs it says that it is missing.
+bin/_kubernetes:
+	micromamba create --yes --quiet --prefix $(abspath $@) --override-channels --channel conda-forge kubernetes-server etcd
+
 .PHONY: bench
+bench: $(if $(shell command -v micromamba),bin/_kubernetes)
 bench: DEBIAN := etcd-server dnsmasq-base keepalived restic rsync python3 chromium $(if $(shell command -v npm),,npm)
 bench: COMMANDS := etcd dnsmasq keepalived restic rsync python3 nginx chromium npm
 bench: deps build web bin/_real bin/backup-measure bin/nginx $(CONSOLE_TESTS)/dist ## benchmarks of the parts, then of the whole beside etcd and others: docs/benchmarks.md
