@@ -7,7 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"runtime"
+	goruntime "runtime"
 	"sync"
 	"syscall"
 	"time"
@@ -60,7 +60,7 @@ func Init(argv []string) int {
 	var starting sync.WaitGroup
 	starting.Go(func() {
 		if os.Getenv(YieldEnv) != "" {
-			runtime.LockOSThread()                                                                         // a priority is of one thread, which ends with this goroutine
+			goruntime.LockOSThread()                                                                       // a priority is of one thread, which ends with this goroutine
 			_ = errors.Join(os.Unsetenv(YieldEnv), unix.Setpriority(unix.PRIO_PROCESS, 0, lowestPriority)) // at worst the guard is slower
 		}
 		pid, code, err = start(argv[2:], lease)
