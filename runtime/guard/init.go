@@ -38,6 +38,9 @@ const (
 	lastWordsTimeout = 100 * time.Millisecond
 )
 
+// Program is a static executable that calls Init. Path may install it first.
+type Program interface{ Path() string }
+
 // IsInit reports whether Podman has started this program, with these arguments, as the init of a container.
 func IsInit(argv []string) bool {
 	return len(argv) > 1 && (argv[0] == "/run/podman-init" || argv[0] == "/dev/init") && argv[1] == "--"

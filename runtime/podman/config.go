@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"path/filepath"
 	"time"
+
+	"holon/runtime/guard"
 )
 
 // DefaultLogBytesMax is the default size of one piece of an attempt's log.
@@ -28,9 +30,9 @@ type Config struct {
 	LogBytesMax int64
 	// PullTimeout bounds the download of one image; 0: 30 minutes.
 	PullTimeout time.Duration
-	// GuardProgram names a static program that calls guard.Init, and that any user may run. It is asked for each container of a
-	// pod with a Guard. Nil: such pods are refused.
-	GuardProgram func() string
+	// GuardProgram is the init of each container of a pod with a Guard. Any user must be able to run it.
+	// Nil: such pods are refused.
+	GuardProgram guard.Program
 	// Logger gets what happens between calls (connection lost and found
 	// again); nil: nothing is logged.
 	Logger *slog.Logger

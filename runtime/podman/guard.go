@@ -50,7 +50,7 @@ func (r *Runtime) giveGuard(ctx context.Context, op string, s *specgen.SpecGener
 	if err != nil {
 		return failed(op, err)
 	}
-	s.Init, s.InitPath = ptr(true), r.cfg.GuardProgram()
+	s.Init, s.InitPath = ptr(true), r.cfg.GuardProgram.Path()
 	s.PidNS = specgen.Namespace{NSMode: specgen.Private} // whatever containers.conf says
 	s.Mounts = append(s.Mounts, bind(spec.Guard, guard.MountPath, "ro", relabel))
 	if limits := s.ResourceLimits; limits != nil && limits.CPU != nil && limits.CPU.Quota != nil && limitsCPU(info.Routable) {

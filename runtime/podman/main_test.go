@@ -105,7 +105,7 @@ func testConfig(t testing.TB, cluster, node string) Config {
 	return Config{
 		URL: testService.URL, Cluster: cluster, Node: node,
 		HostIP: "127.0.0.1", Dir: filepath.Join(testService.Dir, "volumes", cluster+"-"+node), LogBytesMax: testLogMax,
-		Logger: slog.New(slog.NewTextHandler(testWriter{t}, nil)), GuardProgram: func() string { return testGuard },
+		Logger: slog.New(slog.NewTextHandler(testWriter{t}, nil)), GuardProgram: programAt(testGuard),
 	}
 }
 
@@ -243,3 +243,7 @@ func logOf(t testing.TB, r *Runtime, id runtime.RunID, opts runtime.LogOptions) 
 	}
 	return b.String()
 }
+
+type programAt string
+
+func (p programAt) Path() string { return string(p) }

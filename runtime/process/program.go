@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"holon/runtime/guard"
 	"holon/runtime/process/shim"
 	"holon/runtime/process/statefile"
 )
@@ -48,12 +49,13 @@ func newShimProgram(cfg Config) *shimProgram {
 	return &shimProgram{dir: shimDir(cfg.Dir), fallback: cfg.Shim, log: cfg.Logger, content: embeddedShim}
 }
 
-// GuardProgram returns a function that names a static program which can be the guard in a container: holon-shim, which it installs
+// GuardProgram returns a static program that can be the guard in a container: holon-shim, which it installs
 // in dir on first use, or else fallback.
-func GuardProgram(dir, fallback string, log *slog.Logger) func() string {
-	p := &shimProgram{dir: dir, fallback: []string{fallback}, log: log, content: embeddedShim}
-	return func() string { return p.command()[0] }
+func GuardProgram(dir, fallback string, log *slog.Logger) guard.Program {
+	return &shimProgram{dir: dir, fallback: []string{fallback}, log: log, content: embeddedShim}
 }
+
+func (p *shimProgram) Path() string { return p.command()[0] }
 
 // command returns the argv of a shim with these arguments.
 func (p *shimProgram) command(args ...string) []string {
