@@ -109,7 +109,7 @@ var imports = map[string][]string{
 	"node/core/internal/storage":  {"crdt", "crdt/state", "node/core/pod", "runtime", "scheduler"},
 	"node/core/internal/workload": {"crdt", "crdt/state", "node/core/clock", "node/core/rollout", "scheduler"},
 
-	"runtime/process": {"runtime", "runtime/process/crilog", "runtime/process/proc", "runtime/process/shim", "runtime/process/statefile"},
+	"runtime/process": {"runtime", "runtime/guard", "runtime/process/crilog", "runtime/process/proc", "runtime/process/shim", "runtime/process/statefile"},
 	"runtime/process/shim": { // not runtime, which would make every shim larger
 		"runtime/process/crilog", "runtime/process/proc", "runtime/process/statefile", "runtime/termlog", "runtime/unmount",
 		"runtime/guard",
