@@ -75,9 +75,12 @@ func (r *Replica) sendBack(key state.Key, rec *crdt.Record) {
 		if rec.Objects[uid].Dead != nil || !r.departed.known[uid] {
 			continue
 		}
-		r.count.SentBack++
-		r.fact(true, key, "DeletedAgain",
-			"object %s had been deleted and came back with a database that was rolled back; it was deleted again", uid)
+		// Each node that mirrors a Lease of the voters may give it a birth, and a late one is no sign of a rollback.
+		if key.Resource() != state.Leases {
+			r.count.SentBack++
+			r.fact(true, key, "DeletedAgain",
+				"object %s had been deleted and came back with a database that was rolled back; it was deleted again", uid)
+		}
 		err := r.write(key, func(rec *crdt.Record, at crdt.Write) (*crdt.Record, error) { return rec.Delete(uid, at) })
 		if err != nil {
 			r.fact(true, key, "NotDeleted", "cannot delete object %s again: %v", uid, err)

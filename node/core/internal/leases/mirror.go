@@ -22,9 +22,23 @@ type Lease struct {
 	Fields map[string][]byte `cbor:"3,keyasint"` // its registers
 	// Writers are the IDs of the last writes, by which a node that has to try again finds whether its first try took effect.
 	Writers []uint64 `cbor:"4,keyasint,omitempty"`
+	// Adopted is the Lease that the voters have taken over from a record. It stays when that is deleted, and is then all that the
+	// register has, so that a node whose record lags cannot bring it back.
+	Adopted crdt.UID `cbor:"5,keyasint,omitzero"`
 }
 
-const writersMax = 16
+// existing is nil for a register that only remembers what it has adopted.
+func (l *Lease) existing() *Lease {
+	if l == nil || l.Number == 0 {
+		return nil
+	}
+	return l
+}
+
+const (
+	writersMax   = 16
+	adoptedBytes = 2 + len(crdt.UID{}) // that the field adds
+)
 
 var encoding, _ = cbor.CoreDetEncOptions().EncMode()
 

@@ -2,6 +2,7 @@ package leases
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -37,9 +38,10 @@ type request struct {
 	mark   mark       // of that
 	loose  bool       // it has been changed without the voters
 
-	tried   bool   // a change was made, which may have been sent
-	made    *Lease // by the last one
-	least   uint64 // the lowest Number that one had
+	adopted crdt.UID // as the register says, or is to say
+	tried   bool     // a change was made, which may have been sent
+	made    *Lease   // by the last one
+	least   uint64   // the lowest Number that one had
 	verdict error
 }
 
@@ -78,6 +80,7 @@ func (r *request) change(v quorum.Value, sent *quorum.Value) quorum.Value {
 		r.verdict = fmt.Errorf("the voters have a Lease that this version of holon cannot read: %w", err)
 		return v
 	}
+	r.adopted, stored = cmp.Or(stored, &Lease{}).Adopted, stored.existing()
 	now := r.reconcile(stored)
 	next := now
 	switch {
@@ -92,6 +95,10 @@ func (r *request) change(v quorum.Value, sent *quorum.Value) quorum.Value {
 	if next == stored {
 		return v
 	}
+	if r.adopted != (crdt.UID{}) {
+		next = cmp.Or(next, &Lease{})
+		next.Adopted = r.adopted
+	}
 	return quorum.Value{Data: next.encode()}
 }
 
@@ -104,7 +111,8 @@ func (r *request) reconcile(stored *Lease) *Lease {
 	agreed := r.mark.Number > 0 && r.mark.Origin == r.ls.origin() // a node may learn of the voters only after the request began
 	switch s := r.seen; {
 	case s == nil || r.ls.deleted(r.key, s.UID):
-	case stored == nil && !agreed:
+	case stored == nil && !agreed && s.UID != r.adopted:
+		r.adopted = s.UID
 		return &Lease{UID: s.UID, Number: s.Number + 1, Fields: s.Fields}
 	case stored != nil && agreed && r.loose && stored.UID == s.UID && stored.Number == s.Number:
 		return &Lease{UID: s.UID, Number: s.Number + 1, Fields: s.Fields, Writers: withWriter(stored, 0)}
@@ -146,7 +154,7 @@ func (r *request) apply(now *Lease) (next *Lease, err error) {
 	case !w.Delete:
 		next = &Lease{UID: now.UID, Number: now.Number + 1, Fields: changed(now.Fields, w), Writers: withWriter(now, r.id)}
 	}
-	if size := len(next.encode()); size > quorum.DataBytesMax {
+	if size := len(next.encode()) + adoptedBytes; size > quorum.DataBytesMax {
 		return now, fmt.Errorf("%d bytes, at most %d: %w", size, quorum.DataBytesMax, crdt.ErrTooLarge)
 	}
 	if next != nil && (!r.tried || next.Number < r.least) {
@@ -186,6 +194,7 @@ func (r *request) end(v quorum.Value, err error) (*Lease, error) {
 	if err != nil {
 		return nil, r.verdict
 	}
+	chosen = chosen.existing()
 	for _, uid := range r.before {
 		if (chosen == nil || uid != chosen.UID) && !ls.env.Records.Record(r.key).Gone(uid) {
 			err = ls.env.Remove(r.key, uid)
