@@ -35,7 +35,7 @@ func (w *World) playAgreement() {
 		}
 	}
 	w.calm()
-	w.recoverVoters()
+	w.recoverVoters(0) // one that was asked for may have been lost in a crash (seed 1838)
 	w.Run(3 * simTerm)
 	for s := 0; s < 2*int(valid.TermMax/time.Second) && !w.allOnceRun(); s++ { // a lease may have been lengthened
 		w.Run(time.Second)
@@ -77,7 +77,7 @@ func (n *Node) operateAgreement() {
 	case k < 5:
 		n.evictSlotPod()
 	case k < 7:
-		w.recoverVoters()
+		w.recoverVoters(w.Counts.Recoveries)
 	default:
 		key := state.MakeKey(state.Leases, "default", fmt.Sprint("l", w.rng.IntN(2)))
 		for range 1 + w.rng.IntN(2) {
@@ -143,15 +143,15 @@ func (w *World) planRestart(n *Node) {
 }
 
 // recoverVoters is a careful administrator, who acts when all nodes agree that most voters are gone for good,
-// or when no disk is left that knows of any (seed 329).
-func (w *World) recoverVoters() {
+// or when no disk is left that knows of any (seed 329). Nodes must first have heard of so many earlier recoveries.
+func (w *World) recoverVoters(earlier int) {
 	lost, unknown := true, true
 	for _, n := range w.nodes {
 		if !n.up || n.paused {
 			return
 		}
 		q := n.core.View().Quorum
-		lost = lost && int(q.Recoveries) >= w.Counts.Recoveries && (mostLost(q.Voters) || mostLost(q.Next))
+		lost = lost && int(q.Recoveries) >= earlier && (mostLost(q.Voters) || mostLost(q.Next))
 		unknown = unknown && len(q.Voters) == 0
 	}
 	if !lost && !unknown {

@@ -35,6 +35,8 @@ func TestPinnedHistories(t *testing.T) {
 		{1043, "lossy", "a newcomer that knew only itself took itself for a majority"},
 		{183, "agreement", "a newcomer that knew of no other member recovered the voters by itself"},
 		{329, "agreement", "no disk was left that knew the voters"},
+		{1795, "agreement", "a second birth of a deleted Lease was taken for a rollback"},
+		{2305, "agreement", "a record from before a recovery brought back a Lease that was deleted after it"},
 	} {
 		t.Run(pin.why, func(t *testing.T) {
 			t.Parallel()
