@@ -15,6 +15,10 @@ import (
 // simTerm is the term of the leases of pods.
 const simTerm = valid.TermMin
 
+const simLeases = 2
+
+func simLease(i int) state.Key { return state.MakeKey(state.Leases, "default", fmt.Sprint("l", i)) }
+
 func (w *World) playAgreement() {
 	w.nodes[0].put(state.MakeKey(state.Namespaces, "", "default"), annotated(valid.LeaseAnnotation, valid.LeaseMajority))
 	w.tellClocks()
@@ -79,7 +83,7 @@ func (n *Node) operateAgreement() {
 	case k < 7:
 		w.recoverVoters(w.Counts.Recoveries)
 	default:
-		key := state.MakeKey(state.Leases, "default", fmt.Sprint("l", w.rng.IntN(2)))
+		key := simLease(w.rng.IntN(simLeases))
 		for range 1 + w.rng.IntN(2) {
 			w.rivals.elect(w.randomLive(), key)
 		}
@@ -197,6 +201,12 @@ func (w *World) allOnceRun() bool {
 func (w *World) judgeAgreement() {
 	if !w.allOnceRun() {
 		w.violate("eventually: a pod that runs at most once is stuck")
+	}
+	if w.Counts.DiskLosts+w.Counts.RollbacksSeen > 0 { // the only record of a write may be gone, until the next get (seed 3133)
+		for i := range simLeases {
+			w.nodes[0].ask(core.ReadLease{Key: simLease(i)}, func(core.Ack) {})
+		}
+		w.Run(newsMax)
 	}
 	const wins = 3
 	w.cfg.Loss, w.cfg.Duplicate = 0.02, 0.05
