@@ -19,6 +19,8 @@ var public = map[string]string{
 	"crdt/state/defaults": "its types are in the options of convert and podspec",
 	"node/network/float":  "the simulator runs it, and testnet has no internal folder in common with node",
 	"p2p/ports":           "shared by p2p, node and cmd, which have no internal folder in common",
+	"p2p/quorum":          "shared by node and the simulator, which have no internal folder in common with p2p",
+	"runtime/guard":       "shared by runtime, node and cmd, which have no internal folder in common",
 	"runtime/join":        "shared by runtime and node, which have no internal folder in common",
 	"runtime/share":       "shared by runtime and node, which have no internal folder in common",
 }
