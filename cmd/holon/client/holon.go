@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
-	"net/http"
 	"time"
 
 	"holon/node/api"
@@ -18,13 +16,6 @@ const (
 
 func (c *Client) CreateToken(ctx context.Context, uses int, ttl time.Duration) (api.TokenCreated, error) {
 	var answer api.TokenCreated
-	body, err := json.Marshal(api.TokenRequest{Uses: uses, TTLSeconds: int64(ttl / time.Second)})
-	if err != nil {
-		return answer, err
-	}
-	data, err := c.Do(ctx, Request{Method: http.MethodPost, Path: TokensPath, Body: body})
-	if err != nil {
-		return answer, err
-	}
-	return answer, c.Decode(data, &answer)
+	err := c.Post(ctx, TokensPath, api.TokenRequest{Uses: uses, TTLSeconds: int64(ttl / time.Second)}, &answer)
+	return answer, err
 }

@@ -117,6 +117,19 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, out any
 	return c.Decode(data, out)
 }
 
+// Post sends request to path as JSON, and reads the answer into out.
+func (c *Client) Post(ctx context.Context, path string, request, out any) error {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	data, err := c.Do(ctx, Request{Method: http.MethodPost, Path: path, Body: body})
+	if err != nil {
+		return err
+	}
+	return c.Decode(data, out)
+}
+
 func (c *Client) Decode(data []byte, out any) error {
 	if err := json.Unmarshal(data, out); err != nil {
 		return fmt.Errorf("%s sent an unexpected answer (%w); is it a holon node of the same version?", c.Server, err)

@@ -2,10 +2,8 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -164,8 +162,8 @@ func recoverQuorum(ctx context.Context, a *client.App, dryRun, accepted bool) er
 	if err != nil {
 		return err
 	}
-	plan, err := askRecovery(ctx, c, api.QuorumRecovery{DryRun: true})
-	if err != nil {
+	var plan, done api.QuorumRecovered
+	if err := c.Post(ctx, recoverPath, api.QuorumRecovery{DryRun: true}, &plan); err != nil {
 		return err
 	}
 	printRecoveryPlan(a.Out, &plan)
@@ -181,25 +179,11 @@ func recoverQuorum(ctx context.Context, a *client.App, dryRun, accepted bool) er
 			return err
 		}
 	}
-	done, err := askRecovery(ctx, c, api.QuorumRecovery{AcceptTwoCopies: true})
-	if err != nil {
+	if err := c.Post(ctx, recoverPath, api.QuorumRecovery{AcceptTwoCopies: true}, &done); err != nil {
 		return err
 	}
 	term.PrintWrapped(a.Out, "", "The voters are now "+strings.Join(done.Voters, ", ")+". 'holon quorum' says when pods get leases again.")
 	return nil
-}
-
-func askRecovery(ctx context.Context, c *client.Client, ask api.QuorumRecovery) (answer api.QuorumRecovered, err error) {
-	body, err := json.Marshal(ask)
-	if err != nil {
-		return answer, err
-	}
-	data, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: recoverPath, Body: body})
-	if err != nil {
-		return answer, err
-	}
-	err = c.Decode(data, &answer)
-	return answer, err
 }
 
 func printRecoveryPlan(w io.Writer, plan *api.QuorumRecovered) {

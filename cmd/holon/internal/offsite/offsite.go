@@ -6,12 +6,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"os"
 	"strings"
 
@@ -103,17 +101,11 @@ func Locate(ctx context.Context, c *client.Client, url string) (place api.Backup
 
 // Post sends a request to one of the routes under Path.
 func Post(ctx context.Context, c *client.Client, route string, request, answer any) error {
-	body, err := json.Marshal(request)
-	if err != nil {
-		return err
-	}
-	data, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: Path + "/" + route, Body: body})
+	err := c.Post(ctx, Path+"/"+route, request, answer)
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("%s runs a version of holon without backups; update it", c.Server)
-	} else if err != nil {
-		return err
 	}
-	return c.Decode(data, answer)
+	return err
 }
 
 // Access lays what the user gave over what is stored. It sees to the credentials and the host key, but
