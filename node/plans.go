@@ -39,7 +39,7 @@ func (n *Node) WhatIf(ctx context.Context, lose []string) (api.WhatIf, error) {
 		return api.WhatIf{}, object.EvictionError(err)
 	}
 	answer := api.WhatIf{Node: n.cfg.Identity.Name, Lose: lose, Majority: ack.Fates.Majority, Fits: true, Slots: []api.Fate{}}
-	answer.NoQuorum = !ack.Fates.Quorum && len(n.view.Load().Quorum.Voters) > 0
+	answer.NoQuorum = !ack.Fates.Quorum
 	for _, f := range ack.Fates.Slots {
 		resource, namespace, name := f.Key.Split()
 		kind := state.Builtin().Look(resource).Kind

@@ -157,7 +157,7 @@ func (n *Notifier) moment() *alerts.Moment {
 			continue
 		case seen.Status != nil:
 			member.Mute = seen.Status.Level < sendersLevel
-			member.NoDisk = slices.ContainsFunc(seen.Status.Conditions, func(c state.Condition) bool { return c.Reason == state.DiskFailure })
+			member.NoDisk = seen.Status.DiskFails()
 		}
 		m.Members = append(m.Members, member)
 	}

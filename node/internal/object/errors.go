@@ -15,10 +15,8 @@ func APIError(err error) error {
 	if text, ok := strings.CutPrefix(fmt.Sprint(err), core.ErrInvalid.Error()+": "); ok && errors.Is(err, core.ErrInvalid) {
 		return fmt.Errorf("%w: %s", api.ErrInvalid, text)
 	}
-	for from, to := range map[error]error{core.ErrNoQuorum: api.ErrNoQuorum, core.ErrUnknown: api.ErrUnknown} {
-		if errors.Is(err, from) {
-			return fmt.Errorf("%w: %s", to, strings.TrimPrefix(err.Error(), from.Error()+": "))
-		}
+	if known := translate(err, map[error]error{core.ErrNoQuorum: api.ErrNoQuorum, core.ErrUnknown: api.ErrUnknown}); known != nil {
+		return known
 	}
 	for from, to := range map[error]error{
 		core.ErrNotFound: api.ErrNotFound, core.ErrExists: api.ErrExists, core.ErrConflict: api.ErrConflict,
@@ -38,10 +36,18 @@ func EvictionError(err error) error {
 		_, _, name := budget.Budget.Split()
 		return &api.BudgetError{Budget: name, Needs: budget.Needs, Has: budget.Has}
 	}
-	for from, to := range map[error]error{core.ErrStays: api.ErrStays, core.ErrTwice: api.ErrTwice} {
+	if known := translate(err, map[error]error{core.ErrStays: api.ErrStays, core.ErrTwice: api.ErrTwice}); known != nil {
+		return known
+	}
+	return APIError(err)
+}
+
+// translate replaces the core's sentinel in err with the API's, and keeps the rest of the text. It returns nil if err has none of them.
+func translate(err error, sentinels map[error]error) error {
+	for from, to := range sentinels {
 		if errors.Is(err, from) {
 			return fmt.Errorf("%w: %s", to, strings.TrimPrefix(err.Error(), from.Error()+": "))
 		}
 	}
-	return APIError(err)
+	return nil
 }
