@@ -10,7 +10,7 @@ import (
 	"holon/node/api/cache"
 )
 
-// Quorum is what a script has put into the ConfigMap quorum, as JSON.
+// Quorum returns the JSON in the ConfigMap "quorum", so that a script can set the answer.
 func (f *fakeNode) Quorum() api.Quorum {
 	q := api.Quorum{Node: "n1", Members: 3}
 	if o, ok := f.cache.Get(cache.Key{Resource: state.ConfigMaps, Namespace: "default", Name: "quorum"}); ok {

@@ -55,7 +55,7 @@ type NodeStatus struct {
 	Floating Floating `cbor:"34,keyasint,omitzero"`
 	// Balancing is zero for a node that does not answer for LoadBalancer Services.
 	Balancing Balancing `cbor:"35,keyasint,omitzero" json:",omitzero"`
-	// Votes is which voters it knows.
+	// Votes identifies the newest set of voters that the node knows.
 	Votes Votes `cbor:"44,keyasint,omitzero" json:",omitzero"`
 	// Witness says that it runs no pods, and is a member in order to vote.
 	Witness bool `cbor:"45,keyasint,omitempty" json:",omitempty"`

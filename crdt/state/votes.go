@@ -2,7 +2,7 @@ package state
 
 import "slices"
 
-// Votes is what a node's status says about the voters. It is zero for a node that has heard of none.
+// Votes tells other nodes which set of voters this one knows, so that they can send it a newer one. It is zero until it knows any.
 type Votes struct {
 	// Generation, Origin and Epoch name the newest set of voters that the node knows. See quorum.Era.
 	Generation uint32 `cbor:"1,keyasint,omitempty"`

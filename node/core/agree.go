@@ -33,7 +33,7 @@ type Agreement uint8
 const (
 	Unrefereed Agreement = iota // nobody: the referee did not answer, or the Lease that was read is no lock
 	Refereed
-	Voted // Ack.Lease is what the voters have
+	Voted // a majority of the voters; Ack.Lease holds their value
 )
 
 // request answers a request, now or later.

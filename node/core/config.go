@@ -72,7 +72,7 @@ type Config struct {
 	Carried []network.Service
 	// Votes says that the node takes part in the quorum registers. Without it, it never grants or gets a lease.
 	Votes bool
-	// Guarded is what the guards of pods had been told when this daemon started.
+	// Guarded lists the lease files that the previous daemon left, so that this one can go on renewing them.
 	Guarded []Guard
 	// Level is what the node understands of workloads. 0: state.Level; a test plays an older one.
 	Level int

@@ -75,7 +75,7 @@ func starvesGuard(c corev1.Container) bool {
 	return limit > 0 && limit < milliMin
 }
 
-// LeaseMode is what the annotations of a Lease and of its Namespace choose; "": the cluster's default applies.
+// LeaseMode picks a Lease's mode from its own annotation, or else its Namespace's. It returns "" if the cluster's default applies.
 func LeaseMode(namespace, name, own, ofNamespace string) string {
 	chosen := cmp.Or(own, ofNamespace)
 	switch {

@@ -27,7 +27,7 @@ type Policy struct {
 	// StopWhenAlone is how long a node without a majority in sight goes on running the
 	// workload. 0: for ever.
 	StopWhenAlone time.Duration
-	// Term is that of the lease without which no pod of the workload runs. 0: they need none.
+	// Term is the length of the lease that each pod must hold to run. It is 0 unless the workload runs at most once.
 	Term time.Duration
 }
 

@@ -44,7 +44,7 @@ func (c *Catalog) Labels(name string) map[string]string {
 	return nodeLabels(name, c.nodes[name].Labels, c.statuses.Of(name))
 }
 
-// witnessRole is what the column ROLES shows. It decides nothing, because users may have given it to any node.
+// witnessRole is only for display in the ROLES column. Scheduling ignores it, because users can put this label on any node.
 const witnessRole = "node-role.kubernetes.io/witness"
 
 // nodeLabels are what users wrote and what every node has.

@@ -19,7 +19,7 @@ import (
 	"holon/runtime"
 )
 
-// Guard is what the guard of a run has to know. It kills the run at Until.
+// Guard is the content of a run's lease file. The guard process reads it, and kills the run at Until.
 type Guard struct {
 	Run   runtime.RunID
 	Name  string // of the lease
