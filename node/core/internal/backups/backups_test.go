@@ -74,6 +74,17 @@ func TestASuspendedTargetAnswersOnlyRequests(t *testing.T) {
 	}
 }
 
+func TestTwoBackupsOfAClaimNeverShareASecond(t *testing.T) {
+	n := backedUp(t, 1, "")
+	first := n.request("first", true)
+	n.expect(0, whole)
+	second := n.request("second", true)
+	n.expect(time.Minute, whole)
+	if a, b := n.snapshot(first).CreationTime, n.snapshot(second).CreationTime; !a.Before(b) {
+		t.Errorf("the backups are of %v and %v", a, b)
+	}
+}
+
 func TestModesAndHooks(t *testing.T) {
 	both := map[string]string{valid.BackupBeforeAnnotation: "dump", valid.BackupAfterAnnotation: "tidy"}
 	const hooked = "upload, run before, capture, run after, commit, list, close"

@@ -18,6 +18,9 @@ const (
 	// syncPatience is how long a node that has just started waits to hear from another what it has missed.
 	syncPatience = 30 * time.Second
 	pollEvery    = time.Second // for what no entry of the journal announces
+	// spacing keeps two backups of one subject out of the same second. The API's times are no finer, and
+	// lists, retention and restores tell by them which backup is the newest.
+	spacing = time.Second
 
 	retryFirst = time.Minute // doubled after each failure
 	retryMax   = time.Hour
@@ -90,7 +93,11 @@ func (c *Controller) beginNext() {
 	var next *task
 	var since step.Instant
 	for _, t := range c.tasks() {
-		if last := c.attemptsAt(t.subject()).last; (t.due || t.requested()) && (next == nil || last < since) {
+		switch last := c.attemptsAt(t.subject()).last; {
+		case !t.due && !t.requested():
+		case last != 0 && c.env.Now < last+spacing:
+			c.lookIn(last + spacing - c.env.Now)
+		case next == nil || last < since:
 			next, since = &t, last
 		}
 	}
