@@ -1,6 +1,7 @@
 package testnet
 
 import (
+	"bytes"
 	"errors"
 	"maps"
 	"slices"
@@ -233,6 +234,24 @@ func (s *stage) cutOffHolder() (others []*Node) {
 	return slices.DeleteFunc(slices.Clone(s.nodes), func(n *Node) bool { return n == holder })
 }
 
+// lock makes a Lease that is a lock.
+func (s *stage) lock() state.Key {
+	key := state.MakeKey(state.Leases, "default", "leader")
+	s.node(1).put(state.MakeKey(state.Namespaces, "", "default"), annotated(valid.LeaseAnnotation, valid.LeaseMajority))
+	s.Run(time.Second)
+	s.rivals.elect(s.node(1), key)
+	s.Run(time.Second)
+	return key
+}
+
+// handOver has the three voters give their votes to n4, and returns as soon as it knows.
+func (s *stage) handOver() {
+	for _, n := range s.nodes[:3] {
+		n.ask(core.Resign{}, func(core.Ack) {})
+	}
+	s.within(3*time.Second, "only n4 votes", func() bool { return s.voters(s.node(4)) == "n4" })
+}
+
 // ambushes are what shows the bugs that random histories of this length seldom do. Each plays on four nodes, of which three vote.
 var ambushes = map[Bug]func(s *stage){
 	NoRestartWait: func(s *stage) {
@@ -257,16 +276,64 @@ var ambushes = map[Bug]func(s *stage){
 		others[2].must(core.RecoverQuorum{})
 	},
 	NoJoint: func(s *stage) {
-		key := state.MakeKey(state.Leases, "default", "leader")
-		s.node(1).put(state.MakeKey(state.Namespaces, "", "default"), annotated(valid.LeaseAnnotation, valid.LeaseMajority))
-		s.Run(time.Second)
-		s.rivals.elect(s.node(1), key)
-		s.Run(time.Second)
-		for _, n := range s.nodes[:3] {
-			n.ask(core.Resign{}, func(core.Ack) {})
-		}
-		s.Run(3 * time.Second)
+		key := s.lock()
+		s.handOver()
 		s.rivals.elect(s.node(4), key)
+	},
+	NoCarryWait: func(s *stage) { // the new voter has never heard from the holder
+		s.node(1).drainOf("n4")
+		s.Run(3 * simTerm)
+		holder := s.holder()
+		holder.ask(core.Lengthen{Own: true}, func(core.Ack) {})
+		s.Run(time.Second)
+		s.handOver()
+		s.net.isolate(holder)
+	},
+	AnyEpoch: func(s *stage) { // the copy of a Lease arrives once more, after it was deleted and forgotten
+		key, next := s.lock(), s.node(4)
+		var again []func()
+		s.net.tap = func(from, to *Node, frame []byte) {
+			if to == next {
+				again = append(again, func() { to.deliver(from.peer, frame) })
+			}
+		}
+		s.handOver()
+		s.Run(time.Second)
+		s.net.tap = nil
+		s.net.isolate(s.node(1)) // whose record would tell it of the deletion
+		s.rivals.take(next, key, true, func(bool) {})
+		s.Run(100 * time.Millisecond)
+		for _, deliver := range again {
+			deliver()
+		}
+		s.Run(20 * time.Millisecond)
+		s.net.heal()
+		s.rivals.elect(s.node(1), key)
+	},
+	NoWriteBack: func(s *stage) { // only n1 has accepted a value, and n2 reads it there
+		key, n1, n2, n3 := s.lock(), s.node(1), s.node(2), s.node(3)
+		first := n1.seen[key].Live().Registers[holderPath].Value
+		s.net.tap = func(from, _ *Node, frame []byte) {
+			if bytes.Contains(frame, []byte("n1-2")) {
+				s.net.isolate(from)
+			}
+		}
+		s.rivals.take(n1, key, false, func(bool) {})
+		s.Run(100 * time.Millisecond)
+		s.net.tap = nil
+		s.crash(n1, false)
+		s.net.heal()
+		s.net.isolate(n3)
+		n1.start()
+		s.Run(simTerm)
+		n2.ask(core.ReadLease{Key: key}, func(ack core.Ack) {
+			s.rivals.replaced[string(first)] = ack.Err == nil && !bytes.Equal(ack.Lease.Fields[holderPath], first)
+		})
+		s.Run(time.Second)
+		s.net.heal()
+		s.net.isolate(n1)
+		s.Run(simTerm)
+		s.rivals.elect(n3, key)
 	},
 	CountAfter: func(s *stage) { // the answers to a renewal wait for a daemon that is stopped
 		holder := s.holder()

@@ -19,6 +19,8 @@ type network struct {
 	side  []int // nodes on different sides do not hear each other
 	mute  map[[2]int]bool
 	conns map[[2]int]bool // pairs that think they are connected
+
+	tap func(from, to *Node, frame []byte) // if set, it sees every frame that is sent
 }
 
 func newNetwork(w *World) network {
@@ -35,6 +37,9 @@ func pair(a, b *Node) [2]int { return [2]int{min(a.serial, b.serial), max(a.seri
 // send carries one frame, or not.
 func (n *network) send(from, to *Node, frame []byte) {
 	w := n.w
+	if n.tap != nil {
+		n.tap(from, to, frame)
+	}
 	if w.rng.Float64() < w.cfg.Loss {
 		w.Counts.Lost++
 		return

@@ -101,6 +101,9 @@ const (
 	LateKill      Bug = "late-kill"
 	NoCalm        Bug = "no-calm"
 	StrictEpochs  Bug = "strict-epochs"
+	AnyEpoch      Bug = "any-epoch"
+	NoCarryWait   Bug = "no-carry-wait"
+	NoWriteBack   Bug = "no-write-back"
 )
 
 // ablates is the core's rule that a bug switches off.
@@ -111,6 +114,7 @@ func (b Bug) ablates() core.Rule {
 		MoveRunning: core.StopRule, DropStaged: core.AwaitRule,
 		NoJoint: core.Rule(quorum.JointRule), NoRestartWait: core.Rule(quorum.RestartRule), CountAfter: core.Rule(quorum.CountRule),
 		AnyDisk: core.Rule(quorum.DiskRule), LateKill: core.Rule(quorum.MarginRule), NoCalm: core.Rule(quorum.CalmRule), StrictEpochs: core.Rule(quorum.LearnRule),
+		AnyEpoch: core.Rule(quorum.EpochRule), NoCarryWait: core.Rule(quorum.CarryRule), NoWriteBack: core.Rule(quorum.WriteBackRule),
 		ForgetWaits:  core.WaitRule,
 		KeepGrant:    core.GrantRule,
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
@@ -128,6 +132,7 @@ func (b Bug) Rule() string {
 		SendFirst: "before it was on its disk", AckFirst: "acknowledged", ReuseCounters: "twice",
 		NoReferee: "two holders", GuardInside: "runs twice", NoStartGate: "runs twice", NoRestartWait: "runs twice", CountAfter: "runs twice",
 		LateKill: "runs twice", NoCalm: "runs twice", StrictEpochs: "stuck", NoJoint: "two holders", AnyDisk: "runs twice",
+		AnyEpoch: "two holders", NoCarryWait: "runs twice", NoWriteBack: "two holders",
 		DeafSync:     "differs between",
 		EvictEagerly: "MiB left", EvictAll: "after another pod", TakeBack: "that it has evicted",
 		TwoBearers: "was replaced", DropUnseen: "does not know what some",
