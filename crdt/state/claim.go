@@ -33,8 +33,13 @@ type Claim struct {
 	// not by a user: what their volumes hold stays.
 	Losers map[crdt.UID]bool
 	Born   crdt.Stamp
-	modes  []any
-	spec   corev1.PersistentVolumeClaimSpec
+	// Custody is zero unless the volume is replicated. Converted is the class that a conversion has given the claim, if any.
+	Custody   Custody
+	Converted string
+
+	modes       []any
+	spec        corev1.PersistentVolumeClaimSpec
+	annotations map[string]string
 }
 
 // Binding is where the data of a claim is: a node, and the volume's name there; both
@@ -57,7 +62,7 @@ type Binding struct {
 // ClaimBinding is the hidden register of a claim's Binding.
 const ClaimBinding = "#binding"
 
-// LocalClass is the one StorageClass; LocalProvisioner is who makes its volumes.
+// LocalClass is the default StorageClass; LocalProvisioner is who makes its volumes.
 const (
 	LocalClass       = valid.LocalClass
 	LocalProvisioner = "holon.dev/local"
@@ -114,7 +119,7 @@ func (c *Claim) Gave(volume string) bool {
 // LaterRound is the round that a volume of the claim was made in, if that is after what is known
 // of the claim; else 0.
 func (c *Claim) LaterRound(volume string) uint64 {
-	suffix, later := strings.CutPrefix(volume, volumePrefix+c.UID.String()+"-")
+	suffix, later := strings.CutPrefix(unfounded(volume), volumePrefix+c.UID.String()+"-")
 	round, err := parseRound(suffix)
 	if !later || err != nil || round <= c.Round {
 		return 0
@@ -136,14 +141,17 @@ func DecodeClaim(key Key, rec *crdt.Record) (*Claim, error) {
 	live := rec.Live()
 	c := &Claim{
 		Key: key, UID: obj.UID, Name: name, Namespace: namespace, Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec), Losers: losersIn(rec),
-		Born: live.Birth.Stamp, spec: typed.Spec,
+		Born: live.Birth.Stamp, spec: typed.Spec, annotations: typed.Annotations,
 	}
 	request := typed.Spec.Resources.Requests[corev1.ResourceStorage]
 	c.Request = request.String()
 	for _, mode := range typed.Spec.AccessModes {
 		c.modes = append(c.modes, string(mode))
 	}
-	return c, DecodeRegisters(key, live, map[string]any{ClaimBinding: &c.Binding})
+	if err := DecodeRegisters(key, live, map[string]any{ClaimBinding: &c.Binding}); err != nil {
+		return c, err
+	}
+	return c, c.readCustody(live)
 }
 
 // BindingOf is what one object of a claim's record says of its binding.

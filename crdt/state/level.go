@@ -29,6 +29,8 @@ const (
 	DevicesLevel = 7
 	// QuorumLevel is the first at which nodes are referees and voters. An older node would start a pod without its lease.
 	QuorumLevel = 8
+	// ReplicasLevel is the first that knows replicated volumes. An older node would give their claims plain directories.
+	ReplicasLevel = 8
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that

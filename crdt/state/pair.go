@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"holon/crdt/state/valid"
 	"k8s.io/apimachinery/pkg/types"
 )
 
@@ -196,7 +198,7 @@ func (c *Claim) selects(v *Volume) bool {
 
 // MayWait reports whether a claim names a class other than holon's own, whose volumes people may be
 // about to write.
-func (c *Claim) MayWait() bool { return c.class() != LocalClass }
+func (c *Claim) MayWait() bool { return c.class() != LocalClass && c.class() != valid.ReplicatedClass }
 
 func (c *Claim) class() string {
 	if c.spec.StorageClassName == nil {

@@ -63,7 +63,7 @@ func (b *Binding) restoredSuffix() string {
 
 // RestoredVolume reports whether a volume replaced another one of its claim, and was filled from this backup.
 func RestoredVolume(volume, backup string) bool {
-	return strings.HasSuffix(volume, (&Binding{Restore: backup, Round: 1}).restoredSuffix())
+	return strings.HasSuffix(unfounded(volume), (&Binding{Restore: backup, Round: 1}).restoredSuffix())
 }
 
 // RestoreProgress is the message of a container that waits for a volume to be filled.

@@ -59,6 +59,8 @@ type NodeStatus struct {
 	Votes Votes `cbor:"44,keyasint,omitzero" json:",omitzero"`
 	// Witness says that it runs no pods, and is a member in order to vote.
 	Witness bool `cbor:"45,keyasint,omitempty" json:",omitempty"`
+	// Disks are its images of replicated volumes.
+	Disks Disks `cbor:"46,keyasint,omitzero" json:",omitzero"`
 	// Replica is the ID under which the node writes records, so that its writes can
 	// be told by its name.
 	Replica crdt.ReplicaID `cbor:"24,keyasint,omitzero"`
@@ -248,6 +250,9 @@ func (s *NodeStatus) checked() (*NodeStatus, error) {
 	}
 	if !s.Balancing.bounded() {
 		return nil, fmt.Errorf("node status of %q with more than 2 ports for Ingresses or %d withheld Services", s.Node, WithheldMax)
+	}
+	if !s.Disks.bounded() {
+		return nil, fmt.Errorf("node status of %q with more than %d images of volumes, or more than %d copies of one", s.Node, ImagesMax, imageCopiesMax)
 	}
 	if !devicesBounded(s.Devices) {
 		return nil, fmt.Errorf("node status of %q with more than %d devices, or one with no name, over %d names or over %d seats", s.Node, DevicesMax, DeviceNamesMax, RunsMax)

@@ -25,6 +25,7 @@ func Claim(c *corev1.PersistentVolumeClaim) field.ErrorList {
 	errs := validateMetadata(&c.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
 	errs = append(errs, validateBackupPolicy(c.Annotations, field.NewPath("metadata"))...)
 	errs = append(errs, validateKeep(c.Annotations, field.NewPath("metadata"))...)
+	errs = append(errs, validateReplicaPolicy(c.Annotations, field.NewPath("metadata"))...)
 	return append(errs, validateClaimSpec(&c.Spec, field.NewPath("spec"))...)
 }
 
@@ -97,6 +98,7 @@ func validateClaimTemplates(templates []corev1.PersistentVolumeClaim, at *field.
 		errs = append(errs, metavalidation.ValidateLabels(t.Labels, at.Child("metadata", "labels"))...)
 		errs = append(errs, apivalidation.ValidateAnnotations(t.Annotations, at.Child("metadata", "annotations"))...)
 		errs = append(errs, validateBackupPolicy(t.Annotations, at.Child("metadata"))...)
+		errs = append(errs, validateReplicaPolicy(t.Annotations, at.Child("metadata"))...)
 		errs = append(errs, validateClaimSpec(&t.Spec, at.Child("spec"))...)
 		errs = append(errs, templateWithoutSource(t, at)...)
 	}

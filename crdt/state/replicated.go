@@ -1,0 +1,179 @@
+package state
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"holon/crdt"
+	"holon/crdt/state/valid"
+)
+
+// A replicated volume has images of the same name on several nodes. The name ends in a mark of the machine that made it,
+// so that what two sides of a split have made for one claim is never taken for copies of each other.
+const foundedInfix = "-at-"
+
+// FoundedBy is the name of a replicated volume that a peer makes.
+func FoundedBy(volume, peer string) string {
+	sum := sha256.Sum256([]byte(peer))
+	return unfounded(volume) + foundedInfix + hex.EncodeToString(sum[:4])
+}
+
+// Replicated reports whether a name is that of a replicated volume.
+func Replicated(volume string) bool {
+	_, ours := ClaimOfVolume(volume)
+	return ours && strings.Contains(volume, foundedInfix)
+}
+
+func unfounded(volume string) string {
+	bare, _, _ := strings.Cut(volume, foundedInfix)
+	return bare
+}
+
+// Replicated reports whether a claim is bound to a replicated volume.
+func (b *Binding) Replicated() bool { return Replicated(b.Volume) }
+
+// Custody says which nodes have a replicated volume. Its primary writes it, ranked by Term. It tells the scheduler and the
+// copies what to do, but the safety of the data does not rest on it.
+type Custody struct {
+	Term    uint64   `json:"term"`
+	Primary string   `json:"primary"`
+	Copies  []string `json:"copies,omitempty"`
+	// Current are the copies that the voters would allow to take over, as the primary last knew.
+	Current []string `json:"current,omitempty"`
+	// Heir is the seat to which the last primary has handed this term, until that has begun it.
+	Heir string `json:"heir,omitempty"`
+	// Beat rises every few minutes.
+	Beat uint64 `json:"beat,omitempty"`
+}
+
+// CustodyPath is the hidden register of a claim that has the Custody of a volume. Each volume has its own, so that only the
+// Binding decides which of them counts.
+func CustodyPath(volume string) string { return "#custody/" + volume }
+
+// Nodes lists the primary and the copies.
+func (c *Custody) Nodes() []string { return slices.Concat([]string{c.Primary}, c.Copies) }
+
+// ClaimClass is the hidden register with the class of a claim that was converted, since its spec cannot change.
+const ClaimClass = "#class"
+
+// readCustody makes Node the primary of a replicated volume. The Binding goes on naming the node that made it.
+func (c *Claim) readCustody(live *crdt.Object) error {
+	err := DecodeRegisters(c.Key, live, map[string]any{ClaimClass: &c.Converted, CustodyPath(c.Volume): &c.Custody})
+	if c.Replicated() && c.Custody.Primary == "" {
+		c.Custody.Primary = c.Node
+	} else if c.Replicated() {
+		c.Node = c.Custody.Primary
+	}
+	return err
+}
+
+// Class is that of the claim's next volume.
+func (c *Claim) Class() string {
+	if c.Converted != "" {
+		return c.Converted
+	}
+	return c.class()
+}
+
+// Annotations are those of the claim.
+func (c *Claim) Annotations() map[string]string { return c.annotations }
+
+// Policy is what the claim asks of a replicated volume.
+func (c *Claim) Policy() valid.ReplicaPolicy { return valid.ReplicaPolicyOf(c.annotations) }
+
+// Bounds of the size of a replicated volume. It is a multiple of sizeUnit.
+const (
+	sizeUnit        = 1 << 20
+	ReplicatedLeast = 16 << 20 // below that, ext4 has no room for a journal and files
+	ReplicatedMost  = 16 << 40
+)
+
+// ImageSize is the size of a replicated volume for a request of some bytes.
+func ImageSize(request int64) int64 {
+	return (min(max(request, ReplicatedLeast), ReplicatedMost) + sizeUnit - 1) / sizeUnit * sizeUnit
+}
+
+// ImageSize is the size of the claim's volume, if that is replicated.
+func (c *Claim) ImageSize() int64 {
+	request := c.spec.Resources.Requests[corev1.ResourceStorage]
+	return ImageSize(request.Value())
+}
+
+// Disks is what a node says of replicated volumes. It is zero for a node of an earlier release.
+type Disks struct {
+	Able    bool     `cbor:"1,keyasint,omitempty"`
+	Reason  string   `cbor:"2,keyasint,omitempty"` // why not
+	Address string   `cbor:"3,keyasint,omitempty"` // of its engine
+	Key     [32]byte `cbor:"4,keyasint,omitzero"`
+	Free    int64    `cbor:"5,keyasint,omitempty"` // bytes for further images, rounded down
+	Images  []Image  `cbor:"6,keyasint,omitempty"` // by volume
+}
+
+// Image is a node's image of one replicated volume.
+type Image struct {
+	Volume string `cbor:"1,keyasint"`
+	Term   uint64 `cbor:"2,keyasint,omitempty"`
+	// Usable says that it holds some state of the volume. Failed says that it never will again, or could not be created.
+	Usable  bool   `cbor:"3,keyasint,omitempty"`
+	Failed  bool   `cbor:"4,keyasint,omitempty"`
+	Problem string `cbor:"5,keyasint,omitempty"`
+	// Of an image that nothing writes now: how far it came in the stream of its term, and when, in seconds since 1970.
+	Position uint64 `cbor:"6,keyasint,omitempty"`
+	Written  int64  `cbor:"7,keyasint,omitempty"`
+
+	Primary bool `cbor:"8,keyasint,omitempty"` // the node takes itself for that, or is asking the voters for it
+	Mounted bool `cbor:"9,keyasint,omitempty"`
+	// Waits says for what a primary waits before it mounts the volume, or acknowledges writes.
+	Waits  string      `cbor:"10,keyasint,omitempty"`
+	Copies []ImageCopy `cbor:"11,keyasint,omitempty"`
+}
+
+// ImageCopy is a copy as its primary sees it.
+type ImageCopy struct {
+	Node    string       `cbor:"1,keyasint"`
+	State   ReplicaState `cbor:"2,keyasint"`
+	Lag     int64        `cbor:"3,keyasint,omitempty"` // in bytes, rounded down
+	Percent int          `cbor:"4,keyasint,omitempty"`
+	Differs []int64      `cbor:"5,keyasint,omitempty"` // offsets at which a scrub has found another content
+	Problem string       `cbor:"6,keyasint,omitempty"`
+}
+
+// Bounds of Disks.
+const (
+	ImagesMax      = 64
+	imageCopiesMax = 8 // also of the offsets of each
+)
+
+func (d *Disks) bounded() bool {
+	return len(d.Images) <= ImagesMax && !slices.ContainsFunc(d.Images, func(i Image) bool {
+		return len(i.Copies) > imageCopiesMax || slices.ContainsFunc(i.Copies, func(c ImageCopy) bool { return len(c.Differs) > imageCopiesMax })
+	})
+}
+
+// Image finds that of a volume; nil if there is none. s may be nil.
+func (s *NodeStatus) Image(volume string) *Image {
+	if s != nil {
+		if at := slices.IndexFunc(s.Disks.Images, func(i Image) bool { return i.Volume == volume }); at >= 0 {
+			return &s.Disks.Images[at]
+		}
+	}
+	return nil
+}
+
+// ReplicaState is what one image of a replicated volume is, for users.
+type ReplicaState string
+
+// The states of an image.
+const (
+	ReplicaPrimary      ReplicaState = "Primary"
+	ReplicaCurrent      ReplicaState = "Current"      // it has every acknowledged write
+	ReplicaFollowing    ReplicaState = "Following"    // it gets every write, but none waits for it
+	ReplicaBehind       ReplicaState = "Behind"       // it holds an earlier state of the volume
+	ReplicaInconsistent ReplicaState = "Inconsistent" // it is being built or catches up, so it holds no state
+	ReplicaAway         ReplicaState = "Away"
+	ReplicaFailed       ReplicaState = "Failed"
+)
