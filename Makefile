@@ -19,7 +19,7 @@ RACE := CGO_ENABLED=1 CGO_CFLAGS=-O0 GORACE=atexit_sleep_ms=0
 # Two packages at a time: each of the heavier tests already uses all cores.
 TEST_FLAGS := -race -p 2 -timeout 40m
 # What only computes: no disk, no network, no other program.
-PURE := . ./crdt ./crdt/seal ./crdt/snapshot ./crdt/state/... ./scheduler/... ./p2p/cert ./p2p/quorum ./p2p/swim ./node/core/... ./node/api/rbac
+PURE := . ./crdt ./crdt/seal ./crdt/snapshot ./crdt/state/... ./scheduler/... ./p2p/cert ./p2p/quorum ./p2p/swim ./node/core/... ./node/disk/mirror ./node/api/rbac
 # These start no goroutine (tidy_test.go), nor does a history of the seeded world: the race detector would only make them slow.
 CONCURRENT  := $$(go list $(GOTAGS) ./... | grep -v /testnet/live | grep -vxF "$$(go list $(PURE) ./testnet)")
 # This one compresses for a few seconds on one goroutine, and for over a minute under the detector.

@@ -70,7 +70,7 @@ var imports = map[string][]string{
 	"node/core/autoscale":   {"crdt/state", "crdt/state/valid"},                                                                         // of state what is said of a look
 	"node/core": {
 		"crdt", "crdt/state", "node/core/clock", "node/core/clone", "node/core/edits", "node/core/pod", "node/core/podspec",
-		"node/core/pressure", "node/core/replica", "node/core/steady", "node/network", "p2p", "p2p/cert", "p2p/swim", "runtime", "scheduler",
+		"node/core/pressure", "node/core/replica", "node/core/steady", "node/disk", "node/network", "p2p", "p2p/cert", "p2p/swim", "runtime", "scheduler",
 	},
 	"node/core/internal/backups": {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "runtime", "scheduler"},
 	"node/core/internal/balance": {"crdt/state", "crdt/state/defaults", "crdt/state/valid", "p2p/ports"},
@@ -96,6 +96,7 @@ var imports = map[string][]string{
 	"node/core/internal/referee":   {"crdt", "crdt/state", "p2p", "scheduler"},
 	"node/core/internal/leases":    {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "p2p/quorum"},
 	"node/core/internal/fences":    {"crdt/state", "crdt/state/valid", "p2p", "p2p/quorum", "runtime"},
+	"node/core/internal/custody":   {"crdt/state", "crdt/state/valid", "node/core/replica", "node/disk", "node/disk/mirror", "p2p/quorum", "scheduler"},
 	"node/core/internal/relocate":  {"crdt/state"},
 	"node/core/internal/trash":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/pressure", "node/core/replica", "runtime"},
 	"node/core/internal/scale":     {"crdt", "crdt/state", "node/core/autoscale", "runtime", "scheduler"},
@@ -106,7 +107,7 @@ var imports = map[string][]string{
 	"node/core/internal/step": {
 		"crdt", "crdt/state", "node/core/clock", "node/core/edits", "node/core/pressure", "node/core/replica", "node/network", "p2p", "runtime",
 	},
-	"node/core/internal/storage":  {"crdt", "crdt/state", "node/core/pod", "runtime", "scheduler"},
+	"node/core/internal/storage":  {"crdt", "crdt/state", "crdt/state/valid", "node/core/pod", "runtime", "scheduler"},
 	"node/core/internal/workload": {"crdt", "crdt/state", "node/core/clock", "node/core/rollout", "scheduler"},
 
 	"runtime/process": {"runtime", "runtime/guard", "runtime/process/crilog", "runtime/process/proc", "runtime/process/shim", "runtime/process/statefile"},
@@ -120,6 +121,9 @@ var imports = map[string][]string{
 	"runtime/process/crilog":    {},
 	"runtime/process/proc":      {},
 	"runtime/process/statefile": {},
+
+	"node/disk":        {},
+	"node/disk/mirror": {"node/disk"},
 
 	"node/network":             {},
 	"node/network/networktest": {"node/network"},
@@ -307,7 +311,7 @@ var imports = map[string][]string{
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
 	"testnet": {
 		"crdt/state/valid", "p2p/quorum",
-		"node/network/float",
+		"node/network/float", "node/disk", "node/disk/mirror",
 		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "scheduler", "node/core", "node/network", "p2p", "p2p/cert", "p2p/swim",
 		"runtime", "runtime/runtimetest", "testnet/check", "testnet/story",
 	},
@@ -335,7 +339,7 @@ var imports = map[string][]string{
 // core, this is also the order in which settle runs them. Other imports need a row in the table above.
 var parts = map[string][]string{
 	"node/core/internal": {
-		"frame", "step", "roster", "catalog", "votes", "gc", "referee", "leases", "storage", "workload", "plan", "move", "fences", "run", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
+		"frame", "step", "roster", "catalog", "votes", "gc", "referee", "leases", "storage", "workload", "plan", "move", "fences", "run", "custody", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
 		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
@@ -356,7 +360,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument. The parts of a pure package are pure.
-var pure = []string{"node/internal/gitplan", "node/internal/unused", "node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "p2p/quorum", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
+var pure = []string{"node/disk", "node/disk/mirror", "node/internal/gitplan", "node/internal/unused", "node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "p2p/quorum", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.

@@ -10,6 +10,7 @@ import (
 	"holon/node/core/edits"
 	"holon/node/core/internal/backups"
 	"holon/node/core/internal/catalog"
+	"holon/node/core/internal/custody"
 	"holon/node/core/internal/fences"
 	"holon/node/core/internal/floats"
 	"holon/node/core/internal/gc"
@@ -52,6 +53,7 @@ type Core struct {
 	plan      *plan.Planner
 	fences    *fences.Fences
 	run       *run.Runner
+	custody   *custody.Keeper
 	relocate  *relocate.Relocator
 	trash     *trash.Trash
 	show      *show.Presenter
@@ -115,7 +117,10 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	c.show = show.New(c.cluster, c.gc, c.storage, c.plan)
 	c.services = services.New(c.cluster, c.plan, c.show, services.Config{ServiceRange: cfg.ServiceRange, RankDelay: cfg.RankDelay})
 	c.run = run.New(c.cluster, c.storage, c.plan, c.fences, c.services, run.Config{RootCA: cfg.RootCA, OrphanGrace: cfg.OrphanGrace})
-	c.relocate = relocate.New(c.cluster, c.storage, c.plan, c.run)
+	if c.custody, err = custody.New(c.cluster, c.storage, c.plan, c.run, cfg.Seed, load); err != nil {
+		return err
+	}
+	c.relocate = relocate.New(c.cluster, c.storage, c.plan, c.run, c.custody)
 	if c.trash, err = trash.New(c.env, c.roster, c.storage, c.run, load); err != nil {
 		return err
 	}
@@ -125,7 +130,7 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	if c.backups, err = backups.New(c.env, c.roster, c.storage, c.run, c.relocate.Moving, c.show.Board(), load); err != nil {
 		return err
 	}
-	c.report = report.New(c.cluster, c.storage, c.plan, c.run, c.scale, c.snapshots, report.Config{
+	c.report = report.New(c.cluster, c.storage, c.plan, c.run, c.custody, c.scale, c.snapshots, report.Config{
 		Epoch: cfg.Epoch, Profile: cfg.Swim.Name, Level: cfg.Level, ServiceRange: cfg.ServiceRange,
 	})
 	c.readers = c.makeReaders()
@@ -154,6 +159,7 @@ func (c *Core) settle() {
 	c.plan.Step()
 	c.fences.Step()
 	c.run.Step()
+	c.custody.Step()
 	c.relocate.Step()
 	c.trash.Step()
 	c.storage.Step() // a run may have bound a claim
@@ -175,7 +181,7 @@ func (c *Core) follow() {
 	for read := 0; read < c.env.Journal.Len(); { // a part may note more while it reads
 		read = c.env.Journal.Len()
 		for _, p := range [...]interface{ Follow() }{
-			c.roster, c.votes, c.referee, c.leases, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.floats, c.scale, c.snapshots, c.backups, c.report,
+			c.roster, c.votes, c.referee, c.leases, c.storage, c.plan, c.run, c.custody, c.relocate, c.trash, c.show, c.services, c.floats, c.scale, c.snapshots, c.backups, c.report,
 		} {
 			p.Follow()
 		}
@@ -195,6 +201,7 @@ func (c *Core) ready() Ready {
 	if r.Derived, r.Explained = c.show.Take(); c.scale.TakeSurvey() {
 		r.Survey = &Survey{}
 	}
+	r.Disks = c.custody.Take()
 	r.Guards, r.Expendable, r.Spreads = c.fences.Take(), c.trash.Take(), c.referee.Sending() || c.votes.Machine().Sending()
 	c.env.Out, c.changed, c.acks = step.Output{}, nil, nil
 	return r
@@ -209,7 +216,7 @@ func (c *Core) AuditPlan() (bad []string) {
 	}
 	say := func(format string, args ...any) { bad = append(bad, fmt.Sprintf(format, args...)) }
 	for _, p := range [...]interface{ Audit(step.Say) }{
-		c.roster, c.catalog, c.gc, c.storage, c.plan, c.run, c.relocate, c.trash, c.show, c.services, c.floats, c.scale, c.snapshots, c.backups, c.report,
+		c.roster, c.catalog, c.gc, c.storage, c.plan, c.run, c.custody, c.relocate, c.trash, c.show, c.services, c.floats, c.scale, c.snapshots, c.backups, c.report,
 	} {
 		if p.Audit(say); len(bad) > 0 {
 			break

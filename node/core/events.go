@@ -5,6 +5,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
+	"holon/node/disk"
 	"holon/p2p"
 	"holon/runtime"
 )
@@ -43,6 +44,8 @@ type (
 	HostChanged struct{ Host Host }
 	// Floated tells of this host's network cards, and the floating addresses on them.
 	Floated struct{ Report state.Floating }
+	// DisksReported tells what the engine of replicated volumes has. The first one is needed before any of them is used.
+	DisksReported struct{ Report disk.Report }
 	// Asked is a request of a user or of the shell itself; its Ack carries ID.
 	Asked struct {
 		ID uint64
@@ -105,6 +108,7 @@ func (Ordered) event()       {}
 func (Arrived) event()       {}
 func (HostChanged) event()   {}
 func (Floated) event()       {}
+func (DisksReported) event() {}
 func (Asked) event()         {}
 func (Woke) event()          {}
 func (Relocated) event()     {}
@@ -137,6 +141,8 @@ func (c *Core) handle(ev Event) {
 	case Floated:
 		c.env.Floating = ev.Report
 		c.env.Journal.Note(step.ReportChanged)
+	case DisksReported:
+		c.custody.Reported(ev.Report)
 	case Observed:
 		if c.storage.Observe(ev.Volumes); ev.Volumes != nil {
 			c.storage.ObserveStaged(ev.Staged)

@@ -4,6 +4,7 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/replica"
+	"holon/node/disk"
 	"holon/node/network"
 	"holon/p2p"
 )
@@ -26,6 +27,7 @@ import (
 //	Survey   what pods of all nodes use is asked for, likewise
 //	Hook     what containers are told that have started
 //	Copies   orders to the disk: files of Snapshots, which hold what was persisted by now
+//	Disks    what the replicated volumes of this node are to be
 //	Relocate orders to move the data of claims
 //	Backups  the next step of this node's backup
 //	Facts    what happened, in words
@@ -51,6 +53,7 @@ type Ready struct {
 	Survey    *Survey
 	Hook      []Hook
 	Copies    []CopyOrder
+	Disks     []disk.Order // not nil: all of them, since one has changed
 	Relocate  []Relocation
 	Backups   []BackupOrder
 	Facts     []Fact
@@ -78,6 +81,8 @@ type Ack struct {
 	Moving  *VolumeMove  // answers MoveVolume, LookAtMove and CancelMove
 	// Binding has the new volume after BeginRebind, and is the replaced one after EndRebind.
 	Binding state.Binding
+	// Promotion answers PromoteVolume.
+	Promotion *Promotion
 	// Undeleted answers UndeleteVolume.
 	Undeleted *Undeleted
 	// Agreement and Lease answer Contend and ReadLease.

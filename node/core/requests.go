@@ -134,6 +134,11 @@ type (
 	// LookAtMove asks about the latest such move of a claim, and CancelMove ends it.
 	LookAtMove struct{ Claim state.Key }
 	CancelMove struct{ Claim state.Key }
+	// PromoteVolume makes this node the primary of a replicated volume. With Force, it goes on from its image whatever that lacks.
+	PromoteVolume struct {
+		Claim         state.Key
+		Force, DryRun bool
+	}
 	// CheckRebind, BeginRebind and EndRebind give a claim other data; see storage.BeginRebind.
 	CheckRebind Rebinding
 	BeginRebind Rebinding
@@ -197,6 +202,7 @@ func (FirstMember) op()   {}
 func (MoveVolume) op()    {}
 func (LookAtMove) op()    {}
 func (CancelMove) op()    {}
+func (PromoteVolume) op() {}
 func (ShutDown) op()      {}
 func (Vouch) op()         {}
 func (CheckVouchers) op() {}
@@ -325,6 +331,8 @@ func (c *Core) answerVolumes(op Op, ack *Ack) {
 		ack.Undeleted, ack.Err = c.trash.Undelete(trash.Undeletion(op))
 	case MoveVolume:
 		ack.Moving, ack.Err = c.relocate.Begin(op.Claim, op.To, op.DryRun)
+	case PromoteVolume:
+		ack.Promotion, ack.Err = c.custody.Promote(op.Claim, op.Force, op.DryRun)
 	case LookAtMove:
 		ack.Moving, ack.Err = c.relocate.Look(op.Claim)
 	case CancelMove:

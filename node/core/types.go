@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"holon/node/core/internal/backups"
+	"holon/node/core/internal/custody"
 	"holon/node/core/internal/fences"
 	"holon/node/core/internal/leases"
 	"holon/node/core/internal/move"
@@ -88,6 +89,7 @@ type (
 	Remaining   = run.Remaining
 	Undeleted   = trash.Undeleted
 	VolumeMove  = relocate.Status
+	Promotion   = custody.Promotion
 )
 
 // The kinds of order.
@@ -124,9 +126,25 @@ const (
 	RemoveRetired = relocate.Remove
 )
 
+// A replicated volume in the View.
+type (
+	ReplicatedVolume = custody.Volume
+	VolumeImage      = custody.Image
+	VolumeHealth     = custody.Health
+)
+
+// The values of VolumeHealth.
+const (
+	VolumeHealthy        = custody.Healthy
+	VolumeDegraded       = custody.Degraded
+	VolumeWaiting        = custody.Waiting
+	VolumeNeedsPromotion = custody.NeedsPromotion
+)
+
 // The states of a KeptVolume.
 const (
 	VolumeBound    = storage.VolumeBound
+	VolumeCopy     = storage.VolumeCopy
 	VolumeUnused   = storage.VolumeUnused
 	VolumeGoes     = storage.VolumeGoes
 	VolumeDeleted  = storage.VolumeDeleted

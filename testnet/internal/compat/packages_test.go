@@ -17,6 +17,8 @@ import (
 // to keep their exported names.
 var public = map[string]string{
 	"crdt/state/defaults": "its types are in the options of convert and podspec",
+	"node/disk":           "its types are in core.Ready and its events",
+	"node/disk/mirror":    "the simulator runs it, and testnet has no internal folder in common with node",
 	"node/network/float":  "the simulator runs it, and testnet has no internal folder in common with node",
 	"p2p/ports":           "shared by p2p, node and cmd, which have no internal folder in common",
 	"p2p/quorum":          "shared by node and the simulator, which have no internal folder in common with p2p",

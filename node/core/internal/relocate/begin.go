@@ -81,6 +81,7 @@ func (rl *Relocator) prepare(first []state.Key, wish string) (claims []*state.Cl
 		case at.Node == "" && key != first[0]: // it is bound where its pod starts next
 		case at.Node == "":
 			return stays("%s has no data yet; it is created where its first pod starts", key)
+		case at.Node == wish && at.Claim.Replicated(): // it has failed over without the others
 		case at.Node != rl.env.Node:
 			return stays("the data of %s is on %s, not on %s", key, at.Node, rl.env.Node)
 		case !slices.Contains(rl.storage.Local(), at.Claim.Volume):
@@ -98,11 +99,28 @@ func (rl *Relocator) prepare(first []state.Key, wish string) (claims []*state.Cl
 			return stays("%s uses it, and the pods of a DaemonSet do not move", u.Workload.Key)
 		}
 	}
-	to, why := rl.plan.Together(users, wish)
+	to, why := rl.plan.Together(users, cmp.Or(wish, rl.nearest(claims, users)))
 	if to == "" {
 		return stays("its pods cannot run on %s: %s", cmp.Or(wish, "any other node"), why)
 	}
+	for _, c := range claims {
+		if c.Replicated() && rl.custody.Unmovable(c, to) != "" {
+			return stays("%s", rl.custody.Unmovable(c, to))
+		}
+	}
 	return claims, to, nil
+}
+
+// nearest is a node that has a copy of one of some claims already, and can run their pods; empty if there is none.
+func (rl *Relocator) nearest(claims []*state.Claim, users []plan.User) string {
+	for _, c := range claims {
+		for _, node := range rl.custody.InStep(c) {
+			if to, _ := rl.plan.Together(users, node); to != "" {
+				return to
+			}
+		}
+	}
+	return ""
 }
 
 // group adds to some claims the other claims of their pods, and those of the other pods of these, and so

@@ -1,6 +1,7 @@
 package relocate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,6 +24,8 @@ const (
 	retryPause = 3 * time.Second
 	// stopMax is how long pods may take to stop before the move is given up.
 	stopMax = 15 * time.Minute
+	// releaseMax is how long they then wait for replicated volumes to be unmounted and synced.
+	releaseMax = 2 * time.Minute
 )
 
 // Phase is how far a move is.
@@ -56,6 +59,8 @@ type move struct {
 	since   step.Instant   // of that pass, or of Stopping
 	retries int            // passes that have failed in a row
 	retryAt step.Instant
+
+	released step.Instant // when its pods had stopped, if it has replicated volumes
 }
 
 func (rl *Relocator) find(id uint64) *move {
@@ -115,8 +120,15 @@ func (rl *Relocator) advance(m *move) {
 	case m.sending:
 	case m.Phase == Copying && now < m.retryAt:
 		rl.env.Wake(m.retryAt)
+	case m.Phase == Copying && !rl.mirrored(m, false):
 	case m.Phase == Copying:
 		rl.send(m)
+	case rl.stopped(m) && !rl.mirrored(m, true):
+		if m.released = cmp.Or(m.released, now); now >= m.released+releaseMax {
+			rl.fail(m, fmt.Sprintf("%s has not got the last writes after %v", m.To, releaseMax))
+		} else {
+			rl.env.Wake(m.released + releaseMax)
+		}
 	case rl.stopped(m) || rl.env.Ablate == step.StopRule:
 		m.Phase = Finishing
 		rl.send(m)
@@ -130,6 +142,9 @@ func (rl *Relocator) obstacle(m *move) string {
 	for _, was := range m.claims {
 		if now := rl.storage.Locate(was.Key).Claim; now == nil || now.UID != was.UID || now.Binding != was.Binding {
 			return fmt.Sprintf("%s was deleted, or has other data now", was.Key)
+		}
+		if was.Replicated() && rl.custody.Unmovable(was, m.To) != "" {
+			return rl.custody.Unmovable(was, m.To)
 		}
 	}
 	switch {
@@ -148,13 +163,29 @@ func (rl *Relocator) stopped(m *move) bool {
 	return !slices.ContainsFunc(m.claims, func(c *state.Claim) bool { return rl.run.InUse(c.Volume) })
 }
 
+// mirrored reports whether the replicated volumes of a move are ready for its next phase.
+func (rl *Relocator) mirrored(m *move, stopped bool) bool {
+	ready := true
+	for _, c := range m.claims {
+		ready = (!c.Replicated() || rl.custody.Move(c, m.To, stopped)) && ready
+	}
+	return ready
+}
+
+// send makes a pass over the other volumes.
 func (rl *Relocator) send(m *move) {
 	o := Order{Kind: Send, Move: m.ID, To: m.To, Last: m.Phase == Finishing}
 	for _, c := range m.claims {
-		o.Volumes = append(o.Volumes, Volume{Name: c.Volume, Staged: new(c.MovedTo(m.To)).Staged()})
+		if !c.Replicated() {
+			o.Volumes = append(o.Volumes, Volume{Name: c.Volume, Staged: new(c.MovedTo(m.To)).Staged()})
+		}
 	}
-	m.sending, m.since = true, rl.env.Now
-	rl.out = append(rl.out, o)
+	if m.sending, m.since = true, rl.env.Now; len(o.Volumes) > 0 {
+		rl.out = append(rl.out, o)
+		return
+	}
+	rl.passEnded(m, "", false)
+	rl.env.Wake(rl.env.Now)
 }
 
 func (rl *Relocator) passEnded(m *move, failure string, hopeless bool) {
@@ -199,8 +230,16 @@ func (rl *Relocator) handOver(m *move) {
 		rl.fail(m, why)
 		return
 	}
+	if !rl.mirrored(m, true) {
+		rl.fail(m, "the copy on "+m.To+" is no longer in step")
+		return
+	}
 	for i, c := range m.claims {
-		if err := rl.storage.HandOver(c, m.To); err != nil {
+		handOver := rl.storage.HandOver
+		if c.Replicated() {
+			handOver = rl.custody.HandOver
+		}
+		if err := handOver(c, m.To); err != nil {
 			rl.fail(m, fmt.Sprintf("the new binding of %s cannot be stored, after %d of %d: %v", c.Key, i, len(m.claims), err))
 			return
 		}
@@ -218,6 +257,11 @@ func (rl *Relocator) fail(m *move, why string) {
 }
 
 func (rl *Relocator) end(m *move, as Phase) {
+	for _, c := range m.claims {
+		if c.Replicated() {
+			rl.custody.Move(c, "", false)
+		}
+	}
 	m.Phase, m.claims = as, nil
 	rl.hold(m, false)
 	rl.out = append(rl.out, Order{Kind: Forget, Move: m.ID})

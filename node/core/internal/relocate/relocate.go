@@ -7,10 +7,13 @@
 // The step to Done writes the new binding. That is all that is stored of a move: after any failure
 // before it, a crash included, the pods run here again, and the target keeps what it has got for the
 // next attempt. The target stages the data, and gives it the volume's name only when the binding arrives.
+//
+// A replicated volume goes through the same phases, but package custody copies it and hands it over.
 package relocate
 
 import (
 	"holon/node/core/internal/catalog"
+	"holon/node/core/internal/custody"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/run"
@@ -28,6 +31,7 @@ type Relocator struct {
 	storage  *storage.Storage
 	plan     *plan.Planner
 	run      *run.Runner
+	custody  *custody.Keeper
 	changes  step.Cursor
 
 	moves []*move // under way or recently ended, the oldest first
@@ -42,9 +46,9 @@ type Relocator struct {
 }
 
 // New makes a relocator without moves.
-func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, rn *run.Runner) *Relocator {
+func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, rn *run.Runner, cu *custody.Keeper) *Relocator {
 	return &Relocator{
-		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, plan: pl, run: rn,
+		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, plan: pl, run: rn, custody: cu,
 		ordered: map[string]bool{}, pausing: map[string]step.Instant{}, replaced: map[string]step.Instant{},
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"reflect"
 
+	"holon/node/core/internal/custody"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/run"
@@ -34,6 +35,7 @@ type Reporter struct {
 	storage   *storage.Storage
 	plan      *plan.Planner
 	run       *run.Runner
+	custody   *custody.Keeper
 	scale     *scale.Controller
 	snapshots *snapshots.Controller
 	cfg       Config
@@ -51,9 +53,9 @@ type Reporter struct {
 }
 
 // New makes a reporter that has reported nothing.
-func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, rn *run.Runner, sc *scale.Controller, sn *snapshots.Controller, cfg Config) *Reporter {
+func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, rn *run.Runner, cu *custody.Keeper, sc *scale.Controller, sn *snapshots.Controller, cfg Config) *Reporter {
 	return &Reporter{
-		env: c.Env, roster: c.Roster, statuses: c.Statuses, votes: c.Votes, storage: st, plan: pl, run: rn, scale: sc, snapshots: sn, cfg: cfg,
+		env: c.Env, roster: c.Roster, statuses: c.Statuses, votes: c.Votes, storage: st, plan: pl, run: rn, custody: cu, scale: sc, snapshots: sn, cfg: cfg,
 		viewDue: true, membersDue: true, heard: map[string]bool{},
 	}
 }

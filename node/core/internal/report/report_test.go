@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/core/internal/custody"
 	"holon/node/core/internal/fences"
 	"holon/node/core/internal/gc"
 	"holon/node/core/internal/parttest"
@@ -26,7 +27,8 @@ func newReporter(t *testing.T) (*parttest.Node, *Reporter) {
 	collector, st := gc.New(n.Env, n.Roster, n.Catalog), storage.New(n.Env, n.Roster, n.Catalog, nil)
 	pl := plan.New(n.Cluster, collector, st, plan.Config{LostAfter: time.Hour})
 	rn, board := run.New(n.Cluster, st, pl, fences.New(n.Env, n.Roster, n.Cluster.Votes, nil), nil, run.Config{}), show.New(n.Cluster, collector, st, pl).Board()
-	rp := New(n.Cluster, st, pl, rn, scale.New(n.Cluster, pl, board), snapshots.New(n.Env, n.Roster, board), Config{Epoch: 1, Level: state.Level})
+	cu, _ := custody.New(n.Cluster, st, pl, rn, 1, func(string, func(string, []byte) error) error { return nil })
+	rp := New(n.Cluster, st, pl, rn, cu, scale.New(n.Cluster, pl, board), snapshots.New(n.Env, n.Roster, board), Config{Epoch: 1, Level: state.Level})
 	n.Parts = []parttest.Part{st, pl, rn, rp}
 	n.Settle(0)
 	return n, rp

@@ -71,6 +71,7 @@ func (rp *Reporter) describe() *state.NodeStatus {
 		Allocatable: h.Allocatable, OS: h.OS, Arch: h.Arch, Kernel: h.Kernel, HolonVersion: h.HolonVersion, Unheard: h.Unheard, Enforcement: h.Enforcement,
 		Draining: runner.Draining, Runs: rp.run.Report(), Lacks: rp.storage.Report(), Scaled: rp.scale.Report(), Copies: rp.snapshots.Report(),
 		Floating: rp.env.Floating, Balancing: balancing(h), Devices: h.Offered(), Witness: h.Witness, Votes: rp.votes.Report(),
+		Disks: rp.custody.Report(),
 	}
 	s.Troubles = h.Troubles[:min(len(h.Troubles), state.TroublesMax)]
 	s.Conditions = rp.since(slices.Concat(rp.run.Conditions(), rp.roster.Conditions(), networkConditions(h), []state.Condition{ready(h, runner.ShuttingDown)}))

@@ -7,6 +7,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/core/clock"
+	"holon/node/core/internal/custody"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/snapshots"
 	"holon/node/core/internal/step"
@@ -55,6 +56,9 @@ type View struct {
 	Lacked []storage.Lacked
 	// Quorum is who votes.
 	Quorum votes.View
+	// Replicated are the replicated volumes of the cluster, and Mounted counts those that this node has not unmounted.
+	Replicated []custody.Volume
+	Mounted    int
 }
 
 // MemberView is one member as this node sees it. Status is shared: read only.
@@ -137,6 +141,7 @@ func (rp *Reporter) summarize(v *View) {
 	v.Draining, v.Runs, v.Staying, v.Grace, v.Blind = runner.Drained, runner.Runs, runner.Staying, runner.Grace, !rp.run.Observed()
 	v.ClockOff, v.time = env.Clocks.Off(env.Now, rp.statuses.Believed), env.Clocks.Kept()
 	v.Awaiting, v.Lacked, v.Quorum, v.Strays = rp.roster.Levels.Awaiting(), rp.storage.Lacked(), rp.votes.View(), nil
+	v.Replicated, v.Mounted = rp.custody.Volumes(), rp.custody.Mounted()
 	for i := range v.Members {
 		if m := &v.Members[i]; m.Status != nil && m.InReach() {
 			v.Strays = append(v.Strays, rp.snapshots.Strays(m.Status, m.Name)...)

@@ -119,6 +119,9 @@ func (rn *Runner) ensure(r *record) {
 	if err == nil {
 		err = rn.storage.Bind(mounts, func(volume string) string { return rn.otherUser(r, volume) })
 	}
+	if err == nil && rn.awaitsMount(r) {
+		return
+	}
 	o := Order{Kind: Ensure}
 	if err == nil {
 		err = rn.specify(r, &o)
@@ -145,7 +148,7 @@ func (rn *Runner) restartExited(r *record) {
 	if waits {
 		rn.env.Journal.Note(step.ReportChanged)
 	}
-	if seen == nil {
+	if seen == nil || rn.awaitsMount(r) {
 		return
 	}
 	o := Order{Kind: Restart, Container: seen.Name, Attempt: seen.Attempt + 1}
@@ -164,7 +167,7 @@ func (rn *Runner) restartExited(r *record) {
 // retryUnconfigured tries those of some runs again at once that wait for an object or a volume.
 func (rn *Runner) retryUnconfigured(runs map[state.RunID]*record) {
 	for id, r := range runs {
-		if r.reason == configError {
+		if r.reason == configError || r.reason == mountAwaited {
 			r.retryAt, rn.dirty[id] = 0, true
 		}
 	}

@@ -94,6 +94,9 @@ func (st *Storage) noteClaimants(key state.Key) {
 
 // sayLeft tells that what this node has of a claim is not what counts any more.
 func (st *Storage) sayLeft(before, now *state.Claim) {
+	if before != nil && now.Replicated() && before.Volume == now.Volume {
+		return // it has another primary
+	}
 	if before != nil && before.UID == now.UID && before.Node == st.env.Node && before.Binding != now.Binding && !now.Supersedes(before.Node, before.Volume) {
 		at := cmp.Or(now.Node, "no node")
 		if before.Written() {

@@ -29,9 +29,9 @@ func (st *Storage) Hold(key state.Key, why Purpose, on bool) {
 // HeldFor reports whether a claim is held for one purpose.
 func (st *Storage) HeldFor(key state.Key, why Purpose) bool { return st.held[key]&why != 0 }
 
-// Held reports whether one of a pod's claims is held.
+// Held reports whether one of a pod's claims is held, or one of its volumes has been unmounted under it.
 func (st *Storage) Held(m Mounts) bool {
-	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool { return st.held[use.Claim] != 0 })
+	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool { return st.held[use.Claim] != 0 || st.unmounted(m.Has[use.Volume]) })
 }
 
 // Vacates reports whether a pod has a volume that is about to be moved away or renamed, which waits even for pods that have ended.

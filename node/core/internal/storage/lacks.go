@@ -53,6 +53,9 @@ func (st *Storage) BringBack() {
 // round: it was made after all that is known of the claim, so whoever knew has lost a disk (seed 455 of kind returns);
 // or the machine bore another name before, which nobody has now, or a machine that lacks the data.
 func (st *Storage) rightful(claim *state.Claim, volume string) (round uint64, why string) {
+	if state.Replicated(volume) && (volume == claim.Volume || volume != st.Founded(volume)) {
+		return 0, "" // it is a copy
+	}
 	if later := claim.LaterRound(volume); later != 0 {
 		return later, "in a newer volume than the recorded one"
 	}

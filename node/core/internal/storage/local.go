@@ -22,6 +22,7 @@ const removalRetry = pod.RetryMax
 // The states of a KeptVolume.
 const (
 	VolumeBound   = "bound"
+	VolumeCopy    = "copy"    // of a replicated volume, whose primary is another node
 	VolumeUnused  = "unused"  // its claim is bound elsewhere, or unknown here
 	VolumeGoes    = "going"   // its claim was deleted, or a user removes it
 	VolumeDeleted = "deleted" // its claim was deleted, and it stays for a while
@@ -81,6 +82,8 @@ func (st *Storage) Fate(name string) (v KeptVolume) {
 		v.State = VolumeGoes
 	case claim != nil && claim.Node == st.env.Node && claim.Volume == name:
 		v.State = VolumeBound
+	case claim != nil && claim.Replicated() && claim.Volume == name:
+		v.State = VolumeCopy
 	case claim != nil && claim.Supersedes(st.env.Node, name):
 		v.State = VolumeMoved
 	}
@@ -131,6 +134,8 @@ func (st *Storage) Remove(name string, inUse InUse) (discard bool, err error) {
 		return false, fmt.Errorf("%w: %s has no volume %s", step.ErrNotFound, st.env.Node, name)
 	case v.State == VolumeBound:
 		return false, fmt.Errorf("%w: it contains the data of %s; delete the claim, or give up its data with 'holon volume abandon'", step.ErrStays, v.Claim)
+	case v.State == VolumeCopy && !st.serves(st.claims[v.Claim]):
+		return false, fmt.Errorf("%w: it is a copy of %s, and may be the only one while its primary does not work", step.ErrStays, v.Claim)
 	case inUse(name):
 		return false, fmt.Errorf("%w: a pod on %s is using it", step.ErrStays, st.env.Node)
 	case st.changing[name]:

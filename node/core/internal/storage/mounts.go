@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -63,14 +64,14 @@ func (st *Storage) Unmade(m Mounts) string {
 		}
 		volume := claim.Volume
 		if claim.Node == "" {
-			volume = claim.NextVolume()
+			volume = st.ofClass(claim, claim.NextVolume())
 		} else if st.env.Ablate != step.DataRule {
 			continue
 		}
 		if pairs := &st.pairs; pairs.Volume[use.Claim] != nil || pairs.Waits[use.Claim] != "" {
 			continue // holon makes none
 		}
-		if !slices.Contains(st.local, volume) {
+		if !slices.Contains(st.local, volume) && st.checkLevel(volume) == nil {
 			return volume
 		}
 	}
@@ -109,7 +110,7 @@ func (st *Storage) Bind(m Mounts, otherUser func(volume string) string) error {
 		case claim == nil:
 			return fmt.Errorf("persistentvolumeclaim %q not found", name)
 		case claim.Node == "":
-			b := state.Binding{Node: st.env.Node, Volume: claim.NextVolume(), Round: claim.Round}
+			b := state.Binding{Node: st.env.Node, Volume: st.ofClass(claim, claim.NextVolume()), Round: claim.Round}
 			if v, err := st.writtenHere(claim, otherUser); err != nil {
 				return err
 			} else if v.Remote() {
@@ -120,7 +121,10 @@ func (st *Storage) Bind(m Mounts, otherUser func(volume string) string) error {
 			} else if v != nil {
 				b.Volume = v.Name
 			}
-			if err := st.setBinding(claim, b); err != nil {
+			if err := st.checkLevel(b.Volume); err != nil {
+				return err
+			}
+			if err := cmp.Or(st.takeParameters(claim), st.setBinding(claim, b)); err != nil {
 				return err
 			}
 			st.env.Info(claim.Key, "ProvisioningSucceeded", "volume %s is on %s, where the first pod of the claim runs", b.Volume, b.Node)

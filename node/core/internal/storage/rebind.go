@@ -46,8 +46,12 @@ func (st *Storage) BeginRebind(r Rebinding) (volume string, err error) {
 	}
 	// The next round is left to a move or an abandon that has not been heard of here. So the new data wins over
 	// those, and is never taken for the volume that they name.
-	st.awaited = claim.VolumeOfRound(round + 2)
-	return st.awaited, nil
+	volume = st.ofClass(claim, claim.VolumeOfRound(round+2))
+	if err := st.checkLevel(volume); err != nil {
+		return "", err
+	}
+	st.awaited = volume
+	return volume, nil
 }
 
 // EndRebind binds the claim to the volume that BeginRebind named, and returns where its data was before.

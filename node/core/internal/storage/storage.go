@@ -33,6 +33,7 @@ type Storage struct {
 
 	local    []string              // the volumes on this node, as the runtime listed them; nil before it has
 	staged   []string              // those that are not complete, or wait for their binding
+	images   map[string]Image      // of replicated volumes; nil before they are known
 	held     map[state.Key]Purpose // claims whose pods must not run
 	heirs    map[string]string     // the names that undeleted volumes are yet to get
 	changing map[string]bool       // an order to remove or rename it is under way

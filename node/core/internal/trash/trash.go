@@ -171,7 +171,7 @@ func (t *Trash) current(volume string) note {
 		n.Deleted = true
 	case claim != nil:
 		n.Bound, n.Deleted, n.Since = fate.State == storage.VolumeBound, false, 0
-		n.Ended = n.Ended && !n.Bound
+		n.Ended = n.Ended && !n.Bound && fate.State != storage.VolumeCopy
 		n.describe(claim, t.env.Records.Record(claim.Key).Live())
 	}
 	return n

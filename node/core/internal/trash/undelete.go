@@ -55,7 +55,9 @@ func (t *Trash) Undelete(u Undeletion) (*Undeleted, error) {
 	}
 	uids, before := n.uids(u.Volume), t.notes[u.Volume]
 	formers := map[string][]byte{formersPath: state.EncodeRegister(uids[max(len(uids)-formersMax, 0):])}
-	n.Claim, n.Heir = u.Claim, claim.HeirOf(u.Volume)
+	if n.Claim, n.Heir = u.Claim, claim.HeirOf(u.Volume); state.Replicated(u.Volume) {
+		n.Heir = t.storage.Founded(n.Heir)
+	}
 	t.put(u.Volume, n)
 	if err := t.storage.BindHeir(claim, n.Heir); err != nil {
 		t.put(u.Volume, before)
@@ -75,6 +77,10 @@ func (t *Trash) checkVolume(u *Undeletion, n *note) error {
 		return fmt.Errorf("%w: %s has no volume %s", step.ErrNotFound, t.env.Node, u.Volume)
 	case t.storage.Fate(u.Volume).State == storage.VolumeBound:
 		return fmt.Errorf("%w: %s/%s is bound to this volume already", step.ErrStays, namespace, name)
+	case t.storage.Fate(u.Volume).State == storage.VolumeCopy:
+		return fmt.Errorf("%w: it is a copy of the volume that %s/%s has now; see 'holon volume promote'", step.ErrStays, namespace, name)
+	case t.storage.Incomplete(u.Volume):
+		return fmt.Errorf("%w: the copy of %s on %s is not complete; take that of another node", step.ErrStays, u.Volume, t.env.Node)
 	case n.Ended:
 		return fmt.Errorf("%w: volume %s is being removed", step.ErrStays, u.Volume)
 	case n.Claim != "" && n.Claim != u.Claim:
