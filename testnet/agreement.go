@@ -117,6 +117,7 @@ func (w *World) faultAgreement() {
 		w.pause(n)
 	case k < 17:
 		w.planRestart(n)
+	case k < 19 && !w.joinsKnown(n):
 	case k < 18:
 		w.loseDisk(n)
 	case k < 19:

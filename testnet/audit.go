@@ -160,7 +160,7 @@ func (n *Node) auditOrder(o core.Order) {
 	n.stopped[o.Run] = true
 	spec := n.specs[o.Run]
 	s, ok := n.slotOf(&spec)
-	if !ok || n.leaving || w.guards.lapsed(n, &spec) {
+	if !ok || n.leaving || w.guards.lapsed(n, &spec) || w.cfg.Disks { // a pod stops with its volume
 		return
 	}
 	if s.Home.Node != n.name {

@@ -2,6 +2,7 @@ package testnet
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"holon/node/core"
@@ -70,6 +71,7 @@ func (w *World) crash(n *Node, power bool) {
 		clear(n.running)
 		n.path = dataPath{}
 		w.lan.powerOff(n)
+		w.engines.powerCut(n, false)
 		n.host.Crash(w.now)
 	} else {
 		w.Counts.Crashes++
@@ -83,6 +85,20 @@ func (w *World) crash(n *Node, power bool) {
 	if !n.former { // what was acknowledged under its name since is its successor's
 		w.ledger.Survived(n.name, n.disk.record)
 	}
+}
+
+// cutPower also cuts that of a machine whose daemon is down already.
+func (w *World) cutPower(n *Node) {
+	w.crash(n, true)
+	n.host.Crash(w.now)
+	n.powerCuts++
+	w.engines.powerCut(n, false)
+}
+
+// joinsKnown reports whether the first node has heard of all that another one has admitted. A long split can outlast
+// admittedLately (seed 4320 of the kind agreement).
+func (w *World) joinsKnown(n *Node) bool {
+	return !slices.ContainsFunc(w.nodes, func(other *Node) bool { return other.admittedBy == n.peer && !w.nodes[0].allowed[other.peer] })
 }
 
 // tears draws whether a node crashes once it has dropped what peers had deleted,
@@ -198,6 +214,7 @@ func (w *World) burn(n *Node) {
 		w.setAside(n)
 	}
 	n.host.Burn()
+	w.engines.powerCut(n, true)
 	w.lan.powerOff(n)
 	n.path = dataPath{}
 	n.powerCuts++

@@ -102,7 +102,7 @@ func (g *guards) lag(o *core.Order) time.Duration {
 
 // started follows an order that may have started a container. Without a lease its guard lets no program begin.
 func (g *guards) started(n *Node, o *core.Order) {
-	if g == nil || o.Kind != core.Ensure && o.Kind != core.Restart || !n.executes(o.Run) {
+	if g == nil || g.w.cfg.Disks || o.Kind != core.Ensure && o.Kind != core.Restart || !n.executes(o.Run) {
 		return
 	}
 	w, name := g.w, slotName(o.Spec)

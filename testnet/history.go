@@ -80,6 +80,10 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 		}
 	}
 	w.Run(4 * time.Second)
+	if cfg.Disks {
+		w.playReplicated()
+		return w, w.Violations()
+	}
 	if cfg.Votes {
 		w.playAgreement()
 		return w, w.Violations()

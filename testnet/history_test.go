@@ -86,6 +86,9 @@ var kinds = map[string]func(*Config, *Shape){
 	"agreement": func(c *Config, s *Shape) {
 		c.Votes, c.Nodes, s.Ops, s.Every, s.Odds = true, []int{3, 3, 4, 2, 3, 5, 3}[c.Seed%7], s.Ops/2, 600*time.Millisecond, 4
 	},
+	"replicated": func(c *Config, s *Shape) {
+		c.Votes, c.Disks, c.Nodes, s.Ops, s.Every, s.Odds = true, true, []int{3, 3, 4, 2, 3, 3, 3}[c.Seed%7], s.Ops/4, 700*time.Millisecond, 3
+	},
 	"crons": func(_ *Config, s *Shape) {
 		s.Crons, s.Ops, s.Every, s.Calm = true, s.Ops/2, 3*time.Second, 3*time.Minute
 	},

@@ -26,9 +26,7 @@ func (w *World) rollBack(n *Node, marked bool) {
 	if len(n.copies) == 0 || n.rejoining || w.now-n.admittedAt < admittedLately {
 		return
 	}
-	w.crash(n, true)
-	n.host.Crash(w.now) // also if only the daemon was down
-	n.powerCuts++
+	w.cutPower(n)
 	files := n.disk.files
 	n.disk = n.copies[w.rng.IntN(len(n.copies))].copy()
 	if w.keeps && w.rng.IntN(2) == 0 { // only the database is

@@ -233,6 +233,7 @@ func (n *Node) start() {
 	n.tellHost()
 	n.observe()
 	n.pollHost(n.boot)
+	n.w.engines.started(n)
 }
 
 // admits reports whether a peer's frames are let in.
@@ -339,7 +340,7 @@ func (n *Node) step(ev core.Event) {
 	n.rewake(ready.Wake)
 	carries := w.cfg.Services && ready.Services != nil
 	if !carries && len(ready.Persist)+len(ready.Acks)+len(ready.Changed)+len(ready.Run)+len(ready.Members)+len(ready.Send)+
-		len(ready.Guards)+len(ready.Derived)+len(ready.Probe)+len(ready.Hook)+len(ready.Copies)+len(ready.Relocate)+len(ready.Backups) == 0 {
+		len(ready.Guards)+len(ready.Derived)+len(ready.Probe)+len(ready.Hook)+len(ready.Copies)+len(ready.Disks)+len(ready.Relocate)+len(ready.Backups) == 0 {
 		return
 	}
 	synced := max(n.disk.freeAt, w.now)
@@ -414,6 +415,7 @@ func (n *Node) release(ready *core.Ready) {
 	for _, o := range ready.Copies {
 		n.copyLater(o)
 	}
+	n.w.engines.order(n, ready.Disks)
 	for _, o := range ready.Backups {
 		n.w.archive.carryOut(n, o)
 	}
@@ -554,7 +556,11 @@ func (n *Node) execute(o core.Order) {
 }
 
 func (n *Node) carryOut(o core.Order) {
-	var err error
+	err := n.w.engines.carryOut(n, &o)
+	if err != nil {
+		n.step(core.Ordered{Order: o, Err: typed(err)})
+		return
+	}
 	switch o.Kind {
 	case core.Ensure:
 		n.specs[o.Run] = *o.Spec
@@ -576,7 +582,11 @@ func (n *Node) carryOut(o core.Order) {
 			err = n.host.MakeVolume(n.w.now, o.Volume)
 		}
 	case core.Rename:
-		err = n.w.trash.rename(n, o)
+		if state.Replicated(o.Volume) {
+			err = n.host.RenameVolume(n.w.now, o.Volume, o.NewName)
+		} else {
+			err = n.w.trash.rename(n, o)
+		}
 	case core.Kill:
 		n.w.Counts.ProbeKills++
 		err = n.host.StopContainer(n.w.now, o.Run, o.Container, o.Attempt, o.Grace)

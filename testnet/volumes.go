@@ -260,6 +260,9 @@ func (n *Node) bindingOf(spec *runtime.Spec, volume string) (b state.Binding, cl
 // that it is unused.
 func (n *Node) auditDiscard(o core.Order) {
 	w := n.w
+	if state.Replicated(o.Volume) {
+		return // see engines.auditDiscard
+	}
 	w.Counts.VolumesRemoved++
 	if uid, _ := state.ClaimOfVolume(o.Volume); !w.deleted(uid) && !w.unwanted[o.Volume] {
 		w.violate("anytime: %s removes volume %s, whose claim nobody has deleted", n.name, o.Volume)

@@ -9,6 +9,7 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core"
+	"holon/node/disk/mirror"
 	"holon/p2p/quorum"
 	"holon/testnet/check"
 )
@@ -35,6 +36,8 @@ type Config struct {
 	LAN bool
 	// Votes: nodes vote, and guard the pods that run at most once.
 	Votes bool
+	// Disks: and they serve replicated volumes.
+	Disks bool
 	// Bug plants a known bug, to show that a checker catches it.
 	Bug Bug
 }
@@ -104,6 +107,18 @@ const (
 	AnyEpoch      Bug = "any-epoch"
 	NoCarryWait   Bug = "no-carry-wait"
 	NoWriteBack   Bug = "no-write-back"
+	// These leave out a rule of replicated volumes, and are caught by the chronicle.
+	NoCopyWait   Bug = "no-copy-wait" // P1
+	DropFirst    Bug = "drop-first"   // P2
+	ListFirst    Bug = "list-first"   // P3
+	AnyCopy      Bug = "any-copy"     // P4
+	NoSeal       Bug = "no-seal"      // P5
+	AnyTerm      Bug = "any-term"     // P6
+	NoCopySync   Bug = "no-copy-sync"
+	NoMark       Bug = "no-mark"       // a copy catches up without saying so
+	MissWrites   Bug = "miss-writes"   // those during a comparison
+	KeepName     Bug = "keep-name"     // a forced promotion stays the same volume, so the diverged image is overwritten
+	HastyDiscard Bug = "hasty-discard" // an image goes as soon as it is not listed
 )
 
 // ablates is the core's rule that a bug switches off.
@@ -115,6 +130,7 @@ func (b Bug) ablates() core.Rule {
 		NoJoint: core.Rule(quorum.JointRule), NoRestartWait: core.Rule(quorum.RestartRule), CountAfter: core.Rule(quorum.CountRule),
 		AnyDisk: core.Rule(quorum.DiskRule), LateKill: core.Rule(quorum.MarginRule), NoCalm: core.Rule(quorum.CalmRule), StrictEpochs: core.Rule(quorum.LearnRule),
 		AnyEpoch: core.Rule(quorum.EpochRule), NoCarryWait: core.Rule(quorum.CarryRule), NoWriteBack: core.Rule(quorum.WriteBackRule),
+		DropFirst: core.DropRule, ListFirst: core.PinRule, AnyCopy: core.CurrentRule, AnyTerm: core.TermRule, KeepName: core.ForkRule, HastyDiscard: core.SpareRule,
 		ForgetWaits:  core.WaitRule,
 		KeepGrant:    core.GrantRule,
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
@@ -126,6 +142,11 @@ func (b Bug) ablates() core.Rule {
 	}[b]
 }
 
+// ablatesStream is the rule of package mirror that a bug switches off.
+func (b Bug) ablatesStream() mirror.Rule {
+	return map[Bug]mirror.Rule{NoCopyWait: mirror.WaitRule, NoSeal: mirror.SealRule, NoCopySync: mirror.FlushRule, NoMark: mirror.MarkRule, MissWrites: mirror.TouchRule}[b]
+}
+
 // Rule is the beginning of what the rule that catches a bug says.
 func (b Bug) Rule() string {
 	return map[Bug]string{
@@ -133,6 +154,8 @@ func (b Bug) Rule() string {
 		NoReferee: "two holders", GuardInside: "runs twice", NoStartGate: "runs twice", NoRestartWait: "runs twice", CountAfter: "runs twice",
 		LateKill: "runs twice", NoCalm: "runs twice", StrictEpochs: "stuck", NoJoint: "two holders", AnyDisk: "runs twice",
 		AnyEpoch: "two holders", NoCarryWait: "runs twice", NoWriteBack: "two holders",
+		NoCopyWait: "(D1)", DropFirst: "(D1)", ListFirst: "(D1)", AnyCopy: "(D1)", NoSeal: "(D2)", AnyTerm: "(D2)", NoCopySync: "(D1)",
+		NoMark: "(D3)", MissWrites: "(D3)", KeepName: "(D1)", HastyDiscard: "(D5)",
 		DeafSync:     "differs between",
 		EvictEagerly: "MiB left", EvictAll: "after another pod", TakeBack: "that it has evicted",
 		TwoBearers: "was replaced", DropUnseen: "does not know what some",
@@ -168,6 +191,7 @@ type World struct {
 	lan      *lan
 	guards   *guards
 	rivals   *rivals
+	engines  *engines
 	// probesTake is how much longer than usual containers take to answer a probe.
 	probesTake time.Duration
 	// formers are machines that were replaced and may come back.
@@ -247,6 +271,9 @@ func New(cfg Config) *World {
 	}
 	if cfg.Votes {
 		w.guards, w.rivals = &guards{w, map[*Node]*leaseFiles{}, map[string]fenced{}, map[string]bool{}}, newRivals(w)
+	}
+	if cfg.Disks {
+		w.engines = newEngines(w)
 	}
 	w.announced = map[clusterIP]bool{}
 	w.keys = newClusterKeys(w.rng)

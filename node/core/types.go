@@ -231,4 +231,10 @@ const (
 	FutureRule   = step.FutureRule
 	StopRule     = step.StopRule
 	AwaitRule    = step.AwaitRule
+	DropRule     = step.DropRule
+	PinRule      = step.PinRule
+	CurrentRule  = step.CurrentRule
+	TermRule     = step.TermRule
+	ForkRule     = step.ForkRule
+	SpareRule    = step.SpareRule
 )

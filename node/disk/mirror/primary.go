@@ -59,6 +59,10 @@ func Promote(opts Options, image Image, log Log, term uint64, now Instant) (*Pri
 	case term <= label.Term && opts.Ablate != SealRule:
 		return nil, fmt.Errorf("the image has seen term %d, so it cannot begin term %d", label.Term, term)
 	}
+	// The file system will act on all that it reads, so a power cut must not take any of that back.
+	if err := image.Sync(); err != nil {
+		return nil, err
+	}
 	label.Term = term
 	if err := image.Relabel(label); err != nil {
 		return nil, err

@@ -187,7 +187,8 @@ func (k *Keeper) discard(v *volume, claim *state.Claim) {
 		return
 	}
 	image := k.statuses.Of(claim.Node).Image(v.name)
-	if k.judge(claim).Health != Healthy || image.Term < v.state.Term || image.Term != claim.Custody.Term {
+	spare := k.judge(claim).Health == Healthy && image.Term >= v.state.Term && image.Term == claim.Custody.Term
+	if !spare && k.env.Ablate != step.SpareRule {
 		return
 	}
 	if err := k.run.RemoveVolume(v.name); err != nil { // a pod that has ended still has it
@@ -282,6 +283,9 @@ func (k *Keeper) force(v *volume, claim *state.Claim) {
 	case !v.state.Usable():
 		v.watch.forced = false
 		k.env.Warn(claim.Key, "VolumeForced", "the image on %s has begun to catch up meanwhile, and is not promoted", k.env.Node)
+	case k.env.Ablate == step.ForkRule:
+		v.watch.forced = false
+		k.keep(v, note{Term: claim.Custody.Term + 2, Seat: k.seat(v)})
 	case k.storage.MayChange(v.name) && slices.Contains(k.storage.Local(), v.name) && !k.run.InUse(v.name):
 		k.run.RenameVolume(v.name, k.storage.Founded(claim.VolumeOfRound(claim.Round+2)))
 		k.lookAgain()

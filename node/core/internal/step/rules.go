@@ -52,4 +52,6 @@ const (
 	PinRule      Rule = "pin"      // P3
 	CurrentRule  Rule = "current"  // P4
 	TermRule     Rule = "term"     // P6
+	ForkRule     Rule = "fork"     // a forced promotion begins another volume
+	SpareRule    Rule = "spare"    // an image that is no copy any more stays until its volume is healthy
 )
