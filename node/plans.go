@@ -48,5 +48,11 @@ func (n *Node) WhatIf(ctx context.Context, lose []string) (api.WhatIf, error) {
 			Kind: kind, Namespace: namespace, Name: name, Slot: f.Slot, From: f.From, To: f.To, StandIn: f.To != "" && !f.Home, State: f.State, Why: f.Why,
 		})
 	}
+	for _, v := range ack.Fates.Volumes {
+		_, namespace, name := v.Claim.Split()
+		answer.Replicated = append(answer.Replicated, api.VolumeFate{
+			Namespace: namespace, Claim: name, State: v.State, From: v.From, To: v.To, AfterSeconds: v.After.Seconds(), Left: v.Left, Why: v.Why,
+		})
+	}
 	return answer, nil
 }

@@ -21,6 +21,8 @@ type Pin struct {
 	Shared bool
 	// Remote: all of them are on NFS servers, so they tie it to no node. Many: their claims also allow several nodes at once.
 	Remote, Many bool
+	// Replicates: one of them is yet to be made, as a replicated volume. Copied: all that are on Node have copies on other nodes.
+	Replicates, Copied bool
 	// Missing says why the slot cannot run anywhere; empty: it may.
 	Missing string
 	Claim   state.Key // one of those that are on Node, for words
@@ -30,6 +32,7 @@ const (
 	// VolumeOnUnreachableNode begins the reason of a slot whose data nobody here can reach.
 	VolumeOnUnreachableNode = "VolumeOnUnreachableNode"
 	volumeElsewhere         = "node(s) had volume node affinity conflict"
+	noReplicas              = "node(s) cannot have replicated volumes (see 'holon describe node')"
 )
 
 // pin is what the volumes of a slot ask in this view.
@@ -78,15 +81,19 @@ func (v *View) whyWaits(w *state.Workload, slot state.SlotID) string {
 	if pin.Node == "" {
 		return ""
 	}
-	where := "unreachable; the pod waits until it returns or"
+	where, waits := "unreachable", "the pod waits until it returns or"
 	switch n := v.Node(pin.Node); {
 	case n == nil:
-		where = "gone for good; the pod waits"
+		where, waits = "gone for good", "the pod waits"
 	case !n.Silent && n.Health != Lost:
 		return ""
 	}
 	_, namespace, claim := pin.Claim.Split()
-	return fmt.Sprintf("%s: the data of persistentvolumeclaim %q is on %s, which is %s until you give up the data (holon volume abandon "+
+	if pin.Copied {
+		return fmt.Sprintf("%s: the primary of persistentvolumeclaim %q is %s, which is %s; the pod follows when a copy takes over or is promoted",
+			VolumeOnUnreachableNode, claim, pin.Node, where)
+	}
+	return fmt.Sprintf("%s: the data of persistentvolumeclaim %q is on %s, which is %s; %s until you give up the data (holon volume abandon "+
 		"%s/%s)",
-		VolumeOnUnreachableNode, claim, pin.Node, where, namespace, claim)
+		VolumeOnUnreachableNode, claim, pin.Node, where, waits, namespace, claim)
 }

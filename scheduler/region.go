@@ -33,5 +33,6 @@ func (v *View) elsewhere(pin *Pin, node string) bool {
 }
 
 func (pin *Pin) excludes(n *Node) bool {
-	return pin.Node != "" && pin.Node != n.Name || slices.ContainsFunc(pin.Regions, func(r *Region) bool { return !r.Has(n) })
+	return pin.Node != "" && pin.Node != n.Name || pin.Replicates && n.NoReplicas ||
+		slices.ContainsFunc(pin.Regions, func(r *Region) bool { return !r.Has(n) })
 }

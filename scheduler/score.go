@@ -122,7 +122,7 @@ func (p *planner) best(s *state.Slot) int {
 		p.hard[i].renew()
 	}
 	p.weigh(nodes)
-	best, tied := -1, pin.Node != "" || len(pin.Regions) > 0 // most are not, and this loop is where placing spends its time
+	best, tied := -1, pin.Node != "" || len(pin.Regions) > 0 || pin.Replicates // most are not, and this loop is where placing spends its time
 	for i := range nodes {
 		c := &nodes[i]
 		if tied && pin.excludes(c.node) {
@@ -162,7 +162,9 @@ func (p *planner) summary(s *state.Slot) string {
 	counts, pin := map[string]int{}, p.pin(s)
 	for i := range nodes {
 		why := p.obstacle(i)
-		if pin.excludes(nodes[i].node) {
+		if pin.Replicates && nodes[i].node.NoReplicas {
+			why = noReplicas
+		} else if pin.excludes(nodes[i].node) {
 			why = volumeElsewhere
 		}
 		if why == "" {

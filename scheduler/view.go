@@ -58,6 +58,7 @@ type Node struct {
 	Level         int             // what it understands of workloads, see state.Level
 	HostPortsOnly bool
 	Enforces      bool // NetworkPolicies
+	NoReplicas    bool // it says that it cannot serve replicated volumes, or is too old to know them
 	Allocatable   state.Resources
 	Used          state.Resources
 	Ports         []state.HostPort

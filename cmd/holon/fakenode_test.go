@@ -292,6 +292,7 @@ func (f *fakeNode) WhatIf(_ context.Context, lose []string) (api.WhatIf, error) 
 	}}
 	if w.NoQuorum = !w.Majority; !w.Fits {
 		w.Slots = append(w.Slots, api.Fate{Kind: "Pod", Namespace: "default", Name: "alone", From: "n3", State: "stays", Why: "gets no stand-in"})
+		w.Replicated = []api.VolumeFate{{Namespace: "shop", Claim: "db", State: "needs promotion", From: "n3", Left: []string{"n1"}, Why: "no majority"}}
 	}
 	return w, nil
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"holon/crdt/state/valid"
 )
 
 // NodeView is what a view holds of a node, for its face.
@@ -46,6 +48,9 @@ func NodeFace(n NodeView) map[string]any {
 		notes["holon.dev/server"] = s.Server
 	}
 	s.noteDevices(notes)
+	if delete(notes, valid.NoReplicasAnnotation); s.Disks.Reason != "" {
+		notes[valid.NoReplicasAnnotation] = s.Disks.Reason
+	}
 	spec := object(v, "spec") // is there, even if it says nothing
 	if n.Subnet.IsValid() {
 		spec["podCIDR"], spec["podCIDRs"] = n.Subnet.String(), []any{n.Subnet.String()}

@@ -23,6 +23,7 @@ type PodFace struct {
 	Node     string // empty: not placed
 	HostIP   string
 	NodeLost bool       // the node is out of reach in this view
+	Unpinned bool       // and the pod's volumes do not keep it there: they have copies, or are elsewhere by now
 	Status   *RunStatus // nil: the node has not reported it yet
 	Template *corev1.PodTemplateSpec
 	Spec     map[string]any // Template.Spec as JSON, shared from the second level on; nil: made from Template
@@ -175,7 +176,7 @@ func (p *PodFace) trouble(s *RunStatus) (reason, message string) {
 	switch {
 	case p.Workload.Evicted != "": // for good, wherever that was
 		return Evicted, p.Workload.Evicted
-	case p.NodeLost && p.Workload.Template != nil && p.Workload.Keeps():
+	case p.NodeLost && p.Workload.Template != nil && p.Workload.Keeps() && !p.Unpinned:
 		return "NodeUnreachable", p.Node + " is out of reach; this is what was last seen. VolumeOnUnreachableNode: its volume is there, so it waits for it"
 	case p.NodeLost:
 		return "NodeUnreachable", p.Node + " is out of reach; this is what was last seen"

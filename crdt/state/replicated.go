@@ -103,6 +103,9 @@ func (c *Claim) ImageSize() int64 {
 	return ImageSize(request.Value())
 }
 
+// AwaitsMount is the reason of a pod whose replicated volume is not mounted yet.
+const AwaitsMount = "VolumeNotMounted"
+
 // Disks is what a node says of replicated volumes. It is zero for a node of an earlier release.
 type Disks struct {
 	Able    bool     `cbor:"1,keyasint,omitempty"`

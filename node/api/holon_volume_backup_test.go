@@ -105,6 +105,21 @@ func TestWhatIfCountsNoBackupOnALostNode(t *testing.T) {
 	}
 }
 
+func TestWhatIfLosesNoDataThatHasACopy(t *testing.T) {
+	l, err := readBackupLedger(backedUp(t), stoppedClock{})
+	check(t, err)
+	all := WhatIf{Lose: []string{"n1"}}
+	check(t, l.addLosses(&all))
+	copied, lost := all.Data[0], all.Data[1]
+	w := WhatIf{Lose: all.Lose, Replicated: []VolumeFate{
+		{Namespace: copied.Namespace, Claim: copied.Claim, Left: []string{"n2"}}, {Namespace: lost.Namespace, Claim: lost.Claim},
+	}}
+	check(t, l.addLosses(&w))
+	if len(w.Data) != len(all.Data)-1 || w.Data[0].Claim != lost.Claim {
+		t.Errorf("lost are %+v, want all but %s", w.Data, copied.Claim)
+	}
+}
+
 func TestTheViewNamesTheTroublesOfTargetsThatAreNotSuspended(t *testing.T) {
 	var all []view.BackupTarget
 	for _, o := range backedUp(t).Now().List(state.BackupTargets, "") {

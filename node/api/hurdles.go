@@ -23,7 +23,7 @@ const (
 )
 
 // onItsWay are the reasons that pass by themselves.
-var onItsWay = []string{"ContainerCreating", "PodInitializing", "Pulling", state.Restoring}
+var onItsWay = []string{"ContainerCreating", "PodInitializing", "Pulling", state.Restoring, state.AwaitsMount}
 
 // hurdle is why a container cannot be asked for something, in the words of kubelet and the API
 // server, and for how long that is worth waiting.

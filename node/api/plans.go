@@ -156,9 +156,25 @@ type WhatIf struct {
 	Slots    []Fate `json:"slots"`
 	// NoQuorum: the voters would have no majority.
 	NoQuorum bool `json:"noQuorum,omitempty"`
-	// Data are the claims on these nodes, and BackupTargets those that are directories on them.
+	// Data are the claims whose only data is on these nodes, and BackupTargets those that are directories on them.
 	Data          []LostData `json:"data"`
 	BackupTargets []string   `json:"backupTargets,omitempty"`
+	// Replicated are the replicated volumes that have an image on these nodes.
+	Replicated []VolumeFate `json:"replicated,omitempty"`
+}
+
+// VolumeFate is what would become of a replicated volume. State is degraded, fails over, needs promotion, writes wait or lost.
+type VolumeFate struct {
+	Namespace string `json:"namespace"`
+	Claim     string `json:"claim"`
+	State     string `json:"state"`
+	From      string `json:"from"` // its primary
+	// To would take over by itself, AfterSeconds after the primary fell silent.
+	To           string  `json:"to,omitempty"`
+	AfterSeconds float64 `json:"afterSeconds,omitempty"`
+	// Left are the nodes that would still have a usable image.
+	Left []string `json:"left,omitempty"`
+	Why  string   `json:"why"`
 }
 
 // Fate is what would become of a slot that a lost node runs. State is moves, waits

@@ -283,7 +283,7 @@ func (c *Core) answer(id uint64, op Op) Ack {
 	case Resign:
 		ack.Err = unless(c.votes.Resign())
 	case WhatIf:
-		ack.Fates, ack.Err = c.plan.WhatIf(op.Lose)
+		ack.Fates, ack.Err = c.plan.WhatIf(op.Lose, c.custody.WhatIf(op.Lose))
 	case DeletePod:
 		ack.Err = c.mover.DeletePod(op.Slot)
 	case Evict:

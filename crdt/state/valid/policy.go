@@ -179,7 +179,7 @@ const ACMEServerAnnotation = "holon.dev/acme-server"
 // back.
 var shownAnnotations = map[string][]string{
 	"Pod":  {"holon.dev/slot", "holon.dev/run"},
-	"Node": {DrainAnnotation, "holon.dev/server", "holon.dev/peer", DeviceNamesAnnotation},
+	"Node": {DrainAnnotation, "holon.dev/server", "holon.dev/peer", DeviceNamesAnnotation, NoReplicasAnnotation},
 
 	"PersistentVolume": {VolumeNode},
 	"Ingress":          {ACMEServerAnnotation},

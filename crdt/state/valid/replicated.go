@@ -33,6 +33,9 @@ var ReplicaAnnotations = []string{CopiesAnnotation, ModeAnnotation, MinCopiesAnn
 // ScrubAnnotation of a claim has its copies compared whenever it gets another value.
 const ScrubAnnotation = "holon.dev/scrub"
 
+// NoReplicasAnnotation of a Node says why it cannot serve replicated volumes.
+const NoReplicasAnnotation = "holon.dev/no-replicated-volumes"
+
 // The values of ModeAnnotation.
 const (
 	ModeSync  = "sync"

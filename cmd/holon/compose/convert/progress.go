@@ -149,6 +149,8 @@ func ServiceState(pod *corev1.Pod, service string) (state, trouble string) {
 		return "pulling", ""
 	case now.Waiting != nil && now.Waiting.Reason == "Restoring":
 		return "restoring", ""
+	case now.Waiting != nil && now.Waiting.Reason == "VolumeNotMounted": // a few seconds at each start, so it gets the usual patience
+		return "waiting for its volume", now.Waiting.Message
 	case now.Waiting != nil && strings.Contains(now.Waiting.Message, "hostPath "): // its reason is only ContainerCreating
 		return "FailedMount", now.Waiting.Message
 	case now.Waiting != nil && now.Waiting.Reason != "ContainerCreating" && now.Waiting.Reason != "PodInitializing":

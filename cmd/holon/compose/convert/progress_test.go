@@ -50,6 +50,10 @@ func TestProgress(t *testing.T) {
 		"a long pull": {
 			Started, "status: {containerStatuses: [{state: {waiting: {reason: Pulling, message: 3 MB}}}]}", "", Progress{State: "pulling"},
 		},
+		"a replicated volume": {
+			Started, "status: {containerStatuses: [{state: {waiting: {reason: VolumeNotMounted, message: soon}}}]}", "",
+			Progress{State: "waiting for its volume: soon", Patience: stuckAfter},
+		},
 		"no image": {
 			Started, "status: {containerStatuses: [{state: {waiting: {reason: ErrImagePull, message: denied}}}]}", "",
 			Progress{State: "ErrImagePull: denied", Patience: stuckAfter},

@@ -100,7 +100,8 @@ Nothing is changed. The node that you ask works this out from its own copy of
 the state.
 
 It also lists the claims whose data is on those nodes, each with the age of its
-last good backup that is somewhere else.
+last good backup that is somewhere else. For a replicated volume it says whether a
+copy would take over, and after how long.
 
 The exit code is 0 if every pod would run, and 3 if not.`,
 		Example: `  holon what-if --lose n3
@@ -147,7 +148,7 @@ func printWhatIf(a *client.App, w api.WhatIf) {
 	defer printLostData(a, w)
 	switch {
 	case len(w.Slots) > 0:
-	case len(w.Data)+len(w.BackupTargets) > 0, w.NoQuorum:
+	case len(w.Data)+len(w.BackupTargets)+len(w.Replicated) > 0, w.NoQuorum:
 		term.Fprintf(a.Out, "no replicas run there\n")
 		return
 	default:
@@ -164,6 +165,14 @@ func printWhatIf(a *client.App, w api.WhatIf) {
 
 // printLostData says what would be gone if the nodes did not come back.
 func printLostData(a *client.App, w api.WhatIf) {
+	if len(w.Replicated) > 0 {
+		term.Fprintf(a.Out, "\nReplicated volumes:\n\n")
+		var rows [][]string
+		for _, v := range w.Replicated {
+			rows = append(rows, []string{v.Namespace + "/" + v.Claim, v.From, cmp.Or(strings.Join(v.Left, ","), "-"), v.State, v.Why})
+		}
+		term.PrintTable(a.Out, []string{"CLAIM", "PRIMARY", "LEFT", "STATE", "WHY"}, rows)
+	}
 	if len(w.Data) > 0 {
 		term.Fprintf(a.Out, "\nData that would be lost with their disks:\n\n")
 		var rows [][]string

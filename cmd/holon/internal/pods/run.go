@@ -211,7 +211,7 @@ func lastExit(s corev1.ContainerStatus) *corev1.ContainerStateTerminated {
 }
 
 // startingReasons are why a container may wait although nothing is wrong.
-var startingReasons = []string{"", "ContainerCreating", "PodInitializing", "Restoring"}
+var startingReasons = []string{"", "ContainerCreating", "PodInitializing", "Restoring", "VolumeNotMounted"}
 
 // awaitContainer waits until the only container of a pod has exited, or is far enough.
 func awaitContainer(

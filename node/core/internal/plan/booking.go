@@ -135,7 +135,7 @@ func (pl *Planner) viewNode(name string) *scheduler.Node {
 	n := &scheduler.Node{Name: name, Health: pl.catalog.Health(name), Silent: !pl.roster.Live(name), Unknown: true, Daemon: state.DaemonIndex(name), Unsteady: pl.roster.Unsteady(name), Slots: map[crdt.UID]int{}}
 	if s := pl.statuses.Of(name); s != nil {
 		n.Allocatable, n.HostPortsOnly, n.Unknown = s.Allocatable, s.HostPortsOnly, s.Runtime == ""
-		n.Enforces, n.Devices = s.Enforcement.Able, s.Devices
+		n.Enforces, n.Devices, n.NoReplicas = s.Enforcement.Able, s.Devices, !s.Disks.Able
 	}
 	n.Level = pl.roster.Levels.Of(name)
 	stored := pl.catalog.Node(name)

@@ -11,7 +11,10 @@ import (
 
 // Pin says where the claims of a slot tie it. A claim without data yet goes where another
 // slot is placed that uses it, since the two will need the same node.
-func (pl *Planner) Pin(w *state.Workload, id state.SlotID) scheduler.Pin {
+func (pl *Planner) Pin(w *state.Workload, id state.SlotID) scheduler.Pin { return pl.pin(w, id, nil) }
+
+// pin takes the volumes that would fail over for having done so.
+func (pl *Planner) pin(w *state.Workload, id state.SlotID, then map[state.Key]*VolumeFate) scheduler.Pin {
 	uses := w.Claims(w.Template, id.Index)
 	pin := scheduler.Pin{Keeps: len(uses) > 0}
 	remote, many := 0, 0
@@ -25,6 +28,9 @@ func (pl *Planner) Pin(w *state.Workload, id state.SlotID) scheduler.Pin {
 			continue
 		}
 		node, pledged := claim.Node, false
+		if f := then[use.Claim]; f != nil && f.To != "" {
+			node = f.To
+		}
 		if at.Waits != "" {
 			_, _, name := use.Claim.Split()
 			pin.Missing = cmp.Or(pin.Missing, fmt.Sprintf("persistentvolumeclaim %q has no volume: %s", name, at.Waits))
@@ -41,18 +47,21 @@ func (pl *Planner) Pin(w *state.Workload, id state.SlotID) scheduler.Pin {
 		}
 		if node == "" {
 			pin.Freed = pin.Freed || claim.From != "" && claim.From == home
+			pin.Replicates = pin.Replicates || at.Volume == nil && pl.storage.Replicates(claim)
 			pin.Shared = pin.Shared || len(w.ClaimTemplates) == 0
 			if home == "" {
 				node = pl.pledged(claim, id)
 				pledged = node != ""
 			}
 		}
-		switch {
+		switch copied := claim.Replicated() && len(claim.Custody.Copies) > 0; {
 		case node == "":
 		case node == pin.Node:
-			pin.Pledged = pin.Pledged && pledged
+			if pin.Pledged = pin.Pledged && pledged; pin.Copied && !copied {
+				pin.Claim, pin.Copied = use.Claim, false // this is the one that the pod would wait for
+			}
 		case pin.Node == "":
-			pin.Node, pin.Claim, pin.Pledged = node, use.Claim, pledged
+			pin.Node, pin.Claim, pin.Pledged, pin.Copied = node, use.Claim, pledged, copied
 		default:
 			pin.Missing = cmp.Or(pin.Missing, fmt.Sprintf("its volumes are on different nodes: %s is on %s, %s is on %s", use.Claim, node, pin.Claim, pin.Node))
 		}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -16,7 +17,28 @@ type Fates struct {
 	Majority bool // more than half of the members would be seen
 	Quorum   bool // a majority of the voters would be, or there are no voters
 	Slots    []Fate
+	Volumes  []VolumeFate
 }
+
+// VolumeFate is what would become of a replicated volume that has an image on a lost node.
+type VolumeFate struct {
+	Claim state.Key
+	State string        // in one word: VolumeGoesOn and so on
+	From  string        // its primary
+	To    string        // the copy that would take over by itself; empty: none
+	After time.Duration // how long that would wait
+	Left  []string      // the nodes that would still have a usable image
+	Why   string
+}
+
+// The states of a VolumeFate.
+const (
+	VolumeGoesOn         = "degraded" // its primary would go on with fewer copies
+	VolumeFailsOver      = "fails over"
+	VolumeNeedsPromotion = "needs promotion"
+	VolumeHeld           = "writes wait"
+	VolumeLost           = "lost"
+)
 
 // Fate is what would become of a slot if nodes were lost.
 type Fate struct {
@@ -42,8 +64,8 @@ const longGone = 10 * 365 * 24 * time.Hour
 
 // WhatIf plans in a view without some nodes, long after they are lost, from what this
 // node has: who would run what they run now, the most urgent first, and what would
-// wait. It changes nothing.
-func (pl *Planner) WhatIf(lose []string) (*Fates, error) {
+// wait. It changes nothing. volumes is what package custody expects of the same loss.
+func (pl *Planner) WhatIf(lose []string, volumes []VolumeFate) (*Fates, error) {
 	if pl.booking.view == nil || !pl.settled {
 		return nil, fmt.Errorf("%w: this node has just started and does not know yet what runs where", step.ErrStays)
 	}
@@ -61,16 +83,24 @@ func (pl *Planner) WhatIf(lose []string) (*Fates, error) {
 	view.AloneSince -= longGone
 	view.TogetherSince, view.Held = view.Now-longGone, false
 	view.Majority = pl.roster.MajorityWithout(lose)
+	then := map[state.Key]*VolumeFate{}
+	for i := range volumes {
+		then[volumes[i].Claim] = &volumes[i]
+	}
+	view.Pin = func(w *state.Workload, id state.SlotID) scheduler.Pin { return pl.pin(w, id, then) }
 	b := booking{view: view, of: map[crdt.UID]booked{}}
 	b.bookAll(pl.cluster)
 	voters := pl.cluster.Votes
-	fates := &Fates{Majority: view.Majority, Quorum: len(voters.View().Voters) == 0 || voters.QuorumWithout(lose...)}
+	fates := &Fates{Majority: view.Majority, Quorum: len(voters.View().Voters) == 0 || voters.QuorumWithout(lose...), Volumes: volumes}
 	for _, uid := range byUrgency(pl.catalog, pl.catalog.Workloads()) {
 		w := pl.catalog.Workload(uid)
 		slots := workload.Of(w).Slots(pl.cluster, view, w)
 		placed := scheduler.Place(view, w, slots)
 		for i := range slots {
 			f, changes := pl.fate(view, w, &slots[i], &placed, i)
+			if f.From != "" && f.follow(w, then) {
+				changes = true
+			}
 			if w.Term > 0 && !fates.Quorum && f.From != "" {
 				f.To, f.Home, f.State, f.Why, changes = "", false, FateStopped, "it runs at most once, and its lease needs a majority of the voters", true
 			}
@@ -80,6 +110,37 @@ func (pl *Planner) WhatIf(lose []string) (*Fates, error) {
 		}
 	}
 	return fates, nil
+}
+
+// follow adds to the fate of a slot that of its replicated volumes, and reports whether one of them changes it.
+func (f *Fate) follow(w *state.Workload, then map[state.Key]*VolumeFate) bool {
+	var moving *VolumeFate
+	for _, use := range w.Claims(w.Template, f.Slot) {
+		switch v := then[use.Claim]; {
+		case v == nil || v.State == VolumeGoesOn:
+		case v.State == VolumeFailsOver:
+			moving = cmp.Or(moving, v)
+		case v.State == VolumeHeld:
+			f.To, f.Home, f.State, f.Why = "", false, FateStopped, v.words()
+			return true
+		default:
+			f.To, f.Home, f.State, f.Why = "", false, FateStays, v.words()
+			return true
+		}
+	}
+	switch {
+	case moving == nil:
+	case f.To == "" && f.State != FateStopped:
+		f.State, f.Why = FateWaits, moving.words()+", but the pod could not follow: "+f.Why
+	case f.To != "":
+		f.Why = moving.words()
+	}
+	return moving != nil
+}
+
+func (v *VolumeFate) words() string {
+	_, _, name := v.Claim.Split()
+	return "volume " + name + ": " + v.Why
 }
 
 // fate compares who runs a slot now with who would.

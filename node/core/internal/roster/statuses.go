@@ -209,7 +209,7 @@ func (st *Statuses) noteRun(r *state.RunStatus) {
 func sameNode(a, b *state.NodeStatus) bool {
 	return a.Draining == b.Draining && a.Allocatable == b.Allocatable && a.HostPortsOnly == b.HostPortsOnly &&
 		a.OS == b.OS && a.Arch == b.Arch && a.Level == b.Level && a.Enforcement == b.Enforcement && slices.Equal(a.Conditions, b.Conditions) &&
-		slices.EqualFunc(a.Devices, b.Devices, state.Device.Equal)
+		slices.EqualFunc(a.Devices, b.Devices, state.Device.Equal) && a.Disks.Able == b.Disks.Able && a.Disks.Reason == b.Disks.Reason
 }
 
 // WithoutRuns encodes a status without its runs, copies, autoscalers and time, for comparing.

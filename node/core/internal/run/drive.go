@@ -167,7 +167,7 @@ func (rn *Runner) restartExited(r *record) {
 // retryUnconfigured tries those of some runs again at once that wait for an object or a volume.
 func (rn *Runner) retryUnconfigured(runs map[state.RunID]*record) {
 	for id, r := range runs {
-		if r.reason == configError || r.reason == mountAwaited {
+		if r.reason == configError || r.reason == state.AwaitsMount {
 			r.retryAt, rn.dirty[id] = 0, true
 		}
 	}

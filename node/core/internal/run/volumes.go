@@ -12,14 +12,11 @@ func (rn *Runner) mounts(r *record) storage.Mounts {
 	return storage.Mounts{Uses: r.workload.Claims(r.template, r.slot.ID.Index), Has: rn.seen[r.id].Claims}
 }
 
-// mountAwaited is the reason of a run whose replicated volume is not mounted yet.
-const mountAwaited = "VolumeNotMounted"
-
-// awaitsMount reports whether a run has to wait for that, and has it say why.
+// awaitsMount reports whether a run has to wait until a replicated volume is mounted, and has it say why.
 func (rn *Runner) awaitsMount(r *record) bool {
 	why := rn.storage.Unmounted(rn.mounts(r))
 	if why != "" {
-		r.reason, r.message, r.retryAt = mountAwaited, why, rn.env.Now+orderRetryMax
+		r.reason, r.message, r.retryAt = state.AwaitsMount, why, rn.env.Now+orderRetryMax
 		rn.env.Journal.Note(step.ReportChanged)
 	}
 	return why != ""

@@ -23,7 +23,7 @@ type madePod struct {
 
 // samePod reports whether two pods would look the same.
 func samePod(f, g *state.PodFace) bool {
-	return f.Workload == g.Workload && f.Node == g.Node && f.HostIP == g.HostIP && f.NodeLost == g.NodeLost && f.Run == g.Run &&
+	return f.Workload == g.Workload && f.Node == g.Node && f.HostIP == g.HostIP && f.NodeLost == g.NodeLost && f.Unpinned == g.Unpinned && f.Run == g.Run &&
 		f.UID == g.UID && f.Template == g.Template && f.Priority == g.Priority && f.Why == g.Why && samePodStatus(f.Status, g.Status) &&
 		maps.Equal(f.Labels, g.Labels) && maps.Equal(f.Notes, g.Notes) && (len(f.Kept)+len(g.Kept) == 0 || reflect.DeepEqual(f.Kept, g.Kept))
 }
@@ -203,6 +203,10 @@ func (pr *Presenter) aboutToPlace(w *state.Workload) bool {
 
 func (pr *Presenter) podFace(w *state.Workload, slot state.SlotID, node string, r *state.RunStatus) state.PodFace {
 	f := pr.cluster.Face(w, slot, node, r)
+	if f.NodeLost && w.Template != nil && w.Keeps() {
+		pin := pr.plan.Pin(w, slot)
+		f.Unpinned = pin.Copied || pin.Node != "" && pin.Node != node && !pin.Pledged
+	}
 	if f.Spec = pr.specOf(&f); r.Stopping {
 		f.Ends = pr.endsBy(podKey(&f), r.Run, f.Template)
 	}

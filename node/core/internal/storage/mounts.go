@@ -90,6 +90,9 @@ func (st *Storage) Check(m Mounts) error {
 		case volume == "":
 		case st.local == nil:
 			return fmt.Errorf("the runtime has not listed the volumes of %s yet", st.env.Node)
+		case st.lacks(st.env.Node, volume) && state.Replicated(volume):
+			return fmt.Errorf("persistentvolumeclaim %q: its image is not on this machine (volume %s); 'holon why pvc/%s -n %s' says which copy can take over",
+				name, volume, name, namespace)
 		case st.lacks(st.env.Node, volume):
 			return fmt.Errorf("persistentvolumeclaim %q: its data is not on this machine, but on another one that was named %s (volume %s). "+
 				"Mount the disk that has it, or let that machine join again under another name, or give up the data: holon volume abandon %s/%s",

@@ -74,6 +74,23 @@ func (st *Storage) classOf(claim *state.Claim) (replicated bool, parameters map[
 	return stored.Value["provisioner"] == valid.ReplicatedProvisioner, parameters
 }
 
+// Replicates reports whether a claim's next volume is replicated.
+func (st *Storage) Replicates(claim *state.Claim) bool {
+	replicated, _ := st.classOf(claim)
+	return replicated
+}
+
+// noteClass notes the workloads that wait for a volume of a StorageClass, since not every node can make one of each.
+func (st *Storage) noteClass(key state.Key) {
+	if resource, _, class := key.Split(); resource == state.StorageClasses {
+		for _, key := range step.SortedKeys(st.claims) {
+			if claim := st.claims[key]; claim.Node == "" && claim.Class() == class {
+				st.noteClaimants(key)
+			}
+		}
+	}
+}
+
 // ofClass is the name under which a new volume of a claim is made here.
 func (st *Storage) ofClass(claim *state.Claim, volume string) string {
 	if replicated, _ := st.classOf(claim); replicated {

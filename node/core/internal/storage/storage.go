@@ -59,6 +59,8 @@ func (st *Storage) Follow() {
 			st.noteSharers(ch.Slot)
 		case step.LacksChanged:
 			st.noteClaimsOn(ch.Node)
+		case step.PlainRecordChanged:
+			st.noteClass(ch.Key)
 		}
 	}
 }
