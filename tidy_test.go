@@ -212,7 +212,7 @@ var imports = map[string][]string{
 		"crdt", "crdt/seal", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "p2p/cert", "runtime",
 		"scheduler",
 	},
-	"node/internal/object":     {"crdt", "crdt/state", "crdt/state/defaults", "node/api", "node/api/cache", "node/api/kinds", "node/core"},
+	"node/internal/object":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core"},
 	"node/internal/peers":      {"node/api", "node/core", "p2p"},
 	"node/internal/projection": {"crdt", "crdt/state", "node/api/cache", "node/api/kinds", "node/core"},
 	"node/internal/restore": {
@@ -233,6 +233,7 @@ var imports = map[string][]string{
 	"node/internal/saver":             {"crdt/state", "node/api", "node/core", "runtime"},
 	"node/internal/vault":             {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p"},
 	"node/internal/relocation":        {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
+	"node/internal/conversion":        {"crdt/state", "crdt/state/valid", "node/api", "node/api/cache", "node/core", "runtime"},
 	"node/internal/archive":           {"crdt", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
 	"node/internal/volumes":           {"crdt", "crdt/state", "node/api", "node/api/cache", "node/core", "runtime"},
 	"node/internal/worker":            {"node/core", "runtime", "runtime/guard"},
@@ -342,7 +343,7 @@ var parts = map[string][]string{
 		"frame", "step", "roster", "catalog", "votes", "gc", "referee", "leases", "storage", "workload", "plan", "move", "fences", "run", "custody", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/internal": {
-		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
+		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "conversion", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
 	},
 }
 

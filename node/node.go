@@ -17,6 +17,7 @@ import (
 	"holon/node/internal/archive"
 	"holon/node/internal/backup"
 	"holon/node/internal/backupcheck"
+	"holon/node/internal/conversion"
 	"holon/node/internal/datadir"
 	"holon/node/internal/events"
 	"holon/node/internal/explain"
@@ -149,6 +150,7 @@ type Node struct {
 	rebind     *rebind.Binder
 	volumes    *volumes.Service
 	archives   *archive.Porter
+	converter  *conversion.Converter
 	reserve    *volumes.Reserve
 	keys       *keys.Keeper
 	rotator    *rotation.Rotator
@@ -278,7 +280,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		n.notify.Run,
 		n.loop, n.commit, n.watchTokens, n.watchEviction,
 		n.usage.Run,
-		n.host.Run, n.archives.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
+		n.host.Run, n.archives.Run, n.converter.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
 		n.filler.Run, n.rotator.Run, n.gitops.Run,
 	} {
 		n.group.Go(func() { run(ctx) })

@@ -12,6 +12,7 @@ import (
 	"holon/node/internal/archive"
 	"holon/node/internal/backup"
 	"holon/node/internal/backupcheck"
+	"holon/node/internal/conversion"
 	"holon/node/internal/datadir"
 	"holon/node/internal/events"
 	"holon/node/internal/explain"
@@ -55,10 +56,13 @@ func (n *Node) makeParts() (err error) {
 		Spare: func() core.Spare { return n.host.Current().Spare }, Pods: n.meter.Observed, Runtime: cfg.Runtime, Cache: cfg.Cache, Peers: n.peers,
 	})
 	n.rebind = rebind.New(rebind.Config{Ask: n.ask, Observe: func(ctx context.Context) { n.worker.Observe(ctx) }})
-	n.volumes = volumes.New(volumes.Config{Node: name, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache, Ask: n.ask})
+	n.volumes = volumes.New(volumes.Config{Node: name, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache, View: view, Ask: n.ask})
 	n.archives = archive.New(archive.Config{
 		Node: name, Log: n.log, Cache: cfg.Cache, Access: access.New(cfg.Cache, n.ClusterTime), Store: cfg.Volumes, Peers: n.peers,
 		Binder: n.rebind, Ask: n.ask, Record: n.events.Record,
+	})
+	n.converter = conversion.New(conversion.Config{
+		Node: name, Scratch: cfg.DataDir, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache, Binder: n.rebind, Ask: n.ask, Record: n.events.Record,
 	})
 	n.reserve = &volumes.Reserve{Node: name, Store: cfg.Volumes, Record: n.events.Record}
 	n.keys, err = keys.New(keys.Config{Identity: cfg.Identity, Save: cfg.SaveDataKeys, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Ask: n.ask})
@@ -103,7 +107,7 @@ func (n *Node) makeParts() (err error) {
 	})
 	n.mover = relocation.New(relocation.Config{
 		Node: name, Epoch: cfg.Core.Epoch, Scratch: cfg.DataDir, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache,
-		Ask: n.ask, Tell: n.tell, Observe: n.worker.Observe, Go: n.group.Go,
+		View: view, Ask: n.ask, Tell: n.tell, Observe: n.worker.Observe, Go: n.group.Go,
 	})
 	n.saver = saver.New(saver.Config{
 		Node: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, DiskFree: cfg.DiskFree, Runtime: cfg.Runtime, Volumes: cfg.Volumes,
@@ -153,7 +157,7 @@ type Backend interface {
 
 // Backend hands each request of the API to the part that serves it.
 func (n *Node) Backend() Backend {
-	return backend{n, agreer{n.cfg.Cache, n.ask}, n.notify, n.events, n.meter, n.usage, n.metrics, n.volumes, n.archives, n.keys, n.rotator, n.checker, n.backup, n.sessions, n.restorer, n.images, n.mover, n.explain}
+	return backend{n, agreer{n.cfg.Cache, n.ask}, n.notify, n.events, n.meter, n.usage, n.metrics, n.volumes, n.archives, n.converter, n.keys, n.rotator, n.checker, n.backup, n.sessions, n.restorer, n.images, n.mover, n.explain}
 }
 
 type backend struct {
@@ -166,6 +170,7 @@ type backend struct {
 	*metrics.Exporter
 	*volumes.Service
 	*archive.Porter
+	*conversion.Converter
 	*keys.Keeper
 	*rotation.Rotator
 	*backupcheck.Checker
@@ -182,6 +187,9 @@ var _ api.ImageFinder = backend{} // the server asks for it at run time
 var _ api.ImageRemover = backend{}
 var _ api.BackupInspector = backend{}
 var _ api.VolumeArchiver = backend{}
+var _ api.VolumePromoter = backend{}
+var _ api.VolumeConverter = backend{}
+var _ api.ReplicaHost = backend{}
 
 var _ api.ReceiverTester = backend{}
 

@@ -1,6 +1,10 @@
 package state
 
-import "holon/crdt"
+import (
+	"strings"
+
+	"holon/crdt"
+)
 
 // checkKeys: a key has three parts and a record, and nothing is stored that is
 // derived.
@@ -77,12 +81,12 @@ func (c *checker) checkOrder() {
 	}
 }
 
-// checkRanks: only homes, bindings and goodbyes outrank time.
+// checkRanks: only homes, bindings, custodies and goodbyes outrank time.
 func (c *checker) checkRanks() {
 	for _, key := range c.keys {
 		eachWrite(c.doc[key], func(o *crdt.Object, what string, w crdt.Write) {
 			ranked := key.Resource() == Slots && what == SlotHome || key.Resource() == Members && what == MemberLeft ||
-				key.Resource() == Claims && what == ClaimBinding ||
+				key.Resource() == Claims && (what == ClaimBinding || strings.HasPrefix(what, CustodyPath(""))) ||
 				what == oldGenerationPath
 			if !ranked && w.Stamp.Rank != 0 {
 				c.find(Broken, key, "%s of %s: has rank %d", what, o.UID, w.Stamp.Rank)

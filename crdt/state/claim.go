@@ -37,6 +37,7 @@ type Claim struct {
 	Custody   Custody
 	Converted string
 
+	firstClass  *string // the class that the claim was created with, if it has another one now
 	modes       []any
 	spec        corev1.PersistentVolumeClaimSpec
 	annotations map[string]string
@@ -306,14 +307,14 @@ func (c *Claim) Face(lost bool, v *Volume, why string) map[string]any {
 	notes := map[string]string{}
 	if c.Node != "" || v != nil {
 		status["phase"] = "Bound"
-		status["accessModes"], status["capacity"] = c.modes, map[string]any{"storage": c.Request}
+		status["accessModes"], status["capacity"] = c.modes, map[string]any{"storage": c.capacity()}
 		notes["pv.kubernetes.io/bind-completed"] = "yes"
 	}
 	if c.Node != "" {
 		notes["volume.kubernetes.io/selected-node"] = c.Node
 		object(face, "spec")["volumeName"] = c.Volume
 		if !c.Written() {
-			notes["volume.kubernetes.io/storage-provisioner"] = LocalProvisioner
+			notes["volume.kubernetes.io/storage-provisioner"] = c.provisioner()
 		}
 	}
 	if v != nil {
@@ -322,6 +323,9 @@ func (c *Claim) Face(lost bool, v *Volume, why string) map[string]any {
 	}
 	if c.Restore != "" {
 		notes[RestoreFrom] = c.Restore
+	}
+	if c.firstClass != nil {
+		notes[valid.ConvertedFrom] = *c.firstClass
 	}
 	if len(notes) > 0 {
 		merge(object(object(face, "metadata"), "annotations"), notes)
@@ -342,9 +346,16 @@ func (c *Claim) Face(lost bool, v *Volume, why string) map[string]any {
 
 // VolumeFace is the PersistentVolume of a claim that is bound.
 func VolumeFace(c *Claim) map[string]any {
+	class, home, nodes := LocalClass, c.Node, []any{c.Node}
+	if c.Replicated() { // it is the same volume on whichever node is its primary
+		class, home = c.class(), ""
+		for _, node := range c.Custody.Copies {
+			nodes = append(nodes, node)
+		}
+	}
 	meta := map[string]any{
-		"name": c.Volume, "uid": DerivedUID("persistentvolume", c.Volume, c.Node).String(),
-		"annotations": map[string]any{"pv.kubernetes.io/provisioned-by": LocalProvisioner},
+		"name": c.Volume, "uid": DerivedUID("persistentvolume", c.Volume, home).String(),
+		"annotations": map[string]any{"pv.kubernetes.io/provisioned-by": c.provisioner()},
 	}
 	stored, _ := c.Object["metadata"].(map[string]any)
 	if created, ok := stored["creationTimestamp"].(string); ok {
@@ -353,11 +364,11 @@ func VolumeFace(c *Claim) map[string]any {
 	return map[string]any{
 		"apiVersion": "v1", "kind": "PersistentVolume", "metadata": meta,
 		"spec": map[string]any{
-			"accessModes": c.modes, "capacity": map[string]any{"storage": c.Request}, "storageClassName": LocalClass,
+			"accessModes": c.modes, "capacity": map[string]any{"storage": c.capacity()}, "storageClassName": class,
 			"persistentVolumeReclaimPolicy": "Delete", "volumeMode": "Filesystem", "local": map[string]any{"path": c.Volume},
 			"claimRef": map[string]any{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "namespace": c.Namespace, "name": c.Name, "uid": c.UID.String()},
 			"nodeAffinity": map[string]any{"required": map[string]any{"nodeSelectorTerms": []any{map[string]any{"matchExpressions": []any{
-				map[string]any{"key": "kubernetes.io/hostname", "operator": "In", "values": []any{c.Node}},
+				map[string]any{"key": "kubernetes.io/hostname", "operator": "In", "values": nodes},
 			}}}}},
 		},
 		"status": map[string]any{"phase": "Bound"},

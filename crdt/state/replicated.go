@@ -3,10 +3,12 @@ package state
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"holon/crdt"
 	"holon/crdt/state/valid"
@@ -68,15 +70,38 @@ func (c *Claim) readCustody(live *crdt.Object) error {
 	} else if c.Replicated() {
 		c.Node = c.Custody.Primary
 	}
+	if c.Converted != "" && c.Converted != c.class() {
+		c.firstClass, c.spec.StorageClassName = new(c.class()), &c.Converted
+		ShowClass(live, c.Object)
+	}
 	return err
 }
 
-// Class is that of the claim's next volume.
-func (c *Claim) Class() string {
-	if c.Converted != "" {
-		return c.Converted
+// ShowClass puts the class that a conversion has given a claim into its decoded object. Other objects stay as they are.
+func ShowClass(live *crdt.Object, value map[string]any) {
+	var class string
+	if json.Unmarshal(live.Registers[ClaimClass].Value, &class) == nil && class != "" {
+		object(value, "spec")["storageClassName"] = class
 	}
-	return c.class()
+}
+
+// Class is that of the claim's next volume.
+func (c *Claim) Class() string { return c.class() }
+
+// provisioner names who has made the volume of a bound claim.
+func (c *Claim) provisioner() string {
+	if c.Replicated() {
+		return valid.ReplicatedProvisioner
+	}
+	return LocalProvisioner
+}
+
+// capacity is the size of that volume. An image has a least size, and is rounded up.
+func (c *Claim) capacity() string {
+	if request := c.spec.Resources.Requests.Storage(); c.Replicated() && request.Value() != c.ImageSize() {
+		return resource.NewQuantity(c.ImageSize(), resource.BinarySI).String()
+	}
+	return c.Request
 }
 
 // Annotations are those of the claim.
@@ -105,6 +130,11 @@ func (c *Claim) ImageSize() int64 {
 
 // AwaitsMount is the reason of a pod whose replicated volume is not mounted yet.
 const AwaitsMount = "VolumeNotMounted"
+
+// TooLarge reports whether the claim asks for more than a replicated volume can have.
+func (c *Claim) TooLarge() bool {
+	return c.spec.Resources.Requests.Storage().CmpInt64(ReplicatedMost) > 0
+}
 
 // Disks is what a node says of replicated volumes. It is zero for a node of an earlier release.
 type Disks struct {

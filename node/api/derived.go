@@ -14,9 +14,9 @@ import (
 	"holon/node/api/kinds"
 )
 
-// isOwnClass tells the StorageClass that every cluster has.
+// isOwnClass tells the StorageClasses that every cluster has.
 func isOwnClass(o cache.Object) bool {
-	return o.Resource == state.StorageClasses && o.Name == valid.LocalClass && o.Token == 0
+	return o.Resource == state.StorageClasses && (o.Name == valid.LocalClass || o.Name == valid.ReplicatedClass) && o.Token == 0
 }
 
 // isReadOnly tells the objects that nobody stores, of kinds of which there are stored ones, too.
@@ -26,6 +26,9 @@ func isReadOnly(o cache.Object) bool {
 
 // refuseDerived answers who would change what isReadOnly.
 func (s *Server) refuseDerived(t *target, o cache.Object, verb string) error {
+	if isOwnClass(o) && o.Name == valid.ReplicatedClass {
+		return notAllowed(t, verb, kinds.ReplicatedClassIsOwn)
+	}
 	if isOwnClass(o) {
 		return notAllowed(t, verb, kinds.LocalClassIsOwn)
 	}

@@ -108,6 +108,9 @@ type Progress struct {
 //	POST   volumes/undelete                a VolumeUndeletion; the answer is a VolumeUndeleted
 //	POST   volumes/moves/NAMESPACE/NAME    a VolumeMoveRequest; the answer is a VolumeMove
 //	GET    volumes/moves/NAMESPACE/NAME?from=NODE    a VolumeMove; DELETE cancels it
+//	POST   volumes/promotions/NAMESPACE/NAME     a VolumePromotionRequest; the answer is a VolumePromotion
+//	POST   volumes/conversions/NAMESPACE/NAME    a VolumeConversionRequest; the answer is a VolumeConversion
+//	GET    volumes/conversions/NAMESPACE/NAME?node=NODE    a VolumeConversion; DELETE cancels it
 //	POST   backups/locate                  a BackupAccess with only a URL; answers a BackupPlace
 //	POST   backups/probe                   a BackupAccess; answers a BackupProbe
 //	POST   backups/check                   a BackupCheck; JSON lines, see BackupCheckLine
@@ -165,6 +168,15 @@ func (s *Server) holonRoutes(mux *http.ServeMux) {
 		handle("POST "+holonPath+"volumes/moves/{namespace}/{name}", moves.begin)
 		handle("GET "+holonPath+"volumes/moves/{namespace}/{name}", moves.follow)
 		handle("DELETE "+holonPath+"volumes/moves/{namespace}/{name}", moves.follow)
+	}
+	if promoter, ok := b.(VolumePromoter); ok {
+		handle("POST "+holonPath+"volumes/promotions/{namespace}/{name}", promoteVolume(promoter))
+	}
+	if converter, ok := b.(VolumeConverter); ok {
+		conversions := conversionHandlers{converter}
+		handle("POST "+holonPath+"volumes/conversions/{namespace}/{name}", conversions.begin)
+		handle("GET "+holonPath+"volumes/conversions/{namespace}/{name}", conversions.follow)
+		handle("DELETE "+holonPath+"volumes/conversions/{namespace}/{name}", conversions.follow)
 	}
 	if undeleter, ok := b.(VolumeUndeleter); ok {
 		handle("POST "+holonPath+"volumes/undelete", undeleteHandler{undeleter, s.access, s.namespaceTakes}.undelete)

@@ -40,6 +40,8 @@ type VolumeMove struct {
 	TotalBytes int64 `json:"totalBytes,omitempty"`
 	DoneBytes  int64 `json:"doneBytes,omitempty"`
 	SentBytes  int64 `json:"sentBytes,omitempty"`
+	// Replicated says that all of the volumes are. They have no passes: the bytes say how far their copies on the target are.
+	Replicated bool `json:"replicated,omitempty"`
 }
 
 // moveHandlers serve `holon volume move`.

@@ -7,12 +7,14 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"holon/crdt/state"
+	"holon/node/api/view"
 )
 
 // VolumeKeeper has what nodes keep beyond pods.
@@ -31,7 +33,7 @@ type VolumeKeeper interface {
 type VolumeInfo struct {
 	Node   string `json:"node"`
 	Volume string `json:"volume"`
-	// State is bound, unused (its claim is bound to another one, or unknown), deleted (its claim was, and it
+	// State is bound, copy (of a replicated volume), unused (its claim is bound to another one, or unknown), deleted (its claim was, and it
 	// stays for a while), going (it is about to be removed), moved or incoming (the two ends of a move), missing,
 	// node unreachable, or lost (its node has left).
 	State     string `json:"state"`
@@ -46,6 +48,9 @@ type VolumeInfo struct {
 	Backup *VolumeBackup `json:"backup,omitempty"`
 	// Path is the directory on its node, if that has answered and runs Podman.
 	Path string `json:"path,omitempty"`
+	// Of the image of a replicated volume: it holds no state that the volume ever had; when it was last written, unless it is in use.
+	Incomplete bool      `json:"incomplete,omitempty"`
+	Written    time.Time `json:"written,omitzero"`
 }
 
 // HoldsClaim reports whether the volume is the one to which its claim is bound, in reach or not.
@@ -57,6 +62,16 @@ func (v VolumeInfo) HoldsClaim() bool {
 type VolumeList struct {
 	Items   []VolumeInfo `json:"items"`
 	Missing []string     `json:"missing,omitempty"`
+	// Replicated says how the replicated volumes stand. Each of their images is among the Items.
+	Replicated []view.Replicated `json:"replicated,omitempty"`
+}
+
+// ReplicatedOf finds the replicated volume of a claim, given as NAMESPACE/NAME; nil if it has none.
+func (l *VolumeList) ReplicatedOf(claim string) *view.Replicated {
+	if at := slices.IndexFunc(l.Replicated, func(r view.Replicated) bool { return r.Namespace+"/"+r.Claim == claim }); at >= 0 {
+		return &l.Replicated[at]
+	}
+	return nil
 }
 
 // VolumeAbandonment asks that the data of a claim is given up. Force: also if the node that

@@ -198,6 +198,10 @@ func (s *Server) prepare(
 	if len(errs) == 0 {
 		errs = complete(k, obj, old)
 	}
+	var ofClasses []string
+	if len(errs) == 0 {
+		errs, ofClasses = s.reviewClasses(asSent, obj, old)
+	}
 	if len(errs) > 0 {
 		return nil, apierrors.NewInvalid(k.GroupKind(), cache.MetaString(asSent, "name"), errs)
 	}
@@ -207,6 +211,9 @@ func (s *Server) prepare(
 		if value, err = kinds.ToMap(obj); err != nil {
 			return nil, err
 		}
+	}
+	for _, text := range ofClasses {
+		warn.add("%s", text)
 	}
 	if k.AdviseCreate != "" && old == nil {
 		warn.add("%s", k.AdviseCreate)

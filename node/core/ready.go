@@ -83,6 +83,8 @@ type Ack struct {
 	Binding state.Binding
 	// Promotion answers PromoteVolume.
 	Promotion *Promotion
+	// Converting answers ConvertVolume.
+	Converting *Converting
 	// Undeleted answers UndeleteVolume.
 	Undeleted *Undeleted
 	// Agreement and Lease answer Contend and ReadLease.

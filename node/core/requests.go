@@ -11,6 +11,7 @@ import (
 	"holon/node/core/edits"
 	"holon/node/core/internal/leases"
 	"holon/node/core/internal/move"
+	"holon/node/core/internal/relocate"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/trash"
@@ -139,6 +140,9 @@ type (
 		Claim         state.Key
 		Force, DryRun bool
 	}
+	// ConvertVolume prepares giving a claim on this node the other kind of volume. If it has stopped the pods, EndConversion must follow.
+	ConvertVolume relocate.Conversion
+	EndConversion struct{ Claim state.Key }
 	// CheckRebind, BeginRebind and EndRebind give a claim other data; see storage.BeginRebind.
 	CheckRebind Rebinding
 	BeginRebind Rebinding
@@ -203,6 +207,8 @@ func (MoveVolume) op()    {}
 func (LookAtMove) op()    {}
 func (CancelMove) op()    {}
 func (PromoteVolume) op() {}
+func (ConvertVolume) op() {}
+func (EndConversion) op() {}
 func (ShutDown) op()      {}
 func (Vouch) op()         {}
 func (CheckVouchers) op() {}
@@ -333,6 +339,10 @@ func (c *Core) answerVolumes(op Op, ack *Ack) {
 		ack.Moving, ack.Err = c.relocate.Begin(op.Claim, op.To, op.DryRun)
 	case PromoteVolume:
 		ack.Promotion, ack.Err = c.custody.Promote(op.Claim, op.Force, op.DryRun)
+	case ConvertVolume:
+		ack.Converting, ack.Err = c.relocate.Convert(relocate.Conversion(op))
+	case EndConversion:
+		c.relocate.EndConversion(op.Claim)
 	case LookAtMove:
 		ack.Moving, ack.Err = c.relocate.Look(op.Claim)
 	case CancelMove:

@@ -90,6 +90,7 @@ type (
 	Undeleted   = trash.Undeleted
 	VolumeMove  = relocate.Status
 	Promotion   = custody.Promotion
+	Converting  = relocate.Converting
 )
 
 // The kinds of order.

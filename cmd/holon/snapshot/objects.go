@@ -89,6 +89,7 @@ func (s *selection) visit(key state.Key, rec *crdt.Record) error {
 	if err != nil || value == nil {
 		return err
 	}
+	state.ShowClass(rec.Live(), value)
 	u := &unstructured.Unstructured{Object: value}
 	if !s.labels.Matches(labels.Set(u.GetLabels())) {
 		return nil
@@ -123,7 +124,7 @@ func (s *selection) check(file string) error {
 		return fmt.Errorf("nothing in %s matches; nothing was changed. Is the namespace right (-n, -A)?", file)
 	}
 	order := func(p client.Item) int {
-		return slices.Index([]string{"Namespace", "PriorityClass", "ConfigMap", "Secret", "PersistentVolume", "PersistentVolumeClaim"}, p.Kind)
+		return slices.Index([]string{"Namespace", "PriorityClass", "ConfigMap", "Secret", "StorageClass", "PersistentVolume", "PersistentVolumeClaim"}, p.Kind)
 	}
 	slices.SortStableFunc(s.found, func(a, b client.Item) int {
 		switch x, y := order(a), order(b); { // what others need comes first, all else (-1) last

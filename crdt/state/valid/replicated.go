@@ -36,6 +36,9 @@ const ScrubAnnotation = "holon.dev/scrub"
 // NoReplicasAnnotation of a Node says why it cannot serve replicated volumes.
 const NoReplicasAnnotation = "holon.dev/no-replicated-volumes"
 
+// ConvertedFrom is shown on a claim that `holon volume convert` has given another class. It names the class of its manifest.
+const ConvertedFrom = "holon.dev/converted-from"
+
 // The values of ModeAnnotation.
 const (
 	ModeSync  = "sync"

@@ -93,7 +93,8 @@ func (c *Cache) ServeAPI(at netip.Addr) { c.gifts.api = at }
 func (c *Cache) Give(ca []byte) error {
 	return c.change(func(w *writing) {
 		c.gives, c.gifts.ca = true, ca
-		w.put(localClass())
+		w.put(ownClass(valid.LocalClass, state.LocalProvisioner))
+		w.completeClasses()
 		for _, o := range c.current.Load().List(state.Namespaces, "") {
 			w.completeNamespace(o.Name, nil)
 		}
@@ -103,6 +104,7 @@ func (c *Cache) Give(ca []byte) error {
 // complete follows the changes of one step with those of what is given.
 func (w *writing) complete() {
 	var namespaces []string
+	var classes bool
 	taken := map[Key]bool{} // given objects that this step has removed
 	for _, s := range w.changes {
 		switch k := s.key(); {
@@ -111,6 +113,8 @@ func (w *writing) complete() {
 			if s.is == nil {
 				w.withdraw(k.Name)
 			}
+		case k.Resource == state.StorageClasses:
+			classes = true
 		case givenOf(k) != nil:
 			namespaces = append(namespaces, k.Namespace)
 			taken[k] = taken[k] || s.is == nil && s.was.IsGiven()
@@ -118,6 +122,9 @@ func (w *writing) complete() {
 	}
 	for _, name := range namespaces {
 		w.completeNamespace(name, taken)
+	}
+	if classes {
+		w.completeClasses()
 	}
 }
 
@@ -150,14 +157,21 @@ func (w *writing) completeNamespace(name string, taken map[Key]bool) {
 	}
 }
 
-// localClass is the class that every cluster has.
-func localClass() Object {
-	return Object{Key: Key{Resource: state.StorageClasses, Name: valid.LocalClass}, Source: Decoded(map[string]any{
-		"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
-		"metadata": map[string]any{
-			"name": valid.LocalClass, "uid": state.DerivedUID("given", state.StorageClasses, valid.LocalClass).String(),
-			"annotations": map[string]any{"storageclass.kubernetes.io/is-default-class": "true"},
-		},
-		"provisioner": state.LocalProvisioner, "reclaimPolicy": "Delete", "volumeBindingMode": "WaitForFirstConsumer", "allowVolumeExpansion": true,
+// completeClasses shows the class of replicated volumes, unless one of that name was stored before holon had it.
+func (w *writing) completeClasses() {
+	if class := ownClass(valid.ReplicatedClass, valid.ReplicatedProvisioner); w.find(class.Key) == nil {
+		w.put(class)
+	}
+}
+
+// ownClass is a class that every cluster has.
+func ownClass(name, provisioner string) Object {
+	meta := map[string]any{"name": name, "uid": state.DerivedUID("given", state.StorageClasses, name).String()}
+	if name == valid.LocalClass {
+		meta["annotations"] = map[string]any{"storageclass.kubernetes.io/is-default-class": "true"}
+	}
+	return Object{Key: Key{Resource: state.StorageClasses, Name: name}, Source: Decoded(map[string]any{
+		"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": meta,
+		"provisioner": provisioner, "reclaimPolicy": "Delete", "volumeBindingMode": "WaitForFirstConsumer", "allowVolumeExpansion": true,
 	})}
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // claimKind and its kin: claims are stored, and volumes that users write; that of any other claim
-// is derived of it. holon's own class is given.
+// is derived of it. holon's own classes are given.
 var claimKind = served(state.Claims, Kind{
 	Verbs:  allVerbs,
 	Fields: fields.Claim,
@@ -32,9 +32,6 @@ var claimKind = served(state.Claims, Kind{
 
 // adviseClaim says what another cluster would make of a claim, and this one does not.
 func adviseClaim(s *corev1.PersistentVolumeClaimSpec, at *field.Path) (advice []string) {
-	if class := Deref(s.StorageClassName); class != "" && class != valid.LocalClass {
-		advice = append(advice, fmt.Sprintf("%s: %s is that of volumes which you write; %s", at.Child("storageClassName"), class, orElse))
-	}
 	for i, mode := range s.AccessModes {
 		if mode != corev1.ReadWriteOnce {
 			advice = append(advice, fmt.Sprintf("%s: %s is honoured on one node: all pods of the claim run there, unless its volume is on NFS", at.Child("accessModes").Index(i), mode))
@@ -44,13 +41,18 @@ func adviseClaim(s *corev1.PersistentVolumeClaimSpec, at *field.Path) (advice []
 }
 
 // carryVolume leaves a claim what its binding has given it, if a client does not send it
-// back.
+// back. A converted claim keeps its class when its old manifest is applied again.
 func carryVolume(obj, old runtime.Object) {
 	now, was := obj.(*corev1.PersistentVolumeClaim), old.(*corev1.PersistentVolumeClaim)
 	if now.Spec.VolumeName == "" {
 		now.Spec.VolumeName = was.Spec.VolumeName
 	}
-	for _, name := range []string{"pv.kubernetes.io/bind-completed", "volume.kubernetes.io/selected-node", "volume.kubernetes.io/storage-provisioner"} {
+	if first, converted := was.Annotations[valid.ConvertedFrom]; converted && first == Deref(now.Spec.StorageClassName) {
+		now.Spec.StorageClassName = was.Spec.StorageClassName
+	}
+	for _, name := range []string{
+		"pv.kubernetes.io/bind-completed", "volume.kubernetes.io/selected-node", "volume.kubernetes.io/storage-provisioner", valid.ConvertedFrom,
+	} {
 		if text, ok := was.Annotations[name]; ok {
 			metav1.SetMetaDataAnnotation(&now.ObjectMeta, name, text)
 		}
@@ -117,16 +119,15 @@ var volumeKind = served(state.Volumes, Kind{
 	}),
 })
 
+// These answer who would change or delete one of holon's classes.
 const (
-	orElse          = "if there is no PersistentVolume of it, the claim gets a directory of the node where its first pod runs"
-	classKept       = "a StorageClass is kept but has no effect: " + orElse
-	LocalClassIsOwn = "the class " + valid.LocalClass + " is holon's own; make another one"
+	LocalClassIsOwn      = "the class " + valid.LocalClass + " is holon's own; make another one"
+	ReplicatedClassIsOwn = "the class " + valid.ReplicatedClass + " is holon's own; make another one with the provisioner " + valid.ReplicatedProvisioner
 )
 
 var storageClassKind = served(state.StorageClasses, Kind{
-	Verbs:        allVerbs,
-	Fields:       fields.StorageClass,
-	AdviseCreate: classKept,
+	Verbs:  allVerbs,
+	Fields: fields.StorageClass,
 	columns: []metav1.TableColumnDefinition{
 		nameColumn, column("Provisioner"), column("ReclaimPolicy"), column("VolumeBindingMode"), column("AllowVolumeExpansion"), column("Age"),
 	},

@@ -180,7 +180,18 @@ func (e Edits) spareLoser(key state.Key, loser crdt.UID) error {
 	if theirs.Node == "" || ours != (state.Binding{}) {
 		return nil
 	}
-	return e.Write(key, func(rec *crdt.Record, w crdt.Write) (*crdt.Record, error) {
-		return rec.SetRanked(live.UID, w, state.ClaimBinding, theirs.Round, state.EncodeRegister(theirs))
-	})
+	// The binding alone would name the node that has made a replicated volume, and not its primary.
+	for _, path := range []string{state.ClaimClass, state.CustodyPath(theirs.Volume), state.ClaimBinding} {
+		g := rec.Objects[loser].Registers[path]
+		if g.Value == nil {
+			continue
+		}
+		err := e.Write(key, func(rec *crdt.Record, w crdt.Write) (*crdt.Record, error) {
+			return rec.SetRanked(live.UID, w, path, g.Stamp.Rank, g.Value)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

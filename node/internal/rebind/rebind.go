@@ -13,7 +13,7 @@ import (
 	"holon/node/internal/object"
 )
 
-// bindTimeout bounds a Bind once it has its turn: one rename, one look at the runtime and one write.
+// bindTimeout bounds what a Bind does before the rename, and after it. The rename takes long if it has to fill an image.
 const bindTimeout = time.Minute
 
 // Config is what a Binder needs of its node.
@@ -37,6 +37,8 @@ type Request struct {
 	UID    crdt.UID // zero: whichever claim has that name
 	Reason string   // such as VolumeImported
 	Why    string   // completes "its data is now ..."
+	// Converts names the claim's own data, if the new data is a copy of that for the other kind of volume.
+	Converts state.Binding
 }
 
 // Result says which volume a claim has got.
@@ -61,15 +63,17 @@ func (b *Binder) Bind(ctx context.Context, r Request, rename func(volume string)
 		return Result{}, ctx.Err()
 	}
 	// A client that goes away now must not leave the core waiting for the second half.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), bindTimeout)
+	before, cancel := context.WithTimeout(context.WithoutCancel(ctx), bindTimeout)
 	defer cancel()
-	which := core.Rebinding{Claim: r.Claim, UID: r.UID}
-	begun, err := b.cfg.Ask(ctx, core.BeginRebind(which))
+	which := core.Rebinding{Claim: r.Claim, UID: r.UID, Converts: r.Converts}
+	begun, err := b.cfg.Ask(before, core.BeginRebind(which))
 	if err != nil {
 		return Result{}, object.EvictionError(err)
 	}
 	result := Result{Volume: begun.Binding.Volume}
 	failed := rename(result.Volume)
+	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), bindTimeout)
+	defer cancel()
 	b.cfg.Observe(ctx)
 	ended, err := b.cfg.Ask(ctx, core.EndRebind{Rebinding: which, Reason: r.Reason, What: r.Why})
 	if err := cmp.Or(failed, object.EvictionError(err)); err != nil {

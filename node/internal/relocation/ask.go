@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -128,5 +129,30 @@ func (m *Mover) describe(s *core.VolumeMove) api.VolumeMove {
 	if out := m.outgoing[s.ID]; out != nil {
 		move.TotalBytes, move.DoneBytes, move.SentBytes = out.total.Load(), out.done.Load(), out.sent.Load()
 	}
+	addCopies(&move, s, m.cfg.View().Replicated)
 	return move
+}
+
+// addCopies says how far the copies of a move's replicated volumes are on its target. The passes over other volumes come after that.
+func addCopies(move *api.VolumeMove, s *core.VolumeMove, all []core.ReplicatedVolume) {
+	count, building := 0, s.Phase == core.MoveCopying && move.TotalBytes == 0
+	for _, v := range all {
+		if !slices.Contains(s.Claims, v.Claim) {
+			continue
+		}
+		if count++; !building {
+			continue
+		}
+		move.TotalBytes += v.Size
+		for _, image := range v.Images {
+			switch {
+			case image.Node != s.To:
+			case image.State == state.ReplicaCurrent || image.State == state.ReplicaFollowing:
+				move.DoneBytes += v.Size
+			default:
+				move.DoneBytes, move.Message = move.DoneBytes+v.Size*int64(image.Percent)/100, cmp.Or(move.Message, image.Problem)
+			}
+		}
+	}
+	move.Replicated = count == len(s.Claims)
 }

@@ -26,6 +26,7 @@ type Config struct {
 	Store   runtime.VolumeStore
 	Peers   *peers.Peers
 	Cache   *cache.Cache
+	View    func() *core.View
 	Ask     func(context.Context, core.Op) (core.Ack, error)
 	Tell    func(context.Context, core.Event) bool
 	Observe func(context.Context) // tells the core which volumes are here now

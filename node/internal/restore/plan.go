@@ -96,7 +96,7 @@ func rank(key state.Key) int {
 	switch resource := key.Resource(); {
 	case resource == state.Namespaces:
 		return 0
-	case resource == state.Volumes:
+	case resource == state.Volumes, resource == state.StorageClasses:
 		return 1
 	case resource == state.Claims:
 		return 2
@@ -147,6 +147,10 @@ func (p *planner) planClaim(step *api.RecoveryStep, o savedObject, now *unstruct
 	step.Write, step.Vital = now == nil, true
 	if o.claim.Written() && now != nil {
 		return false, nil // holon does not replace what is in a user's own directory
+	}
+	// The restore of one namespace brings no StorageClass. The claim has the parameters of its own as annotations.
+	if o.claim.Replicated() && now == nil && p.request.Namespace != "" && p.present(state.MakeKey(state.StorageClasses, "", o.claim.Class())) == nil {
+		_ = unstructured.SetNestedField(o.Object, valid.ReplicatedClass, "spec", "storageClassName") // it has a spec
 	}
 	if step.Data, err = p.dataOf(o); err != nil {
 		return false, err

@@ -103,6 +103,7 @@ func (s *saved) add(key state.Key, rec *crdt.Record, secrets keys.SecretKeys) er
 	o := savedObject{Unstructured: manifest(key, value), key: key}
 	switch resource {
 	case state.Claims:
+		state.ShowClass(rec.Live(), o.Object)
 		o.claim, err = state.DecodeClaim(key, rec)
 	case state.Services:
 		o.service, err = state.DecodeService(key, rec)

@@ -1,4 +1,4 @@
-// Package volumes lists, removes and undeletes the volumes of all nodes for `holon volume`. The core decides which are in use.
+// Package volumes lists, removes, promotes and undeletes the volumes of all nodes for `holon volume`. The core decides which are in use.
 package volumes
 
 import (
@@ -29,6 +29,7 @@ type Config struct {
 	Store runtime.VolumeStore
 	Peers *peers.Peers
 	Cache *cache.Cache
+	View  func() *core.View
 	Ask   func(context.Context, core.Op) (core.Ack, error)
 }
 
@@ -45,10 +46,11 @@ func New(cfg Config) *Service {
 // volumesTimeout is how long the nodes may take to look at their volumes' files.
 const volumesTimeout = 5 * time.Second
 
-// volumeQuestion asks a node for its volumes, to remove one that is unused, or to undelete one.
+// volumeQuestion asks a node for its volumes, to remove one that is unused, or to undelete or promote one.
 type volumeQuestion struct {
 	Remove   string      `json:"remove,omitempty"`
 	Undelete *undeletion `json:"undelete,omitempty"`
+	Promote  *promotion  `json:"promote,omitempty"`
 }
 
 // volumeAnswer carries a refusal in words: a stream tells only that there is none.
@@ -59,6 +61,7 @@ type volumeAnswer struct {
 	Behind  string           `json:"behind,omitempty"` // the two nodes know different claims; ask again
 
 	Undeleted *api.VolumeUndeleted `json:"undeleted,omitempty"`
+	Promoted  *api.VolumePromotion `json:"promoted,omitempty"`
 }
 
 // Volumes lists what all nodes keep beyond pods, and what those have that did not answer,
@@ -83,6 +86,7 @@ func (s *Service) Volumes(ctx context.Context) (api.VolumeList, error) {
 			list.Items = append(list.Items, volumeInfo(v))
 		}
 	}
+	addReplicated(&list, s.cfg.View())
 	slices.SortFunc(list.Items, func(a, b api.VolumeInfo) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Claim, b.Claim), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Volume, b.Volume))
 	})
@@ -121,6 +125,9 @@ func (s *Service) sized(ctx context.Context, v core.KeptVolume) api.VolumeInfo {
 func (s *Service) answerVolumes(ctx context.Context, q volumeQuestion) (a volumeAnswer, err error) {
 	if q.Undelete != nil {
 		return s.undeleteOwn(ctx, q.Undelete)
+	}
+	if q.Promote != nil {
+		return s.promoteOwn(ctx, q.Promote)
 	}
 	if q.Remove != "" {
 		err := s.removeOwn(ctx, q.Remove)

@@ -25,6 +25,9 @@ func (k *Keeper) Unmovable(claim *state.Claim, to string) string {
 	return ""
 }
 
+// Unable says why this node cannot make a replicated volume for a claim; empty if it can.
+func (k *Keeper) Unable(claim *state.Claim) string { return k.unable(k.env.Node, claim) }
+
 // InStep lists the nodes to which a claim's volume could move at once.
 func (k *Keeper) InStep(claim *state.Claim) []string {
 	v := k.volumes[claim.Volume]

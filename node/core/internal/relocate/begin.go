@@ -9,6 +9,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/step"
+	"holon/node/core/internal/storage"
 	"holon/node/core/internal/workload"
 )
 
@@ -86,6 +87,8 @@ func (rl *Relocator) prepare(first []state.Key, wish string) (claims []*state.Cl
 			return stays("the data of %s is on %s, not on %s", key, at.Node, rl.env.Node)
 		case !slices.Contains(rl.storage.Local(), at.Claim.Volume):
 			return stays("the data of %s is missing on %s", key, at.Node)
+		case rl.storage.HeldFor(key, storage.ForConversion):
+			return stays("%s is being converted; try again after that", key)
 		case rl.plan.Borrower(at.Claim.Volume) != "": // it would go on writing into the old copy
 			return stays("%s mounts the directory of %s as a hostPath", rl.plan.Borrower(at.Claim.Volume), key)
 		case rl.run.FinishedPod(at.Claim.Volume) != "":

@@ -59,6 +59,8 @@ type View struct {
 	// Replicated are the replicated volumes of the cluster, and Mounted counts those that this node has not unmounted.
 	Replicated []custody.Volume
 	Mounted    int
+	// BeforeReplicas are the members whose version has no replicated volumes.
+	BeforeReplicas []string
 }
 
 // MemberView is one member as this node sees it. Status is shared: read only.
@@ -142,6 +144,7 @@ func (rp *Reporter) summarize(v *View) {
 	v.ClockOff, v.time = env.Clocks.Off(env.Now, rp.statuses.Believed), env.Clocks.Kept()
 	v.Awaiting, v.Lacked, v.Quorum, v.Strays = rp.roster.Levels.Awaiting(), rp.storage.Lacked(), rp.votes.View(), nil
 	v.Replicated, v.Mounted = rp.custody.Volumes(), rp.custody.Mounted()
+	v.BeforeReplicas = rp.roster.Levels.TooOld(state.ReplicasLevel)
 	for i := range v.Members {
 		if m := &v.Members[i]; m.Status != nil && m.InReach() {
 			v.Strays = append(v.Strays, rp.snapshots.Strays(m.Status, m.Name)...)

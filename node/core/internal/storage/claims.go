@@ -127,6 +127,9 @@ func (st *Storage) Abandon(key state.Key, unheard string, force bool) error {
 		return fmt.Errorf("%w: %s has no data yet", step.ErrInvalid, key)
 	case st.roster.Live(node) && !force && at.Waits == "" && !st.lacks(node, claim.Volume):
 		return fmt.Errorf("%w: %s has its data and is reachable; use --force to give the data up anyway", step.ErrStays, node)
+	case !force && st.copyInReach(claim) != "":
+		return fmt.Errorf("%w: %s has a copy of its data, and 'holon volume promote' goes on from that; use --force to give the data up anyway",
+			step.ErrStays, st.copyInReach(claim))
 	}
 	st.env.Warn(key, "VolumeAbandoned", "the data on %s was given up; the next pod starts with an empty volume", node)
 	if v := at.Volume; v.Began() != "" {

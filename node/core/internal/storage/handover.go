@@ -13,6 +13,7 @@ type Purpose uint8
 const (
 	ForMove Purpose = 1 << iota
 	ForBackup
+	ForConversion
 )
 
 // Hold keeps the pods of a claim from running here, or lets them run again. It lasts until this daemon ends.
@@ -31,13 +32,15 @@ func (st *Storage) HeldFor(key state.Key, why Purpose) bool { return st.held[key
 
 // Held reports whether one of a pod's claims is held, or one of its volumes has been unmounted under it.
 func (st *Storage) Held(m Mounts) bool {
-	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool { return st.held[use.Claim] != 0 || st.unmounted(m.Has[use.Volume]) })
+	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool {
+		return st.held[use.Claim] != 0 || st.unmounted(m.Has[use.Volume]) || st.convertedHere(st.claims[use.Claim])
+	})
 }
 
-// Vacates reports whether a pod has a volume that is about to be moved away or renamed, which waits even for pods that have ended.
+// Vacates reports whether a pod has a volume that is about to be moved away, converted or renamed, which waits even for pods that have ended.
 func (st *Storage) Vacates(m Mounts) bool {
 	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool {
-		return st.HeldFor(use.Claim, ForMove) || st.heirs[m.Has[use.Volume]] != ""
+		return st.HeldFor(use.Claim, ForMove|ForConversion) || st.heirs[m.Has[use.Volume]] != ""
 	})
 }
 

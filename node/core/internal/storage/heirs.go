@@ -38,7 +38,7 @@ func (st *Storage) inherits(name string) bool {
 
 // BindHeir gives a claim another volume, on this node. The one that it had stays where it is.
 func (st *Storage) BindHeir(claim *state.Claim, volume string) error {
-	return st.setBinding(claim, state.Binding{Node: st.env.Node, Volume: volume, Round: claim.Round + 1})
+	return st.adopt(claim, state.Binding{Node: st.env.Node, Volume: volume, Round: claim.Round + 1})
 }
 
 // BeginRename notes that a renaming is ordered. The caller reports its outcome to Renamed.

@@ -41,7 +41,7 @@ func (st *Storage) BringBack() {
 			continue
 		}
 		b := state.Binding{Node: st.env.Node, Volume: volume, Round: round}
-		if err := st.setBinding(claim, b); err != nil {
+		if err := st.adopt(claim, b); err != nil {
 			st.env.Warn(claim.Key, "NotWritten", "cannot record that its data is on %s: %v", st.env.Node, err)
 			continue
 		}

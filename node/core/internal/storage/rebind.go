@@ -17,6 +17,8 @@ import (
 type Rebinding struct {
 	Claim state.Key
 	UID   crdt.UID // zero: whichever claim has that name
+	// Converts is set if the data is a copy of the claim's own, which is to be the other kind of volume. It names the original.
+	Converts state.Binding
 }
 
 // Rebindable finds a claim whose data may be replaced.
@@ -30,6 +32,8 @@ func (st *Storage) Rebindable(r Rebinding) (*state.Claim, error) {
 	case at.Volume != nil || at.Waits != "" || claim.Written():
 		return nil, fmt.Errorf("%w: %s uses a PersistentVolume that you define, and holon does not replace what is in those; "+
 			"use another claim, or copy the files into that directory", step.ErrStays, r.Claim)
+	case r.Converts != state.Binding{}:
+		return claim, st.Readable(claim, r.Converts)
 	}
 	return at.Claim, nil
 }
@@ -46,7 +50,11 @@ func (st *Storage) BeginRebind(r Rebinding) (volume string, err error) {
 	}
 	// The next round is left to a move or an abandon that has not been heard of here. So the new data wins over
 	// those, and is never taken for the volume that they name.
-	volume = st.ofClass(claim, claim.VolumeOfRound(round+2))
+	if volume = claim.VolumeOfRound(round + 2); r.Converts == (state.Binding{}) {
+		volume = st.ofClass(claim, volume)
+	} else if volume, err = st.Converted(claim, volume); err != nil {
+		return "", err
+	}
 	if err := st.checkLevel(volume); err != nil {
 		return "", err
 	}
@@ -71,7 +79,7 @@ func (st *Storage) EndRebind(r Rebinding, reason, what string) (before state.Bin
 		return before, fmt.Errorf("%w: %s got other data meanwhile; this data is kept as the unused volume %s/%s", step.ErrStays, r.Claim, st.env.Node, volume)
 	}
 	before = claim.Binding
-	if err := st.setBinding(claim, state.Binding{Node: st.env.Node, Volume: volume, Round: round}); err != nil {
+	if err := st.adopt(claim, state.Binding{Node: st.env.Node, Volume: volume, Round: round}); err != nil {
 		return before, err
 	}
 	st.env.Info(r.Claim, reason, "its data is now %s, in volume %s on %s", what, volume, st.env.Node)

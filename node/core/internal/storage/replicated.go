@@ -62,7 +62,10 @@ func (st *Storage) Founded(volume string) string {
 
 // classOf reports whether a claim's next volume is replicated, and returns the parameters of its StorageClass.
 func (st *Storage) classOf(claim *state.Claim) (replicated bool, parameters map[string]any) {
-	class := claim.Class()
+	return st.class(claim.Class())
+}
+
+func (st *Storage) class(class string) (replicated bool, parameters map[string]any) {
 	if class == valid.LocalClass {
 		return false, nil
 	}
@@ -121,6 +124,16 @@ func (st *Storage) takeParameters(claim *state.Claim) error {
 		return nil
 	}
 	return st.env.Set(claim.Key, claim.UID, values)
+}
+
+// copyInReach names a node other than its primary that has a complete image of a claim's volume; empty if there is none.
+func (st *Storage) copyInReach(claim *state.Claim) string {
+	for _, node := range claim.Custody.Copies {
+		if image := st.statuses.Of(node).Image(claim.Volume); st.statuses.Believed(node) && image != nil && image.Usable {
+			return node
+		}
+	}
+	return ""
 }
 
 // serves reports whether the primary of a claim's volume says that it has it mounted.
