@@ -1,4 +1,5 @@
 // Moves, backups and restores, with the same requests as the command line.
+import type { Promotion } from "../model/replicated";
 import { pathOf } from "./actions";
 import { call, holon } from "./http";
 
@@ -37,6 +38,9 @@ export const movePath = (claim: Claim, from?: string) =>
 export const move = (node: string, claim: Claim, to: string) =>
   call<Move>(node, movePath(claim), { method: "POST", body: { to } });
 export const cancelMove = (node: string, claim: Claim, from: string) => call(node, movePath(claim, from), { method: "DELETE" });
+
+export const promote = (node: string, claim: Claim, body: { node: string; force?: boolean; dryRun?: boolean }) =>
+  call<Promotion>(node, `${holon}/volumes/promotions/${segments(claim)}`, { method: "POST", body });
 
 export const snapshotsPath = ({ namespace }: Claim) =>
   pathOf({ resource: "volumesnapshots.snapshot.storage.k8s.io", namespace, name: "" });

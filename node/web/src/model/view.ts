@@ -33,6 +33,8 @@ export interface Member {
   voter?: boolean;
   /** It runs no pods, and is a member in order to vote. */
   witness?: boolean;
+  /** Why it cannot serve replicated volumes. */
+  noReplicas?: string;
 }
 /** A pod holds the lease of its slot. */
 export interface Fence {
@@ -157,6 +159,29 @@ export interface BackupTarget {
   troubled: number;
   troubles?: { namespace?: string; claim?: string; phase: string; message?: string }[];
 }
+export interface Replica {
+  node: string;
+  state: string;
+  lagBytes?: number;
+  percent?: number;
+  takesOver?: boolean;
+  written?: string;
+  differs?: number[];
+  problem?: string;
+}
+export interface Replicated {
+  namespace: string;
+  claim: string;
+  sizeBytes: number;
+  health: string;
+  why?: string;
+  copiesWanted: number;
+  copiesInStep: number;
+  mode: string;
+  failover: string;
+  /** The primary first, also while it is away. */
+  copies: Replica[];
+}
 
 interface Entries {
   status: Status;
@@ -175,6 +200,7 @@ interface Entries {
   ingresses: Ingress;
   addressPools: AddressPool;
   claims: Named;
+  replicated: Replicated;
   snapshots: Snapshot;
   backupTargets: BackupTarget;
 }
@@ -212,6 +238,7 @@ const empty: Sections = {
   ingresses: none,
   addressPools: none,
   claims: none,
+  replicated: none,
   snapshots: none,
   backupTargets: none,
 };

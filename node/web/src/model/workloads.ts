@@ -16,7 +16,15 @@ export interface Row extends Standing {
   pods: Pod[];
 }
 
-const starting = ["Pending", "ContainerCreating", "PodInitializing", "ContainersNotReady", "Terminating", "Running"];
+const starting = [
+  "Pending",
+  "ContainerCreating",
+  "PodInitializing",
+  "VolumeNotMounted",
+  "ContainersNotReady",
+  "Terminating",
+  "Running",
+];
 
 export const jobRef = ({ namespace, name }: Job): Ref => ({ kind: "Job", resource: "jobs.batch", namespace, name });
 const cronRef = ({ namespace, name }: CronJob): Ref => ({ kind: "CronJob", resource: "cronjobs.batch", namespace, name });

@@ -80,6 +80,7 @@ function One({ view, name }: { view: View; name: string }) {
   const { value, error } = useUse(view, { history: "nodes", node: name });
   const node = value?.nodes.get(name);
   const pods = all(view.pods).filter((pod) => pod.node === name);
+  const unable = view.members.get(name)?.noReplicas;
   const series = measures.map((measure) => ({
     measure,
     now: node?.[measure.field],
@@ -98,6 +99,7 @@ function One({ view, name }: { view: View; name: string }) {
         view={view}
         problems={all(view.problems).filter(({ object }) => object?.kind === "Node" && object.name === name)}
       />
+      {unable && <p class="note">It cannot have replicated volumes: {unable}.</p>}
       <Graphs view={view} title="What the machine uses" use={value} error={error} points={node?.points} series={series} />
       {pods.length > 0 && (
         <Panel title="Pods">

@@ -4,7 +4,8 @@ import { holon } from "../api/http";
 import type { LastBackup } from "../model/data";
 import { all, groupBy, isFinished, isLost, localTime, memberNames } from "../model/view";
 import type { View } from "../model/view";
-import { list, nameOf, plural } from "../model/words";
+import { capital, list, nameOf, plural } from "../model/words";
+import type { Tone } from "../model/workloads";
 import { Badge, Empty, Fact, Heading, Panel, Problem, Since, Table, linkTo } from "../parts/common";
 import type { PageProps } from "../parts/common";
 
@@ -24,6 +25,13 @@ interface LostData {
   node: string;
   lastGood?: LastBackup;
 }
+interface VolumeFate {
+  namespace: string;
+  claim: string;
+  state: string;
+  from: string;
+  why: string;
+}
 interface WhatIf {
   majorityView: boolean;
   noQuorum?: boolean;
@@ -31,11 +39,12 @@ interface WhatIf {
   /** Absent if the node runs an earlier version. */
   data?: LostData[];
   backupTargets?: string[];
+  replicated?: VolumeFate[];
 }
 
 const replica = (fate: Fate) => nameOf(fate) + (["DaemonSet", "Pod"].includes(fate.kind) ? "" : ` #${fate.slot}`);
 
-const claimName = ({ namespace, claim }: LostData) => nameOf({ namespace, name: claim });
+const claimName = ({ namespace, claim }: LostData | VolumeFate) => nameOf({ namespace, name: claim });
 
 function Losses({ view, data }: { view: View; data: LostData[] }) {
   if (data.length === 0) return null;
@@ -64,7 +73,27 @@ function Losses({ view, data }: { view: View; data: LostData[] }) {
   );
 }
 
-function Outcome({ view, majorityView, noQuorum, slots, data, backupTargets }: WhatIf & { view: View }) {
+const fateTones: Record<string, Tone> = { "fails over": "good", degraded: "warn" };
+
+function Survivors({ fates }: { fates: VolumeFate[] }) {
+  if (fates.length === 0) return null;
+  return (
+    <Panel title="Replicated volumes">
+      <Table
+        label="Replicated volumes"
+        items={fates}
+        columns={[
+          { head: "Claim", cell: (fate) => <b>{claimName(fate)}</b> },
+          { head: "Primary", cell: (fate) => fate.from },
+          { head: "Then", cell: ({ state }) => <Badge tone={fateTones[state] ?? "bad"}>{capital(state)}</Badge> },
+          { head: "Why", class: "prose", cell: (fate) => fate.why },
+        ]}
+      />
+    </Panel>
+  );
+}
+
+function Outcome({ view, majorityView, noQuorum, slots, data, backupTargets, replicated }: WhatIf & { view: View }) {
   const gone = data?.filter((lost) => !lost.lastGood);
   const [nowhere, moving] = [slots.filter((fate) => !fate.to), slots.filter((fate) => fate.to)];
   return (
@@ -90,6 +119,7 @@ function Outcome({ view, majorityView, noQuorum, slots, data, backupTargets }: W
         text={backupTargets && `The backups at ${list(backupTargets)} would be lost too: they are in a directory there.`}
       />
       <Losses view={view} data={data ?? []} />
+      <Survivors fates={replicated ?? []} />
       {slots.length > 0 && (
         <Panel title="Pod by pod">
           <Table
@@ -119,7 +149,13 @@ function Outcome({ view, majorityView, noQuorum, slots, data, backupTargets }: W
 export function Rehearsal({ view, route }: PageProps) {
   const away = route.of?.split(",").filter((name) => view.members.has(name)) ?? [];
   const path = away.length ? `${holon}/whatif?${away.map((name) => `lose=${name}`).join("&")}` : undefined;
-  const { value, error } = useAsk<WhatIf>(view.node, path, [view.workloads, view.members, view.claims, view.backupTargets]);
+  const { value, error } = useAsk<WhatIf>(view.node, path, [
+    view.workloads,
+    view.members,
+    view.claims,
+    view.backupTargets,
+    view.replicated,
+  ]);
   const podsOn = groupBy(
     all(view.pods).filter((pod) => !isFinished(pod)),
     (pod) => pod.node ?? "",

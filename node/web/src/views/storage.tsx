@@ -9,6 +9,7 @@ import type { View } from "../model/view";
 import { bytes, list, nameOf, plural } from "../model/words";
 import { Badge, Heading, Panel, Problem, Table, linkTo } from "../parts/common";
 import type { PageProps } from "../parts/common";
+import { ReplicatedVolumes } from "../parts/replicated";
 import { LastGood, VolumePage } from "./volume";
 
 const dotsMax = 12;
@@ -118,7 +119,10 @@ function Volumes({ view, items }: { view: View; items: Volume[] }) {
       />
       {items.some((v) => v.backup?.phase === "None") && (
         <footer>
-          <small>A volume is on one node only. 'holon backup to URL' backs up all of them.</small>
+          <small>
+            {view.replicated.size > 0 ? "Copies are no backup." : "A volume is on one node only."} 'holon backup to URL' backs up
+            all volumes.
+          </small>
         </footer>
       )}
     </Panel>
@@ -142,7 +146,8 @@ function Everything({ view }: { view: View }) {
         <button onClick={() => setRound(round + 1)}>Ask the nodes again</button>
       </Heading>
       <Troubles view={view} />
-      <Volumes view={view} items={volumes.value?.items ?? []} />
+      <ReplicatedVolumes view={view} />
+      <Volumes view={view} items={volumes.value?.items.filter((v) => v.state !== "copy") ?? []} />
       <Holdings view={view} title="On no node" items={found.filter((h) => h.nodes.length === 0)} />
       <Holdings view={view} title="On one node only" items={found.filter((h) => h.nodes.length === 1)} />
       <Holdings view={view} title="On several nodes" items={found.filter((h) => h.nodes.length > 1)} />

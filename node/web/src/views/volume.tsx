@@ -7,12 +7,14 @@ import { backUp, cancelMove, move, movePath, restore, snapshotsPath } from "../a
 import type { Claim, MadeBackup, Move, VolumeSnapshot } from "../api/volumes";
 import { backupFlaw } from "../model/data";
 import type { Backup, Volume } from "../model/data";
+import { sentence } from "../model/replicated";
 import { all, isFinished, isLost, localTime, memberNames } from "../model/view";
 import type { Pod, View } from "../model/view";
 import { bytes, dayAndClock, duration, list, nameOf, podState, workloadName } from "../model/words";
 import { useChanges } from "../parts/changes";
 import { Badge, Fact, Heading, Panel, Problem, Since, Table, linkTo } from "../parts/common";
 import { Problems } from "../parts/problems";
+import { Copies, Health } from "../parts/replicated";
 
 const progressMillis = 2000;
 
@@ -210,7 +212,7 @@ function deletionWords({ volume, pods }: Props): string {
 
 export function VolumePage({ view, of }: { view: View; of: string }) {
   const { act } = useChanges();
-  const claim = view.claims.get(of);
+  const [claim, replicated] = [view.claims.get(of), view.replicated.get(of)];
   const pods = all(view.pods).filter((pod) => pod.namespace === claim?.namespace && pod.claims?.includes(claim.name));
   const causes = [claim, view.backupTargets, view.members, pods.map((pod) => [pod.name, pod.ready]).join()];
   const volumes = useAsk<{ items: Volume[] }>(view.node, claim && `${holon}/volumes`, causes);
@@ -237,7 +239,17 @@ export function VolumePage({ view, of }: { view: View; of: string }) {
       <Problems view={view} problems={about} />
       <Problem text={volumes.error} />
       <dl class="facts">
-        <Fact name="Node" value={volume?.node ?? (volumes.value ? "None yet" : "Unknown")}>
+        {replicated && (
+          <Fact name="Health" value={<Health volume={replicated} />}>
+            {about.length === 0 && replicated.why
+              ? sentence(replicated.why)
+              : `${replicated.copiesInStep} of ${replicated.copiesWanted} copies in step, ${bytes(replicated.sizeBytes)} each`}
+          </Fact>
+        )}
+        <Fact
+          name={replicated ? "Primary" : "Node"}
+          value={replicated?.copies[0]?.node ?? volume?.node ?? (volumes.value ? "None yet" : "Unknown")}
+        >
           {volume && `${volume.bytes >= 0 ? `${bytes(volume.bytes)}, ` : ""}${volume.state}`}
         </Fact>
         <Fact name="Used by" value={usersOf(pods) || "Nothing"}>
@@ -249,6 +261,7 @@ export function VolumePage({ view, of }: { view: View; of: string }) {
         </Fact>
         <Fact name="Last good backup" value={volume?.backup ? <LastGood view={view} backup={volume.backup} /> : "Unknown"} />
       </dl>
+      {replicated && <Copies view={view} volume={replicated} />}
       <Backups {...props} />
       {volume && <Mover {...props} volume={volume} />}
     </>
