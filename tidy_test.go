@@ -192,7 +192,7 @@ var imports = map[string][]string{
 		"node/network/policy", "p2p", "runtime",
 	},
 	"node/internal/problems": {
-		"crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/view", "node/core",
+		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/view", "node/core",
 	},
 	"node/internal/usage":   {"crdt/state", "node/api/cache", "node/api/view", "node/core", "runtime"},
 	"node/internal/metrics": {"crdt/state", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "runtime"},

@@ -24,6 +24,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/view"
 	"holon/node/api/kinds"
 	"holon/p2p/cert"
 )
@@ -384,10 +385,13 @@ func (f *fakeNode) Why(_ context.Context, k cache.Key) (api.Why, error) {
 	if _, there := f.cache.Get(k); !there {
 		return api.Why{}, api.ErrNotFound
 	}
+	volume := view.Replicated{Claim: "data", Health: "Degraded", Why: "n3 is slow", Wanted: 3, InStep: 2, Mode: "sync", Failover: "safe", Images: []view.Replica{
+		{Node: "n1", State: "Primary"}, {Node: "n2", State: "Current", TakesOver: true}, {Node: "n3", State: "Inconsistent", Percent: 40},
+	}}
 	return api.Why{
 		Kind: "Deployment", Namespace: k.Namespace, Name: k.Name, Node: "n1", Scheduler: "n1", Standbys: []string{"n2"}, Majority: true,
 		Slots:   []api.WhySlot{{Index: 0, Home: "n1", Term: 1, Runs: []string{k.Name + "-pod0 on n1: Running"}, Reasons: []string{"n2 is not Ready"}}},
-		Reasons: []string{"all slots run"},
+		Reasons: []string{"all slots run"}, Volumes: []view.Replicated{volume},
 	}, nil
 }
 

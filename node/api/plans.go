@@ -12,6 +12,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/view"
 )
 
 // RebalanceMovesMax bounds what one rebalance may ask for.
@@ -113,6 +114,8 @@ type Why struct {
 	Reasons   []string  `json:"reasons"` // for the workload as a whole
 	// Pods are those that a Service selects, each with whether it gets connections, and why.
 	Pods []string `json:"pods,omitempty"`
+	// Volumes are the replicated ones of a workload's pods, or that of a claim.
+	Volumes []view.Replicated `json:"volumes,omitempty"`
 }
 
 // WhySlot explains one slot of a workload.

@@ -31,6 +31,8 @@ type Member struct {
 	Memory    int64     `json:"memoryBytes"`
 	Voter     bool      `json:"voter,omitempty"`
 	Witness   bool      `json:"witness,omitempty"` // it runs no pods
+	// NoReplicas says why it cannot serve replicated volumes.
+	NoReplicas string `json:"noReplicas,omitempty"`
 }
 
 // Fence says that a pod holds the lease of its slot.

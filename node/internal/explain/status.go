@@ -15,6 +15,7 @@ import (
 	"holon/node/core"
 	"holon/node/internal/backup"
 	"holon/node/internal/datadir"
+	"holon/node/internal/problems"
 )
 
 // Status is this node's view of the cluster, with the sentences an operator
@@ -59,12 +60,12 @@ func (x *Explainer) Status(context.Context) (api.ClusterStatus, error) {
 const allReachable = "Every member is reachable."
 
 // reachNotes names the members whose absence is no problem.
-func reachNotes(lost []string, problems []view.Problem) []string {
+func reachNotes(lost []string, listed []view.Problem) []string {
 	if len(lost) == 0 {
 		return []string{allReachable}
 	}
 	planned := slices.DeleteFunc(slices.Clone(lost), func(node string) bool {
-		return slices.ContainsFunc(problems, func(p view.Problem) bool { return p.Reason == "NodeUnreachable" && p.Object.Name == node })
+		return slices.ContainsFunc(listed, func(p view.Problem) bool { return p.Reason == "NodeUnreachable" && p.Object.Name == node })
 	})
 	if len(planned) == 0 {
 		return nil
@@ -208,10 +209,11 @@ func doubles(v *core.View) (say []string) {
 
 // lackedData says which claims wait for their data.
 func lackedData(v *core.View) (say []string) {
-	for i := 0; i < len(v.Lacked); {
-		node, claims := v.Lacked[i].Node, []string{}
-		for ; i < len(v.Lacked) && v.Lacked[i].Node == node; i++ {
-			_, namespace, name := v.Lacked[i].Claim.Split()
+	lacked := problems.Lacked(v)
+	for i := 0; i < len(lacked); {
+		node, claims := lacked[i].Node, []string{}
+		for ; i < len(lacked) && lacked[i].Node == node; i++ {
+			_, namespace, name := lacked[i].Claim.Split()
 			claims = append(claims, namespace+"/"+name)
 		}
 		if more := len(claims) - awaitingMax; more > 0 {

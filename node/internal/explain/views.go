@@ -69,6 +69,7 @@ func (x *Explainer) sections() []view.Section {
 		{Name: "problems", Basis: func() any { return x.problemList() }, Build: x.problemEntries},
 		{Name: "members", Basis: func() any { return x.cfg.View() }, Build: x.memberEntries},
 		{Name: "fences", Basis: func() any { return x.cfg.View() }, Build: x.fenceEntries},
+		{Name: "replicated", Basis: func() any { return x.cfg.View() }, Build: x.replicatedEntries},
 		{Name: "workloads", Basis: func() any { return x.reasonChanges.Load() }, Build: x.workloadEntries},
 		{Name: "conflicts", Basis: func() any { return [2]any{x.conflictChanges.Load(), x.cfg.View()} }, Build: x.conflictEntries},
 		view.Objects("pods", c, state.Pods, x.podSummary),
@@ -99,7 +100,7 @@ func (x *Explainer) memberEntries(view.Entries) view.Entries {
 		if m.State == "left" {
 			continue
 		}
-		member := view.Member{Name: m.Name, State: m.State, Voter: isVoter(&v.Quorum, m.Name), Witness: isWitness(m)}
+		member := view.Member{Name: m.Name, State: m.State, Voter: isVoter(&v.Quorum, m.Name), Witness: isWitness(m), NoReplicas: noReplicas(m)}
 		_, member.LastHeard = x.history.Member(m.Name)
 		if s := m.Status; s != nil {
 			member.Server, member.CPU, member.Memory = s.Server, s.Allocatable.CPU, s.Allocatable.Memory

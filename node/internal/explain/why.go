@@ -15,10 +15,12 @@ import (
 
 // Why explains a placement from what the core published with its last plan.
 func (x *Explainer) Why(_ context.Context, k cache.Key) (api.Why, error) {
-	_, there := x.cfg.Cache.Get(k)
+	asked, there := x.cfg.Cache.Get(k)
 	switch {
 	case k.Resource == state.Services:
 		return x.whyService(k)
+	case k.Resource == state.Claims && there:
+		return x.whyClaim(&asked), nil
 	case k.Resource == state.Ingresses && there:
 		reasons, err := x.cfg.Ingresses.Why(k)
 		return x.whyIn(k, reasons...), err
@@ -30,7 +32,7 @@ func (x *Explainer) Why(_ context.Context, k cache.Key) (api.Why, error) {
 	}
 	said, ok := x.reasons.Load(state.MakeKey(owner.Resource, owner.Namespace, owner.Name))
 	if !ok && there && k.Resource != state.Pods && !state.IsWorkload(k.Resource) {
-		return x.whyIn(k, "it exists, but 'holon why' explains only workloads, pods, Services and Ingresses: see 'holon describe'"), nil
+		return x.whyIn(k, "it exists, but 'holon why' explains only workloads, pods, claims, Services and Ingresses: see 'holon describe'"), nil
 	}
 	workload, exists := x.cfg.Cache.Get(owner)
 	if !ok || !exists {
@@ -48,6 +50,7 @@ func (x *Explainer) Why(_ context.Context, k cache.Key) (api.Why, error) {
 	why.Reasons = append(why.Reasons, unsteady(x.cfg.View(), x.cfg.Now())...)
 	why.Reasons = append(why.Reasons, pressed(x.cfg.View())...)
 	why.Reasons = append(why.Reasons, x.whyIsolated(owner)...)
+	why.Volumes = x.volumesOf(owner)
 	runs := x.runsOf(owner)
 	for _, s := range e.Slots {
 		why.Slots = append(why.Slots, api.WhySlot{

@@ -60,8 +60,12 @@ func exporter(t *testing.T) *Exporter {
 	next := pod
 	next.ID = "next"
 	pods := func() []runtime.Status { return []runtime.Status{pod, next} }
+	volume := core.ReplicatedVolume{Claim: state.MakeKey(state.Claims, "shop", "db"), Health: core.VolumeDegraded, Images: []core.VolumeImage{
+		{ImageCopy: state.ImageCopy{Node: "n1", State: state.ReplicaPrimary}}, {ImageCopy: state.ImageCopy{Node: "n2", State: state.ReplicaBehind, Lag: 4096}},
+	}}
+	volume.Policy.Copies = 2
 	members := func() *core.View {
-		return &core.View{Members: []core.MemberView{{Name: "n1", State: "alive"}, {Name: "n2", State: "unreachable"}, {Name: "n3", State: "left"}}}
+		return &core.View{Members: []core.MemberView{{Name: "n1", State: "alive"}, {Name: "n2", State: "unreachable"}, {Name: "n3", State: "left"}}, Replicated: []core.ReplicatedVolume{volume}}
 	}
 	now, log := func() core.Instant { return 0 }, slog.New(slog.DiscardHandler)
 	mesh := peers.New(peers.Config{Node: "n1", Now: now, View: members})
@@ -100,6 +104,7 @@ func TestThePages(t *testing.T) {
 	e.CountCommit(2, time.Second, nil)
 	e.CountCommit(2, time.Second, errors.New("full"))
 	e.CountRequest(api.CountedRequest{Verb: "WATCH", Version: "v1", Resource: "pods", Code: 200, Lasts: true}, time.Hour)
+	const db = `namespace="shop",persistentvolumeclaim="db"`
 	const app = `id="/libpod-abc",image="web:\"1\"\n",name="abc",namespace="shop",pod="web-0"}`
 	for page, want := range map[string][]string{
 		api.OwnMetrics: {
@@ -109,6 +114,9 @@ func TestThePages(t *testing.T) {
 			`holon_backup_last_success_timestamp_seconds{namespace="",persistentvolumeclaim="",target="nas"} 600`,
 			`holon_backup_failing{namespace="shop",persistentvolumeclaim="db",target="nas"} 1`,
 			`holon_floating_address_held{address="192.0.2.2",holder="",pool="lan"} 0`, `holon_filesystem_avail_bytes{use="images"} 5`,
+			`holon_volume_health{health="Degraded",` + db + `} 1`, `holon_volume_health{health="NeedsPromotion",` + db + `} 0`,
+			`holon_volume_copies_wanted{` + db + `} 2`, `holon_volume_copies_in_step{` + db + `} 1`,
+			`holon_volume_copy_state{member="n2",` + db + `,state="Behind"} 1`, `holon_volume_copy_lag_bytes{member="n2",` + db + `} 4096`,
 			`holon_record_changes_total 2`, `holon_disk_commit_failures_total 1`, `holon_disk_commit_duration_seconds_count 1`,
 			`apiserver_request_total{code="200",group="",resource="pods",subresource="",verb="WATCH",version="v1"} 1`,
 			`# TYPE go_goroutines gauge`, `# TYPE process_resident_memory_bytes gauge`,

@@ -20,6 +20,7 @@ func (e *Exporter) own(s *sheet) {
 	problems(s, e.cfg.Problems())
 	clusterPods(s, now)
 	backups(s, now)
+	replicated(s, v.Replicated)
 	addresses(s, now)
 	s.gauge("holon_records", "Records in this node's store. Nodes that are in sync have about the same number.", float64(v.Records))
 	s.gauge("holon_records_quarantined", "Records that this node has put aside.", float64(len(v.Aside)))

@@ -37,7 +37,7 @@ func lackedDataID(node string) string { return "node/" + node + "/data" }
 
 func lackedData(in *Input) (list []view.Problem) {
 	lacked := map[string][]string{}
-	for _, l := range in.View.Lacked {
+	for _, l := range Lacked(in.View) {
 		_, namespace, name := l.Claim.Split()
 		lacked[l.Node] = append(lacked[l.Node], namespace+"/"+name)
 	}

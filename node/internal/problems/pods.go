@@ -72,6 +72,8 @@ const (
 	podFailed    = "PodFailed"
 	waitsForNode = "WaitsForNode"
 	awaitsLease  = state.AwaitsLease
+
+	waitsForVolume = "WaitsForVolume"
 )
 
 func (in *Input) pods() []item[pod] { return in.finder.pods.of(in.Cache, state.Pods, podOf) }
@@ -122,6 +124,8 @@ func judge(s *corev1.PodStatus, created time.Time) (podState, *flaw) {
 	for i := range containers {
 		if w := containers[i].State.Waiting; w != nil && w.Reason == state.AwaitsLease {
 			return starting, &flaw{reason: awaitsLease, cause: sentence(quote(strings.TrimSuffix("its pod waits for a lease: "+w.Message, ": ")))}
+		} else if w != nil && w.Reason == state.AwaitsMount {
+			return starting, &flaw{reason: waitsForVolume, cause: sentence(quote(w.Message))}
 		}
 	}
 	for i := range containers {

@@ -21,6 +21,7 @@ var sources = []func(*Input) []view.Problem{
 	voters,
 	rotation,
 	troubles,
+	replicated, // before the workloads, which blame volumes
 	workloads,
 	failedJobs,
 	backups,
@@ -54,6 +55,8 @@ type Input struct {
 	waits  map[string]time.Time
 	// broken has the ID of the problem of each node that runs no new pods; an empty one if that is planned and will soon be over.
 	broken map[string]string
+	// stalledBy has the ID of the problem of each claim whose replicated volume cannot be used.
+	stalledBy map[state.Key]string
 }
 
 // Reached reports whether a time has come. If it has not, the list is derived again then.
@@ -90,7 +93,7 @@ type Finder struct {
 // Find lists the problems, the worst first. Unless again is zero, the list may be different then although nothing has changed.
 func (f *Finder) Find(in Input) (list []view.Problem, again time.Time) {
 	in.finder, in.waits, in.broken = f, map[string]time.Time{}, map[string]string{}
-	list = []view.Problem{}
+	in.stalledBy, list = map[state.Key]string{}, []view.Problem{}
 	at := map[string]int{}
 	for _, source := range sources {
 		for _, p := range source(&in) {

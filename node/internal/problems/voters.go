@@ -57,7 +57,10 @@ func voters(in *Input) []view.Problem {
 	if q.InReach || len(q.Voters)+len(q.Awaits) == 0 {
 		return nil
 	}
-	const effect = "No pod that runs at most once gets or keeps its lease here, and no Lease by majority can be taken or renewed."
+	effect := "No pod that runs at most once gets or keeps its lease here, and no Lease by majority can be taken or renewed."
+	if failsOver(in.View) {
+		effect += " No replicated volume fails over, or goes on without a copy."
+	}
 	all, needed := slices.Concat(q.Voters, q.Next), in.finder.NeedsVoters(in.Cache, in.View)
 	p := view.Problem{ID: votersID, Severity: view.Critical, Command: "holon quorum"}
 	switch {
@@ -86,8 +89,11 @@ func voters(in *Input) []view.Problem {
 // leasedResources may run at most once, as may bare Pods.
 var leasedResources = [...]string{state.Deployments, state.StatefulSets, state.CronJobs, state.Jobs, state.ReplicaSets, state.ReplicationControllers}
 
-// NeedsVoters reports whether there is a workload that runs at most once, or a Lease by majority.
+// NeedsVoters reports whether there is a workload that runs at most once, a Lease by majority, or a volume that could fail over.
 func (f *Finder) NeedsVoters(now *cache.State, v *core.View) bool {
+	if failsOver(v) {
+		return true
+	}
 	for i, resource := range leasedResources {
 		if slices.ContainsFunc(f.leased[i].of(now, resource, needsLeases), func(w item[bool]) bool { return w.summary }) {
 			return true

@@ -138,11 +138,19 @@ func (in *Input) ofSlot(slot *core.SlotExplanation, pods []*item[pod], finite bo
 		}
 	}
 	why := strings.Join(slot.Reasons, "; ")
+	if best == lost || found != nil && found.unreported {
+		if f, awaits := in.awaitsVolume(pods[0], why); awaits {
+			return best, f
+		}
+	}
 	switch {
 	case best == lost:
 		return best, in.waiting(away, why)
 	case found == nil:
 		return best, nil
+	case found.reason == waitsForVolume:
+		blamed, _ := in.awaitsVolume(pods[0], found.cause)
+		return best, cmp.Or(blamed, found)
 	case found.reason == awaitsLease && !in.View.Quorum.InReach:
 		found.causedBy = votersID
 	case found.unreported && dataIsOn.MatchString(why):
@@ -173,6 +181,10 @@ func (in *Input) stateNow(slot *core.SlotExplanation, of *item[pod]) (podState, 
 	case p.state == ready:
 	case f.reason == awaitsLease && in.leaseOverdue(of):
 		return failing, f
+	case f.reason == waitsForVolume:
+		if blamed, _ := in.awaitsVolume(of, f.cause); blamed != nil || in.lasted("mount/"+of.Namespace+"/"+of.Name, readyPatience) {
+			return failing, f
+		}
 	case f.unreported && slot.Pending:
 		return failing, &flaw{reason: unplaced, cause: sentence(quote(strings.Join(slot.Reasons, "; "))), unreported: true}
 	case f.unreported && in.lasted(of.Namespace+"/"+of.Name, readyPatience), !f.due.IsZero() && in.Reached(f.due):

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -31,14 +32,16 @@ func NewWhyCommand(a *client.App) *cobra.Command {
 		Short: "Explain where pods run, or why they do not",
 		Long: `Explain why the pods of a workload run where they do, or why they do not run.
 For a Service, show which pods get its connections. For an Ingress, show where
-its rules lead and how its certificates are.
+its rules lead and how its certificates are. For a claim, show where its data is.
+Replicated volumes are shown with their health and the state of each copy.
 
 ` + Glossary,
 		Example: `  holon why deploy/web
   holon why pod web-6d4cf56db6-x7k2p -o json
   holon --context n3 why deploy/web     # as n3 sees it
   holon why service/web                 # who gets connections, and who does not
-  holon why ingress/web                 # whether it is served, and by what`,
+  holon why ingress/web                 # whether it is served, and by what
+  holon why pvc/data                    # where its data is, and its copies`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if all {
 				return term.NoArgs(cmd, args)
@@ -103,8 +106,39 @@ func printWhy(w io.Writer, why api.Why) {
 			term.PrintWrapped(w, "  - ", r)
 		}
 	}
+	for i := range why.Volumes {
+		printReplicated(w, &why.Volumes[i])
+	}
 	if len(why.Slots) > 0 && term.Width(w) > 0 {
 		term.Fprintf(w, "\nWords:\n%s\n", Glossary)
+	}
+}
+
+func printReplicated(w io.Writer, v *view.Replicated) {
+	term.Fprintf(w, "\nvolume %s: %s, %d of %d copies in step (%s, failover %s)\n", v.Claim, v.Health, v.InStep, v.Wanted, v.Mode, v.Failover)
+	for _, c := range v.Images {
+		words := []string{c.State}
+		if c.Percent > 0 {
+			words = append(words, fmt.Sprintf("catching up (%d%%)", c.Percent))
+		}
+		if c.Lag > 0 {
+			words = append(words, term.FormatBytes(c.Lag)+" behind")
+		}
+		if c.TakesOver {
+			words = append(words, "has every acknowledged write")
+		} else if !c.Written.IsZero() {
+			words = append(words, "last written "+c.Written.UTC().Format(time.RFC3339))
+		}
+		if len(c.Differs) > 0 {
+			words = append(words, "DIFFERS from the primary")
+		}
+		if c.Problem != "" {
+			words = append(words, c.Problem)
+		}
+		term.PrintWrapped(w, "  "+c.Node+": ", strings.Join(words, ", "))
+	}
+	if v.Why != "" {
+		term.PrintWrapped(w, "  - ", v.Why)
 	}
 }
 
