@@ -60,8 +60,7 @@ void test("a replicated volume shows its copies, and a promotion first says what
   await sees(page, /n2 cannot know\. The volume loses whatever was written after .* That stays in the image on n3/);
   assert.deepEqual(asked, [{ node: "n2", dryRun: true }]);
   await inspect(page, "promotion");
-  await press(page, "Continue");
-  await sees(page, "Promote the copy of db on n2: done");
+  await Promise.all([page.waitForResponse("**/volumes/promotions/shop/db"), press(page, "Continue")]);
   assert.deepEqual(asked.slice(1), [{ node: "n2", force: true }]);
   assertNoOffence();
 });

@@ -58,13 +58,14 @@ export const mayPromote = (v: Replicated, copy: Replica) =>
 
 export function promotionWords(view: View, p: Promotion): string {
   const since = p.written ? `after ${dayAndClock(localTime(view, p.written))}` : `since ${p.node} was last in step`;
+  const other = p.from === p.node ? "any node that took over" : p.from;
   const words = p.safe
     ? [`Nothing is lost: the copy on ${p.node} has every acknowledged write.`]
     : [
         sentence(p.why),
         `The volume loses whatever was written ${since}.`,
-        `That stays in the image on ${p.from}, which is set aside and never merged.`,
-        `Make sure that ${p.from} is off, and not only cut off: its pods would go on writing.`,
+        `That stays in the image on ${other}, which is set aside and never merged.`,
+        `Make sure that ${other} is off, and not only cut off: its pods would go on writing.`,
       ];
   return [...words, p.with?.length && `Its pods also need ${list(p.with)} on ${p.node}.`].filter(Boolean).join(" ");
 }

@@ -79,6 +79,7 @@ export function Copies({ view, volume }: { view: View; volume: Replicated }) {
         act({
           title: `Promote the copy of ${claim.name} on ${node}`,
           warning: promotionWords(view, plan),
+          quiet: true,
           run: () => promote(view.node, claim, { node, force: !plan.safe }),
         });
       },
