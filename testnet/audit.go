@@ -61,7 +61,7 @@ func (n *Node) audit(ready *core.Ready) (issued []func()) {
 	w.archive.audit(n, ready)
 	for _, f := range ready.Facts {
 		w.Counts.fact(f)
-		if f.Reason == "StoreDivergence" || f.Reason == "ReplicaForked" {
+		if f.Reason == "StoreDivergence" || f.Reason == "ReplicaForked" || w.cfg.Disks && strings.HasPrefix(f.Reason, "Volume") {
 			w.did("%s: %s %s %s", n.name, f.Reason, f.About, f.Message)
 		}
 		if job, made := strings.CutPrefix(f.Message, "created job "); made && f.Reason == "SuccessfulCreate" {

@@ -20,7 +20,9 @@ type network struct {
 	mute  map[[2]int]bool
 	conns map[[2]int]bool // pairs that think they are connected
 
-	tap func(from, to *Node, frame []byte) // if set, it sees every frame that is sent
+	// If they are set, tap sees every frame that is sent, and filter says which get through.
+	tap    func(from, to *Node, frame []byte)
+	filter func(to *Node, frame []byte) bool
 }
 
 func newNetwork(w *World) network {
@@ -40,7 +42,7 @@ func (n *network) send(from, to *Node, frame []byte) {
 	if n.tap != nil {
 		n.tap(from, to, frame)
 	}
-	if w.rng.Float64() < w.cfg.Loss {
+	if w.rng.Float64() < w.cfg.Loss || n.filter != nil && !n.filter(to, frame) {
 		w.Counts.Lost++
 		return
 	}

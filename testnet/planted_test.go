@@ -41,6 +41,10 @@ var plantedKinds = map[Bug]string{
 	GuardInside:  "agreement",
 	NoStartGate:  "agreement",
 	StrictEpochs: "agreement",
+	NoCopySync:   "replicated",
+	NoMark:       "replicated",
+	MissWrites:   "replicated",
+	KeepName:     "replicated",
 	KeepSubnet:   "services",
 	ReuseIPs:     "services-split",
 	DeafPath:     "services",
@@ -59,7 +63,7 @@ func TestPlantedBugs(t *testing.T) {
 	for _, bug := range []Bug{
 		SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen,
 		ForgetWaits, KeepAddress, KeepGrant,
-		NoReferee, GuardInside, NoStartGate, StrictEpochs,
+		NoReferee, GuardInside, NoStartGate, StrictEpochs, NoCopySync, NoMark, MissWrites, KeepName,
 		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged, SkipFill, HastyBackup, StayFrozen, TrustFuture,
 	} {
 		t.Run(string(bug), func(t *testing.T) {

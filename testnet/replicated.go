@@ -296,7 +296,10 @@ func (w *World) judgeReplicated(claims int) {
 		}
 	}
 	if unwell != "" {
-		w.violate("eventually: %s (D7)", unwell)
+		for _, n := range w.nodes {
+			w.did("%s has %+v", n.name, w.engines.on(n).describe().Volumes)
+		}
+		w.violate("eventually: %s (D7): %+v", unwell, w.nodes[0].core.View().Replicated)
 		return
 	}
 	flushes := w.Counts.Flushes
@@ -309,8 +312,7 @@ func (w *World) judgeReplicated(claims int) {
 		primary := w.engines.on(w.named(v.Images[0].Node)).images[v.Name]
 		for _, i := range v.Images {
 			image := w.engines.on(w.named(i.Node)).images[v.Name]
-			inStep := v.Images[0].State == state.ReplicaPrimary && (i.State == state.ReplicaCurrent || i.State == state.ReplicaFollowing)
-			if inStep && !slices.Equal(image.blocks, primary.blocks) || len(i.Differs) > 0 {
+			if v.Images[0].State == state.ReplicaPrimary && i.State.InStep() && !slices.Equal(image.blocks, primary.blocks) || len(i.Differs) > 0 {
 				w.violate("eventually: the image of %s on %s differs from the primary's, at %v by the scrub (D7)", v.Name, i.Node, i.Differs)
 			}
 		}
@@ -337,9 +339,7 @@ func (w *World) tendVolumes(claims int, act bool) (unwell string) {
 				w.mendVolume(&v)
 			}
 		case !w.engines.on(primary).written(v.Name):
-			if unwell = fmt.Sprintf("no pod runs with %s on %s", v.Claim, primary.name); act && v.Images[0].Node != volumes[0].Images[0].Node {
-				primary.ask(core.MoveVolume{Claim: v.Claim, To: volumes[0].Images[0].Node}, func(core.Ack) {})
-			}
+			unwell = fmt.Sprintf("no pod runs with %s on %s", v.Claim, primary.name)
 		}
 	}
 	if act && unwell != "" {

@@ -21,7 +21,9 @@ type stream struct {
 	node     string // the copy's
 
 	source *attached // nil once the primary's end is closed
+	term   *term
 	link   *mirror.Link
+	task   *mirror.Task // that is yet to be loaded
 	heard  time.Duration
 	sink   *attached // nil before the hello, and once the copy's end is closed
 	copy   *mirror.Copy
@@ -38,10 +40,10 @@ type pipe struct {
 func (es *engines) dial(e *engine, volume string, s *attached, peer nodedisk.Peer) {
 	w := es.w
 	at := slices.IndexFunc(w.nodes, func(n *Node) bool { return string(n.peer) == peer.Address })
-	if at < 0 || !es.on(w.nodes[at]).on || !es.open(e.n, w.nodes[at]) || !es.open(w.nodes[at], e.n) || w.rng.IntN(4) != 0 {
+	if at < 0 || !es.on(w.nodes[at]).on || es.on(w.nodes[at]).killed || !es.open(e.n, w.nodes[at]) || !es.open(w.nodes[at], e.n) || w.rng.IntN(4) != 0 {
 		return
 	}
-	s.out[peer.Node] = &stream{from: e, to: es.on(w.nodes[at]), volume: volume, node: peer.Node, source: s, link: s.primary.Connect(peer.Node), heard: w.now}
+	s.out[peer.Node] = &stream{from: e, to: es.on(w.nodes[at]), volume: volume, node: peer.Node, source: s, term: s.term, link: s.primary.Connect(peer.Node), heard: w.now}
 }
 
 func (st *stream) send(p *pipe, arrive func()) {
@@ -76,19 +78,24 @@ func (st *stream) move(p *pipe, tries int) {
 func (st *stream) pump() {
 	now := st.from.n.w.now
 	for st.source != nil && len(st.down.waiting) < streamWindow {
-		task, ok, err := st.link.Next(now)
-		if ok {
-			err = st.link.Load(task, func(text []byte) error {
-				text = slices.Clone(text)
-				st.send(&st.down, func() { st.receive(text) })
-				return nil
-			})
+		if st.task == nil {
+			task, ok, err := st.link.Next(now)
+			if err != nil {
+				st.close()
+			}
+			if !ok {
+				break
+			}
+			if st.task = &task; st.from.n.w.rng.IntN(8) == 0 {
+				break // the pod writes before the image is read
+			}
 		}
-		if err != nil {
-			st.close()
-		} else if !ok {
-			break
-		}
+		_ = st.link.Load(*st.task, func(text []byte) error { // neither reading nor sending fails here
+			text = slices.Clone(text)
+			st.send(&st.down, func() { st.receive(text) })
+			return nil
+		})
+		st.task = nil
 	}
 	if now > st.heard+streamPatience {
 		st.close()
@@ -117,16 +124,20 @@ func (st *stream) receive(text []byte) {
 		return
 	}
 	image, w := st.to.images[st.volume], st.to.n.w
+	c := w.engines.chronicle(st.volume)
 	for len(text) > 0 {
-		mended := image.label.Inconsistent
+		mended, had := image.label.Inconsistent, c.holds(image.blocks)
 		answer, err := st.copy.Receive(text[:mirror.Length(text)])
 		if err != nil {
 			st.hangUp()
 			return
 		}
+		if had && !c.holds(image.blocks) && st.term != c.terms[len(c.terms)-1] {
+			w.violate("anytime: a former primary overwrites an acknowledged write to %s on %s (D5)", st.volume, st.node)
+		}
 		if mended && !image.label.Inconsistent {
 			w.Counts.CatchUps++
-			w.engines.chronicle(st.volume).judge(st.to.n, image)
+			c.judge(st.to.n, image)
 		}
 		st.answer(answer)
 		st.sink.heard, text = w.now, text[mirror.Length(text):]

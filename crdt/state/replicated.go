@@ -158,6 +158,9 @@ type Image struct {
 	Position uint64 `cbor:"6,keyasint,omitempty"`
 	Written  int64  `cbor:"7,keyasint,omitempty"`
 
+	// Refused says that the voters do not let it take over, whatever the Custody says.
+	Refused bool `cbor:"12,keyasint,omitempty"`
+
 	Primary bool `cbor:"8,keyasint,omitempty"` // the node takes itself for that, or is asking the voters for it
 	Mounted bool `cbor:"9,keyasint,omitempty"`
 	// Waits says for what a primary waits before it mounts the volume, or acknowledges writes.
@@ -210,3 +213,8 @@ const (
 	ReplicaAway         ReplicaState = "Away"
 	ReplicaFailed       ReplicaState = "Failed"
 )
+
+// InStep reports whether an image gets every write.
+func (s ReplicaState) InStep() bool {
+	return s == ReplicaPrimary || s == ReplicaCurrent || s == ReplicaFollowing
+}

@@ -56,6 +56,7 @@ type Keeper struct {
 	dueAt  step.Instant
 	untold bool // the orders have changed since Take
 	disks  state.Disks
+	strays []Stray
 }
 
 // volume is one that this node has an image of, or is to have.
@@ -93,8 +94,10 @@ func (k *Keeper) volume(name string) *volume {
 // Reported takes what the engine says. Until it has, nothing is ordered, and pods are left as they are.
 func (k *Keeper) Reported(r disk.Report) {
 	k.engine, k.reported, k.due = r, true, true
-	for _, v := range k.volumes {
-		v.state = disk.State{}
+	for name, v := range k.volumes {
+		if v.state.Volume != "" && !slices.ContainsFunc(r.Volumes, func(s disk.State) bool { return s.Volume == name }) {
+			v.state, v.order = disk.State{}, disk.Order{} // an order goes with its image, so a copy that was removed needs a new one
+		}
 	}
 	for _, s := range r.Volumes {
 		k.volume(s.Volume).state = s
@@ -153,7 +156,7 @@ func (k *Keeper) review() {
 		v := k.volumes[name]
 		k.look(v)
 		mounted := v.state.Mount == disk.Mounted && (v.order.Mount || v.order.Volume == "")
-		images[name] = storage.Image{Usable: v.state.Usable(), Mounted: mounted, Waits: v.waits}
+		images[name] = storage.Image{Usable: v.state.Usable(), Mounted: mounted, Waits: v.waits, Renamed: v.watch.forced}
 		if v.state.Volume == "" && v.note.isZero() && v.order.Role == disk.Idle && !v.asking {
 			delete(k.volumes, name)
 		}
@@ -172,6 +175,7 @@ func (k *Keeper) look(v *volume) {
 	switch v.primary, v.waits = false, ""; {
 	case claim == nil && !k.storage.Deleted(v.name): // its record may be on its way
 	case claim == nil || claim.Volume != v.name:
+		v.lead, v.watch = lead{}, watch{}
 		k.retire(v)
 	case v.watch.forced:
 		k.force(v, claim)

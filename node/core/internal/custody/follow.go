@@ -28,6 +28,7 @@ const (
 type watch struct {
 	quietSince step.Instant // the stream has been; 0: it is not
 	unfitSince step.Instant // the primary has said that it is none
+	refused    bool         // by the voters, since the primary was last well
 	asked      bool         // a user wants this copy promoted, if the voters allow it
 	forced     bool         // or whatever they say
 }
@@ -42,16 +43,21 @@ func (k *Keeper) follow(v *volume, claim *state.Claim) {
 		k.order(v, disk.Order{})
 	}
 	if c.Primary == k.env.Node {
-		v.waits = cmp.Or(s.Failed, "the image or the database on "+k.env.Node+" is not the one with which it became the primary")
+		v.waits = "the image or the database on " + k.env.Node + " is not the one with which it became the primary"
+		if s.Failed != "" {
+			v.waits = fmt.Sprintf("its image on %s has failed (%s)", k.env.Node, s.Failed)
+		}
 	}
 	since := k.orphanedSince(v, claim)
+	if since == 0 {
+		v.watch.asked, v.watch.refused = false, false
+	}
 	switch {
 	case v.note.Attempt != 0:
 		k.takeOver(v, claim)
 	case !listed:
 		k.discard(v, claim)
 	case since == 0 || !s.Usable() || k.run.Ending() || !k.informed():
-		v.watch.asked = v.watch.asked && since != 0
 	case v.watch.asked:
 		k.takeOver(v, claim)
 	default:
@@ -99,7 +105,7 @@ func (k *Keeper) succeed(v *volume, claim *state.Claim, since step.Instant) {
 	if policy.Failover == valid.FailoverManual || !k.reached(since) {
 		return
 	}
-	line := slices.DeleteFunc(slices.Sorted(slices.Values(claim.Custody.Current)), func(node string) bool { return !k.mayHost(node, claim, group) })
+	line := slices.DeleteFunc(k.current(claim), func(node string) bool { return !k.mayHost(node, claim, group) })
 	turn := slices.Index(line, k.env.Node)
 	switch {
 	case turn >= 0 && k.reached(since+time.Duration(turn)*turnPause):
@@ -110,6 +116,15 @@ func (k *Keeper) succeed(v *volume, claim *state.Claim, since step.Instant) {
 	case len(line) == 0 && policy.Failover == valid.FailoverLossy && k.roster.Majority() && k.newest(claim, group) == k.env.Node:
 		k.beginForce(v, claim)
 	}
+}
+
+// current lists the copies that the voters are expected to allow to take over, sorted. A primary that has died may have left
+// too many in its Custody (seed 29 of the kind replicated).
+func (k *Keeper) current(claim *state.Claim) []string {
+	return slices.DeleteFunc(slices.Sorted(slices.Values(claim.Custody.Current)), func(node string) bool {
+		image := k.imageOn(node, claim)
+		return image != nil && (image.Refused || !image.Usable)
+	})
 }
 
 // group lists the other claims of a claim's pods that tie them to a node.
@@ -127,7 +142,7 @@ func (k *Keeper) group(claim *state.Claim) (others []*state.Claim) {
 // mayHost reports whether a node in reach could take over all claims of a pod. Half of them would be of no use there.
 func (k *Keeper) mayHost(node string, claim *state.Claim, group []*state.Claim) bool {
 	return k.roster.Live(node) && !slices.ContainsFunc(group, func(other *state.Claim) bool {
-		return other.Node != node && (other.Node != claim.Node || !slices.Contains(other.Custody.Current, node))
+		return other.Node != node && (other.Node != claim.Node || !slices.Contains(k.current(other), node))
 	})
 }
 
@@ -176,7 +191,7 @@ func (k *Keeper) takeOver(v *volume, claim *state.Claim) {
 			k.env.Warn(claim.Key, "VolumeFailedOver", "%s has taken over its volume from %s, with every write that was acknowledged", k.env.Node, claim.Node)
 		default:
 			k.keep(v, note{})
-			v.retryAt = k.env.Now + refusedPause
+			v.watch.refused, v.retryAt = true, k.env.Now+refusedPause
 		}
 	})
 }
@@ -252,7 +267,7 @@ func (k *Keeper) unsafe(claim *state.Claim, node string) string {
 		return "a node that " + claim.Node + " cannot reach may have taken over, and have newer data"
 	case len(view.Voters) < votersLeast:
 		return fmt.Sprintf("without a third machine, %s cannot know whether %s went on without it", node, claim.Node)
-	case !slices.Contains(claim.Custody.Current, node):
+	case !slices.Contains(k.current(claim), node):
 		return fmt.Sprintf("the copy on %s is not known to have every acknowledged write", node)
 	case !view.InReach:
 		return "a safe promotion needs " + view.Lacks()

@@ -36,6 +36,8 @@ type lead struct {
 	searched  step.Instant            // for further copies, in vain
 	told      map[string]bool         // the copies whose differences have been reported
 
+	apartSince step.Instant // another claim of its pods has been on another node
+
 	heir      string // the target of a move
 	releasing bool   // its pods have stopped
 }
@@ -74,6 +76,7 @@ func (k *Keeper) lead(v *volume, claim *state.Claim) {
 	k.pin(v, claim.Key, copies, policy)
 	k.publish(v, claim, copies)
 	k.tellDifferences(v, claim.Key)
+	k.rejoin(v, claim)
 	if k.givesUp(v, policy) {
 		if v.order.Role == disk.Primary {
 			k.env.Warn(claim.Key, "VolumeStopped", "%s has stopped using its volume: %s", k.env.Node, v.waits)

@@ -38,7 +38,7 @@ func (k *Keeper) describe() state.Disks {
 		}
 		image := state.Image{
 			Volume: name, Term: s.Term, Usable: s.Usable(), Failed: s.Failed != "" || s.ID == "" && s.Problem != "", Problem: short(cmp.Or(s.Failed, s.Problem)),
-			Position: s.Position, Primary: v.primary || v.watch.forced || v.note.Attempt != 0, Mounted: s.Mount == disk.Mounted, Waits: short(v.waits),
+			Position: s.Position, Refused: v.watch.refused, Primary: v.primary || v.watch.forced || v.note.Attempt != 0, Mounted: s.Mount == disk.Mounted, Waits: short(v.waits),
 		}
 		if !s.Written.IsZero() {
 			image.Written = s.Written.Unix()
@@ -116,7 +116,7 @@ func (k *Keeper) judge(claim *state.Claim) Volume {
 	inStep := 0
 	for _, node := range claim.Custody.Nodes() {
 		image := k.judgeImage(claim, node, primary)
-		inStep += step.Count(slices.Contains([]state.ReplicaState{state.ReplicaPrimary, state.ReplicaCurrent, state.ReplicaFollowing}, image.State))
+		inStep += step.Count(image.State.InStep())
 		v.Images = append(v.Images, image)
 	}
 	switch {
@@ -142,7 +142,7 @@ func (k *Keeper) imageOn(node string, claim *state.Claim) *state.Image {
 
 // judgeImage goes by the primary, which knows whether a copy is in step, and by the node itself, which knows what its image is.
 func (k *Keeper) judgeImage(claim *state.Claim, node string, primary *state.Image) Image {
-	image := Image{ImageCopy: state.ImageCopy{Node: node, State: state.ReplicaAway}, TakesOver: slices.Contains(claim.Custody.Current, node)}
+	image := Image{ImageCopy: state.ImageCopy{Node: node, State: state.ReplicaAway}, TakesOver: slices.Contains(k.current(claim), node)}
 	own := k.imageOn(node, claim)
 	switch {
 	case primary != nil && node == claim.Node:
@@ -159,9 +159,9 @@ func (k *Keeper) judgeImage(claim *state.Claim, node string, primary *state.Imag
 	switch {
 	case own == nil:
 	case own.Failed:
-		image.State, image.Problem, image.TakesOver = state.ReplicaFailed, own.Problem, false
+		image.State, image.Problem = state.ReplicaFailed, own.Problem
 	case !own.Usable:
-		image.State, image.TakesOver = state.ReplicaInconsistent, false
+		image.State = state.ReplicaInconsistent
 	default:
 		image.Written = own.Written
 	}

@@ -82,7 +82,7 @@ func (rl *Relocator) prepare(first []state.Key, wish string) (claims []*state.Cl
 		case at.Node == "" && key != first[0]: // it is bound where its pod starts next
 		case at.Node == "":
 			return stays("%s has no data yet; it is created where its first pod starts", key)
-		case at.Node == wish && at.Claim.Replicated(): // it has failed over without the others
+		case at.Node == wish && key != first[0]: // a replicated one has failed over without the others
 		case at.Node != rl.env.Node:
 			return stays("the data of %s is on %s, not on %s", key, at.Node, rl.env.Node)
 		case !slices.Contains(rl.storage.Local(), at.Claim.Volume):

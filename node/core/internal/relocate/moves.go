@@ -207,10 +207,10 @@ func (rl *Relocator) passEnded(m *move, failure string, hopeless bool) {
 // stopPods begins the part of a move in which its pods are down. The copying may have taken hours, so
 // it first checks again that they can run at the target.
 func (rl *Relocator) stopPods(m *move) {
-	if _, _, err := rl.prepare(m.Claims, m.To); err != nil {
+	if claims, _, err := rl.prepare(m.Claims, m.To); err != nil {
 		rl.fail(m, strings.TrimPrefix(err.Error(), step.ErrStays.Error()+": "))
 		return
-	} else if group, _ := rl.group(m.Claims); len(group) > len(m.Claims) {
+	} else if len(claims) > len(m.Claims) {
 		rl.fail(m, "one of its pods has got another claim meanwhile")
 		return
 	}

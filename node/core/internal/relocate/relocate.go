@@ -109,6 +109,9 @@ func (rl *Relocator) Step() {
 	if rl.Follow(); rl.env.Passive {
 		return
 	}
+	for _, s := range rl.custody.TakeStrays() {
+		_, _ = rl.Begin(s.Claim, s.To, false) // it is tried again, and the pod says that its volumes are on different nodes
+	}
 	for _, m := range rl.moves {
 		rl.advance(m)
 	}

@@ -17,6 +17,7 @@ func (rn *Runner) awaitsMount(r *record) bool {
 	why := rn.storage.Unmounted(rn.mounts(r))
 	if why != "" {
 		r.reason, r.message, r.retryAt = state.AwaitsMount, why, rn.env.Now+orderRetryMax
+		r.claims = nil // of an attempt that has failed; they would keep the volume from being renamed
 		rn.env.Journal.Note(step.ReportChanged)
 	}
 	return why != ""

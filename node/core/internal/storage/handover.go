@@ -40,7 +40,7 @@ func (st *Storage) Held(m Mounts) bool {
 // Vacates reports whether a pod has a volume that is about to be moved away, converted or renamed, which waits even for pods that have ended.
 func (st *Storage) Vacates(m Mounts) bool {
 	return slices.ContainsFunc(m.Uses, func(use state.ClaimUse) bool {
-		return st.HeldFor(use.Claim, ForMove|ForConversion) || st.heirs[m.Has[use.Volume]] != ""
+		return st.HeldFor(use.Claim, ForMove|ForConversion) || st.heirs[m.Has[use.Volume]] != "" || st.images[m.Has[use.Volume]].Renamed
 	})
 }
 

@@ -134,7 +134,7 @@ func (st *Storage) Remove(name string, inUse InUse) (discard bool, err error) {
 		return false, fmt.Errorf("%w: %s has no volume %s", step.ErrNotFound, st.env.Node, name)
 	case v.State == VolumeBound:
 		return false, fmt.Errorf("%w: it contains the data of %s; delete the claim, or give up its data with 'holon volume abandon'", step.ErrStays, v.Claim)
-	case v.State == VolumeCopy && !st.serves(st.claims[v.Claim]):
+	case v.State == VolumeCopy && !st.serves(st.claims[v.Claim]) && st.env.Ablate != step.SpareRule:
 		return false, fmt.Errorf("%w: it is a copy of %s, and may be the only one while its primary does not work", step.ErrStays, v.Claim)
 	case inUse(name):
 		return false, fmt.Errorf("%w: a pod on %s is using it", step.ErrStays, st.env.Node)

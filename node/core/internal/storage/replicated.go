@@ -17,6 +17,7 @@ import (
 type Image struct {
 	Usable, Mounted bool
 	Waits           string // why it is not mounted, if that is known
+	Renamed         bool   // it is about to be
 }
 
 // SetImages takes all images of this node. Before the first call, nothing is known of them.

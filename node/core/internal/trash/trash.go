@@ -241,7 +241,7 @@ func (t *Trash) Remove(volume string) error {
 		return err
 	}
 	n := t.notes[volume]
-	n.Ended = true
+	n.Ended = t.storage.Fate(volume).State != storage.VolumeCopy // which may be built again under the same name
 	t.put(volume, n)
 	return nil
 }
