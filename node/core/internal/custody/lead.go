@@ -205,6 +205,7 @@ func (k *Keeper) agree(v *volume, claim state.Key, current map[string]string) {
 		return
 	}
 	n, origin, written := v.note, uint64(0), false
+	v.lead.agreed = nil // if the voters do not answer, they may have either list
 	k.ask(v, func(r register) register {
 		origin = k.origin()
 		trusted := origin == n.Origin || r.Term == n.Term || k.vouched(v)
