@@ -44,6 +44,7 @@ var decoders = map[string]string{
 	"crdt/state checker.checkHomes":              "registers",
 	"crdt/state BackupOutcomeOf":                 "registers",
 	"crdt/state BindingOf":                       "registers",
+	"crdt/state ShowClass":                       "registers",
 	"crdt/state needsDevicesLevel":               "registers",
 	"crdt/state checker.checkBinding":            "registers",
 	"crdt/state checker.checkTemplate":           "registers",

@@ -261,7 +261,7 @@ var imports = map[string][]string{
 	},
 	"cmd/holon/internal/nodes": {
 		"cmd/holon/client", "cmd/holon/daemon", "cmd/holon/internal/cli", "cmd/holon/local", "cmd/holon/term", "crdt/state", "crdt/state/valid", "node/api",
-		"node/api/access", "node/core", "p2p", "p2p/cert", "p2p/libp2p", "p2p/pairing",
+		"node/api/access", "node/api/view", "node/core", "p2p", "p2p/cert", "p2p/libp2p", "p2p/pairing",
 	},
 	"cmd/holon/internal/pods":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/manifests", "cmd/holon/local", "cmd/holon/term"},
 	"cmd/holon/internal/workloads": {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/manifests", "cmd/holon/term", "crdt/state"},
@@ -303,7 +303,7 @@ var imports = map[string][]string{
 		"cmd/holon/internal/cli", "cmd/holon/internal/cluster", "cmd/holon/internal/images", "cmd/holon/internal/inspect",
 		"cmd/holon/internal/manifests", "cmd/holon/internal/nodes", "cmd/holon/internal/pods", "cmd/holon/internal/workloads",
 		"cmd/holon/local", "cmd/holon/snapshot", "cmd/holon/term", "cmd/holon/testnet", "cmd/holon/ui", "cmd/holon/update", "crdt",
-		"crdt/snapshot", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/api/kinds", "p2p/cert", "runtime/process",
+		"crdt/snapshot", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/api/kinds", "node/api/view", "p2p/cert", "runtime/process",
 	},
 
 	"cmd/holon/compose":         {"cmd/holon/client", "cmd/holon/compose/convert", "cmd/holon/internal/cli", "cmd/holon/term", "crdt/state/defaults", "node/api", "runtime", "crdt/state", "crdt/state/valid", "cmd/holon/compose/internal/source"},

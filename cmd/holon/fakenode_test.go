@@ -41,7 +41,8 @@ type fakeNode struct {
 
 	kept map[string][]byte // copies for Snapshots, by UID
 
-	moving fakeMove
+	moving   fakeMove
+	replicas fakeReplicas
 
 	conflicts []kinds.ConflictSpec
 	server    string // its own URL; set before anybody can ask
@@ -661,7 +662,7 @@ func (f *fakeNode) Drain(_ context.Context, progress func(string)) error {
 // Volumes has one of each state.
 func (f *fakeNode) Volumes(context.Context) (api.VolumeList, error) {
 	more, err := f.moreVolumes()
-	return api.VolumeList{Missing: []string{"n3"}, Items: append([]api.VolumeInfo{
+	return api.VolumeList{Missing: []string{"n3"}, Replicated: f.replicated(), Items: append([]api.VolumeInfo{
 		{Node: f.moving.node(), Volume: "pvc-1", State: "bound", Namespace: "default", Claim: "data", Bytes: 2048, InUse: true},
 		{Node: "n3", Volume: "pvc-2", State: "node unreachable", Namespace: "default", Claim: "store-db-0", Bytes: -1},
 		{Node: "n2", Volume: "pvc-3", State: "unused", Bytes: 5 << 30},

@@ -203,7 +203,7 @@ func (c *Converter) measure(ctx context.Context, op core.ConvertVolume, image in
 	needed := files
 	if op.Replicated {
 		if least := imageFor(files); least > image {
-			return 0, fmt.Errorf("its files take %dMi, and its request of %dMi becomes a limit; raise spec.resources.requests.storage to at least %dMi first",
+			return 0, fmt.Errorf("its files take %dMi, and its request of %dMi becomes a limit; raise the request to at least %dMi, as with --size",
 				mebi(files), mebi(image), mebi(least))
 		}
 		needed += image // the files are staged before they go into it

@@ -126,7 +126,10 @@ func (c *Converter) stage(ctx context.Context, j *job) error {
 	if _, err := sender.Finish(ctx, report); err != nil {
 		return cmp.Or(context.Cause(ctx), fmt.Errorf("cannot copy its files: %w", err))
 	}
-	return context.Cause(ctx)
+	if j.cancelled.Err() != nil {
+		return errCancelled
+	}
+	return nil
 }
 
 func (c *Converter) stopPods(ctx context.Context, op core.ConvertVolume) error {

@@ -29,7 +29,8 @@ func (s *service) backupHooks() {
 // backupPolicy gives the annotations that say how a volume's claim is backed up.
 func (c *converter) backupPolicy(key string, declared types.VolumeConfig) map[string]string {
 	at := []string{"volumes", key}
-	annotations := c.extension(declared.Extensions, at, valid.BackupModeAnnotation, valid.FreezeLimitAnnotation)
+	known := slices.Concat([]string{classKey}, replicaKeys, []string{valid.BackupModeAnnotation, valid.FreezeLimitAnnotation})
+	annotations := c.extension(declared.Extensions, at, known...)
 	if declared.External && len(annotations) > 0 {
 		c.noteOnce(Note{Path: append(at, extension), Text: "ignored: the volume is external; annotate its claim instead"})
 	}

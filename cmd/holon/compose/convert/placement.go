@@ -27,7 +27,8 @@ func (s *service) placement() {
 	required, home := s.constraints(), labelIs(corev1.LabelHostname, s.c.Node.Name)
 	// A claim keeps its pods together without a rule, and a rule that names a node would keep it from moving.
 	shares := len(s.c.sharers(s.Name)) > len(s.pod.services)
-	tied := s.pod.usesHost || shares && !s.c.Defaults.Has(defaults.MovableSharedVolumes)
+	movable := s.followsCopies() || s.c.Defaults.Has(defaults.MovableSharedVolumes)
+	tied := s.pod.usesHost || shares && !movable
 	for _, node := range s.pod.lenders {
 		required = append(required, labelIs(corev1.LabelHostname, node))
 	}

@@ -29,6 +29,8 @@ type Elsewhere struct {
 	Unsure bool `json:"-"`
 	// Away says that the node cannot be asked.
 	Away bool `json:"-"`
+	// Replicated says that its directory is mounted on whichever node is its primary.
+	Replicated bool `json:"-"`
 }
 
 func (e Elsewhere) String() string { return "pvc/" + e.Claim + " in namespace " + e.Namespace }
@@ -53,7 +55,7 @@ func Namesakes(project *types.Project, namespace string, claims Live) map[string
 			if claim.GetNamespace() == namespace || other == LabelValue(project.Name) { // a second instance, made with -n
 				continue
 			}
-			e := Elsewhere{Namespace: claim.GetNamespace(), Claim: claim.GetName(), Node: nodeOfClaim(claim)}
+			e := Elsewhere{Namespace: claim.GetNamespace(), Claim: claim.GetName(), Node: nodeOfClaim(claim), Replicated: hasCopies(claim)}
 			sure := called == name || called == "" && Name(other+"_"+claim.GetName()) == Name(name)
 			e.Unsure = !sure
 			if earlier, ok := found[key]; (sure || called == "" && claim.GetName() == Name(name)) && (!ok || earlier.Unsure && sure) {
@@ -90,6 +92,9 @@ func (s *service) borrow(key string, at corev1.VolumeMount) bool {
 		return false
 	case !c.Defaults.Has(defaults.ShareNamedVolumes):
 		note(false, "%s is not shared with %s; for that, first run %s", name, e, c.adoption(defaults.ShareNamedVolumes))
+		return false
+	case e.Replicated:
+		note(true, "%s is %s, which is replicated, so another project cannot share it; put the services into one project", name, e)
 		return false
 	case e.Away:
 		note(true, "%s is %s, whose node %s does not answer; try again when it does", name, e, e.Node)

@@ -227,7 +227,7 @@ func (s *service) anonymousClaim(m mount) string {
 	}
 	name := claimName(s.c.project, now.claim())
 	s.pod.hasClaims = true
-	s.addClaim(name, map[string]string{anonymousAnnotation: now.service + ":" + now.target + ":" + strconv.Itoa(now.generation)})
+	s.addClaim(name, request{}, map[string]string{anonymousAnnotation: now.service + ":" + now.target + ":" + strconv.Itoa(now.generation)})
 	return name
 }
 

@@ -18,7 +18,7 @@ import (
 	"holon/crdt/state/valid"
 )
 
-// claimSize is there because a claim must have one. It is not enforced.
+// claimSize is there because a claim must have one. It is enforced only for a replicated volume.
 const claimSize = "1Gi"
 
 // onEveryNode are host paths that do not tie a service to a node.
@@ -79,9 +79,11 @@ func (s *service) volume(m mount, at corev1.VolumeMount) {
 	var source corev1.VolumeSource
 	switch options := declared.DriverOpts; {
 	case overlap(strings.Split(options["o"], ","), []string{"bind", "rbind"}):
+		s.c.refuseClass(m.Source, "the volume is a directory of the host")
 		s.hostPath(options["device"], corev1.HostPathDirectory, at)
 		return
 	case isNFS(declared):
+		s.c.refuseClass(m.Source, "the volume is on NFS")
 		s.share(m.Source, declared, at)
 		return
 	case len(options) > 0 || cmp.Or(declared.Driver, "local") != "local":
@@ -96,6 +98,7 @@ func (s *service) volume(m mount, at corev1.VolumeMount) {
 	case m.anonymous:
 		source.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: s.anonymousClaim(m)}
 	case s.borrow(m.Source, at):
+		s.c.refuseClass(m.Source, "the volume belongs to another project")
 		return
 	default:
 		source.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: s.claim(m.Source, declared)}
@@ -117,23 +120,20 @@ func (s *service) claim(key string, declared types.VolumeConfig) string {
 	s.c.claims[name] = key
 	if annotations := s.c.backupPolicy(key, declared); !declared.External {
 		annotations[volumeAnnotation] = written
-		s.addClaim(name, annotations)
+		s.addClaim(name, s.c.request(key, name, annotations), annotations)
+	} else {
+		s.c.refuseClass(key, "the volume is external; see 'holon volume convert'")
 	}
 	return name
 }
 
-func (s *service) addClaim(name string, annotations map[string]string) {
+func (s *service) addClaim(name string, r request, annotations map[string]string) {
 	meta := s.placedMeta(name)
 	for key, value := range annotations {
 		metav1.SetMetaDataAnnotation(&meta, key, value)
 	}
 	delete(meta.Labels, ServiceLabel) // data outlives the services that use it
-	s.add("PersistentVolumeClaim", &corev1.PersistentVolumeClaim{ObjectMeta: meta, Spec: corev1.PersistentVolumeClaimSpec{
-		AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
-		Resources: corev1.VolumeResourceRequirements{
-			Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse(claimSize)},
-		},
-	}})
+	s.add("PersistentVolumeClaim", &corev1.PersistentVolumeClaim{ObjectMeta: meta, Spec: s.c.claimSpec(name, r)})
 }
 
 // claimName drops the prefix that Compose gives a volume: the namespace does its job.

@@ -21,6 +21,7 @@ import (
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api"
+	"holon/node/core"
 )
 
 // drainOptions are the flags of drain.
@@ -54,7 +55,8 @@ DaemonSets belong to the node; they stay and are not waited for.
 
 Pods with a claim stay where its data is. With --move-volumes the data moves too,
 one claim after the other, as with 'holon volume move'; --timeout begins after
-that. On a terminal you are asked whether it should.
+that. On a terminal you are asked whether it should. Copies of replicated volumes
+stay on the node.
 
 PodDisruptionBudgets are not checked, because no other healthy pod stops before
 its replacement is ready.`,
@@ -221,8 +223,17 @@ func (d *drain) finish(ctx context.Context, c *client.Client, gaveUp string) err
 	}
 	if !d.dryRun {
 		d.say("node/%s drained", d.report.Node)
+		d.warnOfCopies(ctx, c)
 	}
 	return nil
+}
+
+// warnOfCopies names the copies that stay on the node, since a drain is mostly followed by switching it off.
+func (d *drain) warnOfCopies(ctx context.Context, c *client.Client) {
+	list, _ := c.Volumes(ctx) // not every user who may drain may list them
+	if copies := inState(&list, d.report.Node, core.VolumeCopy); len(copies) > 0 {
+		d.a.Warn(fmt.Sprintf("%s keeps its copy of %s; while it is off, there is one copy fewer", d.report.Node, claimsText(copies)))
+	}
 }
 
 // whyStays is what the node that is asked says of the slot of a pod.

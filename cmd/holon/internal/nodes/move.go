@@ -16,6 +16,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
+	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/core"
 )
@@ -43,7 +44,10 @@ If anything fails before the end, or you press Ctrl-C, the pods run where they
 were. Run the command again to go on: what has arrived is not sent again.
 
 The old copy is removed after the pods have been ready on the new node for an
-hour.`,
+hour.
+
+A replicated volume first gets a copy on the other node, unless that has one.
+The move then costs only a restart of the pods.`,
 		Example: "  holon volume move data-db-0 n2\n  holon volume move shop/uploads\n  holon volume move shop/uploads n3 --dry-run",
 		Args:    term.Args(1, 2, "a claim, and perhaps a node"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,12 +55,9 @@ hour.`,
 			if err != nil {
 				return err
 			}
-			claim := args[0]
-			if !strings.Contains(claim, "/") {
-				claim = c.NamespaceOf(client.Resource{Namespaced: true}) + "/" + claim
-			}
-			if namespace, name, _ := strings.Cut(claim, "/"); namespace == "" || name == "" || strings.Contains(name, "/") {
-				return term.Usagef("%q is not CLAIM or NAMESPACE/CLAIM", args[0])
+			claim, err := claimArgument(c, args[0])
+			if err != nil {
+				return err
 			}
 			if len(args) == 2 {
 				request.To = args[1]
@@ -165,6 +166,12 @@ func (f *moveFollower) stayed(why string) error {
 
 func (f *moveFollower) show() {
 	switch m := f.move; {
+	case m.Message != "" && m.Replicated:
+		f.bar.Show("waiting for the copy on "+m.To+": "+m.Message, 0, 0)
+	case m.Replicated && m.Phase == string(core.MoveCopying):
+		f.bar.Show("bringing the copy on "+m.To+" in step", m.DoneBytes, m.TotalBytes)
+	case m.Replicated && m.Phase == string(core.MoveFinishing):
+		f.bar.Show("handing over to "+m.To, 0, 0)
 	case m.Message != "":
 		f.bar.Show("trying again", 0, 0)
 	case m.Phase == string(core.MoveCopying):
@@ -183,6 +190,9 @@ func (f *moveFollower) arrived(ctx context.Context) bool {
 		return false
 	}
 	return !slices.ContainsFunc(f.move.Claims, func(claim string) bool {
+		if r := list.ReplicatedOf(claim); r != nil {
+			return r.Images[0].Node != f.move.To || r.Images[0].State != string(state.ReplicaPrimary)
+		}
 		return !slices.ContainsFunc(list.Items, func(v api.VolumeInfo) bool {
 			return claimOf(v) == claim && v.Node == f.move.To && v.State == core.VolumeBound && v.Bytes >= 0
 		})

@@ -11,6 +11,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/node/api"
+	"holon/node/core"
 )
 
 // moveChoice is the flag --move-volumes. If it is not given, a user at a terminal is asked.
@@ -30,7 +31,8 @@ func (m *moveChoice) claims(ctx context.Context, a *client.App, c *client.Client
 	if !m.yes && !mayAsk {
 		return nil, nil
 	}
-	node, volumes, err := dataOn(ctx, c, member)
+	node, list, err := dataOn(ctx, c, member)
+	volumes := inState(&list, node, core.VolumeBound, core.VolumeAway)
 	if m.yes {
 		return volumes, err
 	}

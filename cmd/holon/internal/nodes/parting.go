@@ -4,13 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
+	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/node/api"
+	"holon/node/api/view"
 	"holon/node/core"
 )
 
@@ -18,36 +22,65 @@ func addYesFlag(c *cobra.Command, yes *bool) {
 	c.Flags().BoolVarP(yes, "yes", "y", false, "do not ask for confirmation")
 }
 
-// agreedToPart says which claims have their only data on a member that is about to leave for
-// good; empty: the node that is asked. At a terminal it asks whether to go on; a script has
-// decided that.
+// agreedToPart says what becomes of the data on a member that is about to leave for good; empty: the node that is asked.
+// If pods would have to wait, it asks at a terminal whether to go on; a script has decided that.
 func agreedToPart(ctx context.Context, a *client.App, c *client.Client, member string, yes bool) error {
-	node, claims, err := dataOn(ctx, c, member)
-	words := fmt.Sprintf("%s has the only data of %s; pods that use it will wait until you run 'holon volume abandon'",
-		node, claimsText(claims))
-	switch {
-	case err != nil:
-		words = fmt.Sprintf("cannot tell whether %s has the only data of any claim (%s)", cmp.Or(member, "this node"), client.ErrorText(err))
-	case len(claims) == 0:
-		return nil
+	node, list, err := dataOn(ctx, c, member)
+	grave, mild := partingWords(node, &list)
+	if err != nil {
+		grave = []string{fmt.Sprintf("cannot tell whether %s has the only data of any claim (%s)", cmp.Or(member, "this node"), client.ErrorText(err))}
 	}
-	if yes || !term.IsTerminal(a.In) {
+	for _, words := range mild {
 		a.Warn(words)
-		return nil
 	}
-	return term.Confirm(ctx, a.In, a.Err, words+". Continue? [y/N] ")
+	if len(grave) > 0 && !yes && term.IsTerminal(a.In) {
+		return term.Confirm(ctx, a.In, a.Err, strings.Join(grave, ".\n")+". Continue? [y/N] ")
+	}
+	for _, words := range grave {
+		a.Warn(words)
+	}
+	return nil
 }
 
-// dataOn lists the claims that are bound to a volume of a member, in reach or not. The name
-// of one that is given by its peer ID may belong to another by now, and with it the data.
-func dataOn(ctx context.Context, c *client.Client, member string) (node string, claims []api.VolumeInfo, err error) {
-	var status api.ClusterStatus
-	var list api.VolumeList
-	if err := c.Get(ctx, client.StatusPath, nil, &status); err != nil {
-		return "", nil, err
+// partingWords says what the cluster loses with a node. With the grave losses, pods wait for a person.
+func partingWords(node string, list *api.VolumeList) (grave, mild []string) {
+	var only, orphaned, replaced, copies []api.VolumeInfo
+	for _, v := range list.Items {
+		r, image := imageOf(list, v)
+		switch {
+		case v.Node != node:
+		case v.State == core.VolumeCopy:
+			if r != nil && !v.Incomplete && image.State != string(state.ReplicaAway) && len(completeElsewhere(list, v)) == 0 {
+				only = append(only, v)
+			} else {
+				copies = append(copies, v)
+			}
+		case v.State != core.VolumeBound && v.State != core.VolumeAway:
+		case r == nil || len(completeElsewhere(list, v)) == 0:
+			only = append(only, v)
+		case r.Failover != string(valid.FailoverManual) && slices.ContainsFunc(r.Images[1:], func(i view.Replica) bool { return i.TakesOver && i.State == string(state.ReplicaCurrent) }):
+			replaced = append(replaced, v)
+		default:
+			orphaned = append(orphaned, v)
+		}
 	}
-	if err := c.Get(ctx, volumesPath, nil, &list); err != nil {
-		return "", nil, err
+	say := func(to *[]string, volumes []api.VolumeInfo, format string) {
+		if len(volumes) > 0 {
+			*to = append(*to, fmt.Sprintf(format, node, claimsText(volumes)))
+		}
+	}
+	say(&grave, only, "%s has the only data of %s; pods that use it will wait until you run 'holon volume abandon'")
+	say(&grave, orphaned, "%s is the primary of %s, and no copy takes over by itself; move it first, or run 'holon volume promote' afterwards")
+	say(&grave, replaced, "%s is the primary of %s; a copy takes over if the voters that are left allow it, but only 'holon volume move' is sure to")
+	say(&mild, copies, "%s has a copy of %s; another node gets one, if there is any that can")
+	return grave, mild
+}
+
+// dataOn lists all volumes, and names a member. The name of one that is given by its peer ID may belong to another by now, and with it the data.
+func dataOn(ctx context.Context, c *client.Client, member string) (node string, list api.VolumeList, err error) {
+	var status api.ClusterStatus
+	if err := c.Get(ctx, client.StatusPath, nil, &status); err != nil {
+		return "", list, err
 	}
 	node = cmp.Or(member, status.Node)
 	for _, m := range status.Members {
@@ -55,12 +88,13 @@ func dataOn(ctx context.Context, c *client.Client, member string) (node string, 
 			node = m.Name
 		}
 	}
-	for _, v := range list.Items {
-		if v.Node == node && (v.State == core.VolumeBound || v.State == core.VolumeAway) {
-			claims = append(claims, v)
-		}
-	}
-	return node, claims, nil
+	list, err = c.Volumes(ctx)
+	return node, list, err
+}
+
+// inState selects the volumes of a node that are in one of some states.
+func inState(list *api.VolumeList, node string, states ...string) []api.VolumeInfo {
+	return slices.DeleteFunc(slices.Clone(list.Items), func(v api.VolumeInfo) bool { return v.Node != node || !slices.Contains(states, v.State) })
 }
 
 func claimOf(v api.VolumeInfo) string { return v.Namespace + "/" + v.Claim }

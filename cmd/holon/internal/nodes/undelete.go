@@ -15,6 +15,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
+	"holon/crdt/state"
 	"holon/crdt/state/valid"
 	"holon/node/api"
 	"holon/node/core"
@@ -34,7 +35,9 @@ If a claim of that name has been made since, it gets the old data and its pods
 restart. The data that it had until now is kept as an unused volume.
 
 With --from you choose the volume. It can also be an unused one, which undoes an
-undelete, an import, a restore or 'holon volume abandon'.`,
+undelete, an import, a restore, a conversion, a forced promotion or
+'holon volume abandon'. Of a replicated volume, the image of its last primary is
+taken, and the copies are built again.`,
 		Example: "  holon volume undelete shop/store-db-0\n  holon volume undelete db --from n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
 		Args:    term.Args(1, 1, "a claim as NAMESPACE/CLAIM"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -122,13 +125,18 @@ func chooseVolume(list *api.VolumeList, u api.VolumeUndeletion) (api.VolumeInfo,
 	}
 	var choices strings.Builder
 	for _, v := range list.Items {
-		if claimOf(v) == claim && (v.Deleted != nil || v.State == core.VolumeUnused || v.State == core.VolumeMoved) {
+		if claimOf(v) == claim && !v.Incomplete && (v.Deleted != nil || v.State == core.VolumeUnused || v.State == core.VolumeMoved) {
 			fmt.Fprintf(&choices, "\n  --from %s/%s%s: %s", v.Node, v.Volume, sizeText(v), stateText(v))
+			if !v.Written.IsZero() {
+				fmt.Fprintf(&choices, ", last written at %s", v.Written.Local().Format(time.DateTime))
+			}
 		}
 	}
 	switch {
 	case len(wasBound) > 1:
 		return api.VolumeInfo{}, fmt.Errorf("%d claims named %s were deleted; choose a volume:%s", len(wasBound), claim, &choices)
+	case slices.ContainsFunc(list.Undeletable(u.Namespace, u.Claim, ""), func(v api.VolumeInfo) bool { return state.Replicated(v.Volume) && !v.Incomplete }):
+		return api.VolumeInfo{}, fmt.Errorf("the image of the last primary of %s is not in reach%s; choose a copy, which may lack its last writes:%s", claim, silent, &choices)
 	case choices.Len() > 0:
 		return api.VolumeInfo{}, fmt.Errorf("no data of a deleted claim %s waits%s; there are older copies:%s", claim, silent, &choices)
 	}
@@ -137,11 +145,18 @@ func chooseVolume(list *api.VolumeList, u api.VolumeUndeletion) (api.VolumeInfo,
 
 // stateText is the state of a volume for people.
 func stateText(v api.VolumeInfo) string {
-	if v.State != core.VolumeDeleted || v.Deleted == nil {
+	switch {
+	case v.State == core.VolumeUnused && v.Incomplete:
+		return "set aside, incomplete"
+	case v.State == core.VolumeUnused && state.Replicated(v.Volume):
+		return "set aside"
+	case v.State != core.VolumeDeleted || v.Deleted == nil:
 		return v.State
 	}
 	what := "deleted"
-	if !v.Deleted.WasBound {
+	if !v.Deleted.WasBound && state.Replicated(v.Volume) {
+		what = "deleted copy"
+	} else if !v.Deleted.WasBound {
 		what = "old copy"
 	}
 	if v.InUse {

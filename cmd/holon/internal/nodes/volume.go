@@ -6,12 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
+	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/node/api"
 )
 
@@ -20,10 +24,11 @@ const volumesPath = client.GroupPath + "/volumes"
 func NewVolumeCommand(a *client.App) *cobra.Command {
 	return term.GroupCommand("volume", "Manage the data of PersistentVolumeClaims",
 		`Manage the data of PersistentVolumeClaims. It is stored in a directory on one
-node, and pods that use the claim can only run there. For the claims themselves
-use 'holon get pvc'.`,
+node, and pods that use the claim can only run there. A claim of the class
+replicated also has copies on other nodes. For the claims themselves use
+'holon get pvc'.`,
 		"  holon volume ls\n  holon volume abandon shop/store-db-0\n  holon volume rm n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
-		volumeListCommand(a), volumeMoveCommand(a), volumeExportCommand(a), volumeImportCommand(a),
+		volumeListCommand(a), volumeMoveCommand(a), volumePromoteCommand(a), volumeConvertCommand(a), volumeExportCommand(a), volumeImportCommand(a),
 		volumeAbandonCommand(a), volumeUndeleteCommand(a), volumeRemoveCommand(a))
 }
 
@@ -40,7 +45,11 @@ A volume is either bound to a claim or unused. It is unused if its data was
 given up or replaced, if the claim was bound to another volume when two sides of
 a partition merged, or if its claim is unknown. Unused volumes are only removed
 by you, with 'holon volume rm'. The volume of a deleted claim is listed with the
-time that is left for 'holon volume undelete'.`,
+time that is left for 'holon volume undelete'.
+
+A replicated volume has a row for its primary, with the volume's health and how
+many of its copies are in step, and one for each other copy. Its unused images
+are listed as set aside.`,
 		Example: "  holon volume ls\n  holon volume ls -o json",
 		Args:    term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -72,7 +81,7 @@ func printVolumes(a *client.App, list *api.VolumeList) {
 		return
 	}
 	var rows [][]string
-	for _, v := range list.Items {
+	for _, v := range primaryFirst(list) {
 		claim, size := "-", "-"
 		if v.Claim != "" {
 			claim = v.Namespace + "/" + v.Claim
@@ -80,10 +89,11 @@ func printVolumes(a *client.App, list *api.VolumeList) {
 		if v.Bytes >= 0 {
 			size = term.FormatBytes(v.Bytes)
 		}
-		rows = append(rows, []string{claim, v.Node, stateText(v), size, backupText(v.Backup), v.Volume})
+		rows = append(rows, []string{claim, v.Node, listedState(list, v), size, backupText(v.Backup), v.Volume})
 	}
 	// VOLUME stays last: states and sizes have spaces, so that is how scripts find it.
 	term.PrintTable(a.Out, []string{"CLAIM", "NODE", "STATE", "USED", "BACKUP", "VOLUME"}, rows)
+	explainReplicated(a, list)
 	adviseBackups(a, list.Items)
 }
 
@@ -94,7 +104,8 @@ func volumeAbandonCommand(a *client.App) *cobra.Command {
 		Short: "Give up the data of a claim, so that its pods can start elsewhere",
 		Long: `Unbind a claim from the node that has its data. Pods that use the claim then
 start on another node with an empty volume. Use this if the node will not come
-back. If the node is reachable, this is refused unless you pass --force.
+back. If the node is reachable, this is refused unless you pass --force. So it is
+if a node in reach has a copy of a replicated volume: use 'holon volume promote'.
 
 If the node does come back, its old volume stays there unused, until you remove
 it with 'holon volume rm'. The data is not copied to the new volume.`,
@@ -129,6 +140,9 @@ func abandonVolume(ctx context.Context, a *client.App, namespace, claim string, 
 			if v.Bytes >= 0 {
 				what += " (" + term.FormatBytes(v.Bytes) + ")"
 			}
+			if nodes := completeElsewhere(&list, v); len(nodes) > 0 {
+				what += " and its copies on " + strings.Join(nodes, ", ")
+			}
 			break
 		}
 	}
@@ -157,7 +171,10 @@ func volumeRemoveCommand(a *client.App) *cobra.Command {
 		Aliases: []string{"remove"},
 		Short:   "Remove unused or deleted volumes and their data",
 		Long: `Remove volumes that 'holon volume ls' lists as unused or deleted, including their
-data. This cannot be undone. For a bound volume, delete its claim first.`,
+data. This cannot be undone. For a bound volume, delete its claim first.
+
+Each node's image of a replicated volume is removed by itself. A copy can be
+removed while its primary works, and is then built again.`,
 		Example: "  holon volume rm n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
 		Args:    term.Args(1, 100, "volumes as NODE/VOLUME, see 'holon volume ls'"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -166,6 +183,7 @@ data. This cannot be undone. For a bound volume, delete its claim first.`,
 				return err
 			}
 			var failed []error
+			var images []string // of replicated volumes, that were removed
 			for _, arg := range args {
 				if node, volume, ok := strings.Cut(arg, "/"); !ok || node == "" || volume == "" {
 					failed = append(failed, term.Usagef("%q is not NODE/VOLUME", arg))
@@ -173,9 +191,38 @@ data. This cannot be undone. For a bound volume, delete its claim first.`,
 					failed = append(failed, fmt.Errorf("%s: %w", arg, err))
 				} else {
 					term.Fprintf(a.Out, "volume %s removed\n", arg)
+					if state.Replicated(volume) {
+						images = append(images, arg)
+					}
 				}
 			}
+			sayOtherImages(cmd.Context(), a, c, images)
 			return errors.Join(failed...)
 		},
+	}
+}
+
+// sayOtherImages says what is left of the replicated volumes of which some images, given as NODE/VOLUME, were removed.
+func sayOtherImages(ctx context.Context, a *client.App, c *client.Client, removed []string) {
+	if len(removed) == 0 {
+		return
+	}
+	list, err := c.Volumes(ctx)
+	if err != nil {
+		return // they are removed all the same
+	}
+	var left []string
+	for _, v := range list.Items {
+		name, r := v.Node+"/"+v.Volume, list.ReplicatedOf(claimOf(v))
+		switch {
+		case slices.Contains(removed, name) || !slices.ContainsFunc(removed, func(other string) bool { return path.Base(other) == v.Volume }):
+		case r == nil || r.Volume != v.Volume:
+			left = append(left, name)
+		case v.HoldsClaim():
+			term.Fprintf(a.Out, "that was a copy of %s, which gets another one unless it has as many as %s says\n", claimOf(v), valid.CopiesAnnotation)
+		}
+	}
+	if len(left) > 0 {
+		term.Fprintf(a.Out, "other nodes still have an image; to remove those too:\n  holon volume rm %s\n", strings.Join(left, " "))
 	}
 }

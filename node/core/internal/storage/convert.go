@@ -58,6 +58,11 @@ func (st *Storage) convertedHere(claim *state.Claim) bool {
 
 // adopt binds a claim to a volume that exists. If that is of the other kind, the claim gets the class that says so, in the same batch.
 func (st *Storage) adopt(claim *state.Claim, b state.Binding) error {
+	if b.Replicated() && !claim.Replicated() {
+		if err := st.takeParameters(claim); err != nil {
+			return err
+		}
+	}
 	if err := st.setBinding(claim, b); err != nil {
 		return err
 	}
