@@ -124,6 +124,17 @@ var imports = map[string][]string{
 
 	"node/disk":        {},
 	"node/disk/mirror": {"node/disk"},
+	"node/disk/agent":  {"node/disk", "node/internal/pinned", "runtime"},
+
+	"node/disk/internal/shm":    {},
+	"node/disk/internal/image":  {"node/disk", "node/disk/mirror"},
+	"node/disk/internal/fuse":   {},
+	"node/disk/internal/ext4":   {},
+	"node/disk/internal/holder": {},
+	"node/disk/internal/stream": {"node/disk", "node/disk/mirror"},
+	"node/disk/internal/volume": {"node/disk", "node/disk/mirror"},
+	"node/internal/pinned":      {"runtime/share"},
+	"node/internal/disks":       {"crdt/state", "node/api/cache", "node/core", "node/disk", "node/disk/agent", "runtime"},
 
 	"node/network":             {},
 	"node/network/networktest": {"node/network"},
@@ -135,7 +146,7 @@ var imports = map[string][]string{
 	"node/acme":                {},
 	"node/network/datagram":    {},
 	"node/network/trunk":       {"node/network", "runtime/share"},
-	"node/network/direct":      {"node/network", "node/network/listen", "runtime/share"},
+	"node/network/direct":      {"node/network", "node/network/listen", "node/internal/pinned"},
 	"node/network/wireguard":   {"node/network", "node/network/route"},
 	"node/network/agent": {
 		"node/ingress", "node/network/datagram", "node/network/listen",
@@ -269,7 +280,7 @@ var imports = map[string][]string{
 	"node/image":      {"node/internal/transfer", "p2p", "runtime"},
 	"node/image/auth": {"runtime"}, // of it a data type
 	"node": {
-		"runtime/guard",
+		"runtime/guard", "node/disk",
 		"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/state/schema", "node/api", "node/api/access", "node/api/cache",
 		"node/api/kinds", "node/api/view", "node/core", "node/image", "node/network", "node/network/agent", "p2p", "p2p/cert", "runtime",
 	},
@@ -278,13 +289,13 @@ var imports = map[string][]string{
 	"cmd/holon/client": {"cmd/holon/local", "cmd/holon/term", "crdt/state", "node/api", "node/api/kinds"}, // of the last two the kinds
 	"cmd/holon/testnet": {
 		"cmd/holon/client", "cmd/holon/local", "cmd/holon/term", "node/api", "runtime", "runtime/podman", "runtime/process",
-		"node/names", "node/network", "node/network/agent", "node/network/nft", "node/network/route",
+		"node/names", "node/network", "node/network/agent", "node/network/nft", "node/network/route", "node/disk/agent",
 	},
 	"cmd/holon/explain": {"cmd/holon/client", "cmd/holon/term", "node/api/openapi"},
 	"cmd/holon/foreign": {"cmd/holon/client", "cmd/holon/local", "cmd/holon/term"},
 	"cmd/holon/ui":      {"cmd/holon/client", "cmd/holon/term", "node/api", "node/api/access", "node/api/view", "node/web"},
 	"cmd/holon/daemon": {
-		"node/web",
+		"node/web", "node/disk/agent",
 		"cmd/holon/local", "cmd/holon/term", "crdt/badger", "crdt/state", "node", "node/api", "node/api/cache", "node/api/access", "node/core", "p2p", "p2p/cert", "p2p/hostaddr",
 		"cmd/holon/client", "node/network", "node/network/agent", "p2p/libp2p", "p2p/pairing", "p2p/ports", "p2p/swim", "runtime", "runtime/podman", "runtime/process",
 	},
@@ -342,8 +353,9 @@ var parts = map[string][]string{
 	"node/core/internal": {
 		"frame", "step", "roster", "catalog", "votes", "gc", "referee", "leases", "storage", "workload", "plan", "move", "fences", "run", "custody", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
+	"node/disk/internal": {"shm", "image", "fuse", "ext4", "holder", "stream", "volume"},
 	"node/internal": {
-		"adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "host", "usage", "metrics", "rebind", "volumes", "archive", "conversion", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
+		"pinned", "adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "disks", "host", "usage", "metrics", "rebind", "volumes", "archive", "conversion", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
 	},
 }
 

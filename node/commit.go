@@ -11,6 +11,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/disk"
 	"holon/node/internal/datadir"
 	"holon/node/internal/traffic"
 	"holon/node/network"
@@ -35,6 +36,7 @@ type batch struct {
 	moves   []core.Relocation
 	backups []core.BackupOrder
 	facts   []core.Fact
+	disks   []disk.Order
 
 	expendable []core.KeptVolume
 	spreads    bool
@@ -51,6 +53,9 @@ func (b *batch) add(r core.Ready) {
 	b.carry = traffic.Merge(b.carry, r.Services)
 	if r.View != nil {
 		b.view = r.View
+	}
+	if r.Disks != nil {
+		b.disks = r.Disks
 	}
 	if r.Expendable != nil {
 		b.expendable = r.Expendable
@@ -74,7 +79,7 @@ func (b *batch) add(r core.Ready) {
 }
 
 func (b *batch) empty() bool {
-	return !b.spreads && len(b.persist)+len(b.guards)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.moves)+len(b.backups)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil && b.expendable == nil
+	return !b.spreads && len(b.persist)+len(b.guards)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.moves)+len(b.backups)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil && b.expendable == nil && b.disks == nil
 }
 
 // diskState says whether the store takes writes. While it does not, nothing is
@@ -196,6 +201,7 @@ func (n *Node) release(ctx context.Context, b batch) {
 	for _, e := range b.send {
 		n.send(e)
 	}
+	n.disks.Order(b.disks)
 	n.explain.NoteMembers(b.view)
 	before := n.cfg.Cache.Now()
 	n.projection.Apply(b.changed, b.derived)

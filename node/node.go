@@ -19,6 +19,7 @@ import (
 	"holon/node/internal/backupcheck"
 	"holon/node/internal/conversion"
 	"holon/node/internal/datadir"
+	"holon/node/internal/disks"
 	"holon/node/internal/events"
 	"holon/node/internal/explain"
 	"holon/node/internal/gitops"
@@ -69,6 +70,9 @@ type Mesh interface {
 	SetBlocked(blocked func(p2p.PeerID) bool)
 }
 
+// DiskEngine says how a node runs its disk process.
+type DiskEngine = disks.Engine
+
 // Config is what a node is made of. All fields are required unless said.
 type Config struct {
 	Identity Identity
@@ -84,6 +88,8 @@ type Config struct {
 	Runtime runtime.Runtime
 	// Volumes holds the volumes that outlive pods; nil: runtime.VolumesOf(Runtime).
 	Volumes runtime.VolumeStore
+	// Disks serves replicated volumes; nil: this node has none.
+	Disks *DiskEngine
 	// Network carries connections to Services, where Host.Network says; nil: nothing does.
 	Network network.Network
 	// NetworkProblems are shown beside those that it reports: what it was not asked for, as it cannot.
@@ -143,6 +149,7 @@ type Node struct {
 	// The parts, see makeParts.
 	peers      *peers.Peers
 	events     *events.Journal
+	disks      *disks.Disks
 	host       *host.Monitor
 	meter      *host.Meter
 	usage      *usage.Recorder
@@ -279,7 +286,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	for _, run := range []func(context.Context){
 		n.notify.Run,
 		n.loop, n.commit, n.watchTokens, n.watchEviction,
-		n.usage.Run,
+		n.usage.Run, n.disks.Run,
 		n.host.Run, n.archives.Run, n.converter.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
 		n.filler.Run, n.rotator.Run, n.gitops.Run,
 	} {

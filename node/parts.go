@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"holon/crdt/state"
@@ -14,6 +15,7 @@ import (
 	"holon/node/internal/backupcheck"
 	"holon/node/internal/conversion"
 	"holon/node/internal/datadir"
+	"holon/node/internal/disks"
 	"holon/node/internal/events"
 	"holon/node/internal/explain"
 	"holon/node/internal/gitops"
@@ -46,9 +48,14 @@ func (n *Node) makeParts() (err error) {
 	cfg, name, view := &n.cfg, n.cfg.Identity.Name, n.view.Load
 	n.peers = peers.New(peers.Config{Node: name, Now: cfg.Clock, View: view})
 	n.events = events.New(events.Config{Node: name, Log: n.log, Now: cfg.Clock, Cache: cfg.Cache, Peers: n.peers})
+	n.disks = disks.New(disks.Config{
+		Engine: cfg.Disks, Seed: datadir.DiskSecret(&cfg.Identity), Blocked: cfg.Blocked, Local: cfg.Volumes, Cache: cfg.Cache,
+		Host: func() core.Host { return n.host.Current() }, Log: n.log, Tell: n.tell,
+	})
+	cfg.Volumes = n.disks.Store()
 	n.host = host.NewMonitor(host.MonitorConfig{
-		Facts: cfg.Host, DataDir: cfg.DataDir, Runtime: cfg.Runtime, Network: cfg.Network, Spare: cfg.HostSpare, DiskError: n.disk.failure, Tell: n.tell,
-		Volumes: cfg.Volumes, Devices: cfg.Devices,
+		Facts: cfg.Host, DataDir: cfg.DataDir, Runtime: cfg.Runtime, Network: cfg.Network, Spare: cfg.HostSpare, DiskError: n.disk.failure,
+		Volumes: cfg.Volumes, Devices: cfg.Devices, Tell: func(ctx context.Context, ev core.Event) bool { n.disks.Look(); return n.tell(ctx, ev) },
 	})
 	n.meter = host.NewMeter(host.MeterConfig{Node: name, Log: n.log, Now: cfg.Clock, Host: cfg.HostUsage, Runtime: cfg.Runtime, Peers: n.peers, Tell: n.tell})
 	n.usage = usage.New(usage.Config{
@@ -89,7 +96,7 @@ func (n *Node) makeParts() (err error) {
 	n.traffic = traffic.New(traffic.Config{
 		Node: name, DataDir: cfg.DataDir, Network: cfg.Network, Problems: cfg.NetworkProblems, PodNetwork: cfg.Core.PodRange.IsValid(),
 		Secret: datadir.TunnelSecret(&cfg.Identity), Runtime: cfg.Runtime, Log: n.log, Cache: cfg.Cache, Peers: n.peers, Host: n.host,
-		MeshAddrs: func() (nodes, joins []string) { return n.mesh.Addrs(), n.mesh.DoorAddrs() }, Record: n.events.Record, Tell: n.tell,
+		MeshAddrs: n.listening, Record: n.events.Record, Tell: n.tell,
 	})
 	n.ingresses = ingresses.New(ingresses.Config{
 		Node: name, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Host: n.host, Traffic: n.traffic,
@@ -134,6 +141,14 @@ func (n *Node) makeParts() (err error) {
 	})
 	n.projection = projection.New(cfg.Cache, n.log, n.follow)
 	return nil
+}
+
+// listening lists the multiaddrs that the host's firewall has to let other nodes reach, and machines that join.
+func (n *Node) listening() (nodes, joins []string) {
+	if port := n.disks.Port(); port != 0 {
+		nodes = append(nodes, fmt.Sprint("/ip4/0.0.0.0/tcp/", port))
+	}
+	return append(nodes, n.mesh.Addrs()...), n.mesh.DoorAddrs()
 }
 
 // follow tells the parts that keep their own state about a changed record. The projection calls it.

@@ -33,7 +33,7 @@ var metavariable = regexp.MustCompile(`^[A-Z]+$`)
 
 // checkCommandLine parses a command line as the program would, without running it.
 func checkCommandLine(c manual.Command) error {
-	if c.Inline && len(c.Args) == 1 && (c.Args[0] == daemon.NetworkVerb || c.Args[0] == daemon.ShimVerb) {
+	if c.Inline && len(c.Args) == 1 && (c.Args[0] == daemon.NetworkVerb || c.Args[0] == daemon.DiskVerb || c.Args[0] == daemon.ShimVerb) {
 		return nil // main starts these without cobra
 	}
 	root := newRootCommand(&app{})

@@ -181,13 +181,17 @@ func (d *daemon) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	disks, err := d.diskEngine()
+	if err != nil {
+		return err
+	}
 	restart := func() { d.rekeying.Store(true); stop(nil) }
 	d.node, err = node.New(node.Config{
 		Identity: d.identity, Store: d.store, DataDir: d.options.dataDir, Runtime: d.runtime, Volumes: d.runtime.VolumeStore(),
 		LeaseDir: local.LeaseDir(d.options.dataDir), Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
 		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.serviceRange, PodRange: d.place.Pods, Tunnel: tunnel, Carried: carried},
 		Host: d.hostFacts(), NetworkProblems: d.networkProblems, Devices: devices, Socket: filepath.Join(d.options.dataDir, local.SocketName),
-		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked,
+		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked, Disks: disks,
 		SaveDataKeys: func(keys [][]byte) error {
 			identity := d.identity
 			identity.DataKeys = keys
@@ -203,6 +207,7 @@ func (d *daemon) run(ctx context.Context) error {
 	}
 	defer d.api.Close()
 	defer d.closeNetwork()
+	defer d.closeDisks()
 	if err := d.publish(); err != nil {
 		return err
 	}

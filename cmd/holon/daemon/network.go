@@ -186,11 +186,16 @@ const (
 )
 
 func (d *daemon) startNetwork() error {
+	return d.startBeside(networkLog, NetworkVerb, d.options.dataDir, d.options.version)
+}
+
+// startBeside runs this program with a verb, as a process that outlives the daemon.
+func (d *daemon) startBeside(logName, verb string, args ...string) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	name, flags := d.options.path(networkLog), os.O_CREATE|os.O_WRONLY|os.O_APPEND
+	name, flags := d.options.path(logName), os.O_CREATE|os.O_WRONLY|os.O_APPEND
 	if info, err := os.Stat(name); err == nil && info.Size() > networkLogMax {
 		flags |= os.O_TRUNC
 	}
@@ -199,13 +204,13 @@ func (d *daemon) startNetwork() error {
 		return err
 	}
 	defer log.Close()
-	c := exec.Command(self, NetworkVerb, d.options.dataDir, d.options.version)
+	c := exec.Command(self, append([]string{verb}, args...)...)
 	c.Stdout, c.Stderr, c.Dir = log, log, "/"
 	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := c.Start(); err != nil {
 		return err
 	}
-	d.giveScope(c.Process.Pid)
+	d.giveScope(verb, c.Process.Pid)
 	go func() { _ = c.Wait() }() // it outlives this daemon, or ends and is started again
 	return nil
 }

@@ -17,7 +17,9 @@ import (
 
 	"holon/cmd/holon/local"
 	"holon/crdt/badger"
+	"holon/crdt/state"
 	"holon/node"
+	diskagent "holon/node/disk/agent"
 	"holon/node/network/agent"
 	"holon/runtime"
 	"holon/runtime/podman"
@@ -42,7 +44,7 @@ func (n *LocalNode) locked(f func() error) error {
 	return errors.Join(f(), done())
 }
 
-// StopPods ends what outlives a daemon: the pods, and the network process with its devices, routes and rules.
+// StopPods ends what outlives a daemon: the pods, the disk process with its mounts, and the network process with its devices, routes and rules.
 func (n *LocalNode) StopPods(ctx context.Context) error {
 	return n.locked(func() error { return n.stopPods(ctx) })
 }
@@ -74,7 +76,7 @@ func (n *LocalNode) stopPods(ctx context.Context) error {
 	if err := local.RemoveLeases(n.Dir); err != nil {
 		return err
 	}
-	if err := node.UnmountShares(ctx, n.Dir); err != nil {
+	if err := errors.Join(node.UnmountShares(ctx, n.Dir), endDisks(ctx, n.Dir)); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, stopGrace)
@@ -165,7 +167,7 @@ func (n *LocalNode) Volumes() (volumes []Volume, err error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, name := range names {
+		for _, name := range slices.DeleteFunc(names, state.Replicated) { // those are links
 			size, err := kept.Size(name)
 			if ignoreMissing(err) != nil {
 				return nil, err
@@ -173,7 +175,13 @@ func (n *LocalNode) Volumes() (volumes []Volume, err error) {
 			volumes = append(volumes, Volume{name, size})
 		}
 	}
-	return volumes, nil
+	dirs := diskagent.DirsOf(n.Dir)
+	images, err := dirs.Volumes()
+	for _, name := range images {
+		label, _ := dirs.Label(name) // a damaged one is listed without its size
+		volumes = append(volumes, Volume{name, label.Size})
+	}
+	return volumes, err
 }
 
 // Snapshots counts the copies of the cluster's state that the node keeps.
@@ -187,6 +195,7 @@ func (n *LocalNode) Snapshots() int {
 var ownFiles = slices.Concat([]string{
 	local.PodmanDir(""), local.ProcessDir(""), local.LeasesName, local.SocketName, local.PIDFileName, local.KubeconfigName,
 	local.NetworkPIDName, networkLog, meshDir, foundingFile, rejoiningFile, enabledSocketFile, podmanURLFile,
+	local.DiskPIDName, diskLog, diskagent.MountsName, diskagent.ImagesName,
 }, agent.Files(local.NetworkSocketName), node.Files())
 
 // Delete removes the node's files, and the data directory unless it has others, which it names. The pods must have stopped.
@@ -196,7 +205,7 @@ func (n *LocalNode) Delete() (foreign []string, err error) {
 		if err != nil {
 			return err
 		}
-		if err := local.RemoveLeases(n.Dir); err != nil {
+		if err := errors.Join(local.RemoveLeases(n.Dir), endDisks(context.Background(), n.Dir)); err != nil {
 			return err
 		}
 		var halfWritten []string

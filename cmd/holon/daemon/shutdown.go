@@ -80,23 +80,23 @@ func (d *daemon) shutDown(ctx context.Context) bool {
 	return true
 }
 
-// giveScope moves a network process out of holon.service, which it outlives, and has it stopped after the daemon.
-func (d *daemon) giveScope(pid int) {
+// giveScope moves a network or disk process out of holon.service, which it outlives, and has it stopped after the daemon.
+func (d *daemon) giveScope(verb string, pid int) {
 	if !d.isService {
 		return
 	}
-	if err := startScope(pid); err != nil {
-		d.log.Warn("the network process stays in the control group of "+unitName, "error", err)
+	if err := startScope(verb, pid); err != nil {
+		d.log.Warn("the "+verb+" process stays in the control group of "+unitName, "error", err)
 	}
 }
 
-func startScope(pid int) error {
+func startScope(verb string, pid int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), systemctlTimeout)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "busctl", "call", "org.freedesktop.systemd1", "/org/freedesktop/systemd1",
-		"org.freedesktop.systemd1.Manager", "StartTransientUnit", "ssa(sv)a(sa(sv))", fmt.Sprintf("holon-network-%d.scope", pid), "fail",
+		"org.freedesktop.systemd1.Manager", "StartTransientUnit", "ssa(sv)a(sa(sv))", fmt.Sprintf("holon-%s-%d.scope", verb, pid), "fail",
 		"5", // properties
-		"Description", "s", "holon's network process",
+		"Description", "s", "holon's "+verb+" process",
 		"PIDs", "au", "1", strconv.Itoa(pid),
 		"Before", "as", "1", unitName,
 		"TimeoutStopUSec", "t", fmt.Sprint(scopeStopTime.Microseconds()),

@@ -16,6 +16,7 @@ const (
 	NetworkPIDName    = "net.pid"
 	KubeconfigName    = "kubeconfig" // the owner's
 	PIDFileName       = "holon.pid"
+	DiskPIDName       = "disk.pid" // of the process that serves replicated volumes
 )
 
 // Where the runtimes have their pods and volumes, in a data directory.

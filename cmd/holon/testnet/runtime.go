@@ -9,6 +9,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
+	diskagent "holon/node/disk/agent"
 )
 
 // chooseRuntime settles what runs the containers of all nodes, and says so when
@@ -51,7 +52,7 @@ func (t *testnet) powerCut(ctx context.Context, n *node) error {
 		return err
 	}
 	n.Process = local.Process{}
-	if err := t.killNetwork(ctx, n); err != nil {
+	if err := errors.Join(t.killNetwork(ctx, n), t.killDisks(ctx, n)); err != nil {
 		return err
 	}
 	for _, p := range containers {
@@ -67,6 +68,12 @@ func (t *testnet) powerCut(ctx context.Context, n *node) error {
 		return t.killRunning(ctx, n)
 	}
 	return t.killProcesses(n)
+}
+
+// killDisks ends what serves a node's replicated volumes, and unmounts them. It comes before the pods, which cannot be killed while
+// they wait for a flush.
+func (t *testnet) killDisks(ctx context.Context, n *node) error {
+	return diskagent.DirsOf(t.nodeDir(n)).Kill(ctx)
 }
 
 // maxKillAttempts bounds how often a node's running containers are listed and killed.

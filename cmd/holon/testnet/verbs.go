@@ -283,7 +283,7 @@ func (t *testnet) tearDown(ctx context.Context, keep bool) error {
 	failed := []error{t.allAtOnce(func(n *node) error { return n.Process.Kill(ctx) })}
 	failed = append(failed, t.allAtOnce(func(n *node) error {
 		n.Process = local.Process{}
-		return errors.Join(t.forget(ctx, n), t.endNetwork(ctx, n))
+		return errors.Join(t.killDisks(ctx, n), t.forget(ctx, n), t.endNetwork(ctx, n))
 	}))
 	failed = append(failed, t.endService(ctx))
 	for _, n := range t.state.Nodes {

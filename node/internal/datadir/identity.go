@@ -197,12 +197,16 @@ func NewDataKey() ([]byte, error) {
 // TunnelSecret follows from the node's key, so nothing more is stored, and does not give that away: the network process,
 // which strangers talk to, cannot speak as a member.
 func TunnelSecret(id *Identity) network.Keys {
-	derive := func(purpose string) [32]byte {
-		mac := hmac.New(sha256.New, id.Key.Seed())
-		mac.Write([]byte("holon tunnel 1 " + purpose))
-		return [32]byte(mac.Sum(nil))
-	}
-	return network.Keys{WireGuard: derive("wireguard"), TLS: derive("tls")}
+	return network.Keys{WireGuard: derive(id, "holon tunnel 1 wireguard"), TLS: derive(id, "holon tunnel 1 tls")}
+}
+
+// DiskSecret is the same for the disk process.
+func DiskSecret(id *Identity) [32]byte { return derive(id, "holon disk 1") }
+
+func derive(id *Identity, purpose string) [32]byte {
+	mac := hmac.New(sha256.New, id.Key.Seed())
+	mac.Write([]byte(purpose))
+	return [32]byte(mac.Sum(nil))
 }
 
 // Tunnel is what the node tells others if its pods are reached at a port.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -195,7 +196,7 @@ func (f *Filler) schedule(ctx context.Context, group *sync.WaitGroup) {
 
 func (f *Filler) write(ctx context.Context, volume string, job *fill) error {
 	store, staged, began := f.cfg.Store, stagedPrefix+volume, time.Now()
-	if _, err := store.Locate(ctx, volume); err == nil { // for another pod of the claim
+	if all, _ := store.List(ctx); slices.Contains(all, volume) { // for another pod of the claim
 		return nil
 	}
 	err := f.cfg.withBackup(ctx, job.from, func(r *restic.Repository, backup restic.Snapshot) error {

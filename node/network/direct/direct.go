@@ -7,26 +7,21 @@ package direct
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"holon/node/internal/pinned"
 	"holon/node/network"
 	"holon/node/network/listen"
-	"holon/runtime/share"
 )
 
 // Bounds.
 const (
-	connsMax         = 16384           // from all peers at once; who serves them shares fewer out, so this is seldom reached
-	handshakesMax    = 512             // of those who have not shown a key yet, shared among their addresses
-	handshakeTimeout = 5 * time.Second // for them
-	dialTimeout      = time.Second     // leaves a client time for the other way
-	acceptPause      = 100 * time.Millisecond
+	connsMax    = 16384       // from all peers at once; who serves them shares fewer out, so this is seldom reached
+	dialTimeout = time.Second // leaves a client time for the other way
 )
 
 // alive finds out within half a minute that a peer's machine is gone.
@@ -55,7 +50,7 @@ type peer struct {
 
 // Listen hands each connection of a peer to serve, in a goroutine of its own.
 func Listen(port uint16, seed [32]byte, serve func(context.Context, net.Conn)) (*Host, error) {
-	identity, err := certificate(seed)
+	identity, err := pinned.Certificate(seed)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +117,7 @@ func (h *Host) Dial(ctx context.Context, node string) (net.Conn, error) {
 func (h *Host) dial(ctx context.Context, p *peer) (net.Conn, error) {
 	dialer := tls.Dialer{
 		NetDialer: &net.Dialer{Timeout: dialTimeout, KeepAliveConfig: alive},
-		Config:    pinned(h.identity, func(key [32]byte) bool { return key == p.key }),
+		Config:    pinned.Config(protocol, h.identity, func(key [32]byte) bool { return key == p.key }),
 	}
 	c, err := dialer.DialContext(ctx, "tcp", p.address)
 	if p.open.Store(err == nil); err != nil {
@@ -132,44 +127,18 @@ func (h *Host) dial(ctx context.Context, p *peer) (net.Conn, error) {
 }
 
 func (h *Host) accept(serve func(context.Context, net.Conn)) {
-	var conns atomic.Int64
-	handshakes := &share.Table[struct{}, netip.Addr]{Max: handshakesMax, PerService: handshakesMax}
-	for {
-		raw, err := h.listener.Accept()
-		switch {
-		case errors.Is(err, net.ErrClosed):
-			return
-		case err != nil:
-			time.Sleep(acceptPause) // out of descriptors, most likely
-			continue
-		case conns.Load() >= connsMax:
-			_ = raw.Close()
-			continue
+	pinned.Accept(h.listener, connsMax, &h.running, func(raw net.Conn, shaken func()) {
+		c, from, err := h.admit(raw)
+		if shaken(); err == nil {
+			defer context.AfterFunc(from.member, func() { _ = c.Reset() })()
+			serve(from.member, c)
 		}
-		came := time.Now()
-		shaken, _ := handshakes.Take(struct{}{}, raw.RemoteAddr().(*net.TCPAddr).AddrPort().Addr(), share.Guest{
-			Idle: func() time.Duration { return time.Since(came) }, Patience: dialTimeout, Evict: func() { _ = raw.SetDeadline(came) },
-		})
-		if shaken == nil {
-			_ = raw.Close()
-			continue
-		}
-		conns.Add(1)
-		h.running.Go(func() {
-			defer conns.Add(-1)
-			defer raw.Close()
-			c, from, err := h.admit(raw)
-			if shaken(); err == nil {
-				defer context.AfterFunc(from.member, func() { _ = c.Reset() })()
-				serve(from.member, c)
-			}
-		})
-	}
+	})
 }
 
 // admit finds out which peer calls.
 func (h *Host) admit(raw net.Conn) (c conn, from *peer, err error) {
-	c.Conn = tls.Server(raw, pinned(h.identity, func(key [32]byte) bool {
+	c.Conn = tls.Server(raw, pinned.Config(protocol, h.identity, func(key [32]byte) bool {
 		for _, p := range *h.peers.Load() {
 			if p.key == key {
 				from = p
@@ -177,7 +146,7 @@ func (h *Host) admit(raw net.Conn) (c conn, from *peer, err error) {
 		}
 		return from != nil
 	}))
-	ctx, cancel := context.WithTimeout(h.ctx, handshakeTimeout)
+	ctx, cancel := context.WithTimeout(h.ctx, pinned.HandshakeTimeout)
 	defer cancel()
 	err = c.HandshakeContext(ctx)
 	return c, from, err

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"holon/node/internal/pinned"
 	"holon/node/network"
 )
 
@@ -87,7 +88,7 @@ func TestAStrangerCannotKeepMembersOut(t *testing.T) {
 	b, toB := echoing(t, "b")
 	b.Follow([]network.Peer{toA})
 	stranger := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
-	for range handshakesMax + 10 {
+	for range pinned.HandshakesMax + 10 {
 		c, err := stranger.Dial("tcp", toB.Endpoint().String())
 		if err != nil {
 			t.Fatal(err)
