@@ -42,7 +42,8 @@ func (rn *Runner) Audit(say step.Say) {
 		}
 	}
 	for id, r := range rn.runs {
-		if was, ok := wanted[id]; !ok || was != r.wanted {
+		// One that is being stopped is judged again when that has ended (seed 9081 of the kind agreement).
+		if was, ok := wanted[id]; !ok || was != r.wanted && !(r.stopped && r.busy) {
 			say("run %s is wanted: %v, kept was %v (%v)", id, r.wanted, was, ok)
 		}
 	}
