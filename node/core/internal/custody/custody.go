@@ -157,7 +157,7 @@ func (k *Keeper) review() {
 		k.look(v)
 		mounted := v.state.Mount == disk.Mounted && (v.order.Mount || v.order.Volume == "")
 		images[name] = storage.Image{Usable: v.state.Usable(), Mounted: mounted, Waits: v.waits, Renamed: v.watch.forced}
-		if v.state.Volume == "" && v.note.isZero() && v.order.Role == disk.Idle && !v.asking {
+		if v.state.Volume == "" && v.note.isZero() && v.order.Role == disk.Idle && !v.asking && !v.watch.forced {
 			delete(k.volumes, name)
 		}
 	}
