@@ -42,7 +42,12 @@ func (h *Host) Start(ctx context.Context, token string) error {
 	if h.daemon.running() {
 		return fmt.Errorf("the daemon of %s runs already", h.Name)
 	}
-	args := []string{cmp.Or(h.Program, h.fabric.cfg.Holon), "up", "--data-dir", h.at("data"), "--runtime", "podman", "--podman-url", podmanURL}
+	args := []string{cmp.Or(h.Program, h.fabric.cfg.Holon), "up", "--data-dir", h.at("data")}
+	if h.Witness {
+		args = append(args, "--witness")
+	} else {
+		args = append(args, "--runtime", "podman", "--podman-url", podmanURL)
+	}
 	if h.Advertise != "" {
 		args = append(args, "--advertise", h.Advertise)
 	}

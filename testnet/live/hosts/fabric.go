@@ -30,6 +30,8 @@ type Config struct {
 	Images map[string]string
 	// ImageStore is a Podman storage whose images all hosts have, without a copy each. It may be empty.
 	ImageStore string
+	// Disk is the size of each host's own disk for its data directory, on which a power cut drops unsynced writes. With 0 it has none.
+	Disk int64
 }
 
 const (

@@ -16,6 +16,7 @@ type Host struct {
 	Advertise string // for `holon up --advertise`
 	// Program is the holon that Start runs, if it is not that of the fabric.
 	Program string
+	Witness bool // for `holon up --witness`
 
 	fabric *Fabric
 	number int
@@ -23,6 +24,7 @@ type Host struct {
 	podman *process
 	daemon *process
 	router *process // nil: it is not behind NAT
+	disk   *os.File // the root of its own disk; nil: it has none, or no power
 	joined bool     // its data directory belongs to a cluster
 	cut    bool     // its cable is out
 	moves  int      // how often its address has changed
@@ -103,6 +105,9 @@ func (h *Host) PowerOn(ctx context.Context) error {
 	if _, err := h.Enter(ctx, "", "hostname", h.Name); err != nil {
 		return err
 	}
+	if err := h.mountDisk(ctx); err != nil {
+		return err
+	}
 	if err := h.plugIn(ctx); err != nil {
 		return err
 	}
@@ -114,6 +119,7 @@ func (h *Host) PowerCut(ctx context.Context) error {
 	if h.first == nil {
 		return nil
 	}
+	dropped := h.dropDisk(ctx)
 	if err := h.Resume(); err != nil { // a stopped nsenter would not bury the daemon
 		return err
 	}
@@ -129,5 +135,5 @@ func (h *Host) PowerCut(ctx context.Context) error {
 		return err
 	}
 	h.first, h.podman, h.daemon, h.router = nil, nil, nil, nil
-	return h.removeCgroups(ctx)
+	return errors.Join(dropped, h.removeCgroups(ctx), h.awaitDisk(ctx))
 }

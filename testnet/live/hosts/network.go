@@ -137,7 +137,8 @@ func (h *Host) plugIn(ctx context.Context) error {
 	// The kernel removes the old cable with the other end's namespace, in its own time. If it stays, adding the new one fails.
 	_, _ = f.enter(ctx, "", "ip", "link", "del", h.Name)
 	for _, line := range []string{
-		"ip link add " + h.Name + " type veth peer name eth0 netns " + h.first.id(),
+		// A card keeps its hardware address, or the others would send to the old one for half a minute after each boot.
+		fmt.Sprintf("ip link add %s type veth peer name eth0 address 02:00:00:00:00:%02x netns %s", h.Name, h.number, h.first.id()),
 		"ip link set " + h.Name + " master br0",
 	} {
 		if _, err := f.enter(ctx, "", strings.Fields(line)...); err != nil {

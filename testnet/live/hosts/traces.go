@@ -19,6 +19,7 @@ type Traces struct {
 }
 
 // Traces looks at what must be gone after Close. The caller must Release it.
+// It keeps the hosts' mounts alive, so it does not go with Config.Disk.
 func (f *Fabric) Traces() (Traces, error) {
 	t := Traces{dir: f.cfg.Dir}
 	all, err := processes(f.Hosts...)

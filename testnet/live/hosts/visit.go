@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dial connects from the host's network. It brings its thread back instead of letting it end: the hosts that a thread
+// Dial connects from the host's network. It brings its thread back instead of letting it end: the hosts that a thread
 // has started would end with it.
-func (h *Host) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	goruntime.LockOSThread()
 	defer goruntime.UnlockOSThread()
 	home, err := os.Open("/proc/thread-self/ns/net")
@@ -45,7 +45,7 @@ func (h *Host) Fetch(ctx context.Context, url string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	answer, err := (&http.Transport{DialContext: h.dial, DisableKeepAlives: true}).RoundTrip(request)
+	answer, err := (&http.Transport{DialContext: h.Dial, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return "", err
 	}
@@ -64,7 +64,7 @@ func (h *Host) Lookup(ctx context.Context, server netip.Addr, name string) (none
 	if err != nil {
 		return none, err
 	}
-	conn, err := h.dial(ctx, "udp", netip.AddrPortFrom(server, 53).String())
+	conn, err := h.Dial(ctx, "udp", netip.AddrPortFrom(server, 53).String())
 	if err != nil {
 		return none, err
 	}
