@@ -249,7 +249,7 @@ test-long: needs deps build web clients released bin/_real bin/_avahi bin/holon-
 	HOLON_TEST_LONG=1 go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
 	HOLON_TEST_LONG=1 $(MAKE) --no-print-directory test-kube test-modules
-	@$(MAKE) --no-print-directory test-volumes test-fencing test-soak test-podman5 test-install test-arm
+	@$(MAKE) --no-print-directory test-volumes test-cuts test-fencing test-soak test-podman5 test-install test-arm
 
 NODES := 100
 SOAK  := 60m

@@ -21,3 +21,10 @@ test-volumes: needs deps $(RCLONE) ## the long proofs of moves and backups: Post
 .PHONY: bin/backup-measure
 bin/backup-measure:
 	go build -ldflags "-s -w" -o $@ ./node/internal/restic/measure
+
+CUTS := 100
+SEED := 1
+.PHONY: test-cuts
+test-cuts: needs deps build released bin/_real ## CUTS=100 power cuts and splits under PostgreSQL on a replicated volume, and its bad days; SEED=1
+	HOLON_TEST_LONG=1 HOLON_TEST_CUTS=$(CUTS) HOLON_TEST_SEED=$(SEED) go test $(GOTAGS) $(LIVE_FLAGS) -timeout 0 -v \
+	  -run 'TestPostgreSQLKeepsEveryCommit|TestBadDaysOfAReplicatedVolume' ./testnet/live/real

@@ -45,13 +45,6 @@ func newFencing(t *testing.T, nodes int) *fencing {
 	return f
 }
 
-func (f *fencing) check(err error) {
-	f.t.Helper()
-	if err != nil {
-		f.t.Fatal(err)
-	}
-}
-
 func (f *fencing) deploy() {
 	manifest, err := os.ReadFile("testdata/fenced.yaml")
 	f.check(err)
