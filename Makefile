@@ -23,11 +23,13 @@ PURE := . ./crdt ./crdt/seal ./crdt/snapshot ./crdt/state/... ./scheduler/... ./
 # These start no goroutine (tidy_test.go), nor does a history of the seeded world: the race detector would only make them slow.
 CONCURRENT  := $$(go list $(GOTAGS) ./... | grep -v /testnet/live | grep -vxF "$$(go list $(PURE) ./testnet)")
 # This one compresses for a few seconds on one goroutine, and for over a minute under the detector.
-NO_RACE     := TestOldHistoryIsBoundedInBytes
+NO_RACE     := 'TestOldHistoryIsBoundedInBytes|^TestMounted'
 WORLD_FLAGS := -count=1 -timeout 12h
 LIVE       := ./testnet/live/...
 # The live tests make mounts, network namespaces and containers, so they run as
 # root; what runs as root is only the test binary, not the compiler.
+# Their tests that mount replicated volumes need the real root.
+MOUNTING   := ./node/disk/agent ./node/internal/disks
 LIVE_FLAGS := -count=1 -p 1 -timeout 60m $(if $(SUDO),-exec "$(SUDO) --preserve-env env PATH=$(PATH)")
 
 # What `make bench` measures: BENCH_FLAGS="-rows P1,P3 -quick" for a part of it.
@@ -208,6 +210,7 @@ ON_HOSTS := '^(TestHosts|TestHostsBehindRouters|TestBadDaysOfAHost)$$'
 test-live:
 	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -skip $(ON_HOSTS) ./testnet/live
 	$(if $(SUDO),go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -run '^TestPublic' ./node/network/agent) # BPF needs the real root
+	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -run '^TestMounted' $(MOUNTING)
 
 test-hosts:
 	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -run $(ON_HOSTS) ./testnet/live
@@ -248,6 +251,7 @@ test-long: needs deps build web clients released bin/_real bin/_avahi bin/holon-
 	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v -e /testnet/live -e /internal/restic)
 	HOLON_TEST_LONG=1 go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
+	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -run '^TestMounted' $(MOUNTING)
 	HOLON_TEST_LONG=1 $(MAKE) --no-print-directory test-kube test-modules
 	@$(MAKE) --no-print-directory test-volumes test-cuts test-fencing test-soak test-podman5 test-install test-arm
 

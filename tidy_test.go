@@ -128,7 +128,7 @@ var imports = map[string][]string{
 
 	"node/disk/internal/shm":    {},
 	"node/disk/internal/image":  {"node/disk", "node/disk/mirror"},
-	"node/disk/internal/fuse":   {},
+	"node/disk/internal/fuse":   {"node/disk/mirror"}, // in its test: the longest write
 	"node/disk/internal/ext4":   {},
 	"node/disk/internal/holder": {},
 	"node/disk/internal/stream": {"node/disk", "node/disk/mirror"},

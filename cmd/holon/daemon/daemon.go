@@ -42,6 +42,7 @@ type daemon struct {
 	log       *slog.Logger
 	systemd   systemd
 	isService bool // this process is holon.service
+	halting   bool // its machine shuts down
 	store     *badger.Store
 	identity  node.Identity
 	founder   bool
@@ -281,7 +282,7 @@ func (d *daemon) serve(ctx context.Context, restart func()) error {
 		case <-life.Done():
 			return nil
 		}
-		if !d.shutDown(life) {
+		if d.halting = d.shutDown(life); !d.halting {
 			d.sayStopping()
 			d.node.SayRestarting(life)
 		}

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"holon/cmd/holon/local"
@@ -55,12 +56,20 @@ func (d *daemon) diskEngine() (*node.DiskEngine, error) {
 
 // closeDisks ends the disk process of a node whose pods have stopped; else its volumes stay mounted.
 func (d *daemon) closeDisks() {
-	if !d.left.Load() && !d.node.Emptied() {
+	if !d.left.Load() && !d.node.Emptied() && !d.halting {
 		return
 	}
 	if err := endDisks(context.Background(), d.options.dataDir); err != nil {
 		d.log.Warn("replicated volumes may still be mounted", "error", err)
 	}
+}
+
+// failHeld keeps pods from waiting for the copies of their volumes, until stop is called.
+func failHeld(ctx context.Context, dataDir string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() { diskagent.DirsOf(dataDir).FailHeld(ctx) })
+	return func() { cancel(); watching.Wait() }
 }
 
 func endDisks(ctx context.Context, dataDir string) error {

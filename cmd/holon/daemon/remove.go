@@ -70,7 +70,9 @@ func (n *LocalNode) stopPods(ctx context.Context) error {
 	if err != nil && !errors.Is(err, node.ErrNoIdentity) {
 		return err
 	}
-	if err := errors.Join(n.stopProcesses(ctx, id), n.stopContainers(ctx, id)); err != nil {
+	stopped := failHeld(ctx, n.Dir)
+	err = errors.Join(n.stopProcesses(ctx, id), n.stopContainers(ctx, id))
+	if stopped(); err != nil {
 		return err
 	}
 	if err := local.RemoveLeases(n.Dir); err != nil {

@@ -98,25 +98,36 @@ func Mounted(volumes []disk.State) int {
 // End ends the engine of a node whose pods and daemon have ended. Its volumes are unmounted cleanly if that takes no longer than
 // UnmountPatience.
 func (d Dirs) End(ctx context.Context) error {
-	if d.Running() {
-		d.unmount(ctx)
-	}
+	patient, cancel := context.WithTimeout(ctx, UnmountPatience)
+	defer cancel()
+	d.wind(patient, Request{Unmount: true})
 	return d.Kill(ctx)
 }
 
-func (d Dirs) unmount(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, UnmountPatience)
-	defer cancel()
+// FailHeld is for stopping pods without a daemon. Until ctx ends, it fails the I/O of each volume that cannot acknowledge a flush,
+// since no signal ends a process that waits for one.
+func (d Dirs) FailHeld(ctx context.Context) { d.wind(ctx, Request{}) }
+
+// wind returns early if no volume is mounted.
+func (d Dirs) wind(ctx context.Context, first Request) {
+	if !d.Running() {
+		return
+	}
 	c, err := d.Connect(ctx, func() error { return errors.New("it has ended") })
 	if err != nil {
 		return
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.conn.Close() })()
-	c.Send(Request{Unmount: true})
+	c.Send(first)
 	for a := range c.Answers {
 		if Mounted(a.Volumes) == 0 {
 			return
+		}
+		for _, s := range a.Volumes {
+			if s.Held {
+				c.Send(Request{Orders: []disk.Order{{Volume: s.Volume}}})
+			}
 		}
 	}
 }

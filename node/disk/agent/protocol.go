@@ -32,7 +32,8 @@ type Request struct {
 	Restart bool `json:"restart,omitempty"`
 }
 
-// Change adopts a Draft as To, renames From to To, or with only From removes that. It may be repeated if its answer was lost.
+// Change adopts a Draft as To, renames From to To, or with only From removes that. The order for From is forgotten.
+// A Change may be repeated if its answer was lost.
 type Change struct {
 	Draft string `json:"draft,omitempty"`
 	From  string `json:"from,omitempty"`

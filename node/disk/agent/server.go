@@ -231,8 +231,11 @@ func (s *server) carryOut(r *Request) (changed *Outcome, err error) {
 		return nil, err
 	}
 	if r.Change != nil {
-		changed = outcomeOf(s.change(*r.Change))
-		err = s.obey(*s.saved.Load())
+		next = s.saved.Load().with(nil)
+		if changed = outcomeOf(s.change(*r.Change)); changed.Err() == nil {
+			delete(next.Orders, r.Change.From)
+		}
+		err = s.obey(next)
 	}
 	if err == nil && r.Restart {
 		err = errRestart

@@ -233,6 +233,7 @@ func (d *Disks) attend(ctx context.Context, conn *agent.Conn) error {
 		if d.report(ctx, *last); last.Changed != nil && d.change != nil {
 			d.change.done <- last.Changed.Err()
 			d.change = nil
+			conn.Send(*d.request(true)) // the core may still want a copy of what was removed
 		}
 		if last.Changed = nil; len(last.Volumes) == 0 && !d.needed() {
 			return d.cfg.Engine.Dirs.Kill(ctx)

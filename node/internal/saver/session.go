@@ -33,6 +33,7 @@ type session struct {
 	place  vault.Place
 	repo   *restic.Repository
 	backup *restic.Backup
+	volume string // that is read; empty for a directory of the user's
 }
 
 func (s *session) close() {
@@ -74,7 +75,8 @@ func (s *session) open(ctx context.Context, o *core.BackupOrder) (err error) {
 
 // source finds the directory of a claim.
 func (s *session) source(ctx context.Context, o *core.BackupOrder) (dir string, err error) {
-	if dir = o.Dir; dir == "" {
+	if dir, s.volume = o.Dir, ""; dir == "" {
+		s.volume = o.Claim.Volume
 		if dir, err = s.cfg.Volumes.Locate(ctx, o.Claim.Volume); err != nil {
 			return "", err
 		}
@@ -115,6 +117,14 @@ func (s *session) upload(ctx context.Context, o *core.BackupOrder) error {
 
 func (s *session) capture(ctx context.Context) error {
 	_, err := s.backup.Capture(ctx)
+	return s.checkThere(ctx, err)
+}
+
+// checkThere fails a read whose volume has gone meanwhile, since files that vanish are taken for ones that the pod has deleted.
+func (s *session) checkThere(ctx context.Context, err error) error {
+	if err == nil && s.volume != "" {
+		_, err = s.cfg.Volumes.Locate(ctx, s.volume)
+	}
 	return err
 }
 
@@ -123,6 +133,7 @@ func (s *session) captureAtRest(ctx context.Context) error {
 	err := s.capture(ctx)
 	if errors.Is(err, restic.ErrSpoolFull) {
 		_, err = s.backup.Pass(ctx)
+		return s.checkThere(ctx, err)
 	}
 	return err
 }
