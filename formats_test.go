@@ -112,24 +112,24 @@ var decoders = map[string]string{
 	"runtime/podman Service.load":                "- a testnet's own Podman, gone with it",
 	"runtime/podman tracesOf":                    "- what Podman orders of an OCI runtime",
 
-	"node/disk/internal/image decodeLabel":      "disklabel",
-	"node/disk/agent decodeSaved":               "diskorders",
-	"node/disk/agent server.serve":              "diskcontrol",
-	"node/disk/agent newConn":                   "diskcontrol",
-	"node/disk/mirror Length":                   "mirror",
-	"node/disk/mirror parse":                    "mirror",
-	"node/core/internal/custody decodeNote":     "custodynote",
-	"node/core/internal/custody decodeRegister": "custodyregister",
-	"p2p/quorum decodeMessage":                  "quorum",
-	"p2p/quorum Machine.load":                   "quorummarks quorumregister",
-	"p2p/quorum New":                            "- a random number",
-	"p2p/quorum Machine.generation":             "- a random number",
-	"node/core/internal/leases sumOf":           "- a hash of this process",
-	"p2p/quorum Machine.choose":                 "quorum",
-	"node/core/internal/referee decodeNotes":    "turns",
-	"node/core/internal/leases decodeLease":     "agreed",
-	"node/core/internal/leases markOf":          "registers",
-	"node/core/internal/fences admitStart":      "starts",
+	"node/disk/agent/internal/image decodeLabel": "disklabel",
+	"node/disk/agent decodeSaved":                "diskorders",
+	"node/disk/agent server.serve":               "diskcontrol",
+	"node/disk/agent newConn":                    "diskcontrol",
+	"node/disk/mirror Length":                    "mirror",
+	"node/disk/mirror parse":                     "mirror",
+	"node/core/internal/custody decodeNote":      "custodynote",
+	"node/core/internal/custody decodeRegister":  "custodyregister",
+	"p2p/quorum decodeMessage":                   "quorum",
+	"p2p/quorum Machine.load":                    "quorummarks quorumregister",
+	"p2p/quorum New":                             "- a random number",
+	"p2p/quorum Machine.generation":              "- a random number",
+	"node/core/internal/leases sumOf":            "- a hash of this process",
+	"p2p/quorum Machine.choose":                  "quorum",
+	"node/core/internal/referee decodeNotes":     "turns",
+	"node/core/internal/leases decodeLease":      "agreed",
+	"node/core/internal/leases markOf":           "registers",
+	"node/core/internal/fences admitStart":       "starts",
 
 	"runtime/guard decode":                 "lease",
 	"runtime/process/statefile Decode":     "pod start state",
@@ -156,7 +156,7 @@ var decoders = map[string]string{
 // fuzzed are the targets that read each format, by package and name; of the API, which reads
 // Kubernetes' formats, one that sends whole requests.
 var fuzzed = map[string]string{
-	"node/disk/internal/image FuzzLabel":       "disklabel",
+	"node/disk/agent/internal/image FuzzLabel": "disklabel",
 	"node/disk/agent FuzzSaved":                "diskorders",
 	"node/disk/agent FuzzRequest":              "diskcontrol",
 	"node/disk/mirror FuzzReceive":             "mirror",
@@ -239,7 +239,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"node/disk/agent", "node/disk/internal/image", "crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/trash", "node/core/internal/referee", "node/core/internal/leases", "node/core/internal/fences", "node/core/internal/custody", "node/disk/mirror", "p2p/quorum", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/usage", "node/internal/keys", "node/internal/session", "node/internal/archive", "node/internal/relocation", "node/internal/vault", "node/image", "node/image/auth", "node/internal/unused", "node/internal/transfer", "node/internal/tree", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/guard", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
+var decoderDirs = []string{"node/disk/agent", "node/disk/agent/internal/image", "crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/trash", "node/core/internal/referee", "node/core/internal/leases", "node/core/internal/fences", "node/core/internal/custody", "node/disk/mirror", "p2p/quorum", "node/core/replica", "node/internal/datadir", "node/internal/peers", "node/internal/usage", "node/internal/keys", "node/internal/session", "node/internal/archive", "node/internal/relocation", "node/internal/vault", "node/image", "node/image/auth", "node/internal/unused", "node/internal/transfer", "node/internal/tree", "node/internal/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/guard", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {

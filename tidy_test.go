@@ -126,15 +126,15 @@ var imports = map[string][]string{
 	"node/disk/mirror": {"node/disk"},
 	"node/disk/agent":  {"node/disk", "node/internal/pinned", "runtime"},
 
-	"node/disk/internal/shm":    {},
-	"node/disk/internal/image":  {"node/disk", "node/disk/mirror"},
-	"node/disk/internal/fuse":   {"node/disk/mirror"}, // in its test: the longest write
-	"node/disk/internal/ext4":   {},
-	"node/disk/internal/holder": {},
-	"node/disk/internal/stream": {"node/disk", "node/disk/mirror"},
-	"node/disk/internal/volume": {"node/disk", "node/disk/mirror"},
-	"node/internal/pinned":      {"runtime/share"},
-	"node/internal/disks":       {"crdt/state", "node/api/cache", "node/core", "node/disk", "node/disk/agent", "runtime"},
+	"node/disk/agent/internal/shm":    {},
+	"node/disk/agent/internal/image":  {"node/disk", "node/disk/mirror"},
+	"node/disk/agent/internal/fuse":   {"node/disk/mirror"}, // in its test: the longest write
+	"node/disk/agent/internal/ext4":   {},
+	"node/disk/agent/internal/holder": {},
+	"node/disk/agent/internal/stream": {"node/disk", "node/disk/mirror"},
+	"node/disk/agent/internal/volume": {"node/disk", "node/disk/mirror"},
+	"node/internal/pinned":            {"runtime/share"},
+	"node/internal/disks":             {"crdt/state", "node/api/cache", "node/core", "node/disk", "node/disk/agent", "runtime"},
 
 	"node/network":             {},
 	"node/network/networktest": {"node/network"},
@@ -353,7 +353,7 @@ var parts = map[string][]string{
 	"node/core/internal": {
 		"frame", "step", "roster", "catalog", "votes", "gc", "referee", "leases", "storage", "workload", "plan", "move", "fences", "run", "custody", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
-	"node/disk/internal": {"shm", "image", "fuse", "ext4", "holder", "stream", "volume"},
+	"node/disk/agent/internal": {"shm", "image", "fuse", "ext4", "holder", "stream", "volume"},
 	"node/internal": {
 		"pinned", "adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "disks", "host", "usage", "metrics", "rebind", "volumes", "archive", "conversion", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
 	},

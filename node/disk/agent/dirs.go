@@ -19,10 +19,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/node/disk"
-	"holon/node/disk/internal/ext4"
-	"holon/node/disk/internal/fuse"
-	"holon/node/disk/internal/holder"
-	"holon/node/disk/internal/image"
+	"holon/node/disk/agent/internal/ext4"
+	"holon/node/disk/agent/internal/fuse"
+	"holon/node/disk/agent/internal/holder"
+	"holon/node/disk/agent/internal/image"
 	"holon/runtime"
 )
 

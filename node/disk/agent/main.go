@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holon/node/disk/internal/holder"
-	"holon/node/disk/internal/volume"
+	"holon/node/disk/agent/internal/holder"
+	"holon/node/disk/agent/internal/volume"
 )
 
 // Verb is the first argument with which a program is to call Main.

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/node/disk"
-	"holon/node/disk/internal/ext4"
-	"holon/node/disk/internal/holder"
+	"holon/node/disk/agent/internal/ext4"
+	"holon/node/disk/agent/internal/holder"
 )
 
 func TestMountedVolumeBearsKills(t *testing.T) {

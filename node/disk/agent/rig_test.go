@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/node/disk"
-	"holon/node/disk/internal/ext4"
+	"holon/node/disk/agent/internal/ext4"
 )
 
 const (

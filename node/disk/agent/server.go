@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 
 	"holon/node/disk"
-	"holon/node/disk/internal/holder"
-	"holon/node/disk/internal/volume"
+	"holon/node/disk/agent/internal/holder"
+	"holon/node/disk/agent/internal/volume"
 	"holon/runtime"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"holon/node/disk"
-	"holon/node/disk/internal/stream"
+	"holon/node/disk/agent/internal/stream"
 	"holon/node/internal/pinned"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"holon/node/disk"
-	"holon/node/disk/internal/ext4"
-	"holon/node/disk/internal/fuse"
-	"holon/node/disk/internal/shm"
-	"holon/node/disk/internal/stream"
+	"holon/node/disk/agent/internal/ext4"
+	"holon/node/disk/agent/internal/fuse"
+	"holon/node/disk/agent/internal/shm"
+	"holon/node/disk/agent/internal/stream"
 )
 
 const (

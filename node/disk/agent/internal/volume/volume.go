@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"holon/node/disk"
-	"holon/node/disk/internal/ext4"
-	"holon/node/disk/internal/holder"
-	"holon/node/disk/internal/image"
-	"holon/node/disk/internal/shm"
-	"holon/node/disk/internal/stream"
+	"holon/node/disk/agent/internal/ext4"
+	"holon/node/disk/agent/internal/holder"
+	"holon/node/disk/agent/internal/image"
+	"holon/node/disk/agent/internal/shm"
+	"holon/node/disk/agent/internal/stream"
 	"holon/node/disk/mirror"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holon/node/disk/internal/ext4"
+	"holon/node/disk/agent/internal/ext4"
 )
 
 // A helper is this program again, for one call of package ext4. It has its volume's lock, so that a successor of the process that

@@ -3,7 +3,7 @@ package volume
 import (
 	"hash/fnv"
 
-	"holon/node/disk/internal/shm"
+	"holon/node/disk/agent/internal/shm"
 	"holon/node/disk/mirror"
 )
 

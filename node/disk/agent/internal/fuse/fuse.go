@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holon/node/disk/internal/shm"
+	"holon/node/disk/agent/internal/shm"
 )
 
 // Device is what the file reads and writes. Any error is EIO to the kernel.
