@@ -15,7 +15,6 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/crdt/state/valid"
 	"holon/node/api"
 )
 
@@ -219,7 +218,7 @@ func sayOtherImages(ctx context.Context, a *client.App, c *client.Client, remove
 		case r == nil || r.Volume != v.Volume:
 			left = append(left, name)
 		case v.HoldsClaim():
-			term.Fprintf(a.Out, "that was a copy of %s, which gets another one unless it has as many as %s says\n", claimOf(v), valid.CopiesAnnotation)
+			term.Fprintf(a.Out, "that was a copy of %s; holon builds another if the volume needs it\n", claimOf(v))
 		}
 	}
 	if len(left) > 0 {
