@@ -71,6 +71,7 @@ func (x *Explainer) NoteMembers(v *core.View) {
 	}
 	x.noteTroubles(v)
 	now := wallClock()
+	x.problems.healths.Note(now, v)
 	for i := range v.Members {
 		x.history.NoteMember(now, v.Members[i].Name, v.Members[i].State)
 	}

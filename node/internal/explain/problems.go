@@ -24,11 +24,12 @@ const (
 
 // problemMemo keeps the list until something changes that it is derived from.
 type problemMemo struct {
-	mu     sync.Mutex
-	finder problems.Finder
-	basis  problemBasis
-	again  time.Time
-	list   *[]view.Problem // another pointer only for another list
+	mu      sync.Mutex
+	finder  problems.Finder
+	healths problems.Healths // has its own lock
+	basis   problemBasis
+	again   time.Time
+	list    *[]view.Problem // another pointer only for another list
 
 	selected   map[string][]string // see problems.Input
 	selectedAt [2]cache.Mark
@@ -68,7 +69,7 @@ func (x *Explainer) currentProblems() (list *[]view.Problem, again time.Time) {
 func (x *Explainer) problemInput(now time.Time, basis *problemBasis) problems.Input {
 	in := problems.Input{
 		Now: now, Node: x.cfg.Node, View: basis.view, Cache: basis.cache, DiskError: basis.diskError, Unabridged: x.cfg.Traffic.ForStatus(),
-		Conflicts: map[string]int{},
+		Conflicts: map[string]int{}, Healths: &x.problems.healths,
 		Why: func(workload state.Key) []core.SlotExplanation {
 			said, _ := x.reasons.Load(workload)
 			e, _ := said.(core.Explanation)

@@ -30,7 +30,7 @@ type cluster struct {
 func newCluster(t testing.TB) *cluster {
 	c := &cluster{t: t, store: cache.New(1, 1, func(uint64) error { return nil }), slots: map[state.Key][]core.SlotExplanation{}}
 	c.Input = Input{
-		Now: noon, Node: "n1", View: &core.View{Majority: true, Counted: 3, CountedThere: 3},
+		Now: noon, Node: "n1", Healths: &Healths{}, View: &core.View{Majority: true, Counted: 3, CountedThere: 3},
 		Why: func(k state.Key) []core.SlotExplanation { return c.slots[k] }, StateSince: func(string) time.Time { return noon.Add(-time.Minute) },
 	}
 	for _, name := range []string{"n1", "n2", "n3"} {
@@ -113,6 +113,7 @@ func (c *cluster) workload(resource, name string, value fields, runs ...run) {
 
 func (c *cluster) find() (list []view.Problem) {
 	c.Cache = c.store.Now()
+	c.Healths.Note(c.Now, c.View)
 	list, c.due = c.finder.Find(c.Input)
 	return list
 }

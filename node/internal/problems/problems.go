@@ -44,6 +44,7 @@ type Input struct {
 	Why func(workload state.Key) []core.SlotExplanation
 	// StateSince is when this node saw a member's state change last; zero: it has not.
 	StateSince   func(member string) time.Time
+	Healths      *Healths
 	DiskError    string          // why this node stores nothing, which may keep it from saying so in its status
 	Unabridged   []state.Trouble // this node's, with their whole texts
 	Conflicts    map[string]int  // how many objects have some, by namespace

@@ -41,7 +41,7 @@ func replicated(in *Input) (list []view.Problem) {
 			for j := range m.Status.Disks.Images {
 				image := &m.Status.Disks.Images[j]
 				if uid, ok := state.ClaimOfVolume(image.Volume); ok && claims[uid] != nil {
-					list = append(list, in.ofImage(claims[uid], m.Name, image)...)
+					list = append(list, ofImage(claims[uid], m.Name, image)...)
 				}
 			}
 		}
@@ -65,12 +65,12 @@ func claimName(v *core.ReplicatedVolume) string {
 
 func (in *Input) degraded(v *core.ReplicatedVolume) []view.Problem {
 	p := ofVolume(v, "health", view.Warning, "VolumeDegraded", "has too few copies")
-	p.Cause = sentence(quote(v.Why))
+	p.Cause, p.Since = sentence(quote(v.Why)), cmp.Or(in.Healths.of(v), in.Now)
 	p.Next = "A copy that answers catches up by itself. One that stays away for 10 minutes is built on another node, if there is one."
 	if len(v.Images) < v.Policy.Copies {
 		p.Next = fmt.Sprintf("Add a node that can have a copy, or ask for fewer with the claim's annotation %s.", valid.CopiesAnnotation)
 	}
-	overdue := in.lasted(p.ID, copyPatience)
+	overdue := in.Reached(p.Since.Add(copyPatience))
 	if at := slices.IndexFunc(v.Images, func(i core.VolumeImage) bool { return i.State == state.ReplicaFailed }); at >= 0 {
 		node := v.Images[at].Node
 		p.Reason, p.Summary = "VolumeCopyFailed", "The copy of volume "+claimName(v)+" on "+node+" has failed"
@@ -92,11 +92,11 @@ func (in *Input) degraded(v *core.ReplicatedVolume) []view.Problem {
 // stalled is the problem of a volume that no pod can write to. Its pods blame it.
 func (in *Input) stalled(v *core.ReplicatedVolume) []view.Problem {
 	p := ofVolume(v, "health", view.Critical, "VolumeWaiting", "is waiting")
-	p.Cause = sentence(quote(v.Why))
+	p.Cause, p.Since = sentence(quote(v.Why)), cmp.Or(in.Healths.of(v), in.Now)
 	primary, heir := v.Images[0], bestImage(v)
 	away := primary.State == state.ReplicaAway
 	blamed, broken := in.broken[primary.Node]
-	overdue := in.lasted(p.ID+"/stalled", mountPatience)
+	overdue := in.Reached(p.Since.Add(mountPatience))
 	switch {
 	case v.Health == core.VolumeNeedsPromotion && heir != nil: // it stands alone, because only then is its command shown
 		p.Reason, p.Summary = "VolumeNeedsPromotion", "Volume "+claimName(v)+" needs a promotion"
@@ -154,21 +154,18 @@ func differences(v *core.ReplicatedVolume) (list []view.Problem) {
 }
 
 // ofImage looks at what a node says of an image that was made for a claim.
-func (in *Input) ofImage(v *core.ReplicatedVolume, node string, image *state.Image) []view.Problem {
+func ofImage(v *core.ReplicatedVolume, node string, image *state.Image) []view.Problem {
 	var p view.Problem
 	switch {
-	case image.Volume != v.Name && image.Usable && image.Term > 0: // one that is being filled has no term yet
+	case image.Volume != v.Name && image.Usable && image.Term > 0 && !image.Primary: // one that is being filled has no term yet
 		p = ofVolume(v, "aside/"+node+"/"+image.Volume, view.Warning, "VolumeSetAside", "has left an image behind on "+node)
 		p.Cause = "The claim has gone on with other data, after a forced promotion, a restore or an import. This image may have writes that it lacks."
 		p.Next = fmt.Sprintf("To go back to it, run 'holon volume undelete %s --from %s/%s'. Otherwise remove it, which frees its room.", claimName(v), node, image.Volume)
 		p.Command = "holon volume rm " + node + "/" + image.Volume
 	case image.Volume == v.Name && image.Mounted && image.Problem != "":
 		p = ofVolume(v, "size", view.Warning, "VolumeResizePending", "has not grown to its new size")
-		p.Cause, p.Next = sentence(quote(image.Problem)), "It works at its former size, and "+node+" keeps trying. Free some space there, or move the volume."
+		p.Cause, p.Next = sentence(quote(image.Problem)), "It works at its former size meanwhile. Mend that on "+node+", or move the volume."
 	default:
-		return nil
-	}
-	if !in.lasted(p.ID, mountPatience) {
 		return nil
 	}
 	return []view.Problem{p}

@@ -2,6 +2,7 @@ package problems
 
 import (
 	"testing"
+	"time"
 
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
@@ -46,6 +47,15 @@ func TestTooFewCopies(t *testing.T) {
 	c.node(3).Status.Conditions = []state.Condition{{Type: "Ready", Reason: core.NodeShutdown}}
 	c.Now = c.Now.Add(copyPatience)
 	c.has()
+}
+
+func TestTheFirstToAskHearsOfAVolumeThatHasLongBeenDegraded(t *testing.T) {
+	c := newCluster(t)
+	c.volume(core.VolumeDegraded, "", state.ReplicaPrimary, state.ReplicaAway)
+	c.Healths.Note(noon.Add(-time.Hour), c.View)
+	if list := c.find(); len(list) != 1 || !list[0].Since.Equal(noon.Add(-time.Hour)) {
+		t.Errorf("the problems are %+v", list)
+	}
 }
 
 func TestAFailoverIsNoProblemUnlessItLasts(t *testing.T) {
@@ -120,8 +130,6 @@ func TestWhatIsWrongWithTheImagesOfAHealthyVolume(t *testing.T) {
 		{Volume: claimVolume + "-2-at-ffffffff", Usable: true},                                  // an import fills it
 		{Volume: "pvc-02000000-0000-0000-0000-000000000000-at-ffffffff", Usable: true, Term: 4}, // its claim was deleted
 	}
-	c.has()
-	c.Now = c.due
 	c.has("warning ... has left an image behind on n3 ... --from n3/"+claimVolume+"-at-ffffffff", "warning ... has not grown to its new size | No space left.")
 }
 

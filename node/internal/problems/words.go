@@ -35,7 +35,7 @@ func sentence(message string) string {
 	switch first, _, _ := strings.Cut(message, " "); first {
 	case "":
 		return ""
-	case "the", "it", "its", "no", "a", "less", "other", "another", "home", "stopped,", "nobody", "pods", "each":
+	case "the", "it", "its", "no", "a", "less", "other", "another", "home", "stopped,", "nobody", "pods", "each", "to":
 		message = strings.ToUpper(message[:1]) + message[1:]
 	}
 	if strings.HasSuffix(message, ".") {

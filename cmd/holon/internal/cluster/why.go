@@ -124,13 +124,13 @@ func printReplicated(w io.Writer, v *view.Replicated) {
 		if c.Lag > 0 {
 			words = append(words, term.FormatBytes(c.Lag)+" behind")
 		}
-		if c.TakesOver {
+		switch {
+		case len(c.Differs) > 0:
+			words = append(words, "but a scrub has found other data than the primary's")
+		case c.TakesOver && c.State != "Away":
 			words = append(words, "has every acknowledged write")
-		} else if !c.Written.IsZero() {
+		case !c.Written.IsZero():
 			words = append(words, "last written "+c.Written.UTC().Format(time.RFC3339))
-		}
-		if len(c.Differs) > 0 {
-			words = append(words, "DIFFERS from the primary")
 		}
 		if c.Problem != "" {
 			words = append(words, c.Problem)
@@ -138,7 +138,7 @@ func printReplicated(w io.Writer, v *view.Replicated) {
 		term.PrintWrapped(w, "  "+c.Node+": ", strings.Join(words, ", "))
 	}
 	if v.Why != "" {
-		term.PrintWrapped(w, "  - ", v.Why)
+		term.PrintWrapped(w, "  - ", strings.TrimPrefix(v.Why, fmt.Sprintf("%d of %d copies are in step: ", v.InStep, v.Wanted)))
 	}
 }
 

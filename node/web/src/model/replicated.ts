@@ -49,7 +49,7 @@ export function lagOf(view: View, { state, percent, lagBytes, written }: Replica
 export function remarkOn(copy: Replica): string {
   if (differs(copy)) return "A scrub has found other data than the primary's.";
   if (copy.problem) return sentence(copy.problem);
-  if (copy.takesOver) return "It has every acknowledged write.";
+  if (copy.takesOver && copy.state !== "Away") return "It has every acknowledged write.";
   return copy.state === "Inconsistent" ? "It cannot be used until it has caught up." : "";
 }
 
