@@ -62,7 +62,7 @@ func (l *loss) fate(v *Volume, current, usable func(node string) bool) plan.Volu
 		valid.MinCopiesAnnotation, v.Policy.MinCopies, rebuildAfter)
 	switch newest := slices.IndexFunc(f.Left, usable); {
 	case len(f.Left) == 0:
-		f.State, f.Why = plan.VolumeLost, "no other node has a complete copy"
+		f.State, f.Why = plan.VolumeLost, "no other node in reach has a complete copy"
 	case f.Left[0] == f.From && pinnedGone && !l.quorum:
 		f.State, f.Why = plan.VolumeHeld, "writes would wait, because "+f.From+" needs a majority of the voters to go on without a copy"
 		if v.Policy.Failover != valid.FailoverManual {

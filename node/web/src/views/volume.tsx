@@ -263,7 +263,7 @@ export function VolumePage({ view, of }: { view: View; of: string }) {
       </dl>
       {replicated && <Copies view={view} volume={replicated} />}
       <Backups {...props} />
-      {volume && <Mover {...props} volume={volume} />}
+      {volume && replicated?.copies[0]?.state !== "Away" && <Mover {...props} volume={volume} />}
     </>
   );
 }
