@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Five nodes, a web server, a power cut, a partition and a heal. `make demo` runs
-# it; RUNTIME=process or RUNTIME=podman chooses what runs the containers. With UI=1
+# Five nodes, a web server, a counter, a power cut, a partition and a heal. `make demo`
+# runs it; RUNTIME=process or RUNTIME=podman chooses what runs the containers. With UI=1
 # it waits for Enter before each fault and each repair, to be watched in the console.
 # Nothing is left behind, also after a failure or Ctrl-C.
 set -euo pipefail
@@ -147,6 +147,28 @@ wait_address() {
   printf '$ curl http://%s/\n%s\n' "$address" "$page"
 }
 
+# count NODE: have the counter add one, and show its page. A visit whose page was lost may have counted, so it can skip a number.
+counted=0
+count() {
+  local page='' deadline=$((SECONDS + patience))
+  until page=$(holon testnet exec --dir "$dir/net" "$1" -- curl --silent --max-time 1 http://counter/) && [[ $page =~ visit\ ([0-9]+) ]]; do
+    [ "$SECONDS" -lt "$deadline" ] || fail "http://counter/ does not count on $1 within $patience s: $page"
+    sleep 0.1
+  done
+  printf "\$ holon testnet exec %s -- curl http://counter/\n%s\n" "$1" "$page"
+  [ "${BASH_REMATCH[1]}" -gt "$counted" ] || fail "the counter has lost visits: it had come to $counted"
+  counted=${BASH_REMATCH[1]}
+}
+
+# wait_copy: until the counter's volume has a copy that may take over.
+wait_copy() {
+  local deadline=$((SECONDS + patience))
+  until [[ $(holon volume ls -o json) =~ \"Healthy\".*\"takesOver\" ]]; do
+    [ "$SECONDS" -lt "$deadline" ] || fail "the counter's volume has no current copy within $patience s: $(holon volume ls)"
+    sleep 0.1
+  done
+}
+
 # open_console NODE: serve the console until the demo ends, and print its link.
 open_console() {
   local link
@@ -205,17 +227,35 @@ victim=$(scheduler_of_web)
 witness=n1
 [ "$victim" != n1 ] || witness=n2
 
+title "A counter in a replicated volume"
+unable=$(holon get node "$victim" -o 'jsonpath={.metadata.annotations.holon\.dev/no-replicated-volumes}')
+if [ -n "$unable" ]; then
+  echo "left out, because this machine cannot serve such volumes: $unable"
+else
+  run apply -f "$root/examples/counter.yaml"
+  count "$witness"
+  # It is to be on the node that loses its power.
+  [ "$(holon get pod counter-0 -o 'jsonpath={.spec.nodeName}')" = "$victim" ] || run volume move data-counter-0 "$victim"
+  wait_copy
+  count "$witness"
+  run volume ls
+fi
+
 title "Watch it in the console"
 open_console "$witness"
 pause "cut the power of $victim"
 
 title "Power cut of the node that schedules web"
 lost=$(ready_pods "$witness" | awk -v n="$victim" '$3 == n' | wc -l)
-echo "$victim schedules web and runs $lost of its pods"
+echo "$victim schedules web and runs $lost of its pods$([ -n "$unable" ] || echo ", and the counter")"
 at=$(now)
 run testnet kill "$victim" --dir "$dir/net"
 wait_pages "$witness" "$scaled"
 figure "power cut of $victim, until $scaled replicas serve again" "$(seconds_since "$at") s"
+if [ -z "$unable" ]; then
+  count "$witness"
+  figure "power cut of $victim, until the counter counts on" "$(seconds_since "$at") s"
+fi
 run --context "$witness" get pods -o wide
 run --context "$witness" why deploy/web | sed -n '1,4p'
 pause "start $victim again"
@@ -275,6 +315,7 @@ restarted=$(comm -23 "$dir/pods-before" "$dir/pods-after")$(comm -23 "$dir/pages
 [ -z "$restarted" ] || fail "these pods did not live on from before the cut: $restarted"
 figure "pods that ran on through cut and heal, not restarted" "$(wc -l <"$dir/pods-before") of $scaled"
 
+[ -n "$unable" ] || count n1
 wait_address
 touch "$dir/enough"
 wait "$visiting"

@@ -36,11 +36,12 @@ func main() {
 		fmt.Fprintf(w, "hello from %s on %s, host %s, run %s, version %s\n",
 			os.Getenv("POD_NAME"), os.Getenv("NODE_NAME"), os.Getenv("HOSTNAME"), run, os.Getenv("VERSION"))
 		if *visits != "" {
-			n, err := count(*visits)
-			if err != nil {
+			if n, err := count(*visits); err != nil {
 				log.Print(err)
+				fmt.Fprintln(w, "this visit was not counted")
+			} else {
+				fmt.Fprintf(w, "visit %d\n", n)
 			}
-			fmt.Fprintf(w, "visit %d\n", n)
 		}
 		if *behind != "" {
 			if err := fetch(w, *behind); err != nil {
@@ -56,17 +57,25 @@ func main() {
 
 var counting sync.Mutex
 
-// count adds one to the number in a file. Host processes have their volumes below $HOLON_POD_DIR.
+// count adds one to the number in a file, durably. Host processes have their volumes below $HOLON_POD_DIR.
 func count(file string) (n int, err error) {
 	counting.Lock()
 	defer counting.Unlock()
-	file = filepath.Join(os.Getenv("HOLON_POD_DIR"), file)
-	text, err := os.ReadFile(file)
-	if err != nil && !os.IsNotExist(err) {
+	// The number only gets longer, so it is overwritten in place. A file that was truncated could be empty after a power cut.
+	f, err := os.OpenFile(filepath.Join(os.Getenv("HOLON_POD_DIR"), file), os.O_RDWR|os.O_CREATE, 0o644)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(f)
+	if err != nil {
 		return 0, err
 	}
 	_, _ = fmt.Sscan(string(text), &n)
-	return n + 1, os.WriteFile(file, fmt.Append(nil, n+1), 0o644)
+	if _, err := f.WriteAt(fmt.Append(nil, n+1), 0); err != nil {
+		return 0, err
+	}
+	return n + 1, f.Sync()
 }
 
 func fetch(to io.Writer, url string) error {
