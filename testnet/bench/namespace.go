@@ -26,6 +26,7 @@ var jobs = map[string]func(ctx context.Context, b *bench, job string) (any, erro
 	"ready":    readyJob,
 	"far":      farJob,
 	"hosts":    hostsJob,
+	"mend":     mendJob,
 }
 
 const jobResult = "result: "

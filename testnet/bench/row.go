@@ -51,6 +51,7 @@ var rows = []row{
 	{"address", "from a power cut of the holder of a floating address until a client on the LAN is served, beside keepalived", floatingAddresses},
 	{"console", "the page in headless Chromium, without a GPU", console},
 	{"backup", "a backup into a directory, beside restic", backups},
+	{"replicated", "a replicated volume with one copy, beside a plain directory", replicatedVolumes},
 	{"size", "of the program", programSize},
 }
 
