@@ -190,6 +190,7 @@ var imports = map[string][]string{
 	"node/network/internal/mdns":        {"node/internal/localnames", "node/network"},
 	"testnet/live/real":                 {"testnet/live/hosts"},
 	"testnet/machines":                  {},
+	"testnet/machines/crossed":          {"node/disk", "node/disk/agent"},
 	"testnet/upstream":                  {"node/api/rbac"},
 	"runtime/share":                     {},
 	"runtime/join":                      {},

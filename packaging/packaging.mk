@@ -51,7 +51,16 @@ test-machines: ## two stock Debian machines under qemu: cgroups v2, WireGuard, a
 	@$(MAKE) --no-print-directory needs deps DEBIAN="mmdebstrap qemu-system-x86 e2fsprogs openssh-client iproute2 curl" \
 	  COMMANDS="mmdebstrap qemu-system-x86_64 mkfs.ext4 ssh"
 	@$(MAKE) --no-print-directory $(MACHINE) deb ARCHS=amd64
-	go test -tags machines $(LIVE_FLAGS) -timeout 3h -v ./testnet/machines
+	go test -tags machines $(LIVE_FLAGS) -timeout 3h -v -run TestTwoMachines ./testnet/machines
+
+CROSSED := 20m
+.PHONY: test-crossed
+test-crossed: ## CROSSED=20m of writes to replicated volumes in a stock Debian machine that is short of memory; on amd64
+	@$(MAKE) --no-print-directory needs deps DEBIAN="mmdebstrap qemu-system-x86 e2fsprogs openssh-client iproute2" \
+	  COMMANDS="mmdebstrap qemu-system-x86_64 mkfs.ext4 ssh-keygen"
+	@$(MAKE) --no-print-directory $(MACHINE)
+	go build $(GOTAGS) -o bin/crossed ./testnet/machines/crossed
+	go test -tags machines $(LIVE_FLAGS) -timeout 0 -v -run TestCrossedVolumes ./testnet/machines -crossed $(CROSSED)
 
 EMULATED := $(filter-out .,$(PURE))
 test-arm: ## a node from each ARM package, and the tests of the pure packages, under qemu-user
