@@ -68,7 +68,7 @@ func (g *gate) ask(c *candidate) (p permit) {
 		return p // the pod was deleted, or its revision is over
 	}
 	if g.assigned(w, &s) {
-		p.awaitsPeers = workload.TraitsOf(w).Exclusive && !c.begun && g.takenElsewhere(&s)
+		p.awaitsPeers = workload.TraitsOf(w).Exclusive && !c.begun && g.takenElsewhere(c, &s)
 		p.assigned = !p.awaitsPeers && !workload.Spent(w, &s) && (c.record != nil || c.pod.ID != "" || !g.draining)
 	}
 	if !p.assigned && staying && s.Home.Node != g.env.Node {
@@ -110,16 +110,24 @@ func (g *gate) assigned(w *state.Workload, s *state.Slot) bool {
 // runs it, or has not said yet since it was out of reach that it does not. A node that
 // refuses it has not let go of it before it says nothing of it any more, but a
 // stand-in need not wait for a home that cannot.
-func (g *gate) takenElsewhere(s *state.Slot) bool {
+func (g *gate) takenElsewhere(c *candidate, s *state.Slot) bool {
 	if g.env.Ablate == step.SetRule {
 		return false
 	}
 	for name := range g.roster.Names() {
-		if name != g.env.Node && g.roster.Live(name) && (!g.statuses.Fresh(name) || g.statuses.Mentions(name, s.ID, s.Home.Node == g.env.Node)) {
+		if name != g.env.Node && g.roster.Live(name) && (!g.statuses.Fresh(name) || g.statuses.Mentions(name, s.ID, s.Home.Node == g.env.Node)) &&
+			!g.writtenOff(name, c) {
 			return true
 		}
 	}
 	return false
+}
+
+// writtenOff reports whether a run need not wait for a node whose disk has failed. That node cannot remove its pod, which has lost
+// its replicated volume to this one. So it counts as one that is out of reach.
+func (g *gate) writtenOff(node string, c *candidate) bool {
+	return g.statuses.Of(node).DiskFails() && c.template != nil &&
+		g.storage.HasTakenOver(storage.Mounts{Uses: c.workload.Claims(c.template, c.slot.Index), Has: c.pod.Claims})
 }
 
 // handsOver reports whether a run goes on although its slot belongs elsewhere: nobody stops before the

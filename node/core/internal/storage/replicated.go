@@ -55,6 +55,16 @@ func (st *Storage) Unmounted(m Mounts) string {
 	return ""
 }
 
+// HasTakenOver reports whether one of a pod's volumes is replicated and mounted here, so that no pod elsewhere can write to it.
+func (st *Storage) HasTakenOver(m Mounts) bool {
+	for _, use := range m.Uses {
+		if volume, _ := st.VolumeOf(m, &use); st.images[volume].Mounted {
+			return true
+		}
+	}
+	return false
+}
+
 // Founded is the name of a replicated volume that is made here.
 func (st *Storage) Founded(volume string) string {
 	own, _ := st.roster.Member(st.env.Node)
