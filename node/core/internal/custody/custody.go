@@ -175,7 +175,7 @@ func (k *Keeper) look(v *volume) {
 	switch v.primary, v.waits = false, ""; {
 	case claim == nil && !k.storage.Deleted(v.name): // its record may be on its way
 	case claim == nil || claim.Volume != v.name:
-		v.lead, v.watch = lead{}, watch{}
+		v.watch = watch{}
 		k.retire(v)
 	case v.watch.forced:
 		k.force(v, claim)
@@ -187,12 +187,16 @@ func (k *Keeper) look(v *volume) {
 	}
 }
 
-// retire lets the pods of a volume that no claim is bound to write to it until they end. No claim can be bound to it again, so
-// the copies need not be waited for.
+// retire lets the pods of a volume that no claim is bound to write to it, without copies, until they end. A copy that has not heard of
+// that could still take over, so P2 holds here too (seed 13894 of the kind replicated). If the voters cannot be asked, the writes fail.
 func (k *Keeper) retire(v *volume) {
-	used := k.run.InUse(v.name) || !k.run.Observed()
-	if v.note.Term != 0 && v.state.Leads && v.state.Mount != disk.Unmounted {
+	switch used := k.run.InUse(v.name) || !k.run.Observed(); {
+	case v.note.Term == 0 || !v.state.Leads || v.state.Mount == disk.Unmounted:
+	case len(v.note.Pinned) == 0:
 		k.order(v, disk.Order{Role: disk.Primary, Term: v.state.Term, Size: v.state.Size, Mount: used && !k.run.Ending()})
+		return
+	case !k.informed() || k.votes.View().InReach && !v.lead.doubted:
+		k.agree(v, k.storage.Fate(v.name).Claim, map[string]string{})
 		return
 	}
 	if v.note.Origin != 0 {

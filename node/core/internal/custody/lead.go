@@ -229,10 +229,11 @@ func (k *Keeper) agree(v *volume, claim state.Key, current map[string]string) {
 }
 
 // vouched reports whether all pinned copies say that they have not taken over. After a recovery, the voters no longer know.
+// Nor does a node that has lost its image since (seed 13265 of the kind replicated).
 func (k *Keeper) vouched(v *volume) bool {
 	return !slices.ContainsFunc(v.note.Pinned, func(node string) bool {
 		image := k.statuses.Of(node).Image(v.name)
-		return !k.statuses.Believed(node) || image == nil || image.Primary || image.Term > v.note.Term
+		return !k.statuses.Believed(node) || image == nil || image.Primary || !image.Usable || image.Term != v.note.Term
 	})
 }
 
