@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	nodedisk "holon/node/disk"
 	"holon/node/disk/mirror"
@@ -26,8 +27,8 @@ type blockImage struct {
 	durable  []uint64
 	blocks   []uint64 // as they are read
 	unsynced []blockWrite
-	broken   bool   // the next write or sync fails
-	before   func() // is called before each change
+	broken   time.Duration // since when writes and syncs fail; 0: they do not
+	before   func()        // is called before each change
 }
 
 type blockWrite struct {
@@ -41,7 +42,7 @@ func (i *blockImage) Label() nodedisk.Label { return i.label }
 
 // change lets a fault strike before the image is changed.
 func (i *blockImage) change() error {
-	if i.before(); i.broken {
+	if i.before(); i.broken != 0 {
 		i.label.Failed = errBroken.Error()
 		return errBroken
 	}

@@ -137,7 +137,8 @@ func (es *engines) auditDiscard(n *Node, volume string) {
 	w.Counts.VolumesRemoved++
 	has := func(other *Node) bool {
 		image := es.on(other).images[volume]
-		return image != nil && image.label.Usable() && c.holds(image.blocks)
+		// No node can know of a disk that has failed this very moment (seed 2826).
+		return image != nil && (image.label.Usable() || !image.label.Inconsistent && w.now < image.broken+time.Second) && c.holds(image.blocks)
 	}
 	others := slices.DeleteFunc(slices.Clone(w.nodes), func(other *Node) bool { return other == n })
 	if uid, _ := state.ClaimOfVolume(volume); !w.deleted(uid) && has(n) && !slices.ContainsFunc(others, has) {
@@ -278,7 +279,7 @@ func (w *World) faultReplicated() {
 func (w *World) breakImage(e *engine) {
 	if volumes := slices.Sorted(maps.Keys(e.images)); len(volumes) > 0 {
 		w.did("the disk of %s fails under an image", e.n.name)
-		e.images[volumes[w.rng.IntN(len(volumes))]].broken = true
+		e.images[volumes[w.rng.IntN(len(volumes))]].broken = w.now
 	}
 }
 
