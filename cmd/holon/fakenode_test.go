@@ -24,8 +24,8 @@ import (
 	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
-	"holon/node/api/view"
 	"holon/node/api/kinds"
+	"holon/node/api/view"
 	"holon/p2p/cert"
 )
 

@@ -38,7 +38,7 @@ func main() {
 		if *visits != "" {
 			if n, err := count(*visits); err != nil {
 				log.Print(err)
-				fmt.Fprintln(w, "this visit was not counted")
+				fmt.Fprintf(w, "this visit was not counted\n")
 			} else {
 				fmt.Fprintf(w, "visit %d\n", n)
 			}

@@ -25,7 +25,7 @@ func (disk) Size(context.Context, string) (int64, error) { return 7, nil }
 func serviceOf(ack core.Ack, err error) *Service {
 	view := &core.View{Members: []core.MemberView{{Name: "n1", State: "alive"}, {Name: "n2", State: "unreachable"}}}
 	return New(Config{
-		Node: "n1", Log: slog.New(slog.DiscardHandler), Store: disk{},
+		Node: "n1", Log: slog.New(slog.DiscardHandler), Store: disk{}, View: func() *core.View { return view },
 		Peers: peers.New(peers.Config{Node: "n1", View: func() *core.View { return view }}),
 		Ask:   func(context.Context, core.Op) (core.Ack, error) { return ack, err },
 	})

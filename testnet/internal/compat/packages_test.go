@@ -18,6 +18,7 @@ import (
 var public = map[string]string{
 	"crdt/state/defaults": "its types are in the options of convert and podspec",
 	"node/disk":           "its types are in core.Ready and its events",
+	"node/disk/agent":     "shared by node and cmd, which have no internal folder in common",
 	"node/disk/mirror":    "the simulator runs it, and testnet has no internal folder in common with node",
 	"node/network/float":  "the simulator runs it, and testnet has no internal folder in common with node",
 	"p2p/ports":           "shared by p2p, node and cmd, which have no internal folder in common",
