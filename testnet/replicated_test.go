@@ -111,6 +111,18 @@ func TestAReplicatedVolumeFailsOver(t *testing.T) {
 	}
 }
 
+// Otherwise 'holon down' waits half a minute for it to move.
+func TestAPodWithItsDataHereIsNotExpectedToMove(t *testing.T) {
+	v := newVault(t, 3, nil)
+	primary, _, _ := v.cast()
+	primary.drains = true
+	v.ask(primary, core.Drain{On: true})
+	v.Run(time.Second)
+	if view := primary.core.View(); view.Runs != 1 || view.Staying != 1 {
+		t.Errorf("%d of %d runs are expected to stay", view.Staying, view.Runs)
+	}
+}
+
 func TestNoRestartOfHolonDisturbsAReplicatedVolume(t *testing.T) {
 	v := newVault(t, 3, map[string]any{valid.StandInDelayAnnotation: "2s"})
 	primary, _, _ := v.cast()

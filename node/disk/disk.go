@@ -8,8 +8,9 @@ import "time"
 
 // Bounds.
 const (
-	VolumesMax = 64 // images on one node
-	PeersMax   = 4  // copies that a primary feeds, including those that are being replaced
+	VolumesMax = 64  // images on one node
+	PeersMax   = 4   // copies that a primary feeds, including those that are being replaced
+	FailedMax  = 400 // characters of Label.Failed
 )
 
 // Role is what a node does with its image of a volume.
@@ -101,7 +102,7 @@ type Label struct {
 	Term uint64 `json:"term,omitempty"`
 	// Inconsistent says that the image is empty, or a mix of times. Nothing may mount it.
 	Inconsistent bool `json:"inconsistent,omitempty"`
-	// Failed is the error of a write or sync. The kernel may have dropped data with it, so that is final.
+	// Failed is the error of a write or sync, or of a read that a copy can answer instead. The kernel may have dropped data, so that is final.
 	Failed string `json:"failed,omitempty"`
 }
 

@@ -173,6 +173,24 @@ func TestAFullLogHoldsWritesOnlyForACopyThatIsWaitedFor(t *testing.T) {
 	x.equal()
 }
 
+func TestABadBlockFailsAnImageOnlyIfACopyCanTakeOver(t *testing.T) {
+	x, bad := newPair(t, Real, 2), errors.New("input/output error")
+	x.connect()
+	if x.p.Unreadable(bad); !x.state().Current || !x.own.label.Usable() {
+		t.Fatalf("beside a copy that may not promote itself, the image is %+v, and the copy %+v", x.own.label, x.state())
+	}
+	x.wantsCopy.Peers[0].Pinned = true
+	x.p.Obey(x.wantsCopy, Silence)
+	if x.p.Unreadable(bad); !x.own.label.Usable() {
+		t.Fatalf("beside a silent copy, the image is %+v", x.own.label)
+	}
+	x.pump(Silence)
+	x.p.Tick(Silence)
+	if x.p.Unreadable(bad); x.own.label.Failed != bad.Error() {
+		t.Fatalf("beside a pinned copy that is %+v, the image is %+v", x.state(), x.own.label)
+	}
+}
+
 func TestEveryDamagedBitIsNoticed(t *testing.T) {
 	text := record{write, 8, 0, []byte("numbered")}.append(nil)
 	for bit := range 8 * len(text) {

@@ -194,6 +194,21 @@ func (p *Primary) Confirmed(position uint64) bool {
 	return true
 }
 
+// Unreadable takes the error of a read. If a copy can take over with all the data, the image counts as failed, so that it does.
+// Otherwise one bad block must not cost the whole volume.
+func (p *Primary) Unreadable(cause error) {
+	if slices.ContainsFunc(p.peers, func(c *peer) bool { return c.pinned && p.current(c) }) {
+		label := p.image.Label()
+		label.Failed = fmt.Sprintf("%.*s", disk.FailedMax, cause)
+		_ = p.image.Relabel(label) // if that fails, the label says Failed as well
+	}
+}
+
+// current reports whether a copy has every acknowledged flush, and the next one waits for it.
+func (p *Primary) current(c *peer) bool {
+	return c.phase() == disk.Following && (!p.async || c.pinned) && c.synced >= p.confirmed
+}
+
 // Grow enlarges the volume. It may fail with ErrFull.
 func (p *Primary) Grow(size int64) error {
 	pieces := int(size / int64(p.opts.Piece))
@@ -217,8 +232,7 @@ func (p *Primary) Describe(s *disk.State) {
 	s.Deposed, s.Held, s.Copies = p.deposed, p.deposed, nil
 	have := 1
 	for _, c := range p.peers {
-		cs := disk.CopyState{Node: c.node, Seat: c.seat, Phase: c.phase(), Differs: slices.Clone(c.differs)}
-		cs.Current = cs.Phase == disk.Following && (!p.async || c.pinned) && c.synced >= p.confirmed
+		cs := disk.CopyState{Node: c.node, Seat: c.seat, Phase: c.phase(), Current: p.current(c), Differs: slices.Clone(c.differs)}
 		switch {
 		case cs.Phase == disk.Comparing || cs.Phase == disk.Mending:
 			cs.Percent = int(100 * c.link.next / max(c.link.end, 1))

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"slices"
 	"time"
 
 	"holon/crdt/state"
@@ -26,10 +27,20 @@ func (rn *Runner) Summary() Summary {
 		return s
 	}
 	s.Grace = rn.longestGrace()
-	for _, r := range rn.runs { // no other node takes over a DaemonSet's pod, or one that is only kept for its log
-		s.Staying += step.Count(r.kept || r.workload != nil && workload.TraitsOf(r.workload).PerNode)
+	for _, r := range rn.runs {
+		s.Staying += step.Count(rn.stays(r))
 	}
 	return s
+}
+
+// stays reports whether no other node takes over a run while this one is up: it is only kept for its log, or a DaemonSet's, or has its data here.
+func (rn *Runner) stays(r *record) bool {
+	if r.kept || r.workload == nil || r.template == nil {
+		return r.kept
+	}
+	return workload.TraitsOf(r.workload).PerNode || slices.ContainsFunc(rn.mounts(r).Uses, func(use state.ClaimUse) bool {
+		return rn.storage.Locate(use.Claim).Node == rn.env.Node
+	})
 }
 
 // Conditions are the runner's share of the conditions in this node's status.

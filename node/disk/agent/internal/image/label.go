@@ -21,7 +21,6 @@ const (
 	labelName    = "label"
 	slotBytes    = 4096
 	labelVersion = 1
-	failedMax    = 400 // characters
 )
 
 type slot struct {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"holon/node/disk"
 	"holon/node/disk/mirror"
@@ -127,6 +128,11 @@ func (s *Sender) Read(p []byte, at int64) error {
 	err := s.image.Read(p, at)
 	if s.ended.Load() {
 		return ErrEnded
+	}
+	if errors.Is(err, syscall.EIO) {
+		s.mu.Lock()
+		s.primary.Unreadable(err)
+		s.mu.Unlock()
 	}
 	return s.paced(err)
 }
