@@ -183,7 +183,8 @@ func (w *World) playReplicated() {
 		first.putReplicated(simClaim(i), "16Mi", policy)
 	}
 	first.putDatabase([]state.Key{database, state.MakeKey(state.Deployments, "default", "db")}[w.rng.IntN(2)], claims)
-	w.Run(time.Duration(w.rng.Int64N(int64(3 * time.Second))))
+	// A power cut in the first moment would take back the claims, which nobody has acknowledged yet (seed 5054).
+	w.Run(max(time.Duration(w.rng.Int64N(int64(3*time.Second))), 100*time.Millisecond))
 	for range w.shape.Ops {
 		if n := w.randomLive(); n != nil && w.rng.IntN(4) == 0 {
 			w.Counts.Ops++
