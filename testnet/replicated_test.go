@@ -20,6 +20,16 @@ func TestReplicatedVolumesInHistories(t *testing.T) {
 	}, "replicated")
 }
 
+// In each of these, a former primary or a copy once went on when it must not.
+func TestReplicatedHistoriesThatOnceFailed(t *testing.T) {
+	onceWithoutRace(t)
+	for _, seed := range []uint64{9358, 13265, 13894} {
+		if _, bad := Play(historyOf(seed, "replicated")); len(bad) > 0 {
+			t.Errorf("seed %d: %s", seed, bad[0])
+		}
+	}
+}
+
 // vault is a stage with a database on one replicated volume.
 type vault struct{ *stage }
 

@@ -30,7 +30,6 @@ import (
 	"holon/node/core/internal/workload"
 	"holon/node/core/replica"
 	"holon/node/disk"
-	"holon/p2p/quorum"
 )
 
 // Keeper has the replicated volumes of this node.
@@ -200,7 +199,7 @@ func (k *Keeper) retire(v *volume) {
 		return
 	}
 	if v.note.Origin != 0 {
-		k.votes.Update(registerName(v.name), func(quorum.Value, *quorum.Value) quorum.Value { return quorum.Value{} }, func(quorum.Value, error) {})
+		k.release(v)
 	}
 	k.keep(v, note{})
 	k.order(v, disk.Order{})

@@ -180,7 +180,7 @@ func (k *Keeper) takeOver(v *volume, claim *state.Claim) {
 	k.ask(v, func(r register) register {
 		listed := slices.Contains(r.Current, seat) && r.Term == term || k.env.Ablate == step.CurrentRule
 		if now := k.storage.ClaimOf(v.name); r.Attempt != attempt && listed && now != nil && k.orphanedSince(v, now) != 0 {
-			return register{Term: r.Term + 1, Attempt: attempt}
+			return register{Term: r.Term + 1, Attempt: attempt, Taken: true}
 		}
 		return r
 	}, func(r register) {

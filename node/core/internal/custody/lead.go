@@ -210,7 +210,7 @@ func (k *Keeper) agree(v *volume, claim state.Key, current map[string]string) {
 		origin = k.origin()
 		trusted := origin == n.Origin || r.Term == n.Term || k.vouched(v)
 		if written = trusted && (r.Term <= n.Term || k.env.Ablate == step.TermRule); written {
-			return register{Term: n.Term, Current: slices.Sorted(maps.Values(current))}
+			return register{Term: n.Term, Current: slices.Sorted(maps.Values(current)), Taken: r.Taken}
 		}
 		return r
 	}, func(r register) {

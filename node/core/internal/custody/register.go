@@ -14,6 +14,7 @@ type register struct {
 	Term    uint64   `json:"term"`
 	Current []string `json:"current,omitempty"`        // the seats that may promote themselves
 	Attempt uint64   `json:"attempt,string,omitempty"` // by which the term was won, until its primary writes again
+	Taken   bool     `json:"taken,omitempty"`          // some copy has promoted itself, so an earlier primary may still run
 }
 
 // askAgain is the pause after the voters have not answered.
@@ -54,6 +55,21 @@ func (k *Keeper) ask(v *volume, change func(register) register, done func(regist
 			v.retryAt = k.env.Now + askAgain
 		}
 	})
+}
+
+// release ends the register of a volume that no claim is bound to. If it was ever taken over, its term has to stay, or an earlier
+// primary would get leave to go on without its copies (seed 9358 of the kind replicated).
+func (k *Keeper) release(v *volume) {
+	term := v.note.Term
+	k.votes.Update(registerName(v.name), func(now quorum.Value, _ *quorum.Value) quorum.Value {
+		switch r, err := decodeRegister(now.Data); {
+		case err != nil || r.Term > term:
+			return now
+		case r.Taken:
+			return quorum.Value{Data: state.EncodeRegister(register{Serial: r.Serial + 1, Term: r.Term, Taken: true})}
+		}
+		return quorum.Value{}
+	}, func(quorum.Value, error) {})
 }
 
 func (k *Keeper) origin() uint64 { return k.votes.Machine().Config().Era.Origin }
