@@ -114,6 +114,15 @@ func (h *Host) PowerOn(ctx context.Context) error {
 	return h.StartPodman(ctx)
 }
 
+// killAll returns when all processes of the host have ended. The last one to leave a mount namespace unmounts it before its files are
+// closed. If that were the disk process, it would wait forever for its own FUSE connection, so this process is the last.
+func (h *Host) killAll(ctx context.Context) error {
+	if mounts, err := os.Open(filepath.Join("/proc", h.first.id(), "ns/mnt")); err == nil { // or they have ended already
+		defer mounts.Close()
+	}
+	return h.first.kill(ctx)
+}
+
 // PowerCut ends everything in the host at once. Only its files stay.
 func (h *Host) PowerCut(ctx context.Context) error {
 	if h.first == nil {
@@ -123,7 +132,7 @@ func (h *Host) PowerCut(ctx context.Context) error {
 	if err := h.Resume(); err != nil { // a stopped nsenter would not bury the daemon
 		return err
 	}
-	if err := h.first.kill(ctx); err != nil { // returns when all have ended
+	if err := h.killAll(ctx); err != nil {
 		return err
 	}
 	for _, p := range []*process{h.podman, h.daemon} {

@@ -70,7 +70,7 @@ func fullDisks(b *bank, c cast) {
 	}
 	b.ask("CREATE TABLE IF NOT EXISTS ballast AS SELECT randomblob(4000000)")
 	b.kept()
-	b.root(c.primary, "rm "+c.primary.DataDir()+"/filler")
+	b.root(c.primary, "cd "+c.primary.DataDir()+"; rm filler; sync -f .") // or the cut brings it back
 	b.cut(c.primary)
 	b.idle(c.third)
 	b.root(c.copy, "rm "+c.copy.DataDir()+"/filler")
