@@ -359,7 +359,7 @@ func earlierRelease(t *testing.T) *bank {
 	}
 	update(b.nodes[0])
 	update(b.nodes[1])
-	if err := b.apply("sqlite.yaml", "replicated", shortDelay); err == nil || !strings.Contains(err.Error(), "version of holon on n3") {
+	if err := b.apply("sqlite.yaml", "replicated", shortDelay); err == nil || !strings.Contains(err.Error(), "n3; update it there") {
 		t.Fatalf("the class beside an older member: %v", err)
 	}
 	update(b.nodes[2])
