@@ -20,10 +20,10 @@ func TestReplicatedVolumesInHistories(t *testing.T) {
 	}, "replicated")
 }
 
-// In each of these, a former primary or a copy once went on when it must not.
+// In these, a former primary or a copy once went on when it must not, or a scrub gave a false alarm.
 func TestReplicatedHistoriesThatOnceFailed(t *testing.T) {
 	onceWithoutRace(t)
-	for _, seed := range []uint64{9358, 13265, 13894} {
+	for _, seed := range []uint64{9358, 13265, 13894, 16723} {
 		if _, bad := Play(historyOf(seed, "replicated")); len(bad) > 0 {
 			t.Errorf("seed %d: %s", seed, bad[0])
 		}

@@ -3,6 +3,7 @@ package mirror
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"holon/node/disk"
@@ -152,17 +153,20 @@ func (p *Primary) add(r record) (end uint64) {
 // Write writes up to Options.WriteMax bytes to the image, and then to the log. It may fail with ErrFull.
 func (p *Primary) Write(data []byte, at int64) error {
 	piece := int64(p.opts.Piece)
+	touch := func(position uint64) {
+		p.touched[at/piece], p.touched[(at+int64(len(data))-1)/piece] = position, position
+	}
 	switch {
 	case len(data) == 0 || len(data) > p.opts.WriteMax() || at < 0 || at > p.size()-int64(len(data)):
 		return fmt.Errorf("a write of %d bytes at %d does not fit", len(data), at)
 	case !p.fits(len(data)):
+		touch(math.MaxUint64) // after a Resume it may be in the image already, and a scrub must not report that as damage
 		return ErrFull
 	}
 	if err := p.image.Write(data, at); err != nil {
 		return err
 	}
-	end := p.add(record{kind: write, a: uint64(at), data: data})
-	p.touched[at/piece], p.touched[(at+int64(len(data))-1)/piece] = end, end
+	touch(p.add(record{kind: write, a: uint64(at), data: data}))
 	return nil
 }
 
