@@ -10,7 +10,7 @@ import (
 
 var (
 	sampleNote     = state.EncodeRegister(note{Term: 3, Seat: "db/image", Floor: 2, Beat: 7, Pinned: []string{"n2"}, Origin: 1<<63 | 5, Attempt: 1<<63 | 6})
-	sampleRegister = state.EncodeRegister(register{Serial: 9, Term: 3, Current: []string{"db/image"}, Attempt: 1<<63 | 6})
+	sampleRegister = state.EncodeRegister(register{Serial: 9, Term: 3, Current: []string{"db/image"}, Attempt: 1<<63 | 6, Taken: true})
 )
 
 func words[T any](decode func([]byte) (T, error)) func([]byte) (string, error) {
