@@ -72,12 +72,13 @@ var imports = map[string][]string{
 		"crdt", "crdt/state", "node/core/clock", "node/core/clone", "node/core/edits", "node/core/pod", "node/core/podspec",
 		"node/core/pressure", "node/core/replica", "node/core/steady", "node/disk", "node/network", "p2p", "p2p/cert", "p2p/swim", "runtime", "scheduler",
 	},
-	"node/core/internal/backups": {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "runtime", "scheduler"},
-	"node/core/internal/balance": {"crdt/state", "crdt/state/defaults", "crdt/state/valid", "p2p/ports"},
-	"node/core/internal/catalog": {"crdt", "crdt/state", "p2p/swim", "scheduler"},
-	"node/core/internal/frame":   {},
-	"node/core/internal/gc":      {"crdt", "crdt/state"},
-	"node/core/internal/move":    {"crdt/state", "scheduler"},
+	"node/core/internal/backups":     {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "runtime", "scheduler"},
+	"node/core/internal/balance":     {"crdt/state", "crdt/state/defaults", "crdt/state/valid", "p2p/ports"},
+	"node/core/internal/catalog":     {"crdt", "crdt/state", "p2p/swim", "scheduler"},
+	"node/core/internal/frame":       {},
+	"node/core/internal/definitions": {"crdt", "crdt/state"},
+	"node/core/internal/gc":          {"crdt", "crdt/state"},
+	"node/core/internal/move":        {"crdt/state", "scheduler"},
 	"node/core/internal/parttest": {
 		"crdt", "crdt/state", "node/core/clock", "node/core/edits", "node/core/internal/catalog", "node/core/internal/roster",
 		"node/core/internal/step", "node/core/internal/votes", "node/core/internal/workload", "node/core/replica", "p2p/swim",
@@ -164,18 +165,18 @@ var imports = map[string][]string{
 	"node/names/dns": {"node/names", "node/network", "node/network/listen"},
 
 	"node/api/rbac":        {},
-	"node/api/access":      {"crdt/state", "node/api/cache", "node/api/rbac"},
+	"node/api/access":      {"crdt/state", "crdt/state/defaults", "node/api/cache", "node/api/rbac", "node/internal/adoption"},
 	"node/api/cache":       {"crdt/state", "crdt/state/valid"}, // what each namespace is given
 	"node/api/fields":      {"crdt/state/valid"},               // in its test: the defaults that need no word
-	"node/api/kinds":       {"crdt/state", "crdt/state/valid", "node/api/access", "node/api/cache", "node/api/fields", "node/api/rbac"},
+	"node/api/kinds":       {"crdt/state", "crdt/state/schema", "crdt/state/valid", "node/api/access", "node/api/cache", "node/api/fields", "node/api/rbac"},
 	"node/api/openapi":     {"node/api"}, // in its test: what is served
 	"node/api/view":        {"crdt", "crdt/state", "node/api/cache", "node/api/kinds"},
 	"node/web":             {"node/api/access"}, // how long a session lasts
-	"node/api/owners":      {"crdt/state/schema", "node/api/kinds"},
+	"node/api/owners":      {"crdt/state", "crdt/state/schema", "node/api/kinds"},
 	"node/api/encoding":    {"node/api/kinds"},
 	"node/api/openapi/gen": {"node/api", "node/api/openapi"}, // writes its schemas
 	"node/api": {
-		"node/api/view",
+		"node/api/view", "crdt/state/defaults", "node/internal/admission", "node/internal/adoption", "node/internal/custom", "node/internal/webhook",
 		"crdt", "crdt/seal", // for a Backend of its tests
 		"crdt/state", "crdt/state/valid", "crdt/state/schema", "node/api/cache", "node/api/fields", "node/api/openapi", "node/api/rbac", "node/api/access", "node/api/kinds", "node/api/owners", "node/api/encoding",
 		"runtime",
@@ -191,6 +192,7 @@ var imports = map[string][]string{
 	"testnet/live/real":                 {"testnet/live/hosts"},
 	"testnet/machines":                  {},
 	"testnet/machines/crossed":          {"node/disk", "node/disk/agent"},
+	"testnet/differential":              {},
 	"testnet/upstream":                  {"node/api/rbac"},
 	"runtime/share":                     {},
 	"runtime/join":                      {},
@@ -215,7 +217,7 @@ var imports = map[string][]string{
 	"node/internal/unused":  {"runtime"},
 	"node/internal/git":     {"crdt/state"},
 	"node/internal/gitplan": {"crdt/state"},
-	"node/internal/gitops":  {"crdt/state", "node/api", "node/api/cache", "node/api/rbac", "node/core"},
+	"node/internal/gitops":  {"crdt/state", "node/api", "node/api/cache", "node/api/kinds", "node/api/rbac", "node/core"},
 	"node/internal/ingresses": {
 		"crdt/state", "crdt/state/defaults", "node/acme", "node/api", "node/api/cache", "node/api/kinds", "node/core", "node/ingress",
 		"node/network", "runtime",
@@ -225,6 +227,9 @@ var imports = map[string][]string{
 		"scheduler",
 	},
 	"node/internal/object":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core"},
+	"node/internal/webhook":    {},
+	"node/internal/custom":     {"crdt/state", "crdt/state/schema", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/openapi", "node/core"},
+	"node/internal/admission":  {"crdt/state", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/rbac"},
 	"node/internal/peers":      {"node/api", "node/core", "p2p"},
 	"node/internal/projection": {"crdt", "crdt/state", "node/api/cache", "node/api/kinds", "node/core"},
 	"node/internal/restore": {
@@ -323,7 +328,7 @@ var imports = map[string][]string{
 
 	"scheduler/schedulertest": {"crdt", "crdt/state", "scheduler"},
 	"testnet": {
-		"crdt/state/valid", "p2p/quorum",
+		"crdt/state/schema", "crdt/state/valid", "p2p/quorum",
 		"node/network/float", "node/disk", "node/disk/mirror",
 		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "scheduler", "node/core", "node/network", "p2p", "p2p/cert", "p2p/swim",
 		"runtime", "runtime/runtimetest", "testnet/check", "testnet/story",
@@ -352,11 +357,11 @@ var imports = map[string][]string{
 // core, this is also the order in which settle runs them. Other imports need a row in the table above.
 var parts = map[string][]string{
 	"node/core/internal": {
-		"frame", "step", "roster", "catalog", "votes", "gc", "referee", "leases", "storage", "workload", "plan", "move", "fences", "run", "custody", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
+		"frame", "step", "roster", "definitions", "catalog", "votes", "gc", "referee", "leases", "storage", "workload", "plan", "move", "fences", "run", "custody", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/disk/agent/internal": {"shm", "image", "fuse", "ext4", "holder", "stream", "volume"},
 	"node/internal": {
-		"pinned", "adoption", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "disks", "host", "usage", "metrics", "rebind", "volumes", "archive", "conversion", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
+		"pinned", "adoption", "webhook", "custom", "admission", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "disks", "host", "usage", "metrics", "rebind", "volumes", "archive", "conversion", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
 	},
 }
 
@@ -384,6 +389,7 @@ var impureImports = []string{
 }
 
 var pureExceptions = map[string]string{
+	"net/url":      "URLs as data",
 	"net/netip":    "addresses as data",
 	"math/rand/v2": "generators seeded by an argument; impureCalls has its global functions",
 }

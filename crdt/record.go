@@ -10,8 +10,8 @@ import (
 // Bounds of what Set writes. A join of records within bounds may exceed them
 // and stays readable (see Decode); the next Set that does not shrink it fails.
 const (
-	RegistersMax   = 4096    // per object, absent ones included: they live as long as the UID
-	RecordBytesMax = 1 << 20 // of Encode
+	RegistersMax   = 4096 + 256 // per object, absent ones included: they live as long as the UID
+	RecordBytesMax = 3 << 19    // of Encode; enough for a MiB in base64
 )
 
 // Why a write is refused. No error changes anything.

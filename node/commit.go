@@ -229,7 +229,9 @@ func (n *Node) release(ctx context.Context, b batch) {
 		n.saver.Order(ctx, o)
 	}
 	for _, f := range b.facts {
-		n.events.Record(f)
+		if n.events.Record(f); f.Reason == state.MergedReason {
+			n.merged.Note(f.About)
+		}
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"holon/node/internal/backup"
 	"holon/node/internal/backupcheck"
 	"holon/node/internal/conversion"
+	"holon/node/internal/custom"
 	"holon/node/internal/datadir"
 	"holon/node/internal/disks"
 	"holon/node/internal/events"
@@ -176,6 +177,7 @@ type Node struct {
 	saver      *saver.Saver
 	explain    *explain.Explainer
 	gitops     *gitops.Controller
+	merged     *custom.Merged
 	projection *projection.Projection
 
 	pending batch         // owned by the loop
@@ -288,7 +290,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		n.loop, n.commit, n.watchTokens, n.watchEviction,
 		n.usage.Run, n.disks.Run,
 		n.host.Run, n.archives.Run, n.converter.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
-		n.filler.Run, n.rotator.Run, n.gitops.Run,
+		n.filler.Run, n.rotator.Run, n.gitops.Run, n.merged.Run,
 	} {
 		n.group.Go(func() { run(ctx) })
 	}

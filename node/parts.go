@@ -14,6 +14,7 @@ import (
 	"holon/node/internal/backup"
 	"holon/node/internal/backupcheck"
 	"holon/node/internal/conversion"
+	"holon/node/internal/custom"
 	"holon/node/internal/datadir"
 	"holon/node/internal/disks"
 	"holon/node/internal/events"
@@ -139,6 +140,7 @@ func (n *Node) makeParts() (err error) {
 		Node: name, DataDir: cfg.DataDir, Socket: cfg.Socket, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache,
 		Open: n.keys.Open, Mutate: n.Mutate, Conflicts: n.explain.ConflictsOf, Settle: n.Settle, Record: n.events.Record,
 	})
+	n.merged = custom.NewMerged(cfg.Cache, n.events.Record)
 	n.projection = projection.New(cfg.Cache, n.log, n.follow)
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/kinds"
 	"holon/node/core"
 	"holon/node/internal/object"
 )
@@ -86,7 +87,7 @@ func (n *Node) mutation(m api.Mutation) (core.Mutate, error) {
 	}
 	written := object.Registers
 	if m.Status {
-		written = (*state.Kind).KeptStatus
+		written = object.RegistersWithStatus
 	}
 	if op.Old, err = written(m.Kind, m.Old); err != nil {
 		return op, err
@@ -97,23 +98,13 @@ func (n *Node) mutation(m api.Mutation) (core.Mutate, error) {
 	if err := n.keys.Seal(&op); err != nil {
 		return op, err
 	}
-	if m.Resource == state.Pods && m.UID != "" && n.derivedPod(m.Key) {
+	if pod, _ := n.cfg.Cache.Get(m.Key); m.UID != "" && kinds.DerivedPod(pod) {
 		return podMetaMutation(op, m)
 	}
 	return op, nil
 }
 
-func (n *Node) derivedPod(k cache.Key) bool {
-	pod, ok := n.cfg.Cache.Get(k)
-	if !ok {
-		return false
-	}
-	meta, _ := pod.Value()["metadata"].(map[string]any)
-	_, owned := meta["ownerReferences"]
-	return owned
-}
-
-// podMetaMutation keeps labels and annotations written on a derived pod in a
+// podMetaMutation keeps the labels, annotations and conditions written on a derived pod in a
 // small record of their own.
 func podMetaMutation(op core.Mutate, m api.Mutation) (core.Mutate, error) {
 	if m.New == nil {
@@ -124,12 +115,12 @@ func podMetaMutation(op core.Mutate, m api.Mutation) (core.Mutate, error) {
 	op.Token = 0
 	op.UID, op.NewUID = crdt.UID{}, state.DerivedUID("podmeta", uid.String())
 	op.Upsert = true
-	if m.Status {
-		return op, nil
-	}
 	for _, side := range []*map[string][]byte{&op.Old, &op.New} {
 		kept := map[string][]byte{}
 		for path, value := range *side {
+			if strings.HasPrefix(path, "/status") {
+				kept[path] = value
+			}
 			for _, field := range []string{"labels", "annotations"} {
 				if rest, ok := strings.CutPrefix(path, "/metadata/"+field); ok {
 					kept["/"+field+rest] = value

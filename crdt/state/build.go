@@ -39,9 +39,10 @@ func Build(values map[string][]byte) (map[string]any, error) {
 // what nobody manages any more.
 func BuildObject(o *crdt.Object) (map[string]any, error) {
 	root := &part{}
-	awaits := Awaits(o) > 0
+	o = Expanded(o)
+	awaits, custom := Awaits(o) > 0, IsCustom(o)
 	for _, path := range slices.Sorted(maps.Keys(o.Registers)) {
-		if awaits && path == tooOldPath {
+		if awaits && path == tooOldPath || custom && replacedByWhole(o, path) {
 			continue
 		}
 		g := o.Registers[path]

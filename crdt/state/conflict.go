@@ -78,8 +78,8 @@ func (k *Kind) Conflicts(rec *crdt.Record) []Conflict {
 
 // UsersWrite reports whether a register is a field that users decide.
 func UsersWrite(path string) bool {
-	if Hidden(path) || strings.HasSuffix(path, orderSuffix) {
-		return false
+	if Hidden(path) || strings.HasSuffix(path, orderSuffix) || path == versionPath {
+		return path == OverflowPath
 	}
 	for _, own := range []string{
 		"/status", "/metadata/managedFields", "/metadata/generation", "/metadata/resourceVersion", "/metadata/uid",

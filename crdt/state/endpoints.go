@@ -131,10 +131,9 @@ func (s *Service) EndpointSlices(endpoints []Endpoint) map[Key]map[string]any {
 	})
 	shown := map[Key]map[string]any{}
 	_, namespace, name := s.Key.Split()
-	for len(endpoints) > 0 {
-		first := &endpoints[0]
-		n := 1
-		for n < min(len(endpoints), sliceMax) && endpoints[n].Address.BitLen() == first.Address.BitLen() && slices.Equal(endpoints[n].Ports, first.Ports) {
+	for len(endpoints) > 0 || len(shown) == 0 && s.Selecting() { // an empty one says that no pod matches
+		n := 0
+		for n < min(len(endpoints), sliceMax) && endpoints[n].Address.BitLen() == endpoints[0].Address.BitLen() && slices.Equal(endpoints[n].Ports, endpoints[0].Ports) {
 			n++
 		}
 		uid := DerivedUID("endpointslice", string(s.Key), fmt.Sprint(len(shown))).String()
@@ -147,16 +146,17 @@ func (s *Service) EndpointSlices(endpoints []Endpoint) map[Key]map[string]any {
 
 func (s *Service) slice(key Key, uid string, endpoints []Endpoint) map[string]any {
 	_, namespace, service := s.Key.Split()
-	first := &endpoints[0]
-	family := discoveryv1.AddressTypeIPv4
-	if first.Address.Is6() {
-		family = discoveryv1.AddressTypeIPv6
+	family, ports := discoveryv1.AddressTypeIPv4, []any{}
+	if len(endpoints) > 0 {
+		if ports = s.portsOf(&endpoints[0]); endpoints[0].Address.Is6() {
+			family = discoveryv1.AddressTypeIPv6
+		}
 	}
 	list := make([]any, len(endpoints))
 	for i := range endpoints {
 		list[i] = endpoints[i].entries(namespace).inSlice
 	}
-	v := builtin.Of(key).AddMeta(key, uid, map[string]any{"addressType": string(family), "endpoints": list, "ports": s.portsOf(first)})
+	v := builtin.Of(key).AddMeta(key, uid, map[string]any{"addressType": string(family), "endpoints": list, "ports": ports})
 	meta := object(v, "metadata")
 	meta["labels"] = map[string]any{discoveryv1.LabelServiceName: service, discoveryv1.LabelManagedBy: SlicesBy}
 	meta["generateName"] = service + "-"

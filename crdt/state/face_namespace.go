@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"holon/crdt"
 )
 
@@ -45,6 +47,8 @@ func NamespaceFace(key Key, rec *crdt.Record, left Remains) (map[string]any, err
 		return nil, err
 	}
 	value := builtin.Of(key).AddMeta(key, obj.UID.String(), obj.Value)
+	meta := object(value, "metadata")
+	object(meta, "labels")[corev1.LabelMetadataName] = meta["name"]
 	if !LifeOf(rec.Live()).Deleting {
 		setStatus(value, map[string]any{"phase": "Active"})
 		return value, nil

@@ -44,6 +44,14 @@ func NextGeneration(o *crdt.Object, replica crdt.ReplicaID) []byte {
 	return strconv.AppendInt(nil, n+1, 10)
 }
 
+// HasGenerations reports whether the objects of a kind have metadata.generation.
+func (k *Kind) HasGenerations() bool { return k.Generations || Plans(k.Resource) }
+
+// Counts reports whether a write to a register makes a new generation. One to the status does where it has no subresource.
+func (k *Kind) Counts(path string) bool {
+	return k.HasGenerations() && (inBody(path) && path != versionPath || path == OverflowPath || path == "/status" && k.Custom && !k.Status)
+}
+
 // count reads a counter; what is not one counts nothing.
 func count(value []byte) int64 {
 	n, err := strconv.ParseInt(string(value), 10, 64)

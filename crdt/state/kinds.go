@@ -43,6 +43,12 @@ const (
 
 	PriorityClasses = "priorityclasses.scheduling.k8s.io"
 
+	Definitions        = "customresourcedefinitions.apiextensions.k8s.io" // their schemas packed, see PackDefinition
+	MutatingWebhooks   = "mutatingwebhookconfigurations.admissionregistration.k8s.io"
+	ValidatingWebhooks = "validatingwebhookconfigurations.admissionregistration.k8s.io"
+	AdmissionPolicies  = "validatingadmissionpolicies.admissionregistration.k8s.io"
+	AdmissionBindings  = "validatingadmissionpolicybindings.admissionregistration.k8s.io"
+
 	Roles               = "roles.rbac.authorization.k8s.io"
 	RoleBindings        = "rolebindings.rbac.authorization.k8s.io"
 	ClusterRoles        = "clusterroles.rbac.authorization.k8s.io"
@@ -80,7 +86,11 @@ type Kind struct {
 	Conditions []string
 	// LastWins: nobody has to decide what two sides wrote.
 	LastWins bool
-	// StatusFields are the objects in the status, besides conditions, that are stored as clients write them.
+	// Generations: metadata.generation counts the changes of its objects. It does for workloads, too.
+	Generations bool
+	// Custom: a Definition has made the row.
+	Custom bool
+	// StatusFields are the objects and lists in the status, besides conditions, that are stored as clients write them.
 	StatusFields []string
 	// StatusMap is an object in the status of which each key is stored as a register of its own.
 	StatusMap string
@@ -154,7 +164,7 @@ var kinds = []Kind{
 	},
 	{Resource: ControllerRevisions, APIVersion: "apps/v1", Kind: "ControllerRevision", Source: Derived},
 	{
-		Resource: Budgets, APIVersion: "policy/v1", Kind: "PodDisruptionBudget", Short: "pdb", Status: true,
+		Resource: Budgets, APIVersion: "policy/v1", Kind: "PodDisruptionBudget", Short: "pdb", Status: true, Generations: true,
 		Source: Stored, Reader: Planners, Conditions: []string{"DisruptionAllowed"},
 	},
 	{
@@ -169,10 +179,13 @@ var kinds = []Kind{
 	{Resource: Secrets, APIVersion: "v1", Kind: "Secret", Source: Stored, Reader: Anybody},
 	{Resource: Endpoints, APIVersion: "v1", Kind: "Endpoints", Short: "ep", Source: Stored, Reader: Planners},
 	{Resource: EndpointSlices, APIVersion: "discovery.k8s.io/v1", Kind: "EndpointSlice", Source: Stored, Reader: Planners},
-	{Resource: Ingresses, APIVersion: "networking.k8s.io/v1", Kind: "Ingress", Short: "ing", Status: true, Source: Stored, Reader: Anybody},
-	{Resource: IngressClasses, APIVersion: "networking.k8s.io/v1", Kind: "IngressClass", Cluster: true, Source: Stored, Reader: Anybody},
 	{
-		Resource: NetworkPolicies, APIVersion: "networking.k8s.io/v1", Kind: "NetworkPolicy", Short: "netpol",
+		Resource: Ingresses, APIVersion: "networking.k8s.io/v1", Kind: "Ingress", Short: "ing", Status: true, Generations: true,
+		Source: Stored, Reader: Anybody, StatusFields: []string{"loadBalancer"},
+	},
+	{Resource: IngressClasses, APIVersion: "networking.k8s.io/v1", Kind: "IngressClass", Cluster: true, Generations: true, Source: Stored, Reader: Anybody},
+	{
+		Resource: NetworkPolicies, APIVersion: "networking.k8s.io/v1", Kind: "NetworkPolicy", Short: "netpol", Generations: true,
 		Source: Stored, Reader: PlannersToo,
 	},
 	{Resource: ServiceAccounts, APIVersion: "v1", Kind: "ServiceAccount", Short: "sa", Source: Stored, Reader: Anybody},
@@ -181,7 +194,7 @@ var kinds = []Kind{
 		Source: Stored, Reader: Planners, Conditions: []string{"NamespaceContentRemaining", "NamespaceFinalizersRemaining"},
 	},
 	{
-		Resource: Nodes, APIVersion: "v1", Kind: "Node", Short: "no", Cluster: true, Status: true,
+		Resource: Nodes, APIVersion: "v1", Kind: "Node", Short: "no", Cluster: true, Status: true, Generations: true,
 		Source: Stored, Reader: Planners,
 		Conditions: []string{"Ready", "MemoryPressure", "DiskPressure", "PIDPressure", "NetworkUnavailable", Cloned},
 	},
@@ -203,6 +216,15 @@ var kinds = []Kind{
 	},
 	// Who renewed a Lease last holds it, and whoever lost it asks again.
 	{Resource: Leases, APIVersion: "coordination.k8s.io/v1", Kind: "Lease", Source: Stored, Reader: Anybody, LastWins: true},
+	{
+		Resource: Definitions, APIVersion: "apiextensions.k8s.io/v1", Kind: "CustomResourceDefinition", Short: "crd", Cluster: true,
+		Status: true, Generations: true, Source: Stored, Reader: PlannersToo, Schema: definitionSchema,
+		Conditions: []string{"NamesAccepted", "Established", "Terminating"}, StatusFields: []string{"storedVersions"},
+	},
+	admissionKind(MutatingWebhooks, "MutatingWebhookConfiguration"),
+	admissionKind(ValidatingWebhooks, "ValidatingWebhookConfiguration"),
+	admissionKind(AdmissionPolicies, "ValidatingAdmissionPolicy"),
+	admissionKind(AdmissionBindings, "ValidatingAdmissionPolicyBinding"),
 	{Resource: Revocations, APIVersion: "holon.dev/v1", Kind: "Revocation", Cluster: true, Source: Stored, Reader: Anybody},
 	{Resource: IssuedCredentials, APIVersion: "holon.dev/v1", Kind: "IssuedCredential", Cluster: true, Source: Stored, Reader: Anybody},
 	{Resource: Receivers, APIVersion: "holon.dev/v1", Kind: "Receiver", Cluster: true, Source: Stored, Reader: Anybody, StatusMap: "ledgers"},
@@ -219,6 +241,14 @@ var kinds = []Kind{
 	{Resource: Tokens, Cluster: true, Source: Stored, Reader: Planners},
 	{Resource: DataKeys, Cluster: true, Source: Stored, Reader: Planners},
 	{Resource: PodMeta, Source: Stored, Reader: Planners},
+}
+
+func admissionKind(resource, kind string) Kind {
+	status := resource == AdmissionPolicies
+	return Kind{
+		Resource: resource, APIVersion: "admissionregistration.k8s.io/v1", Kind: kind, Cluster: true, Generations: true,
+		Status: status, WholeStatus: status, Source: Stored, Reader: Anybody,
+	}
 }
 
 // Shown reports whether the API shows objects of the kind.

@@ -9,7 +9,7 @@ import (
 func TestEachKindIsWhole(t *testing.T) {
 	rows := map[string]bool{}
 	for k := range builtin.All() {
-		own := strings.HasSuffix(k.Resource, ".holon.dev") || k.Resource == VolumeSnapshots // its Go type is holon's
+		own := strings.HasSuffix(k.Resource, ".holon.dev") || k.Resource == VolumeSnapshots || k.Resource == Definitions // its Go type is not of k8s.io/api
 		ruled := k.Rules.New != nil
 		_, decoded := decoders[k.Resource]
 		for what, wrong := range map[string]bool{

@@ -16,7 +16,7 @@ import (
 // honours a field of pods that the one before passes over: such a node would run the pod
 // without it. FirstLevel is that of a node which does not say.
 const (
-	Level      = 8
+	Level      = 9
 	FirstLevel = 1
 	// VolumesLevel is that from which on nodes know the PersistentVolumes that users write. Others
 	// would start the pods of their claims with empty ones.
@@ -31,6 +31,8 @@ const (
 	QuorumLevel = 8
 	// ReplicasLevel is the first that knows replicated volumes. An older node would give their claims plain directories.
 	ReplicasLevel = 8
+	// ExtensionsLevel is the first that knows custom kinds, admission and OverflowPath. An older node would let writes pass unasked.
+	ExtensionsLevel = 9
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that

@@ -55,6 +55,12 @@ const metadataPath = "/metadata"
 // ofLife are the fields of the metadata that Life is read from.
 var ofLife = []string{"deletionTimestamp", "finalizers", "ownerReferences"}
 
+func decidesLife(path string) bool {
+	rest, ok := strings.CutPrefix(path, metadataPath+"/")
+	name, _, _ := strings.Cut(rest, "/")
+	return ok && slices.Contains(ofLife, name)
+}
+
 // LifeOf reads what an object says of its end; all but the UID is empty for most.
 func LifeOf(o *crdt.Object) Life {
 	if o == nil {
@@ -62,11 +68,8 @@ func LifeOf(o *crdt.Object) Life {
 	}
 	life, values := Life{UID: o.UID}, map[string][]byte{}
 	for path, g := range o.Registers {
-		if rest, ok := strings.CutPrefix(path, metadataPath+"/"); ok {
-			name, _, _ := strings.Cut(rest, "/")
-			if slices.Contains(ofLife, name) {
-				values[path] = g.Value
-			}
+		if decidesLife(path) {
+			values[path] = g.Value
 		}
 	}
 	if len(values) == 0 {

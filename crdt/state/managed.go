@@ -13,7 +13,7 @@ import (
 
 // dropManaged takes paths that are not in the object any more out of its
 // managedFields, and entries that own nothing then. Entries of a status are left
-// alone: a status is not stored. (KEP-555 has the form of fieldsV1.)
+// alone, since most of it is derived. So is stringData, which a Secret never stores. (KEP-555 has the form of fieldsV1.)
 func dropManaged(obj map[string]any) {
 	meta, _ := obj["metadata"].(map[string]any)
 	list, ok := meta["managedFields"].([]any)
@@ -41,7 +41,9 @@ func dropFields(fields map[string]any, value any) {
 	for name, below := range fields {
 		child, there := memberOf(value, name)
 		if !there {
-			delete(fields, name)
+			if name != "f:stringData" {
+				delete(fields, name)
+			}
 			continue
 		}
 		set, ok := below.(map[string]any)

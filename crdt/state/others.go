@@ -27,8 +27,8 @@ func (k *Kind) KeepsStatus(field string) bool {
 func (k *Kind) KeptStatus(object map[string]any) (map[string][]byte, error) {
 	status, _ := object["status"].(map[string]any)
 	kept := map[string][]byte{}
-	if k.WholeStatus && len(status) > 0 {
-		return kept, leaf(kept, "/status", status, 0)
+	if whole, has := object["status"]; k.WholeStatus && (len(status) > 0 || has && k.Custom) {
+		return kept, leaf(kept, "/status", whole, 0)
 	}
 	list, _ := status["conditions"].([]any)
 	for _, item := range list {
@@ -46,8 +46,9 @@ func (k *Kind) KeptStatus(object map[string]any) (map[string][]byte, error) {
 		}
 	}
 	for _, field := range k.StatusFields {
-		if value, _ := status[field].(map[string]any); len(value) > 0 {
-			if err := leaf(kept, "/status/"+field, value, 0); err != nil {
+		value, _ := status[field].(map[string]any)
+		if list, _ := status[field].([]any); len(value)+len(list) > 0 {
+			if err := leaf(kept, "/status/"+field, status[field], 0); err != nil {
 				return nil, err
 			}
 		}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -55,7 +56,7 @@ var builtin = func() *Registry {
 	rows := make([]*Kind, len(kinds))
 	for i := range kinds {
 		k := &kinds[i]
-		k.Schema = schema.Of(k.Resource)
+		k.Schema = cmp.Or(k.Schema, schema.Of(k.Resource))
 		k.Rules, _ = valid.Of(k.Resource)
 		rows[i] = k
 	}
@@ -86,6 +87,9 @@ func (r *Registry) All() iter.Seq[*Kind] { return slices.Values(r.rows) }
 
 // InNamespaces lists the namespaced resources that the API shows, sorted. The caller must not change the list.
 func (r *Registry) InNamespaces() []string { return r.namespaced }
+
+// Knows reports whether the kind of an owner is in the set.
+func (r *Registry) Knows(o Owner) bool { return r.byKind[groupKind(o.APIVersion, o.Kind)] != nil }
 
 // OwnerKey is the key of the owner of an object in a namespace. It is empty if the owner's kind is not in the
 // set, or if a cluster-wide object names a namespaced owner.

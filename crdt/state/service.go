@@ -182,10 +182,34 @@ func ServiceFace(s *Service, chosen netip.Addr) map[string]any {
 			}
 		}
 	}
+	showDefaults(spec, &s.Spec)
 	status := map[string]any{"loadBalancer": map[string]any{}}
 	if conditions := mergeConditions(s.Conflicts, ""); len(conditions) > 0 {
 		status["conditions"] = conditions
 	}
 	setStatus(v, status)
 	return v
+}
+
+// showDefaults adds what Kubernetes fills in. It is not stored, so Services of all ages have it, and it goes when the type changes.
+func showDefaults(spec map[string]any, s *corev1.ServiceSpec) {
+	show := func(applies bool, field string, value any) {
+		if _, said := spec[field]; applies && !said {
+			spec[field] = value
+		}
+	}
+	inCluster, balanced := s.Type != corev1.ServiceTypeExternalName, s.Type == corev1.ServiceTypeLoadBalancer
+	policy := corev1.IPFamilyPolicySingleStack
+	if len(s.IPFamilies) > 1 {
+		policy = corev1.IPFamilyPolicyRequireDualStack
+	}
+	show(true, "sessionAffinity", string(corev1.ServiceAffinityNone))
+	show(s.SessionAffinity == corev1.ServiceAffinityClientIP, "sessionAffinityConfig",
+		map[string]any{"clientIP": map[string]any{"timeoutSeconds": int64(corev1.DefaultClientIPServiceAffinitySeconds)}})
+	show(inCluster, "internalTrafficPolicy", string(corev1.ServiceInternalTrafficPolicyCluster))
+	show(inCluster, "ipFamilies", []any{string(corev1.IPv4Protocol)})
+	show(inCluster, "ipFamilyPolicy", string(policy))
+	show(balanced || s.Type == corev1.ServiceTypeNodePort || inCluster && len(s.ExternalIPs) > 0,
+		"externalTrafficPolicy", string(corev1.ServiceExternalTrafficPolicyCluster))
+	show(balanced, "allocateLoadBalancerNodePorts", true)
 }

@@ -44,6 +44,9 @@ func TestEndpointSlicesHoldEveryEndpointOnce(t *testing.T) {
 			if err := Convert(value, &slice); err != nil {
 				t.Fatal(err)
 			}
+			if len(endpoints) == 0 && len(slice.Endpoints)+len(slice.Ports) == 0 {
+				continue // it says that no pod matches
+			}
 			if len(slice.Endpoints) > sliceMax || len(slice.Ports) != 1 || *slice.Ports[0].Name != "http" || key != MakeKey(EndpointSlices, "default", slice.Name) {
 				t.Fatalf("%s: %d endpoints, ports %v", key, len(slice.Endpoints), slice.Ports)
 			}

@@ -142,7 +142,7 @@ func DecodeWorkload(key Key, rec *crdt.Record) (*Workload, error) {
 	var value map[string]any
 	value, w.Invalid, w.Awaits = running(key, rec.Live(), obj.Value)
 	if w.Awaits == 0 {
-		w.Level, _ = LevelOf(key.Resource(), rec.Live().Registers)
+		w.Level, _ = LevelOf(key.Resource(), Expanded(rec.Live()).Registers)
 	}
 	read, ok := readers[key.Resource()]
 	if !ok {

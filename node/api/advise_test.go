@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"holon/node/api/kinds"
@@ -27,7 +26,12 @@ func TestUnknownAnnotationsAreWarnedAbout(t *testing.T) {
 		if c.old != nil {
 			old = &corev1.ConfigMap{}
 		}
-		if _, err := s.prepare(kinds.Builtin().Of("", "v1", "configmaps"), value, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a", Namespace: "default"}}, old, c.old, warn); err != nil {
+		sent := &corev1.ConfigMap{}
+		if err := kinds.IntoGo(value, sent); err != nil {
+			t.Fatal(err)
+		}
+		sent.Namespace = "default"
+		if _, err := s.prepare(kinds.Builtin().Of("", "v1", "configmaps"), sent, old, c.old, warn); err != nil {
 			t.Fatal(err)
 		}
 		if len(warn.said) != c.said {

@@ -4,11 +4,19 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 
 	"holon/crdt/state"
+	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/kinds"
+	"holon/node/api/rbac"
 )
 
 // Errors of a Backend that asks the voters.
@@ -38,6 +46,24 @@ func (s *Server) find(ctx context.Context, t *target) (cache.Object, error) {
 		}
 	}
 	return t.find(s.config.Cache)
+}
+
+// reachLockOf fails a pod's read of a custom object where the Lease of that object cannot be read. CloudNativePG's primary does not
+// stop when it cannot renew its Lease, but when it cannot read its Cluster, as on a cut-off node of Kubernetes.
+func (s *Server) reachLockOf(ctx context.Context, o cache.Object) error {
+	lock := &target{kind: kinds.Builtin().Named(state.Leases), namespace: o.Namespace, name: o.Name}
+	lease, there := s.config.Cache.Get(lock.key())
+	if !there || !strings.HasPrefix(access.UserOf(ctx).Name, rbac.AccountPrefix) {
+		return nil
+	}
+	uid := types.UID(cache.UIDOf(o.Value()))
+	if !slices.ContainsFunc((&unstructured.Unstructured{Object: lease.Value()}).GetOwnerReferences(), func(r metav1.OwnerReference) bool { return r.UID == uid }) {
+		return nil
+	}
+	if _, err := s.find(ctx, lock); !apierrors.IsNotFound(err) {
+		return err
+	}
+	return nil
 }
 
 // taken finds the object that has the name of a new one. A Lease may have been deleted through another node a moment ago.

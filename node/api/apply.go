@@ -41,7 +41,10 @@ func (s *Server) serverSideApply(w http.ResponseWriter, r *http.Request, t *targ
 		switch {
 		case err == nil:
 			present = &current
-		case apierrors.IsNotFound(err):
+		case apierrors.IsNotFound(err) && t.sub == "":
+			if uid := cache.UIDOf(config); uid != "" { // or a slow controller would revive what was deleted
+				return apierrors.NewConflict(t.kind.GroupResource(), t.name, fmt.Errorf("uid mismatch: the provided object specified UID %s, and no existing object was found", uid))
+			}
 			if err := s.mayCreateByApply(r, t); err != nil {
 				return err
 			}
@@ -80,13 +83,17 @@ func (s *Server) applyOnce(
 ) (cache.Object, error) {
 	var live map[string]any
 	if current != nil {
-		opened, err := s.open(t.kind, *current)
+		opened, err := s.forms.open(t.kind, *current)
 		if err != nil {
 			return cache.Object{}, err
 		}
 		live = opened.WithVersion()
 	}
-	value, err := owners.Apply(t.kind, live, config, opts.manager, force)
+	apply := owners.Apply
+	if t.sub == "status" {
+		apply = owners.ApplyStatus
+	}
+	value, err := apply(t.kind, live, config, opts.manager, force)
 	if err != nil {
 		return cache.Object{}, err
 	}
@@ -97,7 +104,7 @@ func (s *Server) applyOnce(
 	if current == nil {
 		return s.createObject(r.Context(), t, obj, opts, warn)
 	}
-	return s.replace(r.Context(), t, *current, obj, opts, warn)
+	return s.overwrite(r.Context(), t, *current, obj, opts, warn)
 }
 
 // readApplied reads the body of an apply and checks that it speaks of the object

@@ -11,6 +11,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
@@ -117,13 +118,13 @@ type Compacted struct {
 	UID string `json:"uid"`
 }
 
-// objectOf is the object that the path of a request names.
+// objectOf is the object that the path of a request names. Its kind is nil if that is not served.
 func objectOf(r *http.Request) (cache.Key, *kinds.Kind) {
 	k := intentIn(r.Context()).kinds.Named(r.PathValue("resource"))
-	if k == nil {
-		return cache.Key{}, nil
+	key := cache.Key{Resource: r.PathValue("resource"), Namespace: r.PathValue("namespace"), Name: r.PathValue("name")}
+	if k != nil {
+		key.Resource = k.Key()
 	}
-	key := cache.Key{Resource: k.Key(), Namespace: r.PathValue("namespace"), Name: r.PathValue("name")}
 	if key.Namespace == noNamespace {
 		key.Namespace = ""
 	}
@@ -131,10 +132,7 @@ func objectOf(r *http.Request) (cache.Key, *kinds.Kind) {
 }
 
 func (h *conflictHandlers) settleConflict(w http.ResponseWriter, r *http.Request) error {
-	key, k := objectOf(r)
-	if k == nil {
-		return notServed()
-	}
+	key, _ := objectOf(r)
 	var ask Settlement
 	if err := readAsk(w, r, &ask); err != nil {
 		return err
@@ -150,7 +148,7 @@ func (h *conflictHandlers) settleConflict(w http.ResponseWriter, r *http.Request
 		return statusError(http.StatusNotFound, metav1.StatusReasonNotFound, "%v", err)
 	}
 	if err != nil {
-		return ofBackend(err, k.GroupResource(), key.Name)
+		return ofBackend(err, schema.ParseGroupResource(key.Resource), key.Name)
 	}
 	writeJSON(w, r, http.StatusOK, successStatus())
 	return nil

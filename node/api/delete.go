@@ -135,6 +135,9 @@ func (s *Server) deleteObject(
 	if err := s.refuseDerived(t, o, "delete"); err != nil {
 		return cache.Object{}, err
 	}
+	if err := s.admitDelete(ctx, t, o, opts, warn); err != nil {
+		return cache.Object{}, err
+	}
 	warnDelete(t, o, opts, warn)
 	result := cache.Object{}
 	if t.kind.Key() == state.Pods {
@@ -150,7 +153,7 @@ func (s *Server) deleteObject(
 		held, err = s.deleteNamespace(ctx, t, o)
 	case o.IsGiven():
 		err = s.config.Cache.Apply(nil, []cache.Key{o.Key}) // and another one takes its place
-	case derivedPod(o):
+	case kinds.DerivedPod(o):
 		err = ofBackend(s.config.Backend.DeletePod(ctx, o.Namespace, o.Name), t.kind.GroupResource(), o.Name)
 	default:
 		m := Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value(), Cascade: state.Cascade(kinds.Deref(opts.PropagationPolicy))}
@@ -196,21 +199,6 @@ func warnDelete(t *target, o cache.Object, opts *metav1.DeleteOptions, warn *war
 			warn.add("gracePeriodSeconds is ignored: the pod stops within its own spec.terminationGracePeriodSeconds")
 		}
 	}
-}
-
-// derivedPod tells a pod that holon made for a workload from one that somebody created.
-func derivedPod(o cache.Object) bool {
-	if o.Resource != state.Pods {
-		return false
-	}
-	m, _ := o.Value()["metadata"].(map[string]any)
-	owners, _ := m["ownerReferences"].([]any)
-	for _, owner := range owners {
-		if ref, _ := owner.(map[string]any); slices.Contains([]string{"ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job"}, fmt.Sprint(ref["kind"])) {
-			return true
-		}
-	}
-	return false
 }
 
 // stopping shows a pod that has been told to stop.

@@ -46,6 +46,10 @@ var samples = map[string]string{
 	state.Receivers:        `"spec":{"type":"ntfy","secretRef":{"namespace":"default","name":"s"}}`,
 	state.GitSources:       `"spec":{"url":"https://git.example/site","serviceAccountName":"default"}`,
 	state.VolumeSnapshots:  `"spec":{"source":{"persistentVolumeClaimName":"data"}}`,
+	state.MutatingWebhooks: `"webhooks":[]`, state.ValidatingWebhooks: `"webhooks":[]`,
+	state.AdmissionBindings: `"spec":{"policyName":"p","validationActions":["Deny"]}`,
+	state.AdmissionPolicies: `"spec":{"validations":[{"expression":"true"}],
+		"matchConstraints":{"resourceRules":[{"operations":["CREATE"],"apiGroups":[""],"apiVersions":["v1"],"resources":["secrets"]}]}}`,
 	state.Events:           `"involvedObject":{"namespace":"default"},"reason":"Seen"`,
 	"events.events.k8s.io": `"regarding":{"namespace":"default"},"reason":"Seen","action":"See","type":"Normal","eventTime":"2026-01-02T03:04:05.000000Z","reportingController":"me","reportingInstance":"me-0"`,
 }
@@ -53,7 +57,7 @@ var samples = map[string]string{
 // A dry run of any write, of any kind, answers what the write would, and changes nothing.
 func TestADryRunIsAnsweredAsTheWriteIs(t *testing.T) {
 	for k := range kinds.Builtin().All() {
-		if !k.Can("create") || k.Question {
+		if !k.Can("create") || k.Question || k.Key() == state.Definitions { // TestADryRunOfADefinitionDefinesNothing in package node
 			continue
 		}
 		t.Run(k.Plural, func(t *testing.T) {

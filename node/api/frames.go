@@ -128,7 +128,7 @@ func (f *frameWriter) of(sel *selector, c cache.Change) ([]byte, error) {
 	look := look{kind: f.kind, event: kind, format: f.format, include: f.include, header: f.rows == 0}
 	var data []byte
 	var err error
-	if f.kind.Sealed {
+	if f.kind.Sealed || f.kind.Custom != nil { // a conversion that has failed once must not fail for all who come later
 		data, err = f.encode(look, object)
 	} else {
 		data, err = c.Frame(look, func() ([]byte, error) { return f.encode(look, object) })
@@ -141,10 +141,11 @@ func (f *frameWriter) of(sel *selector, c cache.Change) ([]byte, error) {
 }
 
 func (f *frameWriter) encode(l look, o cache.Object) ([]byte, error) {
-	o, err := f.s.reveal(f.kind, o, l.format, l.include)
-	if err != nil {
+	one := []cache.Object{o}
+	if err := f.s.forms.reveal(f.kind, one, l.format, l.include); err != nil {
 		return nil, err
 	}
+	o = one[0]
 	if l.format == plainJSON {
 		data, err := o.AppendJSON([]byte(`{"type":"` + l.event + `","object":`))
 		return append(data, "}\n"...), err

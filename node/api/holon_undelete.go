@@ -60,7 +60,7 @@ type VolumeUndeleted struct {
 type undeleteHandler struct {
 	backend        VolumeUndeleter
 	access         *access.Access
-	namespaceTakes func(name string) error
+	namespaceTakes func(ctx context.Context, name string) error
 }
 
 // undelete has no namespace in its path on purpose, so that the right to it can only be given for the whole cluster:
@@ -79,7 +79,7 @@ func (h undeleteHandler) undelete(w http.ResponseWriter, r *http.Request) error 
 			return err
 		}
 	}
-	if err := h.namespaceTakes(u.Namespace); err != nil {
+	if err := h.namespaceTakes(r.Context(), u.Namespace); err != nil {
 		return err
 	}
 	done, err := h.backend.UndeleteVolume(r.Context(), u)

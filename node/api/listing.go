@@ -45,7 +45,7 @@ type listing struct {
 // this is the last one. Plain JSON, which is what large lists are asked for in, comes in
 // many parts, so that such a list is never in memory a second time.
 func (l *listing) part(from int) (data []byte, next int, err error) {
-	item, listKind, apiVersion := cache.Object.WithVersion, l.kind.Kind+"List", l.kind.GroupVersion().String()
+	item, listKind, apiVersion := cache.Object.WithVersion, l.kind.ListKind(), l.kind.GroupVersion().String()
 	if l.form.shape == asMetadata {
 		item, listKind, apiVersion = kinds.Partial, "PartialObjectMetadataList", metav1.SchemeGroupVersion.String()
 	}

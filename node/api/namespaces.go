@@ -30,8 +30,13 @@ const (
 var protectedNamespaces = []string{metav1.NamespaceDefault, metav1.NamespaceSystem}
 
 // namespaceTakes refuses new objects in a namespace that is not there or is going away.
-func (s *Server) namespaceTakes(name string) error {
-	o, ok := s.config.Cache.Get(cache.Key{Resource: state.Namespaces, Name: name})
+func (s *Server) namespaceTakes(ctx context.Context, name string) error {
+	key := cache.Key{Resource: state.Namespaces, Name: name}
+	o, ok := s.config.Cache.Get(key)
+	if !ok {
+		s.hearOthers(ctx)
+		o, ok = s.config.Cache.Get(key)
+	}
 	if !ok {
 		return apierrors.NewNotFound(corev1.Resource("namespaces"), name)
 	}
@@ -132,12 +137,13 @@ func NamespaceContent(c *cache.Cache, namespace string) []cache.Object {
 }
 
 func contentOf(now *cache.State, namespace string) (out []cache.Object) {
-	for k := range kinds.In(now).All() {
-		if !k.Namespaced || k.Asked || !k.Can("delete") {
+	set := kinds.In(now)
+	for k := range set.All() {
+		if !k.Namespaced || k.Asked || !k.Can("delete") || k != set.Named(k.Key()) { // the last: another version of the same objects
 			continue
 		}
 		for _, o := range now.List(k.Key(), namespace) {
-			if !derivedPod(o) && !o.IsGiven() && cache.MetaString(o.Value(), "deletionTimestamp") == "" {
+			if !kinds.DerivedPod(o) && !o.IsGiven() && cache.MetaString(o.Value(), "deletionTimestamp") == "" {
 				out = append(out, o)
 			}
 		}

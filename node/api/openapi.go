@@ -16,12 +16,11 @@ import (
 // openAPIRoutes answer what the kinds look like and what can be asked, by which clients
 // explain, check and merge objects, and others are generated.
 func openAPIRoutes(mux *http.ServeMux, set *kinds.Registry) {
-	places := places(set)
 	index := map[string]any{}
-	for _, name := range openapi.Documents(places) {
+	for _, name := range openapi.Documents(places(set)) { // the places are made again for each request: they are many, and few ask
 		index[name] = map[string]any{"serverRelativeURL": "/openapi/v3/" + name}
 		mux.HandleFunc("GET /openapi/v3/"+name, func(w http.ResponseWriter, r *http.Request) {
-			document, err := openapi.V3(openAPIInfo, name, places)
+			document, err := openapi.V3(openAPIInfo, name, places(set))
 			if err != nil {
 				writeError(w, r, err)
 				return
@@ -33,7 +32,7 @@ func openAPIRoutes(mux *http.ServeMux, set *kinds.Registry) {
 		writeJSON(w, r, http.StatusOK, map[string]any{"paths": index})
 	})
 	mux.HandleFunc("GET /openapi/v2", func(w http.ResponseWriter, r *http.Request) {
-		document, err := openapi.V2(openAPIInfo, places)
+		document, err := openapi.V2(openAPIInfo, places(set))
 		if err == nil && !openapi.Accepts2(r.Header.Get("Accept")) {
 			writeJSON(w, r, http.StatusOK, document)
 			return

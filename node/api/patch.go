@@ -21,7 +21,7 @@ import (
 
 const (
 	// patchTries is how often a patch is computed anew because the object changed meanwhile.
-	patchTries = 5
+	patchTries = 16
 	// jsonPatchOpsMax bounds the operations of one JSON patch, as Kubernetes does.
 	jsonPatchOpsMax = 10000
 )
@@ -76,7 +76,7 @@ func (s *Server) patchWith(w http.ResponseWriter, r *http.Request, t *target, p 
 func (s *Server) patchOnce(
 	r *http.Request, t *target, current cache.Object, p *patcher, opts writeOptions, warn *warnings,
 ) (stored cache.Object, fresh bool, err error) {
-	opened, err := s.open(t.kind, current)
+	opened, err := s.forms.open(t.kind, current)
 	if err != nil {
 		return cache.Object{}, false, err
 	}
@@ -105,7 +105,11 @@ func typedOf(k *kinds.Kind, value map[string]any, how string, opts writeOptions,
 	if err != nil {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("the %s object is not a %s: %v", how, k.Kind, err))
 	}
-	if err := opts.unknown(strict, warn); err != nil {
+	pruned, err := coerce(k, obj)
+	if err != nil {
+		return nil, err
+	}
+	if err := opts.unknown(append(strict, pruned...), warn); err != nil {
 		return nil, err
 	}
 	obj.GetObjectKind().SetGroupVersionKind(k.GroupVersionKind)

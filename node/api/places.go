@@ -10,6 +10,7 @@ import (
 
 	"holon/node/api/kinds"
 	"holon/node/api/openapi"
+	"holon/node/internal/custom"
 )
 
 // Parameters of the queries of requests, as OpenAPI names them.
@@ -111,6 +112,9 @@ func placesOf(k *kinds.Kind) (all []openapi.Place) {
 		}
 	}
 	add(collection(k.Namespaced), "list", "create", "deletecollection")
+	if v := custom.Of(k); v != nil {
+		all[0].Defines = v.OpenAPI
+	}
 	add(collection(k.Namespaced)+"/{name}", "get", "update", "patch", "delete")
 	if k.Namespaced && k.Can("list") {
 		o := operation("list")

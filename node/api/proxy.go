@@ -53,7 +53,7 @@ func (h *streamHandlers) proxyTo(w http.ResponseWriter, r *http.Request, t *targ
 	transport := &http.Transport{
 		DisableKeepAlives: true,
 		DialContext: func(context.Context, string, string) (net.Conn, error) {
-			return h.dialPod(ctx, &open, &pod, number), nil
+			return h.dialPod(ctx, &open, &pod, number, access.ActorOf(ctx)), nil
 		},
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // no name is known that a pod's certificate could be for; the way there is encrypted
 	}
@@ -157,12 +157,12 @@ func (h *streamHandlers) portBehind(_ context.Context, t *target, port string) (
 }
 
 // dialPod is a connection to a port of a pod. Until it has ended, open counts it.
-func (h *streamHandlers) dialPod(ctx context.Context, open *sync.WaitGroup, t *target, port int) net.Conn {
+func (h *streamHandlers) dialPod(ctx context.Context, open *sync.WaitGroup, t *target, port int, who access.Actor) net.Conn {
 	client, server := net.Pipe()
 	c := &podConn{Conn: client, ended: make(chan struct{})}
 	open.Go(func() {
 		defer server.Close()
-		c.err = h.backend.PortForward(ctx, t.namespace, t.name, port, Stream{Stdin: server, Stdout: server, Actor: access.ActorOf(ctx)})
+		c.err = h.backend.PortForward(ctx, t.namespace, t.name, port, Stream{Stdin: server, Stdout: server, Actor: who})
 		close(c.ended)
 	})
 	context.AfterFunc(ctx, func() { _ = client.Close() })

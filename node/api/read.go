@@ -49,6 +49,9 @@ func (s *Server) look(w http.ResponseWriter, r *http.Request, t *target) (cache.
 	if lease, ok := s.nodeLease(t.key()); ok && apierrors.IsNotFound(err) {
 		o, err = lease, nil
 	}
+	if err == nil && t.kind.Custom != nil {
+		err = s.reachLockOf(r.Context(), o)
+	}
 	return o, err
 }
 

@@ -27,7 +27,6 @@ type refusal struct {
 
 var (
 	coreV1      = schema.GroupVersion{Version: "v1"}
-	admission   = schema.GroupVersion{Group: "admissionregistration.k8s.io", Version: "v1"}
 	networking  = schema.GroupVersion{Group: "networking.k8s.io", Version: "v1"}
 	storage     = schema.GroupVersion{Group: "storage.k8s.io", Version: "v1"}
 	flowcontrol = schema.GroupVersion{Group: "flowcontrol.apiserver.k8s.io", Version: "v1"}
@@ -35,7 +34,6 @@ var (
 )
 
 const (
-	noAsking = "nothing is asked before a write; "
 	noPaces  = "a node bounds what each user asks of it, and all alike"
 	noClaims = "ask for a device in resources.limits of a container, such as nvidia.com/gpu: 1"
 	noCSI    = "volumes are directories of nodes, and nothing is attached; use a PersistentVolumeClaim"
@@ -47,12 +45,6 @@ var refusals = []refusal{
 	{coreV1, "LimitRange", "limitranges", []string{"limits"}, true, "containers get no defaults; set resources.requests and resources.limits in each of them"},
 	{coreV1, "ResourceQuota", "resourcequotas", []string{"quota"}, true,
 		"a namespace has no bound; set resources.requests in each container, which nodes count, and PriorityClasses for who comes first"},
-	{admission, "MutatingWebhookConfiguration", "mutatingwebhookconfigurations", nil, false, noAsking + "write into the manifests what a webhook would have added"},
-	{admission, "ValidatingAdmissionPolicy", "validatingadmissionpolicies", nil, false, noAsking + "check manifests before they are applied, or allow less with Roles"},
-	{admission, "ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings", nil, false, noAsking + "check manifests before they are applied, or allow less with Roles"},
-	{admission, "ValidatingWebhookConfiguration", "validatingwebhookconfigurations", nil, false, noAsking + "check manifests before they are applied, or allow less with Roles"},
-	{schema.GroupVersion{Group: "apiextensions.k8s.io", Version: "v1"}, "CustomResourceDefinition", "customresourcedefinitions", []string{"crd", "crds"}, false,
-		"kinds cannot be added; programs that need their own keep them elsewhere, in a ConfigMap for instance (helm install --skip-crds leaves out a chart's crds/)"},
 	{schema.GroupVersion{Group: "apiregistration.k8s.io", Version: "v1"}, "APIService", "apiservices", nil, false,
 		"requests are not passed on to other servers; call the program at its own address"},
 	{schema.GroupVersion{Group: "certificates.k8s.io", Version: "v1"}, "CertificateSigningRequest", "certificatesigningrequests", []string{"csr"}, false,
@@ -83,6 +75,11 @@ var unnamed = []refusal{
 }
 
 var absent = slices.Concat(refusals, unnamed)
+
+// isAbsent reports whether a group is one of Kubernetes that holon has not.
+func isAbsent(group string) bool {
+	return slices.ContainsFunc(absent, func(r refusal) bool { return r.Group == group })
+}
 
 // refusalOf finds what a path is about, if holon refuses it, and the name of the object.
 func refusalOf(gv schema.GroupVersion, segments []string) (f *refusal, name string) {

@@ -134,9 +134,11 @@ func (s *Server) respond(w http.ResponseWriter, r *http.Request, code int, k *ki
 		return err
 	}
 	include := includeObject(r)
-	if o, err = s.reveal(k, o, f, include); err != nil {
+	one := []cache.Object{o}
+	if err := s.forms.reveal(k, one, f, include); err != nil {
 		return err
 	}
+	o = one[0]
 	if f == plainJSON && !isTrue(r, "pretty") {
 		data, err := o.AppendJSON(nil)
 		if err == nil {
@@ -180,13 +182,10 @@ func (s *Server) respondList(w http.ResponseWriter, r *http.Request, k *kinds.Ki
 	return f.send(w, l.part)
 }
 
-// listing has the objects of a sealed kind opened, as far as the form needs.
+// listing has its objects opened, as far as the form needs.
 func (s *Server) listing(k *kinds.Kind, f form, objects []cache.Object, meta metav1.ListMeta) (*listing, error) {
-	for i := range objects {
-		var err error
-		if objects[i], err = s.reveal(k, objects[i], f.format, f.include); err != nil {
-			return nil, err
-		}
+	if err := s.forms.reveal(k, objects, f.format, f.include); err != nil {
+		return nil, err
 	}
 	return &listing{kind: k, form: f, objects: objects, meta: meta}, nil
 }

@@ -21,6 +21,7 @@ type target struct {
 	namespace, name string
 	sub             string
 	path            string // behind /proxy: the program's own
+	forms           *forms // for selectors, which look at custom objects as clients see them
 }
 
 func (t *target) key() cache.Key {
@@ -151,7 +152,11 @@ func (s *Server) serveObjects(w http.ResponseWriter, r *http.Request) error {
 		return s.refuse(w, r, i.refused, i.name)
 	case t == nil:
 		return notServed()
-	case t.sub != "":
+	}
+	if t.forms = s.forms; t.kind.Deprecation != "" {
+		warningsTo(w).say(t.kind.Deprecation)
+	}
+	if t.sub != "" {
 		return s.serveSubresource(w, r, t)
 	}
 	if verb == "delete" && !t.kind.Can(verb) {
@@ -210,8 +215,14 @@ func verbOf(r *http.Request, t *target) string {
 }
 
 func (s *Server) serveSubresource(w http.ResponseWriter, r *http.Request, t *target) error {
-	if t.sub == "status" && t.kind.Stored != nil && t.kind.Stored.Status {
+	switch has := t.kind.Subresource(t.sub) != nil; {
+	case t.sub == "status" && (has || t.kind.Face != nil && t.kind.Stored != nil && t.kind.Stored.Status):
 		return s.serveStatus(w, r, t)
+	case t.sub == "scale" && has:
+		return s.scale(w, r, t)
+	}
+	if err := s.admitAction(w, r, t); err != nil {
+		return err
 	}
 	switch t.kind.Key() + "/" + t.sub {
 	case state.Pods + "/log":
@@ -242,8 +253,6 @@ func (s *Server) serveSubresource(w http.ResponseWriter, r *http.Request, t *tar
 		return s.snapshots.snapshotData(w, r, t)
 	case state.ServiceAccounts + "/token":
 		return s.createAccountToken(w, r, t)
-	case state.Deployments + "/scale", state.StatefulSets + "/scale", state.ReplicaSets + "/scale", state.ReplicationControllers + "/scale":
-		return s.scale(w, r, t)
 	case state.Pods + "/ephemeralcontainers":
 		return notServedAs("holon has no ephemeral containers: a pod has those that it was made with; kubectl debug --copy-to makes a pod like it with another one more, kubectl exec runs a command in one of its own")
 	}

@@ -21,6 +21,7 @@ type selector struct {
 	kind   *kinds.Kind
 	labels labels.Selector
 	fields fields.Selector
+	forms  *forms // nil: the objects are judged as they are cached
 }
 
 func selectorOf(r *http.Request, t *target) (*selector, error) {
@@ -43,7 +44,11 @@ func selectorOf(r *http.Request, t *target) (*selector, error) {
 	if t.name != "" {
 		byField = fields.AndSelectors(byField, fields.OneTermEqualSelector("metadata.name", t.name))
 	}
-	return &selector{kind: t.kind, labels: byLabel, fields: byField}, nil
+	s := &selector{kind: t.kind, labels: byLabel, fields: byField}
+	if t.kind.Custom != nil && slices.ContainsFunc(byField.Requirements(), func(q fields.Requirement) bool { return slices.Contains(t.kind.Selectable, q.Field) }) {
+		s.forms = t.forms
+	}
+	return s, nil
 }
 
 func (s *selector) matches(o cache.Object) bool {
@@ -51,6 +56,12 @@ func (s *selector) matches(o cache.Object) bool {
 		own, _, _ := unstructured.NestedStringMap(o.Value(), "metadata", "labels")
 		if !s.labels.Matches(labels.Set(own)) {
 			return false
+		}
+	}
+	if s.forms != nil {
+		var err error
+		if o, err = s.forms.open(s.kind, o); err != nil {
+			return true // so that the answer fails with this error, and does not leave the object out
 		}
 	}
 	return s.fields.Empty() || s.fields.Matches(fieldsOf(o))

@@ -22,6 +22,8 @@ import (
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/admission"
+	"holon/node/internal/webhook"
 )
 
 const (
@@ -87,6 +89,8 @@ type Server struct {
 	reserving    sync.Mutex // see reserve
 	access       *access.Access
 	issuer       *access.Issuer
+	forms        *forms
+	admission    *admission.Chain
 	exporter     Exporter // nil: the Backend has no metrics
 
 	// Each of these has only the part of the Backend that it needs, and no way back to the Server.
@@ -114,6 +118,10 @@ func New(config Config) (*Server, error) {
 	b, c := config.Backend, config.Cache
 	s.exporter, _ = b.(Exporter)
 	s.streams = &streamHandlers{backend: b, cache: c, log: s.log}
+	s.forms = &forms{life: s.life, keys: b, cache: c, access: s.access, caller: &webhook.Caller{Dial: s.streams.dialWebhook}}
+	s.admission = admission.New(admission.Config{
+		Cache: c, Log: s.log, Caller: s.forms.caller, Convert: s.forms.convert, Open: s.forms.open, Allows: s.access.Grants,
+	})
 	s.events = &eventMirror{backend: b, cache: c, log: s.log}
 	s.conflicts = &conflictHandlers{backend: b, cache: c, log: s.log}
 	s.usage = &usageReader{backend: b, cache: c}

@@ -2,20 +2,25 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"net/http"
 	"reflect"
 	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
+	apivalidation "k8s.io/apimachinery/pkg/api/validation"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	metavalidation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/fields"
 	"holon/node/api/kinds"
+	"holon/node/api/owners"
+	"holon/node/internal/custom"
 )
 
 // serveStatus answers the status subresource. What holon derives of a status stays as it is,
@@ -28,82 +33,106 @@ func (s *Server) serveStatus(w http.ResponseWriter, r *http.Request, t *target) 
 	case http.MethodPut:
 		return s.update(w, r, t)
 	case http.MethodPatch:
-		return s.patchStatus(w, r, t)
+		return s.patch(w, r, t)
 	}
 	return notAllowed(t, r.Method, "")
 }
 
-func (s *Server) patchStatus(w http.ResponseWriter, r *http.Request, t *target) error {
-	opts, err := writeOptionsOf(r)
-	if err != nil {
-		return err
-	}
-	p, err := statusPatcherOf(w, r, t)
-	if err != nil {
-		return err
-	}
-	return s.patchWith(w, r, t, p, opts)
-}
-
-// statusPatcherOf reads a patch of any form. Nobody owns fields of a status here, so what is
-// applied is merged.
-func statusPatcherOf(w http.ResponseWriter, r *http.Request, t *target) (*patcher, error) {
-	if !isApply(r) {
-		return patcherOf(w, r, t.kind.GroupVersionKind, t.kind.Make)
-	}
-	config, err := readApplied(w, r, t)
-	if err != nil {
-		return nil, err
-	}
-	media := types.StrategicMergePatchType
-	if _, untyped := t.kind.Make().(runtime.Unstructured); untyped {
-		media = types.MergePatchType
-	}
-	body, err := json.Marshal(map[string]any{"status": config["status"]})
-	return &patcher{media: string(media), body: body, gvk: t.kind.GroupVersionKind, make: t.kind.Make}, err
-}
-
 // writeStatus keeps what may be kept of the status of obj, and warns of what else it says anew.
 func (s *Server) writeStatus(ctx context.Context, t *target, current cache.Object, obj runtime.Object, opts writeOptions, warn *warnings) (cache.Object, error) {
-	m, err := meta.Accessor(obj)
-	if err != nil {
-		return cache.Object{}, apierrors.NewInternalError(err)
-	}
-	if err := s.sameObject(t, current, m.GetUID(), m.GetResourceVersion()); err != nil {
-		return cache.Object{}, err
-	}
-	was := t.kind.Make()
-	if err := kinds.IntoGo(current.Value(), was); err != nil {
-		return cache.Object{}, apierrors.NewInternalError(err)
-	}
-	old, err := kinds.ToMap(was)
+	u, err := s.beginUpdate(t, current, obj)
 	if err != nil {
 		return cache.Object{}, err
 	}
-	value, err := kinds.ToMap(obj)
+	admit := s.admitWrite(ctx, t, &u.opened, opts, warn)
+	if obj, err = admit.mutate(ctx, obj); err != nil {
+		return cache.Object{}, err
+	}
+	next, err := withStatusOf(t.kind, u.old, obj, warn)
 	if err != nil {
 		return cache.Object{}, err
 	}
-	next := maps.Clone(old)
-	next["status"] = value["status"]
+	if custom.Of(t.kind) != nil {
+		err = s.judgeBySchema(ctx, t.kind, next, u.old, warn)
+	}
+	if err == nil {
+		err = admit.validate(ctx, next)
+	}
+	if err != nil {
+		return cache.Object{}, err
+	}
 	var kept [2]map[string][]byte
-	for i, v := range []map[string]any{old, next} {
+	for i, v := range []map[string]any{u.old, next} {
 		if kept[i], err = t.kind.Stored.KeptStatus(v); err != nil {
 			return cache.Object{}, apierrors.NewBadRequest("status: " + err.Error())
 		}
 	}
-	warnStatus(t.kind, old, next, warn)
-	if reflect.DeepEqual(kept[0], kept[1]) || !t.kind.Can("update") || kinds.OfDeployment(current) { // what cannot be written has no record to keep it in
+	warnStatus(t.kind, u.old, next, warn)
+	if opts.applies {
+		owners.Set(next, u.owners)
+	}
+	switch {
+	case reflect.DeepEqual(kept[0], kept[1]) && reflect.DeepEqual(next["metadata"], u.old["metadata"]):
 		return current, nil
+	case !t.kind.Can("update") || isReadOnly(current) || current.IsGiven():
+		warn.add("status: holon derives all of this object, so nothing that is written to it is kept")
+		return current, nil
+	case !opts.applies:
+		if err := owners.UpdateThrough(t.sub, t.kind, u.old, next, opts.manager); err != nil {
+			return cache.Object{}, apierrors.NewInternalError(err)
+		}
 	}
 	if opts.dryRun {
-		return cache.Object{Key: current.Key, RV: current.RV, Source: cache.Decoded(next)}, nil
+		return cache.Object{Key: current.Key, RV: current.RV, Source: untried{next}}, nil
 	}
-	mutation := Mutation{Key: current.Key, UID: cache.UIDOf(old), Old: old, New: next, Status: true}
-	if m.GetResourceVersion() != "" {
-		mutation.Token, mutation.Conditional, mutation.Warn = current.Token, !opts.unconditional, warn.say
-	}
+	mutation := u.mutation(next, opts, warn)
+	mutation.Status = true
 	return s.mutate(ctx, t, mutation)
+}
+
+// withStatusOf is old with the status of obj. As in Kubernetes, such a write also brings the labels and annotations of a built-in kind.
+func withStatusOf(k *kinds.Kind, old map[string]any, obj runtime.Object, warn *warnings) (map[string]any, error) {
+	sent, err := kinds.ToMap(obj)
+	if err != nil {
+		return nil, err
+	}
+	next, from := &unstructured.Unstructured{Object: maps.Clone(old)}, &unstructured.Unstructured{Object: sent}
+	next.Object["metadata"] = runtime.DeepCopyJSONValue(old["metadata"])
+	if keepStatus(next.Object, sent); isPacked(k) {
+		return next.Object, nil
+	}
+	if k.Key() != state.Deployments {
+		next.SetLabels(butHolons(next.GetLabels(), from.GetLabels(), warn))
+	}
+	next.SetAnnotations(butHolons(next.GetAnnotations(), from.GetAnnotations(), warn))
+	at := field.NewPath("metadata")
+	errs := append(metavalidation.ValidateLabels(next.GetLabels(), at.Child("labels")), apivalidation.ValidateAnnotations(next.GetAnnotations(), at.Child("annotations"))...)
+	if len(errs) > 0 {
+		return nil, apierrors.NewInvalid(k.GroupKind(), next.GetName(), errs)
+	}
+	return next.Object, nil
+}
+
+// butHolons is next, with holon's own keys as they were. They drain nodes and restore volumes, which is more than reporting a status.
+func butHolons(was, next map[string]string, warn *warnings) map[string]string {
+	own := func(key string) bool { return strings.Contains(key, kinds.HolonGroup+"/") }
+	out := map[string]string{}
+	for key, value := range was {
+		if own(key) {
+			out[key] = value
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(next)) {
+		if !own(key) {
+			out[key] = next[key]
+		} else if was[key] != next[key] {
+			warn.add("metadata: %s cannot be changed through the status; write the object itself", key)
+		}
+	}
+	if len(out) == 0 {
+		return nil
+	}
+	return out
 }
 
 // warnStatus names the fields of a status that somebody changes in vain.

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -17,7 +16,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"holon/crdt/state"
@@ -26,6 +24,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/api/owners"
+	"holon/node/internal/admission"
 )
 
 const (
@@ -69,7 +68,11 @@ func readObject(w http.ResponseWriter, r *http.Request, t *target, warn *warning
 	if err != nil {
 		return nil, opts, err
 	}
-	return obj, opts, opts.unknown(strict, warn)
+	pruned, err := coerce(t.kind, obj)
+	if err != nil {
+		return nil, opts, err
+	}
+	return obj, opts, opts.unknown(append(strict, pruned...), warn)
 }
 
 func (s *Server) create(w http.ResponseWriter, r *http.Request, t *target) error {
@@ -90,8 +93,12 @@ func (s *Server) createObject(ctx context.Context, t *target, obj runtime.Object
 	if err != nil {
 		return cache.Object{}, apierrors.NewInternalError(err)
 	}
-	if err := s.placeNew(t, m); err != nil {
+	if err := s.placeNew(ctx, t, m); err != nil {
 		return cache.Object{}, err
+	}
+	var entries []any
+	if err := owners.Take(m, &entries); err != nil {
+		return cache.Object{}, apierrors.NewInternalError(err)
 	}
 	generated := m.GetName() == "" && m.GetGenerateName() != ""
 	opts.unconditional = generated
@@ -99,7 +106,7 @@ func (s *Server) createObject(ctx context.Context, t *target, obj runtime.Object
 		if generated {
 			m.SetName(generateName(m.GetGenerateName()))
 		}
-		stored, err := s.createNamed(ctx, t, obj, opts, warn)
+		stored, err := s.createNamed(ctx, t, obj, entries, opts, warn)
 		if !generated || try == generateTries || !apierrors.IsAlreadyExists(err) {
 			return stored, err
 		}
@@ -107,7 +114,7 @@ func (s *Server) createObject(ctx context.Context, t *target, obj runtime.Object
 }
 
 // placeNew checks what the URL says about a new object against what it says itself.
-func (s *Server) placeNew(t *target, m metav1.Object) error {
+func (s *Server) placeNew(ctx context.Context, t *target, m metav1.Object) error {
 	if m.GetResourceVersion() != "" {
 		return apierrors.NewBadRequest("resourceVersion should not be set on objects to be created")
 	}
@@ -117,7 +124,7 @@ func (s *Server) placeNew(t *target, m metav1.Object) error {
 	if !t.kind.Namespaced {
 		return nil
 	}
-	return s.namespaceTakes(t.namespace)
+	return s.namespaceTakes(ctx, t.namespace)
 }
 
 // placeIn fills in the namespace of the URL, which the body may omit.
@@ -133,27 +140,47 @@ func placeIn(t *target, m metav1.Object) error {
 	return nil
 }
 
-func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object, opts writeOptions, warn *warnings) (cache.Object, error) {
-	asSent, err := kinds.ToMap(obj)
-	if err != nil {
-		return cache.Object{}, err
+// compose takes a new object through admission and validation. It returns the object that comes out, and the value to store.
+// entries are the managedFields that it came with.
+func (s *Server) compose(
+	ctx context.Context, t *target, obj runtime.Object, entries []any, opts writeOptions, warn *warnings,
+) (_ runtime.Object, value map[string]any, err error) {
+	named := *t
+	named.name = obj.(metav1.Object).GetName()
+	admit := s.admitWrite(ctx, &named, nil, opts, warn)
+	if obj, err = admit.mutate(ctx, obj); err != nil {
+		return nil, nil, err
 	}
-	value, err := s.prepare(t.kind, asSent, obj, nil, nil, warn)
-	if err != nil {
-		return cache.Object{}, err
+	if value, err = s.prepare(t.kind, obj, nil, nil, warn); err != nil {
+		return nil, nil, err
 	}
 	if err := s.access.MayGrant(access.UserOf(ctx), t.kind.GroupResource(), t.key(), obj); err != nil {
-		return cache.Object{}, err
+		return nil, nil, err
 	}
 	if err := s.mayRestoreInto(ctx, obj); err != nil {
-		return cache.Object{}, err
+		return nil, nil, err
 	}
-	entries := owners.Of(value)
-	value["metadata"] = clientMetadata(value, nil)
+	if value["metadata"] = clientMetadata(value, nil); !t.kind.WritesStatus() {
+		delete(value, "status")
+	}
+	if err := s.judgeBySchema(ctx, t.kind, value, nil, warn); err != nil {
+		return nil, nil, err
+	}
 	if opts.applies {
 		owners.Set(value, entries)
+	} else if t.kind.Custom != nil {
+		if err := owners.Update(t.kind, nil, value, opts.manager); err != nil {
+			return nil, nil, apierrors.NewInternalError(err)
+		}
 	}
-	delete(value, "status")
+	return obj, value, admit.validate(ctx, value)
+}
+
+func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object, entries []any, opts writeOptions, warn *warnings) (cache.Object, error) {
+	obj, value, err := s.compose(ctx, t, obj, entries, opts, warn)
+	if err != nil {
+		return cache.Object{}, err
+	}
 	named := *t
 	named.name = cache.MetaString(value, "name")
 	if there, taken, err := s.taken(ctx, &named); err != nil {
@@ -175,7 +202,7 @@ func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object,
 	if opts.dryRun {
 		m := value["metadata"].(map[string]any)
 		m["uid"], m["creationTimestamp"] = randomUID(), time.Now().UTC().Format(time.RFC3339)
-		return cache.Object{Key: named.key(), Source: untried{value}}, nil
+		return cache.Object{Key: named.key(), Source: untried{withGeneration(t.kind, value, nil)}}, nil
 	}
 	stored, err := s.mutate(ctx, &named, Mutation{Key: named.key(), New: value, Conditional: !opts.unconditional, Warn: warn.say})
 	if err == nil {
@@ -187,16 +214,18 @@ func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object,
 // prepare reviews an object as the client sent it, completes it, checks it and
 // returns its canonical form. Old is what it replaces, if anything, and oldValue its
 // form; a write that leaves the spec alone is not warned about it again.
-func (s *Server) prepare(
-	k *kinds.Kind, asSent map[string]any, obj, old runtime.Object, oldValue map[string]any, warn *warnings,
-) (map[string]any, error) {
+func (s *Server) prepare(k *kinds.Kind, obj, old runtime.Object, oldValue map[string]any, warn *warnings) (map[string]any, error) {
+	asSent, err := kinds.ToMap(obj)
+	if err != nil {
+		return nil, err
+	}
 	advice := &warnings{header: http.Header{}}
 	var errs field.ErrorList
 	if k.Fields != nil {
 		errs = k.Fields.Review(asSent, advice.add)
 	}
 	if len(errs) == 0 {
-		errs = complete(k, obj, old)
+		errs = append(complete(k, obj, old), admission.Compile(obj)...)
 	}
 	var ofClasses []string
 	if len(errs) == 0 {
@@ -207,7 +236,6 @@ func (s *Server) prepare(
 	}
 	value := asSent
 	if k.Defaults != nil { // which may have changed it
-		var err error
 		if value, err = kinds.ToMap(obj); err != nil {
 			return nil, err
 		}
@@ -236,8 +264,9 @@ func (s *Server) prepare(
 			warn.add("%s", text)
 		}
 	}
+	s.adviseAggregation(obj, warn)
 	s.adviseAtMostOnce(k, value, oldValue, warn)
-	if old != nil && reflect.DeepEqual(value["spec"], oldValue["spec"]) {
+	if old != nil && reflect.DeepEqual(value["spec"], oldValue["spec"]) && reflect.DeepEqual(value["webhooks"], oldValue["webhooks"]) {
 		return value, nil
 	}
 	for _, text := range advice.said {
@@ -309,177 +338,11 @@ func clientMetadata(value, old map[string]any) map[string]any {
 	return out
 }
 
-// overwrite writes what a PUT or a PATCH has made over current: all of obj, or its status if that is the target.
-func (s *Server) overwrite(
-	ctx context.Context, t *target, current cache.Object, obj runtime.Object, opts writeOptions, warn *warnings,
-) (cache.Object, error) {
-	if t.sub == "status" {
-		return s.writeStatus(ctx, t, current, obj, opts, warn)
-	}
-	return s.replace(ctx, t, current, obj, opts, warn)
-}
-
-func (s *Server) update(w http.ResponseWriter, r *http.Request, t *target) error {
-	warn := warningsTo(w)
-	obj, opts, err := readObject(w, r, t, warn)
-	if err != nil {
-		return err
-	}
-	if err := isNamed(t, obj); err != nil {
-		return err
-	}
-	current, err := s.find(r.Context(), t)
-	if err != nil {
-		return err
-	}
-	stored, err := s.overwrite(r.Context(), t, current, obj, opts, warn)
-	if err != nil {
-		return err
-	}
-	return s.respond(w, r, http.StatusOK, t.kind, stored)
-}
-
-// isNamed checks what the URL says about an object that is there against what it says itself.
-func isNamed(t *target, obj runtime.Object) error {
-	m, err := meta.Accessor(obj)
-	if err != nil {
-		return apierrors.NewInternalError(err)
-	}
-	if m.GetName() != t.name {
-		return apierrors.NewBadRequest(fmt.Sprintf(
-			"the name of the object (%s) does not match the name on the URL (%s)", m.GetName(), t.name))
-	}
-	return placeIn(t, m)
-}
-
-// replace writes obj over current. If obj names a resourceVersion it must be
-// current's, and then the store too must still be where current was.
-func (s *Server) replace(
-	ctx context.Context, t *target, current cache.Object, obj runtime.Object, opts writeOptions, warn *warnings,
-) (cache.Object, error) {
-	m, err := meta.Accessor(obj)
-	if err != nil {
-		return cache.Object{}, apierrors.NewInternalError(err)
-	}
-	if err := s.sameObject(t, current, m.GetUID(), m.GetResourceVersion()); err != nil {
-		return cache.Object{}, err
-	}
-	if err := s.refuseDerived(t, current, "change"); err != nil {
-		return cache.Object{}, err
-	}
-	opened, err := s.open(t.kind, current)
-	if err != nil {
-		return cache.Object{}, err // what cannot be read is not overwritten
-	}
-	old := t.kind.Make()
-	if err := kinds.IntoGo(opened.Value(), old); err != nil {
-		return cache.Object{}, apierrors.NewInternalError(err)
-	}
-	oldValue, err := kinds.ToMap(old)
-	if err != nil {
-		return cache.Object{}, err
-	}
-	s.keepReplicas(t, obj, old)
-	asSent, err := kinds.ToMap(obj)
-	if err != nil {
-		return cache.Object{}, err
-	}
-	value, err := s.prepare(t.kind, asSent, obj, old, oldValue, warn)
-	if err != nil {
-		return cache.Object{}, err
-	}
-	if err := s.access.MayChange(access.UserOf(ctx), t.kind.GroupResource(), t.key(), obj, old); err != nil {
-		return cache.Object{}, err
-	}
-	entries := owners.Of(value)
-	value["metadata"] = clientMetadata(value, oldValue)
-	keepStatus(value, oldValue)
-	if opts.applies {
-		owners.Set(value, entries)
-	} else if err := owners.Update(t.kind, oldValue, value, opts.manager); err != nil {
-		return cache.Object{}, apierrors.NewInternalError(err)
-	}
-	if reflect.DeepEqual(value, oldValue) {
-		return current, nil
-	}
-	release, err := s.reserve(ctx, t, obj, old)
-	if err != nil {
-		return cache.Object{}, err
-	}
-	defer release()
-	if opts.dryRun {
-		return cache.Object{Key: current.Key, RV: current.RV, Source: untried{value}}, nil
-	}
-	if current.IsGiven() || access.IsSystemRole(current) { // whoever changes it makes it his own
-		value["metadata"] = clientMetadata(value, nil)
-		delete(value, "status")
-		stored, err := s.mutate(ctx, t, Mutation{Key: current.Key, New: value, Conditional: true, Warn: warn.say})
-		if apierrors.IsAlreadyExists(err) {
-			err = apierrors.NewConflict(t.kind.GroupResource(), t.name, ErrConflict)
-		}
-		return stored, err
-	}
-	mutation := Mutation{Key: current.Key, UID: cache.UIDOf(current.Value()), Old: oldValue, New: value}
-	if m.GetResourceVersion() != "" {
-		mutation.Token, mutation.Conditional, mutation.Warn = current.Token, !opts.unconditional, warn.say
-	}
-	stored, err := s.mutate(ctx, t, mutation)
-	if err == nil {
-		warnPending(stored, warn)
-	}
-	if apierrors.IsNotFound(err) && cache.MetaString(oldValue, "deletionTimestamp") != "" {
-		// A pod is shown until its program has ended; by then there is nothing to write.
-		err = apierrors.NewConflict(t.kind.GroupResource(), t.name, errors.New("it is being deleted and has not ended: write it again when it is gone"))
-	}
-	return stored, err
-}
-
-func keepStatus(value, old map[string]any) {
-	if status, there := old["status"]; there {
-		value["status"] = status
-	} else {
-		delete(value, "status")
-	}
-}
-
-// sameObject refuses a write that was meant for another object or another state
-// than current; empty arguments mean any. A resourceVersion of another node, or of
-// this node before its last start, is never current.
-func (s *Server) sameObject(t *target, current cache.Object, uid types.UID, version string) error {
-	if have := cache.UIDOf(current.Value()); uid != "" && string(uid) != have {
-		return apierrors.NewConflict(t.kind.GroupResource(), t.name,
-			fmt.Errorf("precondition failed: UID in precondition: %s, UID in object meta: %s", uid, have))
-	}
-	if version == "" || version == "0" {
-		return nil
-	}
-	rv, err := parseRV(version)
-	switch {
-	case err != nil:
-		return err
-	case rv == current.RV:
-		return nil
-	case !s.config.Cache.Issued(rv):
-		return apierrors.NewConflict(t.kind.GroupResource(), t.name, fmt.Errorf(
-			"resourceVersion %s was not issued by this node; please read the object here and apply your changes again", version))
-	}
-	return apierrors.NewConflict(t.kind.GroupResource(), t.name, fmt.Errorf(
-		"the object has been modified; please apply your changes to the latest version and try again"))
-}
-
 // mutate performs a write and waits until this node's readers can see it.
 func (s *Server) mutate(ctx context.Context, t *target, m Mutation) (cache.Object, error) {
 	m.Kind, m.Actor = t.kind.Stored, access.NameOf(ctx)
-	if t.kind.Face != nil && m.New != nil {
-		var err error
-		if m.New, err = t.kind.Face.Store(m.New); err != nil {
-			return cache.Object{}, apierrors.NewInternalError(err)
-		}
-		if m.Old != nil {
-			if m.Old, err = t.kind.Face.Store(m.Old); err != nil {
-				return cache.Object{}, apierrors.NewInternalError(err)
-			}
-		}
+	if err := s.forms.store(ctx, t.kind, &m); err != nil {
+		return cache.Object{}, err
 	}
 	stored, err := s.config.Backend.Mutate(ctx, m)
 	if err != nil {
@@ -561,8 +424,7 @@ type Mutation struct {
 	// Old and New are the object as the client saw it and as it shall be; New nil
 	// deletes, Old nil creates. Status, resourceVersion and uid in them are ignored.
 	Old, New map[string]any
-	// Status: of the object's status is written what others may keep there (Kind.KeptStatus),
-	// and nothing else of the object.
+	// Status: what others may keep in the object's status (Kind.KeptStatus) is written too.
 	Status bool
 	// Cascade is what becomes of what depends on an object that is deleted. One that has
 	// finalizers afterwards is only marked, and there until they are gone.

@@ -106,7 +106,7 @@ func TestAServiceLeadsToWhatIsWritten(t *testing.T) {
 	a.write(state.EndpointSlices, "db-mine", sliceOf("db", "192.0.2.9", 5435))
 	expect("its own label again", "192.0.2.8:5434 192.0.2.9:5435 | endpoints* slice slice*")
 	a.write(state.Services, "db", service(object{"selector": object{"app": "db"}}))
-	expect("a selector", "| endpoints slice*")
+	expect("a selector", "| endpoints slice slice*")
 	a.remove(state.Services, "db")
 	expect("the Service's end", "| endpoints* slice*")
 	a.write(state.Services, "db", service(object{"clusterIP": "None"}))

@@ -11,6 +11,7 @@ import (
 	"holon/node/core/internal/backups"
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/custody"
+	"holon/node/core/internal/definitions"
 	"holon/node/core/internal/fences"
 	"holon/node/core/internal/floats"
 	"holon/node/core/internal/gc"
@@ -43,26 +44,27 @@ type Core struct {
 	cluster *workload.Cluster
 	mover   *move.Mover
 
-	roster    *roster.Roster
-	catalog   *catalog.Catalog
-	votes     *votes.Votes
-	gc        *gc.Collector
-	referee   *referee.Referee
-	leases    *leases.Leases
-	storage   *storage.Storage
-	plan      *plan.Planner
-	fences    *fences.Fences
-	run       *run.Runner
-	custody   *custody.Keeper
-	relocate  *relocate.Relocator
-	trash     *trash.Trash
-	show      *show.Presenter
-	services  *services.Controller
-	floats    *floats.Adviser
-	scale     *scale.Controller
-	snapshots *snapshots.Controller
-	backups   *backups.Controller
-	report    *report.Reporter
+	roster      *roster.Roster
+	definitions *definitions.Table
+	catalog     *catalog.Catalog
+	votes       *votes.Votes
+	gc          *gc.Collector
+	referee     *referee.Referee
+	leases      *leases.Leases
+	storage     *storage.Storage
+	plan        *plan.Planner
+	fences      *fences.Fences
+	run         *run.Runner
+	custody     *custody.Keeper
+	relocate    *relocate.Relocator
+	trash       *trash.Trash
+	show        *show.Presenter
+	services    *services.Controller
+	floats      *floats.Adviser
+	scale       *scale.Controller
+	snapshots   *snapshots.Controller
+	backups     *backups.Controller
+	report      *report.Reporter
 
 	// The core's own share of the next Ready.
 	changed []Change
@@ -78,7 +80,6 @@ func New(cfg Config, now Instant, load func(prefix string, f func(key string, va
 		return nil, err
 	}
 	c := &Core{env: &step.Env{Node: cfg.Node, Passive: cfg.Passive, Ablate: cfg.Ablate, Now: now, Booted: now, Clocks: clock.New(cfg.Node)}}
-	c.env.Kinds = state.Builtin()
 	c.env.Edits = edits.Edits{Book: book{c}}
 	if err := c.assemble(&cfg, load); err != nil {
 		return nil, fmt.Errorf("core: %w", err)
@@ -101,6 +102,7 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	if err != nil {
 		return err
 	}
+	c.definitions = definitions.New(c.env)
 	c.catalog = catalog.New(c.env, c.roster)
 	voting := votes.Config{Peer: cfg.Peer, Replica: cfg.Replica, Seed: cfg.Seed, Votes: cfg.Votes && cfg.Level >= state.QuorumLevel}
 	if c.votes, err = votes.New(c.env, c.roster, c.catalog, voting, load); err != nil {
@@ -216,7 +218,7 @@ func (c *Core) AuditPlan() (bad []string) {
 	}
 	say := func(format string, args ...any) { bad = append(bad, fmt.Sprintf(format, args...)) }
 	for _, p := range [...]interface{ Audit(step.Say) }{
-		c.roster, c.catalog, c.gc, c.storage, c.plan, c.run, c.custody, c.relocate, c.trash, c.show, c.services, c.floats, c.scale, c.snapshots, c.backups, c.report,
+		c.roster, c.definitions, c.catalog, c.gc, c.storage, c.plan, c.run, c.custody, c.relocate, c.trash, c.show, c.services, c.floats, c.scale, c.snapshots, c.backups, c.report,
 	} {
 		if p.Audit(say); len(bad) > 0 {
 			break

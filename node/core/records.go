@@ -16,8 +16,8 @@ type reader = func(key state.Key, rec *crdt.Record) error
 func (c *Core) makeReaders() map[string]reader {
 	readers := c.catalog.Readers()
 	maps.Copy(readers, map[string]reader{
-		state.Members: c.roster.ReadMember,
-		state.Claims:  c.storage.ReadClaim, state.Volumes: c.storage.ReadVolume,
+		state.Members: c.roster.ReadMember, state.Definitions: c.definitions.Read,
+		state.Claims: c.storage.ReadClaim, state.Volumes: c.storage.ReadVolume,
 		state.Services: c.services.ReadService, state.Endpoints: c.services.ReadEndpoints, state.EndpointSlices: c.services.ReadEndpoints,
 		state.AddressPools:  c.services.ReadPool,
 		state.Autoscalers:   c.scale.ReadAutoscaler,
@@ -32,7 +32,8 @@ func (c *Core) makeReaders() map[string]reader {
 
 // plain reports whether nothing follows from a record but what pods find in their
 // files and variables. It is not kept decoded, and there may be very many.
-func (c *Core) plain(key state.Key) bool { return c.env.Kinds.Of(key).Reader == state.Anybody }
+// Custom objects do not count, since their kinds come and go.
+func (c *Core) plain(key state.Key) bool { return state.Builtin().Of(key).Reader == state.Anybody }
 
 // loadRecords makes the replica, and has the parts read what it holds. Only what the replica asks for goes
 // into the first Ready: the rest is no news.
@@ -131,6 +132,8 @@ func (b book) Due(key state.Key, live *crdt.Object, delta map[string][]byte) {
 func (b book) Await(key state.Key, live *crdt.Object, delta map[string][]byte) error {
 	return b.c.roster.Levels.Await(key, live, delta)
 }
+
+func (b book) Understood(level int) bool { return len(b.c.roster.Levels.TooOld(level)) == 0 }
 
 func (b book) Tell(warning bool, about state.Key, reason, format string, args ...any) {
 	b.c.env.Tell(warning, about, reason, format, args...)

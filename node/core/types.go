@@ -209,6 +209,7 @@ const (
 	HoldRule     = step.HoldRule
 	ReleaseRule  = step.ReleaseRule
 	ProofRule    = step.ProofRule
+	SeenRule     = step.SeenRule
 	ShortRule    = step.ShortRule
 	PaceRule     = step.PaceRule
 	ShunRule     = step.ShunRule

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -151,8 +152,12 @@ func (c *Client) ResourceOf(ctx context.Context, apiVersion, kind string) (Resou
 	if i := slices.IndexFunc(builtin, match); i >= 0 {
 		return builtin[i], nil
 	}
-	served, err := c.discover(ctx)
+	gv, err := schema.ParseGroupVersion(apiVersion)
 	if err != nil {
+		return Resource{}, fmt.Errorf("apiVersion %q is not GROUP/VERSION", apiVersion)
+	}
+	served, err := c.discoverVersion(ctx, gv)
+	if err != nil && !apierrors.IsNotFound(err) {
 		return Resource{}, err
 	}
 	if i := slices.IndexFunc(served, func(r discovered) bool { return match(r.Resource) }); i >= 0 {
@@ -167,7 +172,7 @@ func (c *Client) ResourceOf(ctx context.Context, apiVersion, kind string) (Resou
 			return Resource{}, fmt.Errorf("kind %q in apiVersion %q is unknown, did you mean %s of %s?", kind, apiVersion, r.Kind, r.APIVersion())
 		}
 	}
-	return Resource{}, fmt.Errorf("kind %q in apiVersion %q is not served by %s", kind, apiVersion, c.Server)
+	return Resource{}, fmt.Errorf("kind %q in apiVersion %q is not served by %s; if it is an operator's, apply its CustomResourceDefinition first", kind, apiVersion, c.Server)
 }
 
 // discovered is a kind that the server knows; a refused one by name only, and who asks
@@ -185,31 +190,37 @@ func (c *Client) discover(ctx context.Context) ([]discovered, error) {
 	}
 	versions := []schema.GroupVersion{{Version: "v1"}}
 	for _, g := range groups.Groups {
-		gv, err := schema.ParseGroupVersion(g.PreferredVersion.GroupVersion)
-		if err != nil {
-			return nil, fmt.Errorf("%s returned an invalid API group: %w", c.Server, err)
+		for _, v := range g.Versions { // the preferred one is the first
+			versions = append(versions, schema.GroupVersion{Group: g.Name, Version: v.Version})
 		}
-		versions = append(versions, gv)
 	}
 	var all []discovered
 	for _, gv := range versions {
-		path := "/apis/" + gv.String()
-		if gv.Group == "" {
-			path = "/api/v1"
-		}
-		var list metav1.APIResourceList
-		if err := c.Get(ctx, path, nil, &list); err != nil {
+		some, err := c.discoverVersion(ctx, gv)
+		if err != nil && !apierrors.IsNotFound(err) { // its last kind has just been deleted
 			return nil, err
 		}
-		for _, r := range list.APIResources {
-			if strings.Contains(r.Name, "/") {
-				continue // a subresource
-			}
-			all = append(all, discovered{Resource{
-				Group: gv.Group, Version: gv.Version, Plural: r.Name, Singular: cmp.Or(r.SingularName, strings.ToLower(r.Kind)),
-				Kind: r.Kind, Short: r.ShortNames, Namespaced: r.Namespaced,
-			}, len(r.Verbs) == 0})
+		all = append(all, some...)
+	}
+	return all, nil
+}
+
+func (c *Client) discoverVersion(ctx context.Context, gv schema.GroupVersion) (all []discovered, err error) {
+	if gv.Version == "" {
+		return nil, nil
+	}
+	var list metav1.APIResourceList
+	if err := c.Get(ctx, strings.TrimSuffix(Resource{Group: gv.Group, Version: gv.Version}.Path("", ""), "/"), nil, &list); err != nil {
+		return nil, err
+	}
+	for _, r := range list.APIResources {
+		if strings.Contains(r.Name, "/") {
+			continue // a subresource
 		}
+		all = append(all, discovered{Resource{
+			Group: gv.Group, Version: gv.Version, Plural: r.Name, Singular: cmp.Or(r.SingularName, strings.ToLower(r.Kind)),
+			Kind: r.Kind, Short: r.ShortNames, Namespaced: r.Namespaced,
+		}, len(r.Verbs) == 0})
 	}
 	return all, nil
 }

@@ -4,6 +4,8 @@ package explain
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -55,8 +57,13 @@ func explain(ctx context.Context, a *client.App, word string, recursive bool) er
 	}
 	r := targets[0].Resource
 	var document struct{ Components struct{ Schemas schemas } }
-	if err := c.Get(ctx, "/openapi/v3"+path.Dir(r.Path("", "")), nil, &document); err != nil {
+	text, err := c.Do(ctx, client.Request{Path: "/openapi/v3" + path.Dir(r.Path("", ""))})
+	if err != nil {
 		return err
+	}
+	// A user's schema may have what the built-in ones never do, such as numbers in an enum. The rest is read all the same.
+	if err := json.Unmarshal(text, &document); err != nil && !errors.As(err, new(*json.UnmarshalTypeError)) {
+		return fmt.Errorf("%s has sent no description of %s: %w", c.Server, r.Plural, err)
 	}
 	all := document.Components.Schemas
 	s, at := all.ofKind(openapi.Kind{Group: r.Group, Kind: r.Kind, Version: r.Version}), r.Singular

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,6 +90,11 @@ func (s *selection) visit(key state.Key, rec *crdt.Record) error {
 	if err != nil || value == nil {
 		return err
 	}
+	value, version, err := state.AsWritten(key, value)
+	if err != nil {
+		return fmt.Errorf("%s: %w", key, err)
+	}
+	t.Version = cmp.Or(version, t.Version)
 	state.ShowClass(rec.Live(), value)
 	u := &unstructured.Unstructured{Object: value}
 	if !s.labels.Matches(labels.Set(u.GetLabels())) {
@@ -124,7 +130,7 @@ func (s *selection) check(file string) error {
 		return fmt.Errorf("nothing in %s matches; nothing was changed. Is the namespace right (-n, -A)?", file)
 	}
 	order := func(p client.Item) int {
-		return slices.Index([]string{"Namespace", "PriorityClass", "ConfigMap", "Secret", "StorageClass", "PersistentVolume", "PersistentVolumeClaim"}, p.Kind)
+		return slices.Index([]string{"Namespace", "CustomResourceDefinition", "PriorityClass", "ConfigMap", "Secret", "StorageClass", "PersistentVolume", "PersistentVolumeClaim"}, p.Kind)
 	}
 	slices.SortStableFunc(s.found, func(a, b client.Item) int {
 		switch x, y := order(a), order(b); { // what others need comes first, all else (-1) last

@@ -23,6 +23,7 @@ const (
 	LoadBalancersOnNodes  Name = "load-balancers-on-nodes"
 	RemoveUnusedImages    Name = "remove-unused-images"
 	MajorityLeases        Name = "majority-leases"
+	AggregateRoles        Name = "aggregate-roles"
 	RenewAnonymousVolumes Name = "renew-anonymous-volumes"
 	IsolateNetworks       Name = "isolate-networks"
 	ImageHealthchecks     Name = "image-healthchecks"
@@ -58,6 +59,7 @@ var All = []Default{
 	{Name: LoadBalancersOnNodes, Scope: Cluster, Effect: "LoadBalancer Services without a floating address answer on the nodes' own addresses"},
 	{Name: RemoveUnusedImages, Scope: Cluster, Effect: "a node whose disk is short removes unused images that holon brought and can get again"},
 	{Name: MajorityLeases, Scope: Cluster, Effect: "from three members on, a Lease is a lock: a side without a majority of the voters cannot take or renew it"},
+	{Name: AggregateRoles, Scope: Cluster, Effect: "the roles view, edit and admin also grant what ClusterRoles add to them by their labels"},
 	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
 	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
 	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},

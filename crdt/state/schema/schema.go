@@ -36,6 +36,8 @@ type Type struct {
 	Kind   Kind     // as Kubernetes has it
 	Whole  bool     // holon keeps it together, see Groups
 	Choice bool     // one field excludes another, see Choices
+	Open   bool     // a Struct that may have fields which it does not name; each of those changes as a whole
+	Preset any      // the default of a field that is a key of a ListMap
 	elem   *Type    // of Map, ListMap, Set
 	keys   []string // of ListMap
 	named  []field  // of Struct, sorted by name
@@ -82,6 +84,14 @@ func NewResource(fields map[string]*Type) *Type {
 	return NewStruct(all)
 }
 
+// Opened sets Open on a Struct that is being built, and returns it.
+func (t *Type) Opened() *Type {
+	t.Open = true
+	return t
+}
+
+var unnamed = &Type{Kind: Atomic}
+
 // NewCollection builds a Map, a Set, or a ListMap with its key fields.
 func NewCollection(kind Kind, elem *Type, keys ...string) *Type {
 	return &Type{Kind: kind, elem: elem, keys: slices.Clone(keys)}
@@ -100,6 +110,9 @@ func (t *Type) Field(name string) *Type {
 		i := sort.Search(len(t.named), func(i int) bool { return t.named[i].name >= name })
 		if i < len(t.named) && t.named[i].name == name {
 			return t.named[i].typ
+		}
+		if t.Open {
+			return unnamed
 		}
 	}
 	return nil

@@ -238,120 +238,145 @@ var (
 	t125 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t126}}}
 	// v1.LeaseSpec
 	t126 = &Type{Kind: Struct, Whole: true, named: []field{{"acquireTime", t0}, {"holderIdentity", t0}, {"leaseDurationSeconds", t0}, {"leaseTransitions", t0}, {"preferredHolder", t0}, {"renewTime", t0}, {"strategy", t0}}}
+	// v1.MutatingWebhookConfiguration
+	t127 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"webhooks", t133}}}
+	// v1.MutatingWebhook
+	t128 = &Type{Kind: Struct, named: []field{{"admissionReviewVersions", t1}, {"clientConfig", t129}, {"failurePolicy", t0}, {"matchConditions", t132}, {"matchPolicy", t0}, {"name", t0}, {"namespaceSelector", t1}, {"objectSelector", t1}, {"reinvocationPolicy", t0}, {"rules", t1}, {"sideEffects", t0}, {"timeoutSeconds", t0}}}
+	// v1.WebhookClientConfig
+	t129 = &Type{Kind: Struct, named: []field{{"caBundle", t0}, {"service", t130}, {"url", t0}}}
+	// v1.ServiceReference
+	t130 = &Type{Kind: Struct, named: []field{{"name", t0}, {"namespace", t0}, {"path", t0}, {"port", t0}}}
+	// v1.MatchCondition
+	t131 = &Type{Kind: Struct, named: []field{{"expression", t0}, {"name", t0}}}
+	t132 = &Type{Kind: ListMap, elem: t131, keys: []string{"name"}}
+	t133 = &Type{Kind: ListMap, elem: t128, keys: []string{"name"}}
 	// v1.Namespace
-	t127 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t128}}}
+	t134 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t135}}}
 	// v1.NamespaceSpec
-	t128 = &Type{Kind: Struct, named: []field{{"finalizers", t1}}}
+	t135 = &Type{Kind: Struct, named: []field{{"finalizers", t1}}}
 	// v1.NetworkPolicy
-	t129 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t130}}}
-	// v1.NetworkPolicySpec
-	t130 = &Type{Kind: Struct, Whole: true, named: []field{{"egress", t1}, {"ingress", t1}, {"podSelector", t1}, {"policyTypes", t1}}}
-	// v1.Node
-	t131 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t132}}}
-	// v1.NodeSpec
-	t132 = &Type{Kind: Struct, named: []field{{"configSource", t133}, {"externalID", t0}, {"podCIDR", t0}, {"podCIDRs", t6}, {"providerID", t0}, {"taints", t1}, {"unschedulable", t0}}}
-	// v1.NodeConfigSource
-	t133 = &Type{Kind: Struct, named: []field{{"configMap", t134}}}
-	// v1.ConfigMapNodeConfigSource
-	t134 = &Type{Kind: Struct, named: []field{{"kubeletConfigKey", t0}, {"name", t0}, {"namespace", t0}, {"resourceVersion", t0}, {"uid", t0}}}
-	// v1.PersistentVolumeClaim
-	t135 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t50}}}
-	// v1.PersistentVolume
 	t136 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t137}}}
+	// v1.NetworkPolicySpec
+	t137 = &Type{Kind: Struct, Whole: true, named: []field{{"egress", t1}, {"ingress", t1}, {"podSelector", t1}, {"policyTypes", t1}}}
+	// v1.Node
+	t138 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t139}}}
+	// v1.NodeSpec
+	t139 = &Type{Kind: Struct, named: []field{{"configSource", t140}, {"externalID", t0}, {"podCIDR", t0}, {"podCIDRs", t6}, {"providerID", t0}, {"taints", t1}, {"unschedulable", t0}}}
+	// v1.NodeConfigSource
+	t140 = &Type{Kind: Struct, named: []field{{"configMap", t141}}}
+	// v1.ConfigMapNodeConfigSource
+	t141 = &Type{Kind: Struct, named: []field{{"kubeletConfigKey", t0}, {"name", t0}, {"namespace", t0}, {"resourceVersion", t0}, {"uid", t0}}}
+	// v1.PersistentVolumeClaim
+	t142 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t50}}}
+	// v1.PersistentVolume
+	t143 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t144}}}
 	// v1.PersistentVolumeSpec
-	t137 = &Type{Kind: Struct, named: []field{{"accessModes", t1}, {"awsElasticBlockStore", t23}, {"azureDisk", t41}, {"azureFile", t144}, {"capacity", t4}, {"cephfs", t142}, {"cinder", t141}, {"claimRef", t149}, {"csi", t148}, {"fc", t36}, {"flexVolume", t143}, {"flocker", t34}, {"gcePersistentDisk", t22}, {"glusterfs", t138}, {"hostPath", t20}, {"iscsi", t140}, {"local", t146}, {"mountOptions", t1}, {"nfs", t26}, {"nodeAffinity", t150}, {"persistentVolumeReclaimPolicy", t0}, {"photonPersistentDisk", t42}, {"portworxVolume", t44}, {"quobyte", t40}, {"rbd", t139}, {"scaleIO", t145}, {"storageClassName", t0}, {"storageos", t147}, {"volumeAttributesClassName", t0}, {"volumeMode", t0}, {"vsphereVolume", t39}}}
+	t144 = &Type{Kind: Struct, named: []field{{"accessModes", t1}, {"awsElasticBlockStore", t23}, {"azureDisk", t41}, {"azureFile", t151}, {"capacity", t4}, {"cephfs", t149}, {"cinder", t148}, {"claimRef", t156}, {"csi", t155}, {"fc", t36}, {"flexVolume", t150}, {"flocker", t34}, {"gcePersistentDisk", t22}, {"glusterfs", t145}, {"hostPath", t20}, {"iscsi", t147}, {"local", t153}, {"mountOptions", t1}, {"nfs", t26}, {"nodeAffinity", t157}, {"persistentVolumeReclaimPolicy", t0}, {"photonPersistentDisk", t42}, {"portworxVolume", t44}, {"quobyte", t40}, {"rbd", t146}, {"scaleIO", t152}, {"storageClassName", t0}, {"storageos", t154}, {"volumeAttributesClassName", t0}, {"volumeMode", t0}, {"vsphereVolume", t39}}}
 	// v1.GlusterfsPersistentVolumeSource
-	t138 = &Type{Kind: Struct, named: []field{{"endpoints", t0}, {"endpointsNamespace", t0}, {"path", t0}, {"readOnly", t0}}}
+	t145 = &Type{Kind: Struct, named: []field{{"endpoints", t0}, {"endpointsNamespace", t0}, {"path", t0}, {"readOnly", t0}}}
 	// v1.RBDPersistentVolumeSource
-	t139 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"image", t0}, {"keyring", t0}, {"monitors", t1}, {"pool", t0}, {"readOnly", t0}, {"secretRef", t1}, {"user", t0}}}
+	t146 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"image", t0}, {"keyring", t0}, {"monitors", t1}, {"pool", t0}, {"readOnly", t0}, {"secretRef", t1}, {"user", t0}}}
 	// v1.ISCSIPersistentVolumeSource
-	t140 = &Type{Kind: Struct, named: []field{{"chapAuthDiscovery", t0}, {"chapAuthSession", t0}, {"fsType", t0}, {"initiatorName", t0}, {"iqn", t0}, {"iscsiInterface", t0}, {"lun", t0}, {"portals", t1}, {"readOnly", t0}, {"secretRef", t1}, {"targetPortal", t0}}}
+	t147 = &Type{Kind: Struct, named: []field{{"chapAuthDiscovery", t0}, {"chapAuthSession", t0}, {"fsType", t0}, {"initiatorName", t0}, {"iqn", t0}, {"iscsiInterface", t0}, {"lun", t0}, {"portals", t1}, {"readOnly", t0}, {"secretRef", t1}, {"targetPortal", t0}}}
 	// v1.CinderPersistentVolumeSource
-	t141 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeID", t0}}}
+	t148 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeID", t0}}}
 	// v1.CephFSPersistentVolumeSource
-	t142 = &Type{Kind: Struct, named: []field{{"monitors", t1}, {"path", t0}, {"readOnly", t0}, {"secretFile", t0}, {"secretRef", t1}, {"user", t0}}}
+	t149 = &Type{Kind: Struct, named: []field{{"monitors", t1}, {"path", t0}, {"readOnly", t0}, {"secretFile", t0}, {"secretRef", t1}, {"user", t0}}}
 	// v1.FlexPersistentVolumeSource
-	t143 = &Type{Kind: Struct, named: []field{{"driver", t0}, {"fsType", t0}, {"options", t4}, {"readOnly", t0}, {"secretRef", t1}}}
+	t150 = &Type{Kind: Struct, named: []field{{"driver", t0}, {"fsType", t0}, {"options", t4}, {"readOnly", t0}, {"secretRef", t1}}}
 	// v1.AzureFilePersistentVolumeSource
-	t144 = &Type{Kind: Struct, named: []field{{"readOnly", t0}, {"secretName", t0}, {"secretNamespace", t0}, {"shareName", t0}}}
+	t151 = &Type{Kind: Struct, named: []field{{"readOnly", t0}, {"secretName", t0}, {"secretNamespace", t0}, {"shareName", t0}}}
 	// v1.ScaleIOPersistentVolumeSource
-	t145 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"gateway", t0}, {"protectionDomain", t0}, {"readOnly", t0}, {"secretRef", t1}, {"sslEnabled", t0}, {"storageMode", t0}, {"storagePool", t0}, {"system", t0}, {"volumeName", t0}}}
+	t152 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"gateway", t0}, {"protectionDomain", t0}, {"readOnly", t0}, {"secretRef", t1}, {"sslEnabled", t0}, {"storageMode", t0}, {"storagePool", t0}, {"system", t0}, {"volumeName", t0}}}
 	// v1.LocalVolumeSource
-	t146 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"path", t0}}}
+	t153 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"path", t0}}}
 	// v1.StorageOSPersistentVolumeSource
-	t147 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeName", t0}, {"volumeNamespace", t0}}}
+	t154 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeName", t0}, {"volumeNamespace", t0}}}
 	// v1.CSIPersistentVolumeSource
-	t148 = &Type{Kind: Struct, named: []field{{"controllerExpandSecretRef", t1}, {"controllerPublishSecretRef", t1}, {"driver", t0}, {"fsType", t0}, {"nodeExpandSecretRef", t1}, {"nodePublishSecretRef", t1}, {"nodeStageSecretRef", t1}, {"readOnly", t0}, {"volumeAttributes", t4}, {"volumeHandle", t0}}}
+	t155 = &Type{Kind: Struct, named: []field{{"controllerExpandSecretRef", t1}, {"controllerPublishSecretRef", t1}, {"driver", t0}, {"fsType", t0}, {"nodeExpandSecretRef", t1}, {"nodePublishSecretRef", t1}, {"nodeStageSecretRef", t1}, {"readOnly", t0}, {"volumeAttributes", t4}, {"volumeHandle", t0}}}
 	// v1.ObjectReference
-	t149 = &Type{Kind: Struct, Whole: true, named: []field{{"apiVersion", t0}, {"fieldPath", t0}, {"kind", t0}, {"name", t0}, {"namespace", t0}, {"resourceVersion", t0}, {"uid", t0}}}
+	t156 = &Type{Kind: Struct, Whole: true, named: []field{{"apiVersion", t0}, {"fieldPath", t0}, {"kind", t0}, {"name", t0}, {"namespace", t0}, {"resourceVersion", t0}, {"uid", t0}}}
 	// v1.VolumeNodeAffinity
-	t150 = &Type{Kind: Struct, Whole: true, named: []field{{"required", t1}}}
+	t157 = &Type{Kind: Struct, Whole: true, named: []field{{"required", t1}}}
 	// v1.PodDisruptionBudget
-	t151 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t152}}}
+	t158 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t159}}}
 	// v1.PodDisruptionBudgetSpec
-	t152 = &Type{Kind: Struct, named: []field{{"maxUnavailable", t0}, {"minAvailable", t0}, {"selector", t1}, {"unhealthyPodEvictionPolicy", t0}}}
+	t159 = &Type{Kind: Struct, named: []field{{"maxUnavailable", t0}, {"minAvailable", t0}, {"selector", t1}, {"unhealthyPodEvictionPolicy", t0}}}
 	// v1.Pod
-	t153 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t18}}}
+	t160 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t18}}}
 	// v1.PriorityClass
-	t154 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"description", t0}, {"globalDefault", t0}, {"kind", t0}, {"metadata", t3}, {"preemptionPolicy", t0}, {"value", t0}}}
+	t161 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"description", t0}, {"globalDefault", t0}, {"kind", t0}, {"metadata", t3}, {"preemptionPolicy", t0}, {"value", t0}}}
 	// v1.ReplicaSet
-	t155 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t156}}}
+	t162 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t163}}}
 	// v1.ReplicaSetSpec
-	t156 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"replicas", t0}, {"selector", t1}, {"template", t17}}}
+	t163 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"replicas", t0}, {"selector", t1}, {"template", t17}}}
 	// v1.ReplicationController
-	t157 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t158}}}
+	t164 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t165}}}
 	// v1.ReplicationControllerSpec
-	t158 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"replicas", t0}, {"selector", t1}, {"template", t17}}}
+	t165 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"replicas", t0}, {"selector", t1}, {"template", t17}}}
 	// v1.RoleBinding
-	t159 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"roleRef", t1}, {"subjects", t1}}}
+	t166 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"roleRef", t1}, {"subjects", t1}}}
 	// v1.Role
-	t160 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"rules", t1}}}
+	t167 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"rules", t1}}}
 	// v1.Secret
-	t161 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"data", t4}, {"immutable", t0}, {"kind", t0}, {"metadata", t3}, {"stringData", t4}, {"type", t0}}}
+	t168 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"data", t4}, {"immutable", t0}, {"kind", t0}, {"metadata", t3}, {"stringData", t4}, {"type", t0}}}
 	// v1.ServiceAccount
-	t162 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"automountServiceAccountToken", t0}, {"imagePullSecrets", t1}, {"kind", t0}, {"metadata", t3}, {"secrets", t86}}}
+	t169 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"automountServiceAccountToken", t0}, {"imagePullSecrets", t1}, {"kind", t0}, {"metadata", t3}, {"secrets", t86}}}
 	// v1.Service
-	t163 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t164}}}
+	t170 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t171}}}
 	// v1.ServiceSpec
-	t164 = &Type{Kind: Struct, named: []field{{"allocateLoadBalancerNodePorts", t0}, {"clusterIP", t0}, {"clusterIPs", t1}, {"externalIPs", t1}, {"externalName", t0}, {"externalTrafficPolicy", t0}, {"healthCheckNodePort", t0}, {"internalTrafficPolicy", t0}, {"ipFamilies", t1}, {"ipFamilyPolicy", t0}, {"loadBalancerClass", t0}, {"loadBalancerIP", t0}, {"loadBalancerSourceRanges", t1}, {"ports", t166}, {"publishNotReadyAddresses", t0}, {"selector", t1}, {"sessionAffinity", t0}, {"sessionAffinityConfig", t167}, {"trafficDistribution", t0}, {"type", t0}}}
+	t171 = &Type{Kind: Struct, named: []field{{"allocateLoadBalancerNodePorts", t0}, {"clusterIP", t0}, {"clusterIPs", t1}, {"externalIPs", t1}, {"externalName", t0}, {"externalTrafficPolicy", t0}, {"healthCheckNodePort", t0}, {"internalTrafficPolicy", t0}, {"ipFamilies", t1}, {"ipFamilyPolicy", t0}, {"loadBalancerClass", t0}, {"loadBalancerIP", t0}, {"loadBalancerSourceRanges", t1}, {"ports", t173}, {"publishNotReadyAddresses", t0}, {"selector", t1}, {"sessionAffinity", t0}, {"sessionAffinityConfig", t174}, {"trafficDistribution", t0}, {"type", t0}}}
 	// v1.ServicePort
-	t165 = &Type{Kind: Struct, Whole: true, named: []field{{"appProtocol", t0}, {"name", t0}, {"nodePort", t0}, {"port", t0}, {"protocol", t0}, {"targetPort", t0}}}
-	t166 = &Type{Kind: ListMap, elem: t165, keys: []string{"port", "protocol"}}
+	t172 = &Type{Kind: Struct, Whole: true, named: []field{{"appProtocol", t0}, {"name", t0}, {"nodePort", t0}, {"port", t0}, {"protocol", t0}, {"targetPort", t0}}}
+	t173 = &Type{Kind: ListMap, elem: t172, keys: []string{"port", "protocol"}}
 	// v1.SessionAffinityConfig
-	t167 = &Type{Kind: Struct, Whole: true, named: []field{{"clientIP", t168}}}
+	t174 = &Type{Kind: Struct, Whole: true, named: []field{{"clientIP", t175}}}
 	// v1.ClientIPConfig
-	t168 = &Type{Kind: Struct, named: []field{{"timeoutSeconds", t0}}}
+	t175 = &Type{Kind: Struct, named: []field{{"timeoutSeconds", t0}}}
 	// v1.StatefulSet
-	t169 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t170}}}
+	t176 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t177}}}
 	// v1.StatefulSetSpec
-	t170 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"ordinals", t174}, {"persistentVolumeClaimRetentionPolicy", t173}, {"podManagementPolicy", t0}, {"replicas", t0}, {"revisionHistoryLimit", t0}, {"selector", t1}, {"serviceName", t0}, {"template", t17}, {"updateStrategy", t171}, {"volumeClaimTemplates", t1}}}
+	t177 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"ordinals", t181}, {"persistentVolumeClaimRetentionPolicy", t180}, {"podManagementPolicy", t0}, {"replicas", t0}, {"revisionHistoryLimit", t0}, {"selector", t1}, {"serviceName", t0}, {"template", t17}, {"updateStrategy", t178}, {"volumeClaimTemplates", t1}}}
 	// v1.StatefulSetUpdateStrategy
-	t171 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", t172}, {"type", t0}}}
+	t178 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", t179}, {"type", t0}}}
 	// v1.RollingUpdateStatefulSetStrategy
-	t172 = &Type{Kind: Struct, named: []field{{"maxUnavailable", t0}, {"partition", t0}}}
+	t179 = &Type{Kind: Struct, named: []field{{"maxUnavailable", t0}, {"partition", t0}}}
 	// v1.StatefulSetPersistentVolumeClaimRetentionPolicy
-	t173 = &Type{Kind: Struct, named: []field{{"whenDeleted", t0}, {"whenScaled", t0}}}
+	t180 = &Type{Kind: Struct, named: []field{{"whenDeleted", t0}, {"whenScaled", t0}}}
 	// v1.StatefulSetOrdinals
-	t174 = &Type{Kind: Struct, named: []field{{"start", t0}}}
+	t181 = &Type{Kind: Struct, named: []field{{"start", t0}}}
 	// v1.StorageClass
-	t175 = &Type{Kind: Struct, named: []field{{"allowVolumeExpansion", t0}, {"allowedTopologies", t1}, {"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"mountOptions", t1}, {"parameters", t4}, {"provisioner", t0}, {"reclaimPolicy", t0}, {"volumeBindingMode", t0}}}
+	t182 = &Type{Kind: Struct, named: []field{{"allowVolumeExpansion", t0}, {"allowedTopologies", t1}, {"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"mountOptions", t1}, {"parameters", t4}, {"provisioner", t0}, {"reclaimPolicy", t0}, {"volumeBindingMode", t0}}}
+	// v1.ValidatingAdmissionPolicy
+	t183 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t184}}}
+	// v1.ValidatingAdmissionPolicySpec
+	t184 = &Type{Kind: Struct, named: []field{{"auditAnnotations", t1}, {"failurePolicy", t0}, {"matchConditions", t132}, {"matchConstraints", t1}, {"paramKind", t1}, {"validations", t1}, {"variables", t86}}}
+	// v1.ValidatingAdmissionPolicyBinding
+	t185 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t186}}}
+	// v1.ValidatingAdmissionPolicyBindingSpec
+	t186 = &Type{Kind: Struct, named: []field{{"matchResources", t1}, {"paramRef", t1}, {"policyName", t0}, {"validationActions", t6}}}
+	// v1.ValidatingWebhookConfiguration
+	t187 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"webhooks", t189}}}
+	// v1.ValidatingWebhook
+	t188 = &Type{Kind: Struct, named: []field{{"admissionReviewVersions", t1}, {"clientConfig", t129}, {"failurePolicy", t0}, {"matchConditions", t132}, {"matchPolicy", t0}, {"name", t0}, {"namespaceSelector", t1}, {"objectSelector", t1}, {"rules", t1}, {"sideEffects", t0}, {"timeoutSeconds", t0}}}
+	t189 = &Type{Kind: ListMap, elem: t188, keys: []string{"name"}}
 	// snapshots.holon.dev
-	t176 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t190 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// backuptargets.holon.dev
-	t177 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t191 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// volumesnapshots.snapshot.storage.k8s.io
-	t178 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t192 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// addresspools.holon.dev
-	t179 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t193 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// receivers.holon.dev
-	t180 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t194 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// gitsources.holon.dev
-	t181 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t195 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 )
 
 var roots = [...]root{
-	{"addresspools.holon.dev", t179},
-	{"backuptargets.holon.dev", t177},
+	{"addresspools.holon.dev", t193},
+	{"backuptargets.holon.dev", t191},
 	{"clusterrolebindings.rbac.authorization.k8s.io", t2},
 	{"clusterroles.rbac.authorization.k8s.io", t8},
 	{"configmaps", t10},
@@ -360,30 +385,34 @@ var roots = [...]root{
 	{"deployments.apps", t106},
 	{"endpoints", t110},
 	{"endpointslices.discovery.k8s.io", t111},
-	{"gitsources.holon.dev", t181},
+	{"gitsources.holon.dev", t195},
 	{"horizontalpodautoscalers.autoscaling", t112},
 	{"ingressclasses.networking.k8s.io", t117},
 	{"ingresses.networking.k8s.io", t120},
 	{"jobs.batch", t124},
 	{"leases.coordination.k8s.io", t125},
-	{"namespaces", t127},
-	{"networkpolicies.networking.k8s.io", t129},
-	{"nodes", t131},
-	{"persistentvolumeclaims", t135},
-	{"persistentvolumes", t136},
-	{"poddisruptionbudgets.policy", t151},
-	{"pods", t153},
-	{"priorityclasses.scheduling.k8s.io", t154},
-	{"receivers.holon.dev", t180},
-	{"replicasets.apps", t155},
-	{"replicationcontrollers", t157},
-	{"rolebindings.rbac.authorization.k8s.io", t159},
-	{"roles.rbac.authorization.k8s.io", t160},
-	{"secrets", t161},
-	{"serviceaccounts", t162},
-	{"services", t163},
-	{"snapshots.holon.dev", t176},
-	{"statefulsets.apps", t169},
-	{"storageclasses.storage.k8s.io", t175},
-	{"volumesnapshots.snapshot.storage.k8s.io", t178},
+	{"mutatingwebhookconfigurations.admissionregistration.k8s.io", t127},
+	{"namespaces", t134},
+	{"networkpolicies.networking.k8s.io", t136},
+	{"nodes", t138},
+	{"persistentvolumeclaims", t142},
+	{"persistentvolumes", t143},
+	{"poddisruptionbudgets.policy", t158},
+	{"pods", t160},
+	{"priorityclasses.scheduling.k8s.io", t161},
+	{"receivers.holon.dev", t194},
+	{"replicasets.apps", t162},
+	{"replicationcontrollers", t164},
+	{"rolebindings.rbac.authorization.k8s.io", t166},
+	{"roles.rbac.authorization.k8s.io", t167},
+	{"secrets", t168},
+	{"serviceaccounts", t169},
+	{"services", t170},
+	{"snapshots.holon.dev", t190},
+	{"statefulsets.apps", t176},
+	{"storageclasses.storage.k8s.io", t182},
+	{"validatingadmissionpolicies.admissionregistration.k8s.io", t183},
+	{"validatingadmissionpolicybindings.admissionregistration.k8s.io", t185},
+	{"validatingwebhookconfigurations.admissionregistration.k8s.io", t187},
+	{"volumesnapshots.snapshot.storage.k8s.io", t192},
 }

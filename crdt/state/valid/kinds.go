@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
@@ -25,7 +26,7 @@ import (
 
 // rules by resource, "<plural>.<group>". What is missing here has none.
 var rules = map[string]Rules{
-	"namespaces": {New: of[corev1.Namespace], Whole: on(Namespace)},
+	"namespaces": {New: of[corev1.Namespace], Default: by(defaultNamespace), Whole: on(Namespace)},
 	"nodes":      {New: of[corev1.Node], Whole: on(Node), Update: onUpdate(NodeUpdate)},
 	"pods":       {New: of[corev1.Pod], Default: by(DefaultPod), Whole: on(Pod), Create: on(PodCreate), Update: onUpdate(PodUpdate)},
 	"configmaps": {New: of[corev1.ConfigMap], Whole: on(ConfigMap), Update: onUpdate(ConfigMapUpdate)},
@@ -76,6 +77,18 @@ var rules = map[string]Rules{
 	"storageclasses.storage.k8s.io": {
 		New: of[storagev1.StorageClass], Default: by(DefaultStorageClass), Whole: on(StorageClass), Update: onUpdate(StorageClassUpdate),
 	},
+	"mutatingwebhookconfigurations.admissionregistration.k8s.io": {
+		New: of[admissionv1.MutatingWebhookConfiguration], Default: by(defaultMutatingWebhooks), Whole: on(mutatingWebhooks),
+	},
+	"validatingwebhookconfigurations.admissionregistration.k8s.io": {
+		New: of[admissionv1.ValidatingWebhookConfiguration], Default: by(defaultValidatingWebhooks), Whole: on(validatingWebhooks),
+	},
+	"validatingadmissionpolicies.admissionregistration.k8s.io": {
+		New: of[admissionv1.ValidatingAdmissionPolicy], Default: by(defaultAdmissionPolicy), Whole: on(admissionPolicy),
+	},
+	"validatingadmissionpolicybindings.admissionregistration.k8s.io": {
+		New: of[admissionv1.ValidatingAdmissionPolicyBinding], Default: by(defaultAdmissionBinding), Whole: on(admissionBinding),
+	},
 	"roles.rbac.authorization.k8s.io":        {New: of[rbacv1.Role], Whole: on(Role), Lenient: true},
 	"clusterroles.rbac.authorization.k8s.io": {New: of[rbacv1.ClusterRole], Whole: on(ClusterRole), Lenient: true},
 	"rolebindings.rbac.authorization.k8s.io": {
@@ -95,6 +108,10 @@ const configMapBytesMax = 1 << 20
 
 func validateMetadata(m *metav1.ObjectMeta, namespaced bool, name apivalidation.ValidateNameFunc) field.ErrorList {
 	return apivalidation.ValidateObjectMeta(m, namespaced, name, field.NewPath("metadata"))
+}
+
+func defaultNamespace(n *corev1.Namespace) {
+	metav1.SetMetaDataLabel(&n.ObjectMeta, corev1.LabelMetadataName, n.Name)
 }
 
 // Namespace says what is wrong with a namespace.
@@ -221,9 +238,26 @@ func Pod(p *corev1.Pod) field.ErrorList {
 
 // PodCreate refuses what only holon may set on a pod.
 func PodCreate(p *corev1.Pod) field.ErrorList {
-	if len(p.OwnerReferences) > 0 {
+	if owner := derivedFrom(p); owner != nil {
 		return field.ErrorList{field.Forbidden(field.NewPath("metadata", "ownerReferences"),
-			"only the pods that holon derives from a workload have owners")}
+			fmt.Sprintf("a %s owns only the pods that holon derives from it; name another owner, or none", owner.Kind))}
+	}
+	return nil
+}
+
+// DerivesPods reports whether the pods that name an owner of some kind are holon's own work, and not stored.
+func DerivesPods(apiVersion, kind string) bool {
+	return slices.Contains([]string{
+		"apps/v1 ReplicaSet", "apps/v1 StatefulSet", "apps/v1 DaemonSet", "batch/v1 Job", "v1 ReplicationController",
+	}, apiVersion+" "+kind)
+}
+
+// derivedFrom is the workload of a pod; nil for one that somebody has created.
+func derivedFrom(p *corev1.Pod) *metav1.OwnerReference {
+	for i := range p.OwnerReferences {
+		if owner := &p.OwnerReferences[i]; DerivesPods(owner.APIVersion, owner.Kind) {
+			return owner
+		}
 	}
 	return nil
 }
@@ -240,10 +274,13 @@ func workloadOf(kind string) string {
 // annotations: its spec is its workload's.
 func PodUpdate(p, old *corev1.Pod) field.ErrorList {
 	var errs field.ErrorList
-	if !equality.Semantic.DeepEqual(p.OwnerReferences, old.OwnerReferences) {
+	owner := derivedFrom(old)
+	if owner == nil {
+		errs = PodCreate(p)
+	} else if !equality.Semantic.DeepEqual(p.OwnerReferences, old.OwnerReferences) {
 		errs = append(errs, field.Forbidden(field.NewPath("metadata", "ownerReferences"), "may not be changed"))
 	}
-	if len(old.OwnerReferences) > 0 && !equality.Semantic.DeepEqual(p.Finalizers, old.Finalizers) {
+	if owner != nil && !equality.Semantic.DeepEqual(p.Finalizers, old.Finalizers) {
 		errs = append(errs, field.Forbidden(field.NewPath("metadata", "finalizers"), "a pod that holon derives from a workload has none"))
 	}
 	was := old.DeepCopy()
@@ -251,8 +288,7 @@ func PodUpdate(p, old *corev1.Pod) field.ErrorList {
 	same := &was.Spec
 	same.Priority = p.Spec.Priority // follows from the class
 	why := "pod updates may not change fields other than `spec.containers[*].image`, `spec.initContainers[*].image`"
-	if len(old.OwnerReferences) > 0 {
-		owner := old.OwnerReferences[0]
+	if owner != nil {
 		why = fmt.Sprintf("this pod is derived from %s %s: change its %s", owner.Kind, owner.Name, workloadOf(owner.Kind))
 	} else if before, now := allContainers(same), allContainers(&p.Spec); len(before) == len(now) {
 		for i := range before {

@@ -3,6 +3,7 @@ package valid
 import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/validation/path"
+	metavalidation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -13,7 +14,18 @@ func Role(r *rbacv1.Role) field.ErrorList {
 
 // ClusterRole says what is wrong with a role of the whole cluster.
 func ClusterRole(r *rbacv1.ClusterRole) field.ErrorList {
-	return append(validateMetadata(&r.ObjectMeta, false, path.ValidatePathSegmentName), policyRules(r.Rules, false)...)
+	errs := append(validateMetadata(&r.ObjectMeta, false, path.ValidatePathSegmentName), policyRules(r.Rules, false)...)
+	if r.AggregationRule == nil {
+		return errs
+	}
+	selectors, at := r.AggregationRule.ClusterRoleSelectors, field.NewPath("aggregationRule", "clusterRoleSelectors")
+	if len(selectors) == 0 {
+		errs = append(errs, field.Required(at, "at least one clusterRoleSelector required if aggregationRule is non-nil"))
+	}
+	for i := range selectors {
+		errs = append(errs, metavalidation.ValidateLabelSelector(&selectors[i], metavalidation.LabelSelectorValidationOptions{}, at.Index(i))...)
+	}
+	return errs
 }
 
 func policyRules(rules []rbacv1.PolicyRule, namespaced bool) (errs field.ErrorList) {

@@ -15,12 +15,14 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/node/api/cache"
 	"holon/node/api/rbac"
+	"holon/node/internal/adoption"
 )
 
-// granting are the kinds that say who may do what.
-var granting = [...]string{state.Roles, state.RoleBindings, state.ClusterRoles, state.ClusterRoleBindings, state.Revocations}
+// granting are the kinds that say who may do what. A Namespace has the record of the adopted defaults.
+var granting = [...]string{state.Roles, state.RoleBindings, state.ClusterRoles, state.ClusterRoleBindings, state.Revocations, state.Namespaces}
 
 // Access says who may do what by what one node has. It keeps what the objects of the cache
 // grant until one of them changes.
@@ -67,12 +69,20 @@ func grantsOf(s *cache.State) (g grants) {
 // nothing.
 func policyOf(s *cache.State) *rbac.Policy {
 	p := &rbac.Policy{Roles: map[rbac.Name]rbac.Role{}, Bindings: map[rbac.Name][]rbac.Binding{}}
+	clusterRoles := rbac.ClusterRoles{}
 	for _, resource := range []string{state.Roles, state.ClusterRoles} {
 		for _, o := range s.List(resource, "") {
-			name := rbac.Name{Namespace: o.Namespace, Name: o.Name}
-			p.Roles[name] = readVersions(&o, func(r *rbacv1.ClusterRole) []rbacv1.PolicyRule { return r.Rules })
+			name, versions := rbac.Name{Namespace: o.Namespace, Name: o.Name}, readVersions(&o, func(r *rbacv1.ClusterRole) *rbacv1.ClusterRole { return r })
+			p.Roles[name] = nil
+			for _, r := range versions {
+				p.Roles[name] = append(p.Roles[name], r.Rules)
+			}
+			if resource == state.ClusterRoles {
+				clusterRoles[o.Name] = versions
+			}
 		}
 	}
+	p.Aggregated = clusterRoles.Aggregate(adoption.Cluster(s).Has(defaults.AggregateRoles))
 	for _, resource := range []string{state.RoleBindings, state.ClusterRoleBindings} {
 		for _, o := range s.List(resource, "") {
 			name := rbac.Name{Namespace: o.Namespace, Name: o.Name}
@@ -131,11 +141,16 @@ func (a *Access) Allows(u User, ask rbac.Request) error {
 	if err := a.good(u); err != nil {
 		return err
 	}
-	policy, _ := a.current()
-	if rbac.Basic(ask) || policy.Allows(u.User, ask) {
+	if a.Grants(u.User, ask) {
 		return nil
 	}
 	return Forbidden(u.Name, ask)
+}
+
+// Grants reports whether the roles let somebody do something, whatever credential he has.
+func (a *Access) Grants(u rbac.User, ask rbac.Request) bool {
+	policy, _ := a.current()
+	return rbac.Basic(ask) || policy.Allows(u, ask)
 }
 
 func Forbidden(user string, ask rbac.Request) error {

@@ -44,6 +44,19 @@ func IsSystemRole(o cache.Object) bool {
 	return o.Resource == state.ClusterRoles && o.Token == 0 && rbac.System[o.Name] != nil
 }
 
+// WithAggregatedRules is a ClusterRole with the rules that it gets from others.
+func (a *Access) WithAggregatedRules(o cache.Object) (cache.Object, error) {
+	policy, _ := a.current()
+	role := policy.Aggregated[o.Name]
+	if len(role) == 0 {
+		return o, nil
+	}
+	whole, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&rbacv1.ClusterRole{Rules: role[0]})
+	value := maps.Clone(o.Value())
+	value["rules"], o.Source = whole["rules"], cache.Decoded(value)
+	return o, err
+}
+
 // MayGrant refuses to whoever writes a role or a binding what he does not have himself,
 // unless he may escalate, or bind that role (as Kubernetes).
 func (a *Access) MayGrant(u User, of schema.GroupResource, key cache.Key, obj runtime.Object) error {
@@ -60,7 +73,9 @@ func (a *Access) MayGrant(u User, of schema.GroupResource, key cache.Key, obj ru
 	case *rbacv1.Role:
 		role = rbac.Role{o.Rules}
 	case *rbacv1.ClusterRole:
-		role = rbac.Role{o.Rules}
+		if role = (rbac.Role{o.Rules}); o.AggregationRule != nil { // it may come to grant anything
+			role = rbac.Role{rbac.BuiltIn["cluster-admin"]}
+		}
 	case *rbacv1.RoleBinding:
 		role, ask = policy.Find(key.Namespace, o.RoleRef), binding(key.Namespace, o.RoleRef)
 	case *rbacv1.ClusterRoleBinding:

@@ -5,10 +5,7 @@ var (
 	Role = merged(
 		rules{honoured: []string{"metadata", "rules"}, filled: []string{"apiVersion", "kind"}}.at(""), metadataRules.at("metadata"))
 	ClusterRole = merged(
-		rules{
-			honoured: []string{"metadata", "rules"}, filled: []string{"apiVersion", "kind"},
-			refused: map[string]string{"aggregationRule": "holon does not aggregate ClusterRoles: write the rules into this one"},
-		}.at(""), metadataRules.at("metadata"))
+		rules{honoured: []string{"metadata", "rules", "aggregationRule"}, filled: []string{"apiVersion", "kind"}}.at(""), metadataRules.at("metadata"))
 	Binding = merged(
 		rules{
 			honoured: []string{"metadata", "subjects", "roleRef", "roleRef.apiGroup", "roleRef.kind", "roleRef.name"},

@@ -77,7 +77,7 @@ func metadataErrors(obj runtime.Object, namespaced bool) field.ErrorList {
 	var typed metav1.PartialObjectMetadata
 	value, err := ToMap(obj)
 	if err == nil {
-		err = IntoGo(value, &typed)
+		err = IntoGo(map[string]any{"metadata": value["metadata"]}, &typed)
 	}
 	if err != nil {
 		return field.ErrorList{field.Invalid(at, value["metadata"], err.Error())}

@@ -47,14 +47,11 @@ func validClusterRole(r *rbacv1.ClusterRole) field.ErrorList {
 	return errs
 }
 
-// adviseClusterRole warns of the labels with which Kubernetes adds rules to its built-in roles.
-func adviseClusterRole(r *rbacv1.ClusterRole) (advice []string) {
-	for _, role := range []string{"admin", "edit", "view"} {
-		if label := rbacv1.GroupName + "/aggregate-to-" + role; r.Labels[label] == "true" {
-			advice = append(advice, "the label "+label+" adds nothing to the role "+role+": holon does not aggregate ClusterRoles; bind this one as well")
-		}
+func adviseClusterRole(r *rbacv1.ClusterRole) []string {
+	if r.AggregationRule != nil && len(r.Rules) > 0 {
+		return []string{"rules: has no effect beside an aggregationRule; put them into a ClusterRole that it selects"}
 	}
-	return advice
+	return nil
 }
 
 var (

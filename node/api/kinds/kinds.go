@@ -3,12 +3,14 @@
 package kinds
 
 import (
+	"cmp"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -48,6 +50,11 @@ type Kind struct {
 	// measured objects are made when somebody looks; the cache has none of them.
 	Measured bool
 
+	// Custom is what a CustomResourceDefinition says of this version; nil for a kind that is built in.
+	Custom Custom
+	// Deprecation is a warning for every request; empty: none.
+	Deprecation string
+
 	Make func() runtime.Object
 	// question: its objects ask about rights, are answered and not kept; see reviewKinds.
 	Question bool
@@ -68,6 +75,8 @@ type Kind struct {
 	Selectable []string
 	columns    []metav1.TableColumnDefinition
 	row        func(runtime.Object) []any
+	printed    []apiextensionsv1.CustomResourceColumnDefinition // the columns of a Custom kind
+	listKind   string
 	defined    bool // it came from a Definition, so it can be replaced or removed
 }
 
@@ -90,6 +99,20 @@ func (k *Kind) GroupResource() schema.GroupResource {
 }
 
 func (k *Kind) Can(verb string) bool { return slices.Contains(k.Verbs, verb) }
+
+// ListKind is the kind of a list of its objects.
+func (k *Kind) ListKind() string { return cmp.Or(k.listKind, k.Kind+"List") }
+
+// Subresource finds one by its name; nil if there is none.
+func (k *Kind) Subresource(name string) *Subresource {
+	if at := slices.IndexFunc(k.Subresources, func(s Subresource) bool { return s.Name == name }); at >= 0 {
+		return &k.Subresources[at]
+	}
+	return nil
+}
+
+// WritesStatus reports whether the status is a field like any other, as in a Custom kind without that subresource.
+func (k *Kind) WritesStatus() bool { return k.Custom != nil && k.Subresource("status") == nil }
 
 // Verbs as discovery names them.
 var (
@@ -134,8 +157,8 @@ var static = slices.Concat(ordinaryKinds, grantKinds, reviewKinds, []*Kind{
 	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, networkPolicyKind,
 	eventsKind, serviceAccountKind, claimKind, volumeKind, storageClassKind,
 	autoscalerKind, oldAutoscalerKind, revocationKind, issuedKind, snapshotKind, backupTargetKind, volumeSnapshotKind,
-	addressPoolKind, receiverKind, gitSourceKind, ConflictKind, nodeMetricsKind, podMetricsKind,
-})
+	addressPoolKind, receiverKind, gitSourceKind, ConflictKind, nodeMetricsKind, podMetricsKind, definitionKind,
+}, admissionKinds)
 
 var ordinaryKinds = []*Kind{
 	served(state.Namespaces, Kind{

@@ -17,6 +17,7 @@ type Registry struct {
 	served []*Kind // in the order of discovery
 	byPath map[schema.GroupVersionResource]*Kind
 	stored *state.Registry
+	custom []*state.Kind // the rows of definitions, which may have any number of served versions
 }
 
 // Builtin is the set that a node starts with.
@@ -41,8 +42,8 @@ func In(s *cache.State) *Registry {
 	return builtin
 }
 
-func newRegistry(served []*Kind) (*Registry, error) {
-	r := &Registry{served: served, byPath: make(map[schema.GroupVersionResource]*Kind, len(served))}
+func newRegistry(served []*Kind, custom ...*state.Kind) (*Registry, error) {
+	r := &Registry{served: served, custom: custom, byPath: make(map[schema.GroupVersionResource]*Kind, len(served))}
 	var rows []*state.Kind
 	for row := range state.Builtin().All() {
 		if !row.Shown() { // holon's own bookkeeping
@@ -51,12 +52,12 @@ func newRegistry(served []*Kind) (*Registry, error) {
 	}
 	for _, k := range served {
 		r.byPath[k.GroupVersion().WithResource(k.Plural)] = k
-		if k.Stored != nil && k.Face == nil {
+		if k.Stored != nil && k.Face == nil && k.Custom == nil {
 			rows = append(rows, k.Stored)
 		}
 	}
 	var err error
-	if r.stored, err = state.NewRegistry(rows...); err != nil {
+	if r.stored, err = state.NewRegistry(append(rows, custom...)...); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -77,7 +78,12 @@ func (r *Registry) With(d Definition) (*Registry, error) {
 	} else {
 		served = append(served, k)
 	}
-	return newRegistry(served)
+	return newRegistry(served, r.custom...)
+}
+
+// WithCustom is the set with the rows of some CustomResourceDefinitions, and their served versions.
+func (r *Registry) WithCustom(served []*Kind, rows []*state.Kind) (*Registry, error) {
+	return newRegistry(slices.Concat(r.served, served), slices.Concat(r.custom, rows)...)
 }
 
 // Without is the set without a kind that With has added.
@@ -86,7 +92,7 @@ func (r *Registry) Without(resource string) (*Registry, error) {
 	if i < 0 || !r.served[i].defined {
 		return nil, fmt.Errorf("cannot remove %s: it was not added by a definition", resource)
 	}
-	return newRegistry(slices.Delete(slices.Clone(r.served), i, i+1))
+	return newRegistry(slices.Delete(slices.Clone(r.served), i, i+1), r.custom...)
 }
 
 func (r *Registry) index(resource string) int {
@@ -95,6 +101,17 @@ func (r *Registry) index(resource string) int {
 
 // All yields every kind, in the order of discovery.
 func (r *Registry) All() iter.Seq[*Kind] { return slices.Values(r.served) }
+
+// Rows yields the store's row of every resource.
+func (r *Registry) Rows() iter.Seq[*state.Kind] { return r.stored.All() }
+
+// OfKind finds a kind by its group, version and name; nil if there is none.
+func (r *Registry) OfKind(gvk schema.GroupVersionKind) *Kind {
+	if at := slices.IndexFunc(r.served, func(k *Kind) bool { return k.GroupVersionKind == gvk }); at >= 0 {
+		return r.served[at]
+	}
+	return nil
+}
 
 // Of finds a kind by its group, version and plural; nil if there is none.
 func (r *Registry) Of(group, version, plural string) *Kind {

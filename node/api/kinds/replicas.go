@@ -1,12 +1,15 @@
 package kinds
 
 import (
+	"slices"
+
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/node/api/cache"
 	"holon/node/api/fields"
 )
@@ -55,4 +58,14 @@ func DeploymentOf(o cache.Object) string {
 		}
 	}
 	return ""
+}
+
+// DerivedPod tells a pod that holon made for a workload from one that somebody created.
+func DerivedPod(o cache.Object) bool {
+	if o.Resource != state.Pods {
+		return false
+	}
+	return slices.ContainsFunc((&unstructured.Unstructured{Object: o.Value()}).GetOwnerReferences(), func(owner metav1.OwnerReference) bool {
+		return valid.DerivesPods(owner.APIVersion, owner.Kind)
+	})
 }

@@ -1,6 +1,7 @@
 package kinds
 
 import (
+	registrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -16,6 +17,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -46,6 +48,8 @@ func newScheme() *runtime.Scheme {
 	utilruntime.Must(authenticationv1.AddToScheme(s))
 	utilruntime.Must(storagev1.AddToScheme(s))
 	utilruntime.Must(networkingv1.AddToScheme(s))
+	utilruntime.Must(registrationv1.AddToScheme(s))
+	utilruntime.Must(apiextensionsv1.AddToScheme(s))
 	utilruntime.Must(metricsv1beta1.AddToScheme(s))
 	s.AddKnownTypes(schema.GroupVersion{Group: HolonGroup, Version: HolonVersion}, &access.Revocation{}, &access.IssuedCredential{}, &Conflict{}, &Snapshot{}, &state.BackupTarget{}, &state.AddressPool{})
 	s.AddKnownTypes(schema.GroupVersion{Group: HolonGroup, Version: HolonVersion}, &state.Receiver{}, &state.GitSource{})
@@ -77,6 +81,10 @@ func ToMap(obj runtime.Object) (map[string]any, error) {
 // IntoGo makes obj of a map, and passes over what its type does not know. Looking for that
 // is a third of the price.
 func IntoGo(m map[string]any, obj runtime.Object) error {
+	if u, ok := obj.(runtime.Unstructured); ok {
+		u.SetUnstructuredContent(runtime.DeepCopyJSON(m))
+		return nil
+	}
 	return runtime.DefaultUnstructuredConverter.FromUnstructured(m, obj)
 }
 

@@ -36,8 +36,19 @@ func Table(k *Kind, objects []cache.Object, meta metav1.ListMeta, include metav1
 		ListMeta: meta,
 		Rows:     make([]metav1.TableRow, 0, len(objects)),
 	}
+	columns := k.columns
+	if k.Custom != nil {
+		made, err := k.customTable(objects)
+		if err != nil {
+			return nil, apierrors.NewInternalError(err)
+		}
+		for i, o := range objects {
+			table.Rows = append(table.Rows, metav1.TableRow{Cells: made.Rows[i].Cells, Object: rowObject(o, include)})
+		}
+		columns, objects = made.ColumnDefinitions, nil
+	}
 	if headers {
-		table.ColumnDefinitions = k.columns
+		table.ColumnDefinitions = columns
 	}
 	for _, o := range objects {
 		o = o.Decoded()

@@ -144,9 +144,29 @@ func parameterOf3(in, name string) parameter3 {
 	return parameter3{Name: name, In: in, Description: queries[name].description, Schema: &Schema{Type: queries[name].kind}}
 }
 
+// schemasOf are the built-in schemas, and those that some places define.
+func schemasOf(places []Place, v2 bool) (map[string]*Schema, error) {
+	all, err := Schemas()
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range places {
+		if p.Defines == nil {
+			continue
+		}
+		name, s, err := p.Defines(v2)
+		if err != nil {
+			return nil, err
+		}
+		all[name] = s
+	}
+	return all, nil
+}
+
 // V3 is the document of a name.
 func V3(info Info, name string, places []Place) (*Document3, error) {
-	all, err := Schemas()
+	places = slices.DeleteFunc(slices.Clone(places), func(p Place) bool { return p.Document != name })
+	all, err := schemasOf(places, false)
 	if err != nil {
 		return nil, err
 	}
@@ -163,9 +183,6 @@ func V3(info Info, name string, places []Place) (*Document3, error) {
 		return parameter3{Ref: "#/components/parameters/" + name}
 	}
 	for _, p := range places {
-		if p.Document != name {
-			continue
-		}
 		d.Paths[p.Path] = itemOf(p, parameterOf3, func(o *Operation) *operation3 {
 			response := func(description string, answer schema.GroupVersionKind) response3 {
 				r := response3{Description: description}
@@ -241,7 +258,7 @@ func parameterOf2(in, name string) parameter2 {
 
 // V2 describes everything in the words that kubectl before 1.27 and Helm ask for.
 func V2(info Info, places []Place) (*Document2, error) {
-	all, err := Schemas()
+	all, err := schemasOf(places, true)
 	if err != nil {
 		return nil, err
 	}

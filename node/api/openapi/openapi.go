@@ -14,6 +14,7 @@ import (
 	"maps"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
@@ -44,16 +45,37 @@ type Schema struct {
 	OneOf                []*Schema          `json:"oneOf,omitempty"`
 
 	Words
+
+	// Verbatim, unless it is nil, is written in place of all the rest: a user's schema has words that this type lacks.
+	Verbatim json.RawMessage `json:"-"`
+}
+
+// MarshalJSON implements json.Marshaler.
+func (s *Schema) MarshalJSON() ([]byte, error) {
+	if s.Verbatim != nil {
+		return s.Verbatim, nil
+	}
+	type fields Schema
+	return json.Marshal((*fields)(s))
+}
+
+// AddResourceFields adds the properties that every object has.
+func AddResourceFields(s *Schema) {
+	doc := metav1.TypeMeta{}.SwaggerDoc()
+	s.Properties["apiVersion"] = &Schema{Type: "string", Description: doc["apiVersion"]}
+	s.Properties["kind"] = &Schema{Type: "string", Description: doc["kind"]}
+	s.Properties["metadata"] = &Schema{AllOf: []*Schema{Ref(metav1.ObjectMeta{}.OpenAPIModelName())}, Description: "Standard object's metadata."}
 }
 
 // Words are Kubernetes' own.
 type Words struct {
-	Kinds         []Kind   `json:"x-kubernetes-group-version-kind,omitempty"`
-	ListType      string   `json:"x-kubernetes-list-type,omitempty"`
-	ListMapKeys   []string `json:"x-kubernetes-list-map-keys,omitempty"`
-	MapType       string   `json:"x-kubernetes-map-type,omitempty"`
-	PatchStrategy string   `json:"x-kubernetes-patch-strategy,omitempty"`
-	PatchMergeKey string   `json:"x-kubernetes-patch-merge-key,omitempty"`
+	Kinds            []Kind   `json:"x-kubernetes-group-version-kind,omitempty"`
+	ListType         string   `json:"x-kubernetes-list-type,omitempty"`
+	ListMapKeys      []string `json:"x-kubernetes-list-map-keys,omitempty"`
+	MapType          string   `json:"x-kubernetes-map-type,omitempty"`
+	PatchStrategy    string   `json:"x-kubernetes-patch-strategy,omitempty"`
+	PreservesUnknown bool     `json:"x-kubernetes-preserve-unknown-fields,omitempty"`
+	PatchMergeKey    string   `json:"x-kubernetes-patch-merge-key,omitempty"`
 }
 
 // Kind is a schema.GroupVersionKind as JSON has it here.

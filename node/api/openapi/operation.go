@@ -12,6 +12,8 @@ type Place struct {
 	Document   string // of OpenAPI v3 that has it: "apis/apps/v1"
 	Path       string // with {namespace} and {name}
 	Operations []Operation
+	// Defines, unless it is nil, gives the schema of a kind that is not built in, for OpenAPI v2 or v3.
+	Defines func(v2 bool) (name string, s *Schema, err error)
 }
 
 // Operation is one method at a place.

@@ -31,13 +31,28 @@ func (t mergeTypes) TypedToObject(v *typed.TypedValue) (runtime.Object, error) {
 	return &unstructured.Unstructured{Object: content}, nil
 }
 
-func mergeTypesOf(k *kinds.Kind) mergeTypes {
-	if k.Stored == nil || k.Stored.Schema == nil || k.Face != nil { // a face's fields are not the stored ones
+// builtinType is the store's type of a kind, with a status; nil if it has none. The fields of a face are not the stored ones.
+func builtinType(k *kinds.Kind) *schema.Type {
+	if k.Stored == nil || k.Stored.Schema == nil || k.Face != nil {
+		return nil
+	}
+	condition := schema.NewStruct(map[string]*schema.Type{"type": {}}).Opened()
+	fields := map[string]*schema.Type{
+		status: schema.NewStruct(map[string]*schema.Type{"conditions": schema.NewCollection(schema.ListMap, condition, "type")}).Opened(),
+	}
+	for _, name := range k.Stored.Schema.Names() {
+		fields[name] = k.Stored.Schema.Field(name)
+	}
+	return schema.NewStruct(fields)
+}
+
+func mergeTypesOf(of *schema.Type) mergeTypes {
+	if of == nil {
 		return mergeTypes{typed.DeducedParseableType}
 	}
 	t := translator{names: map[*schema.Type]string{}, out: &smd.Schema{}}
 	t.untyped()
-	ref := t.ref(k.Stored.Schema)
+	ref := t.ref(of)
 	return mergeTypes{typed.ParseableType{Schema: t.out, TypeRef: ref}}
 }
 
@@ -51,18 +66,24 @@ type translator struct {
 // whole whatever it looks like.
 const anything = "anything"
 
+// deduced is what no schema describes: its objects merge by field.
+const deduced = "deduced"
+
 func (t *translator) untyped() {
-	name, scalar := anything, smd.Untyped
-	self := smd.TypeRef{NamedType: &name}
-	t.out.Types = append(t.out.Types, smd.TypeDef{Name: anything, Atom: smd.Atom{
-		Scalar: &scalar,
-		List:   &smd.List{ElementType: self, ElementRelationship: smd.Atomic},
-		Map:    &smd.Map{ElementType: self, ElementRelationship: smd.Atomic},
-	}})
+	for name, objects := range map[string]smd.ElementRelationship{anything: smd.Atomic, deduced: smd.Separable} {
+		t.out.Types = append(t.out.Types, smd.TypeDef{Name: name, Atom: smd.Atom{
+			Scalar: new(smd.Untyped),
+			List:   &smd.List{ElementType: smd.TypeRef{NamedType: new(anything)}, ElementRelationship: smd.Atomic},
+			Map:    &smd.Map{ElementType: smd.TypeRef{NamedType: &name}, ElementRelationship: objects},
+		}})
+	}
 }
 
 // ref names a type and defines it the first time.
 func (t *translator) ref(of *schema.Type) smd.TypeRef {
+	if of != nil && of.Open && len(of.Names()) == 0 {
+		return smd.TypeRef{NamedType: new(deduced)}
+	}
 	name, known := t.names[of]
 	if !known {
 		name = anything
@@ -85,7 +106,10 @@ func (t *translator) atom(of *schema.Type) smd.Atom {
 	case schema.Struct:
 		m := &smd.Map{}
 		for _, name := range of.Names() {
-			m.Fields = append(m.Fields, smd.StructField{Name: name, Type: t.ref(of.Field(name))})
+			m.Fields = append(m.Fields, smd.StructField{Name: name, Type: t.ref(of.Field(name)), Default: kinds.Deref(of.Field(name)).Preset})
+		}
+		if of.Open {
+			m.ElementType = smd.TypeRef{NamedType: new(deduced)}
 		}
 		return smd.Atom{Map: m}
 	case schema.Map:
@@ -107,7 +131,7 @@ func (t *translator) defaultKeys(list *smd.List) {
 				continue
 			}
 			for i := range def.Map.Fields {
-				if def.Map.Fields[i].Name == key {
+				if def.Map.Fields[i].Name == key && def.Map.Fields[i].Default == nil {
 					def.Map.Fields[i].Default = preset
 				}
 			}

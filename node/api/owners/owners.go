@@ -2,22 +2,27 @@
 // metadata.managedFields (KEP-555). holon keeps it from an object's first server-side
 // apply on; what was there before belongs to "before-first-apply", as in Kubernetes for
 // objects older than ownership. Most objects never see such an apply, and the entries
-// would add a third to the size of a small one, on every node.
+// would add a third to the size of a small one, on every node. Custom objects have them from the start.
 package owners
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/managedfields"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
+	"holon/crdt/state"
+	merges "holon/crdt/state/schema"
 	"holon/node/api/kinds"
 )
 
@@ -25,15 +30,46 @@ import (
 // not there yet. The result holds the new managedFields. It fails with a
 // conflict that names fields and owners, unless force takes them over.
 func Apply(k *kinds.Kind, live, config map[string]any, manager string, force bool) (map[string]any, error) {
-	owners, err := ownersOf(k)
+	return part{kind: k}.apply(live, config, manager, force)
+}
+
+// ApplyStatus is Apply through the status subresource.
+func ApplyStatus(k *kinds.Kind, live, config map[string]any, manager string, force bool) (map[string]any, error) {
+	untracked := Of(live) == nil
+	config = maps.Clone(config)
+	maps.DeleteFunc(config, func(field string, _ any) bool { return state.IsBody(field) })
+	value, err := part{k, status}.apply(live, config, manager, force || untracked)
+	if err == nil && untracked { // holon has derived most of what was there, and nobody is to conflict with that
+		Set(value, slices.DeleteFunc(Of(value), func(entry any) bool { return timeless(entry)["manager"] != manager }))
+	}
+	return value, err
+}
+
+// Update says who owns what after a manager changed live into value by other means than apply. It begins from value's
+// managedFields if the client has sent some, and changes nothing else. live is nil for a new custom object.
+func Update(k *kinds.Kind, live, value map[string]any, manager string) error {
+	return part{kind: k}.update(live, value, manager)
+}
+
+// UpdateThrough is Update through a subresource, if sub is not empty.
+func UpdateThrough(sub string, k *kinds.Kind, live, value map[string]any, manager string) error {
+	return part{k, sub}.update(live, value, manager)
+}
+
+// part is the objects of a kind, or a subresource of them.
+type part struct {
+	kind *kinds.Kind
+	sub  string
+}
+
+const status = "status"
+
+func (p part) apply(live, config map[string]any, manager string, force bool) (map[string]any, error) {
+	owners, err := p.owners()
 	if err != nil {
 		return nil, err
 	}
-	before := &unstructured.Unstructured{Object: map[string]any{"apiVersion": k.GroupVersion().String(), "kind": k.Kind}}
-	if live != nil {
-		before.Object = withoutStatus(live)
-	}
-	after, err := owners.Apply(before, &unstructured.Unstructured{Object: withoutStatus(config)}, manager, force)
+	after, err := owners.Apply(p.copyOf(live), p.copyOf(config), manager, force)
 	if err != nil {
 		if apierrors.ReasonForError(err) != "" {
 			return nil, err
@@ -47,26 +83,34 @@ func Apply(k *kinds.Kind, live, config map[string]any, manager string, force boo
 	return value, nil
 }
 
-// Update says who owns what after a manager changed live into value by other
-// means than apply. It changes value's managedFields and nothing else.
-func Update(k *kinds.Kind, live, value map[string]any, manager string) error {
-	Set(value, Of(live))
-	if Of(live) == nil {
+func (p part) update(live, value map[string]any, manager string) error {
+	if live != nil && Of(live) == nil && Of(value) == nil {
 		return nil
 	}
-	owners, err := ownersOf(k)
+	owners, err := p.owners()
 	if err != nil {
 		return err
 	}
-	before := &unstructured.Unstructured{Object: withoutStatus(live)}
-	after := owners.UpdateNoErrors(before, &unstructured.Unstructured{Object: withoutStatus(value)}, manager)
-	if now := Of(after.(*unstructured.Unstructured).Object); !sameButForTimes(now, Of(live)) {
-		Set(value, now)
+	now := Of(owners.UpdateNoErrors(p.copyOf(live), p.copyOf(value), manager).(*unstructured.Unstructured).Object)
+	if sameButForTimes(now, Of(live)) {
+		now = Of(live)
 	}
+	Set(value, now)
 	return nil
 }
 
-// made has the field manager of each kind that was asked for, by group, version and kind:
+// copyOf is a deep copy that the library may change, without a status that is not this part's to write.
+func (p part) copyOf(value map[string]any) *unstructured.Unstructured {
+	shallow := map[string]any{"apiVersion": p.kind.GroupVersion().String(), "kind": p.kind.Kind}
+	if maps.Copy(shallow, value); !p.ownsStatus() {
+		delete(shallow, status)
+	}
+	return &unstructured.Unstructured{Object: runtime.DeepCopyJSON(shallow)}
+}
+
+func (p part) ownsStatus() bool { return p.sub == status || p.kind.WritesStatus() }
+
+// made has the field manager of each built-in part that was asked for, by group, version, kind and subresource:
 // making one reads the whole schema.
 var made sync.Map
 
@@ -76,23 +120,33 @@ type madeFor struct {
 	manager *managedfields.FieldManager
 }
 
-func ownersOf(k *kinds.Kind) (*managedfields.FieldManager, error) {
-	if there, ok := made.Load(k.GroupVersionKind); ok && there.(madeFor).kind == k {
+func (p part) owners() (*managedfields.FieldManager, error) {
+	k := p.kind
+	if k.Custom != nil {
+		memo, err := k.Custom.Memo("owners/"+p.sub, func(of *merges.Type) (any, error) { return p.newOwners(of) })
+		owners, _ := memo.(*managedfields.FieldManager)
+		return owners, err
+	}
+	name := k.GroupVersionKind.String() + "/" + p.sub
+	if there, ok := made.Load(name); ok && there.(madeFor).kind == k {
 		return there.(madeFor).manager, nil
 	}
-	// Status is nobody's: the nodes derive it. Nor is the note of kubectl's client-side apply,
-	// which kubectl keeps up to date by an apply of its own and does not force.
-	ignored := map[fieldpath.APIVersion]fieldpath.Filter{
-		fieldpath.APIVersion(k.GroupVersion().String()): fieldpath.NewExcludeSetFilter(fieldpath.NewSet(
-			fieldpath.MakePathOrDie("status"), fieldpath.MakePathOrDie("metadata", "annotations", corev1.LastAppliedConfigAnnotation),
-		)),
+	owners, err := p.newOwners(builtinType(k))
+	if err == nil {
+		made.Store(name, madeFor{k, owners})
 	}
+	return owners, err
+}
+
+func (p part) newOwners(of *merges.Type) (*managedfields.FieldManager, error) {
+	// The note of kubectl's client-side apply is nobody's: kubectl keeps it up to date by an apply of its own, and does not force.
+	k, nobodys := p.kind, fieldpath.NewSet(fieldpath.MakePathOrDie("metadata", "annotations", corev1.LastAppliedConfigAnnotation))
+	ignored := map[fieldpath.APIVersion]fieldpath.Filter{fieldpath.APIVersion(k.GroupVersion().String()): fieldpath.NewExcludeSetFilter(nobodys)}
 	owners, err := managedfields.NewDefaultCRDFieldManager(
-		mergeTypesOf(k), oneVersion{}, oneVersion{}, oneVersion{}, k.GroupVersionKind, k.GroupVersion(), "", ignored)
+		mergeTypesOf(of), oneVersion{}, oneVersion{}, oneVersion{}, k.GroupVersionKind, k.GroupVersion(), p.sub, ignored)
 	if err != nil {
 		return nil, fmt.Errorf("ownership of the fields of a %s: %w", k.Kind, err)
 	}
-	made.Store(k.GroupVersionKind, madeFor{k, owners})
 	return owners, nil
 }
 
@@ -118,15 +172,17 @@ func (oneVersion) New(schema.GroupVersionKind) (runtime.Object, error) {
 	return &unstructured.Unstructured{Object: map[string]any{}}, nil
 }
 
-// withoutStatus is a deep copy that others may change.
-func withoutStatus(value map[string]any) map[string]any {
-	shallow := make(map[string]any, len(value))
-	for name, v := range value {
-		if name != "status" {
-			shallow[name] = v
+// Take moves the managedFields of an object into a list.
+func Take(m metav1.Object, into *[]any) error {
+	for _, entry := range m.GetManagedFields() {
+		value, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&entry)
+		if err != nil {
+			return err
 		}
+		*into = append(*into, value)
 	}
-	return runtime.DeepCopyJSON(shallow)
+	m.SetManagedFields(nil)
+	return nil
 }
 
 func Of(value map[string]any) []any {

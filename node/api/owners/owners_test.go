@@ -19,10 +19,10 @@ func TestEveryKindCanBeApplied(t *testing.T) {
 		if !slices.Contains(k.Verbs, "patch") {
 			continue
 		}
-		types := mergeTypesOf(k)
+		types := mergeTypesOf(builtinType(k))
 		obj, err := kinds.ToMap(k.Make())
 		check(t, err)
-		if _, err := types.ObjectToTyped(&unstructured.Unstructured{Object: withoutStatus(obj)}); err != nil {
+		if _, err := types.ObjectToTyped(&unstructured.Unstructured{Object: obj}); err != nil {
 			t.Errorf("%s: %v", k.Kind, err)
 		}
 	}
@@ -30,8 +30,8 @@ func TestEveryKindCanBeApplied(t *testing.T) {
 	d.Spec.Template.Spec.Containers = []corev1.Container{{Name: "main", Env: []corev1.EnvVar{{Name: "A", Value: "1"}}}}
 	obj, err := kinds.ToMap(d)
 	check(t, err)
-	merge := mergeTypesOf(kinds.Builtin().Named("deployments.apps"))
-	typed, err := merge.ObjectToTyped(&unstructured.Unstructured{Object: withoutStatus(obj)})
+	merge := mergeTypesOf(builtinType(kinds.Builtin().Named("deployments.apps")))
+	typed, err := merge.ObjectToTyped(&unstructured.Unstructured{Object: obj})
 	check(t, err)
 	set, err := typed.ToFieldSet()
 	check(t, err)

@@ -51,6 +51,8 @@ type Name struct{ Namespace, Name string }
 type Policy struct {
 	Roles    map[Name]Role // ClusterRoles without a namespace
 	Bindings map[Name][]Binding
+	// Aggregated are the ClusterRoles that get their rules from others, see ClusterRoles.Aggregate.
+	Aggregated map[string]Role
 }
 
 // Allows reports whether somebody may do something.
@@ -94,6 +96,9 @@ func (p *Policy) Find(namespace string, ref rbacv1.RoleRef) Role {
 		}
 		return p.Roles[Name{namespace, ref.Name}]
 	case "ClusterRole":
+		if role, aggregated := p.Aggregated[ref.Name]; aggregated {
+			return role
+		}
 		if role, built := BuiltIn[ref.Name]; built {
 			return Role{role}
 		}

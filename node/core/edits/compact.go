@@ -20,11 +20,14 @@ func (e Edits) Compact(key state.Key, recreate bool, newUID crdt.UID) (crdt.UID,
 	if key.Resource() == state.Claims {
 		return crdt.UID{}, fmt.Errorf("%w: a claim cannot be recreated, because its data belongs to its UID", ErrInvalid)
 	}
+	if state.IsCustom(live) || key.Resource() == state.Definitions {
+		return crdt.UID{}, fmt.Errorf("%w: operators know this object by its UID, so it is not recreated; removed fields do not fill it up", ErrInvalid)
+	}
 	absent, all := state.Absent(live)
 	if !recreate {
 		return crdt.UID{}, fmt.Errorf("%w: %d of at most %d fields are in use, %d of them by fields that were removed; "+
 			"to free these, replace the object (--recreate): same spec, same pods, another UID; "+
-			"an edit made at the same time on the other side of a partition is lost", ErrInvalid, all, crdt.RegistersMax, absent)
+			"an edit made at the same time on the other side of a partition is lost", ErrInvalid, all, state.FieldsMax, absent)
 	}
 	values, err := e.kinds().Of(key).Compacted(live, e.Replica())
 	if err != nil {
@@ -38,7 +41,7 @@ func (e Edits) Compact(key state.Key, recreate bool, newUID crdt.UID) (crdt.UID,
 	}
 	// The whole change is tried before any of it is written: a dot cannot be taken
 	// back, and an object that was deleted cannot either.
-	if _, err := (*crdt.Record)(nil).Set(newUID, trial, values); err != nil {
+	if _, err := e.setIn(key, nil, newUID, trial, values); err != nil {
 		return crdt.UID{}, err
 	}
 	if err := e.Bury(key); err != nil {

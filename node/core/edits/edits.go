@@ -39,6 +39,11 @@ func (e Edits) kinds() *state.Registry {
 	return state.Builtin()
 }
 
+// kindOf is the row of some objects of a key, also if they are custom ones whose kind is not known here.
+func (e Edits) kindOf(key state.Key, objects ...*crdt.Object) *state.Kind {
+	return e.kinds().OfObjects(key, objects...)
+}
+
 // Why an edit fails. Nothing was written.
 var (
 	ErrNotFound = errors.New("not found")
@@ -46,7 +51,30 @@ var (
 )
 
 func (e Edits) set(key state.Key, uid crdt.UID, values map[string][]byte) error {
-	return e.Write(key, func(rec *crdt.Record, w crdt.Write) (*crdt.Record, error) { return rec.Set(uid, w, values) })
+	return e.Write(key, func(rec *crdt.Record, w crdt.Write) (*crdt.Record, error) { return e.setIn(key, rec, uid, w, values) })
+}
+
+// setIn lets the fields overflow for which the object has no register left. Leases are also read register by register.
+func (e Edits) setIn(key state.Key, rec *crdt.Record, uid crdt.UID, w crdt.Write, values map[string][]byte) (*crdt.Record, error) {
+	var o *crdt.Object
+	registers := len(values)
+	if !rec.Gone(uid) {
+		o = rec.Objects[uid]
+		registers += len(o.Registers)
+	}
+	if state.Overflows(o) || registers > state.FieldsMax && !key.Internal() && key.Resource() != state.Leases && e.understood(state.ExtensionsLevel) {
+		var err error
+		if values, err = state.Overflow(o, values); err != nil {
+			return nil, err
+		}
+	}
+	return rec.Set(uid, w, values)
+}
+
+// understood reports whether the Book knows that all members have a level.
+func (e Edits) understood(level int) bool {
+	b, ok := e.Book.(interface{ Understood(level int) bool })
+	return ok && b.Understood(level)
 }
 
 func (e Edits) remove(key state.Key, uid crdt.UID) error {

@@ -3,6 +3,7 @@ package edits
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"holon/crdt"
 	"holon/crdt/state"
@@ -12,7 +13,8 @@ import (
 // now, what a delete has swallowed, and keeps the last valid form of a workload
 // that is invalid as a merge. Those who only receive a merge say nothing of it.
 func (e Edits) Merged(key state.Key, ours, theirs, joined *crdt.Record) {
-	if kind := e.kinds().Of(key).Kind; kind == "" {
+	kind := e.kindOf(key, ours.Live(), theirs.Live())
+	if !kind.Shown() {
 		return
 	}
 	if ours.Vector.Covers(theirs.Vector) || theirs.Vector.Covers(ours.Vector) {
@@ -22,10 +24,32 @@ func (e Edits) Merged(key state.Key, ours, theirs, joined *crdt.Record) {
 		e.lostEdits(key, state.LostEdits(ours, theirs, uid))
 		e.lostEdits(key, state.LostEdits(theirs, ours, uid))
 	}
-	e.newConflicts(key, ours, theirs, joined)
+	e.newConflicts(kind, key, ours, theirs, joined)
+	if kind.Custom {
+		e.mergedCustom(key, ours, theirs, joined)
+	}
 	now := e.Record(key) // what came back although it was purged is deleted by now
 	e.collapse(key, now)
 	e.keepValid(key, ours, theirs, now)
+}
+
+// mergedCustom says that a custom object is now what neither side wrote, so that somebody checks it against its schema.
+func (e Edits) mergedCustom(key state.Key, ours, theirs, joined *crdt.Record) {
+	if back := slices.Concat(state.LostRemovals(ours, theirs, joined), state.LostRemovals(theirs, ours, joined)); len(back) > 0 {
+		e.Tell(true, key, "EditLost", "%s: removed on one side of a partition, and back, because the other side stored the object under a new schema",
+			strings.Join(back[:min(len(back), saidMax)], ", "))
+	}
+	lost := state.Covered(joined, ours, theirs)
+	for _, l := range lost[:min(len(lost), saidMax)] {
+		e.Tell(true, key, "EditLost", "%s: the value %s from %s is lost, because the other side of a partition wrote that field under another schema",
+			l.Field, state.Short(l.Losers[0].Value), e.Author(l.Losers[0].Replica))
+	}
+	if len(lost) > saidMax {
+		e.Tell(true, key, "EditLost", "and %d more fields", len(lost)-saidMax)
+	}
+	if live := joined.Live(); live != nil && !ours.Gone(live.UID) && !theirs.Gone(live.UID) {
+		e.Tell(false, key, state.MergedReason, "writes from two sides of a partition were merged")
+	}
 }
 
 // saidMax bounds what is said of one merge: a ConfigMap may have thousands of fields.
@@ -44,14 +68,14 @@ func (e Edits) lostEdits(key state.Key, lost []state.Conflict) {
 }
 
 // newConflicts tells of conflicts that neither side had.
-func (e Edits) newConflicts(key state.Key, ours, theirs, joined *crdt.Record) {
+func (e Edits) newConflicts(kind *state.Kind, key state.Key, ours, theirs, joined *crdt.Record) {
 	known := map[string]bool{}
 	for _, rec := range []*crdt.Record{ours, theirs} {
-		for _, was := range e.kinds().Of(key).Conflicts(rec) {
+		for _, was := range kind.Conflicts(rec) {
 			known[was.Path] = true
 		}
 	}
-	fresh := slices.DeleteFunc(e.kinds().Of(key).Conflicts(joined), func(x state.Conflict) bool { return known[x.Path] || len(x.Losers) == 0 })
+	fresh := slices.DeleteFunc(kind.Conflicts(joined), func(x state.Conflict) bool { return known[x.Path] || len(x.Losers) == 0 })
 	for i, now := range fresh {
 		if i == saidMax {
 			e.Tell(true, key, "FieldConflict", "and %d more fields; see 'holon conflicts'", len(fresh)-i)

@@ -18,6 +18,9 @@ func (e Edits) Settle(key state.Key, path string, loser int) error {
 	if live == nil {
 		return ErrNotFound
 	}
+	if path == state.UnservedPath {
+		return e.dropUnserved(key, live, loser)
+	}
 	for _, conflict := range e.kinds().Of(key).Conflicts(rec) {
 		if conflict.Path != path {
 			continue
@@ -31,6 +34,17 @@ func (e Edits) Settle(key state.Key, path string, loser int) error {
 		return e.takeLoser(key, rec, &conflict, conflict.Losers[loser].Value)
 	}
 	return fmt.Errorf("%w: no conflict at %s", ErrNotFound, state.FieldName(path))
+}
+
+// dropUnserved deletes a custom object whose kind is not served. Nobody could remove its finalizers.
+func (e Edits) dropUnserved(key state.Key, live *crdt.Object, loser int) error {
+	switch kind := e.kinds().Of(key); {
+	case !state.IsCustom(live) || kind.Custom && kind.Holds(key):
+		return fmt.Errorf("%w: its kind is served", ErrNotFound)
+	case loser != KeepWinner:
+		return fmt.Errorf("%w: to get it back, create the CustomResourceDefinition %s again", ErrInvalid, key.Resource())
+	}
+	return e.Bury(key)
 }
 
 func (e Edits) dropLosers(key state.Key, live *crdt.Object, conflict *state.Conflict) error {
@@ -118,12 +132,15 @@ func (e Edits) replaceBy(key state.Key, live *crdt.Object, text []byte) (map[str
 	if len(meta) > 0 {
 		next["metadata"] = meta
 	}
+	if state.IsCustom(live) || key.Resource() == state.Definitions {
+		delete(before, "status") // which the loser has not kept
+	}
 	old, err := e.kinds().Of(key).Flatten(before)
 	if err != nil {
 		return nil, err
 	}
 	new, err := e.kinds().Of(key).Flatten(next)
-	return state.Changes(live.Registers, old, new), err
+	return e.kinds().Of(key).Changes(state.Expanded(live).Registers, old, new), err
 }
 
 // judgeWrite refuses a write that would make a valid object invalid or change
@@ -152,6 +169,11 @@ func (e Edits) dropValid(key state.Key, live *crdt.Object, after map[string]any,
 // that had lost to it before, whose data it may have, and where the data of a claim is, if the
 // other has none.
 func (e Edits) spareLoser(key state.Key, loser crdt.UID) error {
+	if rec := e.Record(key); state.IsCustom(rec.Live()) { // or what an operator has made for it would be collected, claims included
+		marks := map[string][]byte{}
+		state.Inherit(marks, rec.Objects[loser])
+		return e.set(key, rec.Live().UID, marks)
+	}
 	if key.Resource() != state.Claims && key.Resource() != state.Snapshots {
 		return nil
 	}

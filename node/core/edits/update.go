@@ -3,7 +3,6 @@ package edits
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"holon/crdt"
 	"holon/crdt/state"
@@ -25,7 +24,7 @@ func CheckSealed(key state.Key, values map[string][]byte) error {
 
 // Create writes a new object.
 func (e Edits) Create(key state.Key, uid crdt.UID, values map[string][]byte) error {
-	if hasSpec(key) {
+	if e.kindOf(key, state.Written(nil, values)).HasGenerations() {
 		values[state.GenerationPath(e.Replica())] = state.NextGeneration(nil, e.Replica())
 	}
 	if err := e.Await(key, nil, values); err != nil {
@@ -37,7 +36,8 @@ func (e Edits) Create(key state.Key, uid crdt.UID, values map[string][]byte) err
 // Update writes the registers that the client changed. A value that is there
 // already is not written again.
 func (e Edits) Update(key state.Key, live *crdt.Object, old, next map[string][]byte) error {
-	delta := state.Changes(live.Registers, old, next)
+	live = state.Expanded(live)
+	delta := e.kindOf(key, live).Changes(live.Registers, old, next)
 	if len(delta) == 0 {
 		return nil
 	}
@@ -59,20 +59,14 @@ func (e Edits) Update(key state.Key, live *crdt.Object, old, next map[string][]b
 // countSpec adds to what is to be written that it makes a new generation, and what else
 // follows from an edit of the spec.
 func (e Edits) countSpec(key state.Key, live *crdt.Object, delta map[string][]byte) {
-	if !hasSpec(key) {
-		return
-	}
+	kind := e.kindOf(key, live)
 	for path := range delta {
-		if path == "/spec" || strings.HasPrefix(path, "/spec/") {
+		if kind.Counts(path) {
 			delta[state.GenerationPath(e.Replica())] = state.NextGeneration(live, e.Replica())
 			e.Due(key, live, delta)
 			return
 		}
 	}
-}
-
-func hasSpec(key state.Key) bool {
-	return state.Plans(key.Resource()) || slices.Contains([]string{state.Nodes, state.Budgets}, key.Resource())
 }
 
 // keepsMark refuses to let an object that is being deleted be held by something new, and

@@ -20,7 +20,7 @@ type secretUse struct {
 // is optional and not there.
 func (p *Pod) secretUses(name string, optional *bool) ([]secretUse, error) {
 	key := state.MakeKey(state.Secrets, p.Workload.Namespace, name)
-	live := p.Record(key).Live()
+	live := state.Expanded(p.Record(key).Live())
 	if live == nil {
 		return nil, missing(nil, optional, "secret %q not found", name)
 	}

@@ -21,6 +21,17 @@ func Cluster(s *cache.State) defaults.Set { return recordOf(s.Find(clusterRecord
 
 var clusterRecord = cache.Key{Resource: state.Namespaces, Name: defaults.ClusterRecord}
 
+// LeasesOnEachSide says what to do if a cluster of some members can split, and its Leases are no locks by default; else it is empty.
+func LeasesOnEachSide(s *cache.State, members int) string {
+	switch {
+	case members == 2:
+		return "add a third node, or a witness with 'holon up --witness --join TOKEN'"
+	case members > 2 && !Cluster(s).Has(defaults.MajorityLeases):
+		return "run 'holon defaults adopt " + string(defaults.MajorityLeases) + "'"
+	}
+	return ""
+}
+
 // Founding is the registers with which a new cluster's record is made.
 func Founding() map[string][]byte {
 	annotations := map[string]any{}

@@ -87,8 +87,14 @@ func (r *Restorer) recreate(key state.Key, rec *crdt.Record) (*core.Mutate, erro
 	if err != nil {
 		return nil, err
 	}
+	kind, registers := state.Builtin().OfObjects(key, live), object.Registers
+	if kind.Custom {
+		uid = r.successor(live.UID.String())
+	}
+	if kind.Custom || key.Resource() == state.Definitions { // nothing derives these statuses, and operators remember things there
+		registers = object.RegistersWithStatus
+	}
 	create := &core.Mutate{Key: key, Create: true, NewUID: uid}
-	kind := state.Builtin().Of(key)
 	if !kind.Shown() {
 		create.New = liveRegisters(live)
 		return create, nil
@@ -101,7 +107,7 @@ func (r *Restorer) recreate(key state.Key, rec *crdt.Record) (*core.Mutate, erro
 	if err != nil {
 		return nil, err
 	}
-	create.New, err = object.Registers(kind, object.WithCreation(unowned(opened)))
+	create.New, err = registers(kind, object.WithCreation(r.reowned(opened)))
 	if err == nil && key.Resource() == state.Secrets {
 		create.New, err = state.SealRegisters(r.seals, key, uid, create.New)
 	}
@@ -111,12 +117,28 @@ func (r *Restorer) recreate(key state.Key, rec *crdt.Record) (*core.Mutate, erro
 	return create, nil
 }
 
-// unowned drops what names UIDs of the old cluster, and that the object was being deleted.
-func unowned(value map[string]any) map[string]any {
+// successor is the UID that a custom object gets. It follows from the old one, so that dependants need not wait for their owners.
+func (r *Restorer) successor(uid string) crdt.UID {
+	return state.DerivedUID("restored", r.id.Cluster, uid)
+}
+
+// reowned drops what names UIDs of the old cluster, and that the object was being deleted. Custom owners stay, under their new UIDs:
+// an operator does not touch what it does not own.
+func (r *Restorer) reowned(value map[string]any) map[string]any {
 	out := object.Copy(value)
 	meta, _ := out["metadata"].(map[string]any)
 	meta = object.Copy(meta)
-	delete(meta, "ownerReferences")
+	var owners []any
+	for _, ref := range object.List(meta["ownerReferences"]) {
+		var owner state.Owner
+		if state.Convert(ref, &owner) == nil && !state.Builtin().Knows(owner) {
+			ref = object.Copy(ref)
+			ref["uid"], owners = r.successor(owner.UID).String(), append(owners, ref)
+		}
+	}
+	if meta["ownerReferences"] = owners; owners == nil {
+		delete(meta, "ownerReferences")
+	}
 	delete(meta, "deletionTimestamp")
 	delete(meta, "deletionGracePeriodSeconds")
 	out["metadata"] = meta

@@ -15,7 +15,11 @@ import (
 
 // NoteConflicts remembers what is in conflict in a record that has changed.
 func (x *Explainer) NoteConflicts(kind *state.Kind, c core.Change) {
-	if found := kind.Conflicts(c.Record); len(found) > 0 {
+	found := kind.Conflicts(c.Record)
+	if kind.Resource == "" {
+		found = state.Unserved(c.Record)
+	}
+	if len(found) > 0 {
 		x.conflicts.Store(c.Key, found)
 	} else if _, had := x.conflicts.LoadAndDelete(c.Key); !had {
 		return
@@ -47,7 +51,7 @@ func (x *Explainer) Conflicts(context.Context) ([]kinds.ConflictSpec, error) {
 	list := []kinds.ConflictSpec{}
 	x.conflicts.Range(func(k, v any) bool {
 		key := object.APIKey(k.(state.Key))
-		kind := x.cfg.Cache.Now().Kinds().Look(key.Resource).Kind
+		kind := cmp.Or(x.cfg.Cache.Now().Kinds().Look(key.Resource).Kind, key.Resource)
 		for _, c := range v.([]state.Conflict) {
 			item := kinds.ConflictSpec{
 				Kind: kind, Resource: key.Resource, Namespace: key.Namespace, Name: key.Name, Field: c.Field,

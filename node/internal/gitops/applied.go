@@ -15,6 +15,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/kinds"
 )
 
 var lastAppliedPath = "/metadata/annotations/" + strings.ReplaceAll(corev1.LastAppliedConfigAnnotation, "/", "~1")
@@ -29,7 +30,7 @@ type rival struct {
 // wrote just before it died.
 func (t *task) applied() (objects []api.GitObject, rivals []rival) {
 	now := t.cfg.Cache.Now()
-	for kind := range state.Builtin().All() {
+	for kind := range kinds.In(now).Rows() {
 		if !kind.Shown() || kind.Source != state.Stored {
 			continue
 		}

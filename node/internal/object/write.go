@@ -40,6 +40,17 @@ func Registers(kind *state.Kind, object map[string]any) (map[string][]byte, erro
 	return kind.Flatten(stored)
 }
 
+// RegistersWithStatus is Registers with what is kept of the status.
+func RegistersWithStatus(kind *state.Kind, object map[string]any) (map[string][]byte, error) {
+	registers, err := Registers(kind, object)
+	if registers == nil {
+		return nil, err
+	}
+	status, err := kind.KeptStatus(object)
+	maps.Copy(registers, status)
+	return registers, err
+}
+
 // WithCreation stamps a new object with this node's wall clock, for display.
 func WithCreation(object map[string]any) map[string]any {
 	out := Copy(object)

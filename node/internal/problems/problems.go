@@ -19,6 +19,7 @@ var sources = []func(*Input) []view.Problem{
 	nodes, // first, because the others blame them
 	members,
 	voters,
+	operators,
 	rotation,
 	troubles,
 	replicated, // before the workloads, which blame volumes

@@ -102,19 +102,23 @@ func (f *Finder) NeedsVoters(now *cache.State, v *core.View) bool {
 	if slices.ContainsFunc(f.pods.of(now, state.Pods, podOf), func(p item[pod]) bool { return p.summary.leased }) {
 		return true
 	}
-	leases, usual := f.leases.of(now, state.Leases, leaseMode), valid.LeaseEachSide
-	if len(leases) > 0 && MemberCount(v) >= 3 && adoption.Cluster(now).Has(defaults.MajorityLeases) {
-		usual = valid.LeaseMajority
-	}
+	modes := f.leaseModes(now)
+	usual := MemberCount(v) >= 3 && slices.Contains(modes, "") && adoption.Cluster(now).Has(defaults.MajorityLeases)
+	return usual || slices.Contains(modes, valid.LeaseMajority)
+}
+
+// leaseModes has what each Lease or its namespace asks for; empty: the cluster's default.
+func (f *Finder) leaseModes(now *cache.State) (modes []string) {
 	ofNamespace := map[string]string{}
-	return slices.ContainsFunc(leases, func(l item[string]) bool {
+	for _, l := range f.leases.of(now, state.Leases, leaseMode) {
 		if _, known := ofNamespace[l.Namespace]; !known {
 			if o := now.Find(cache.Key{Resource: state.Namespaces, Name: l.Namespace}); o != nil {
 				ofNamespace[l.Namespace] = leaseMode(*o)
 			}
 		}
-		return cmp.Or(valid.LeaseMode(l.Namespace, l.Name, l.summary, ofNamespace[l.Namespace]), usual) == valid.LeaseMajority
-	})
+		modes = append(modes, valid.LeaseMode(l.Namespace, l.Name, l.summary, ofNamespace[l.Namespace]))
+	}
+	return modes
 }
 
 func needsLeases(o cache.Object) bool {

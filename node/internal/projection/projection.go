@@ -30,6 +30,8 @@ type Projection struct {
 	hidden map[state.Key]record
 	// scratch holds the sources of the batch in progress, so that a record costs one allocation.
 	scratch []fresh
+
+	definitions definitions
 }
 
 // record is a stored state of a key.
@@ -42,6 +44,7 @@ type record struct {
 // record and its row, and again when that row changes. It must not call the Projection.
 func New(c *cache.Cache, log *slog.Logger, notify func(*state.Kind, core.Change)) *Projection {
 	p := &Projection{cache: c, log: log, notify: notify, hidden: map[state.Key]record{}}
+	p.definitions.records = map[state.Key]record{}
 	p.SetKinds(kinds.Builtin())
 	return p
 }
@@ -64,10 +67,12 @@ func (p *Projection) Apply(changed []core.Change, derived []core.Derived) {
 	defer p.mu.Unlock()
 	set := p.cache.Now().Kinds()
 	states := make([]cache.Object, 0, len(changed)+len(derived)) // Source nil: gone
+	var defined []core.Change
 	for _, c := range changed {
-		kind := set.Look(c.Key.Resource())
-		p.notify(kind, c)
-		if o, shown := p.objectOf(kind, c); shown {
+		kind := rowOf(set, c.Key)
+		if p.notify(kind, c); kind.Resource == state.Definitions {
+			defined = append(defined, c)
+		} else if o, shown := p.objectOf(kind, c); shown {
 			states = append(states, o)
 		}
 	}
@@ -84,6 +89,17 @@ func (p *Projection) Apply(changed []core.Change, derived []core.Derived) {
 	if objects, gone := newest(states); len(objects)+len(gone) > 0 {
 		p.published(p.cache.Apply(objects, gone))
 	}
+	if len(defined) > 0 { // last, so that the watchers of a kind that goes have heard of its objects' ends
+		p.define(defined)
+	}
+}
+
+// rowOf is the empty row for a record that a set does not serve.
+func rowOf(set cache.Kinds, key state.Key) *state.Kind {
+	if kind := set.Look(key.Resource()); kind.Holds(key) {
+		return kind
+	}
+	return set.Look("")
 }
 
 // SetKinds publishes another set of kinds. Each resource whose row is new, different or gone is projected
@@ -91,19 +107,23 @@ func (p *Projection) Apply(changed []core.Change, derived []core.Derived) {
 func (p *Projection) SetKinds(set *kinds.Registry) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.setKinds(set)
+}
+
+func (p *Projection) setKinds(set *kinds.Registry) {
 	now := p.cache.Now()
 	var again []core.Change
 	add := func(key state.Key, r record) {
 		again = append(again, core.Change{Key: key, Record: r.stored.Record(), Stored: r.stored, Token: r.token})
 	}
 	for key, r := range p.hidden {
-		if set.Look(key.Resource()).Shown() {
+		if rowOf(set, key).Shown() {
 			add(key, r)
 			delete(p.hidden, key)
 		}
 	}
-	for k := range kinds.In(now).All() {
-		if resource := k.Key(); set.Look(resource) != now.Kinds().Look(resource) {
+	for row := range kinds.In(now).Rows() {
+		if resource := row.Resource; set.Look(resource) != row {
 			for _, o := range now.List(resource, "") {
 				if s, ok := o.Source.(*shared); ok {
 					add(state.MakeKey(resource, o.Namespace, o.Name), record{s.stored, o.Token})
@@ -113,7 +133,7 @@ func (p *Projection) SetKinds(set *kinds.Registry) {
 	}
 	var objects []cache.Object
 	for _, c := range again {
-		kind := set.Look(c.Key.Resource())
+		kind := rowOf(set, c.Key)
 		p.notify(kind, c)
 		if o, shown := p.objectOf(kind, c); shown && o.Source != nil {
 			objects = append(objects, o)

@@ -62,8 +62,8 @@ func (p *planner) plan(plan api.Recovery) (api.Recovery, error) {
 			}
 		case o.service != nil && p.wholeNew():
 			keepNodePorts(o)
-		case o.key.Resource() == state.BackupTargets && now != nil:
-			step.Write = false // --replace must not turn today's backups back
+		case now != nil && (o.key.Resource() == state.BackupTargets || o.definition != nil && p.request.Namespace != ""):
+			step.Write = false // --replace must not turn back today's backups, or the kinds of other namespaces
 		}
 		if step.Write && p.foreign {
 			hostPaths(o.Object["spec"], paths)
@@ -90,19 +90,20 @@ func (p *planner) foundation(key state.Key) bool {
 	return p.wholeNew() && resource == state.Namespaces && (name == corev1.NamespaceDefault || name == defaults.ClusterRecord)
 }
 
-// rank puts what pods need before the workloads. Above all the claims: a StatefulSet would make empty ones. Other
-// BackupTargets come last, so that they do not back up half a cluster.
+// rank puts what pods need before the workloads. Above all the claims: a StatefulSet would make empty ones, and so would
+// the operator of a custom object. Other BackupTargets come last, so that they do not back up half a cluster, and so do webhooks,
+// whose pods are not ready yet.
 func rank(key state.Key) int {
 	switch resource := key.Resource(); {
-	case resource == state.Namespaces:
+	case resource == state.Namespaces, resource == state.Definitions:
 		return 0
 	case resource == state.Volumes, resource == state.StorageClasses:
 		return 1
 	case resource == state.Claims:
 		return 2
-	case resource == state.BackupTargets:
+	case resource == state.BackupTargets, strings.HasSuffix(resource, ".admissionregistration.k8s.io"):
 		return 6
-	case resource == state.Autoscalers:
+	case resource == state.Autoscalers, !state.Builtin().Of(key).Shown():
 		return 5
 	case state.IsWorkload(resource) || resource == state.CronJobs:
 		return 4

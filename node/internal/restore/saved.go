@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"holon/crdt"
 	"holon/crdt/snapshot"
@@ -28,6 +31,9 @@ type savedObject struct {
 	key     state.Key
 	claim   *state.Claim
 	service *state.Service
+
+	definition *state.Definition
+	version    string // of a custom object
 }
 
 type savedSnapshot struct {
@@ -45,6 +51,7 @@ func readSaved(in io.Reader, secrets keys.SecretKeys, namespace string) (*saved,
 	for {
 		name, encoded, err := r.Next()
 		if errors.Is(err, io.EOF) {
+			s.nameCustom(namespace)
 			s.dropOrphans()
 			return s, nil
 		} else if err != nil {
@@ -67,13 +74,12 @@ func readSaved(in io.Reader, secrets keys.SecretKeys, namespace string) (*saved,
 // wanted reports whether the restore of a namespace needs a record.
 func wanted(key state.Key, namespace string) bool {
 	resource, in, name := key.Split()
-	return namespace == "" || in == namespace || resource == state.Namespaces && name == namespace || resource == state.Nodes
+	return namespace == "" || in == namespace || resource == state.Namespaces && name == namespace || resource == state.Nodes || resource == state.Definitions
 }
 
 func (s *saved) add(key state.Key, rec *crdt.Record, secrets keys.SecretKeys) error {
 	resource, _, name := key.Split()
-	kind := state.Builtin().Of(key)
-	if !kind.Shown() {
+	if !state.Builtin().OfObjects(key, rec.Live()).Shown() {
 		s.notes = append(s.notes, fmt.Sprintf("%s is not restored: this version of holon does not know its kind", key))
 		return nil
 	}
@@ -100,8 +106,16 @@ func (s *saved) add(key state.Key, rec *crdt.Record, secrets keys.SecretKeys) er
 	if err != nil {
 		return err
 	}
-	o := savedObject{Unstructured: manifest(key, value), key: key}
-	switch resource {
+	if pod := (unstructured.Unstructured{Object: value}); resource == state.Pods && metav1.GetControllerOfNoCopy(&pod) != nil {
+		return nil // its operator makes another one, and would not touch this
+	}
+	o := savedObject{key: key}
+	if value, o.version, err = state.AsWritten(key, value); err != nil {
+		return err
+	}
+	switch o.Unstructured = manifest(key, value); resource {
+	case state.Definitions:
+		o.definition, err = state.DecodeDefinition(key, rec)
 	case state.Claims:
 		state.ShowClass(rec.Live(), o.Object)
 		o.claim, err = state.DecodeClaim(key, rec)
@@ -125,6 +139,30 @@ func (s *saved) runsAgain(key state.Key, rec *crdt.Record) (bool, error) {
 		return false, nil
 	}
 	return true, nil
+}
+
+// nameCustom gives the custom objects their kinds, which only their definitions know. The restore of one namespace keeps only the
+// definitions that it needs.
+func (s *saved) nameCustom(namespace string) {
+	defined, needed := map[string]*state.Definition{}, map[string]bool{}
+	for _, o := range s.objects {
+		if o.definition != nil {
+			defined[o.definition.Resource] = o.definition
+		}
+	}
+	s.objects = slices.DeleteFunc(s.objects, func(o savedObject) bool {
+		d := defined[o.key.Resource()]
+		if o.version != "" && d == nil {
+			s.notes = append(s.notes, fmt.Sprintf("%s is not restored: its CustomResourceDefinition had been deleted", o.key))
+		} else if o.version != "" {
+			o.SetGroupVersionKind(schema.GroupVersionKind{Group: d.Group, Version: o.version, Kind: d.Names.Kind})
+			needed[d.Resource] = true
+		}
+		return o.version != "" && d == nil
+	})
+	s.objects = slices.DeleteFunc(s.objects, func(o savedObject) bool {
+		return namespace != "" && o.definition != nil && !needed[o.definition.Resource]
+	})
 }
 
 // dropOrphans forgets what was left of the namespaces that were being deleted.

@@ -30,7 +30,10 @@ func NewConflictsCommand(a *client.App) *cobra.Command {
 		Long: `List the fields and objects that were written with different values on two sides
 of a partition. One value won, the same one on every node. The others are kept
 until somebody writes the field. Each node answers from its own copy of the
-state.`,
+state.
+
+An object whose CustomResourceDefinition was deleted on the other side is listed
+as unserved. It returns with its definition; 'drop' deletes it and all it owns.`,
 		Example: `  holon conflicts
   holon conflicts show deploy/web
   holon conflicts take deploy/web spec.replicas     # use the value that lost
@@ -78,6 +81,12 @@ func findConflicts(ctx context.Context, a *client.App, args []string) ([]kinds.C
 	}
 	if args == nil {
 		return all, c, nil
+	}
+	// No discovery finds the kind of an object that is not served, so that is named by its resource.
+	if of := slices.DeleteFunc(slices.Clone(all), func(x kinds.ConflictSpec) bool {
+		return x.Kind != x.Resource || x.Resource+"/"+x.Name != args[0] || x.Namespace != "" && x.Namespace != c.Namespace
+	}); len(of) > 0 {
+		return of, c, nil
 	}
 	r, name, err := c.FindOne(ctx, args[:1])
 	if err != nil {
@@ -229,7 +238,8 @@ func NewCompactCommand(a *client.App) *cobra.Command {
 		Long: `Shrink an object that has reached its limit of 4,096 fields. Removed fields
 count towards the limit for as long as the object exists, because other nodes
 may not have heard of the removal yet. So an object whose keys change all the
-time reaches the limit some day and then rejects new fields.
+time reaches the limit some day. Further fields then merge as one value, or are
+rejected while a member still runs an older holon.
 
 With --recreate the object is replaced by a new one with the same name and
 fields but another UID. Its pods keep running. Do this while all nodes can reach

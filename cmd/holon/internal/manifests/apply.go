@@ -184,6 +184,7 @@ func prepare(ctx context.Context, a *client.App, sources []string, files []manif
 	if err != nil {
 		return nil, nil, nil, err
 	}
+	definitionsFirst(docs)
 	c, err := a.Connect()
 	if err != nil {
 		return nil, nil, nil, err
@@ -194,11 +195,15 @@ func prepare(ctx context.Context, a *client.App, sources []string, files []manif
 
 // resolve looks up the kinds of all documents and settles their namespaces.
 func resolve(ctx context.Context, c *client.Client, docs []document) ([]client.Resource, error) {
-	resources := make([]client.Resource, len(docs))
+	resources, known := make([]client.Resource, len(docs)), definedBy(docs)
 	for i, d := range docs {
-		r, err := c.ResourceOf(ctx, d.object.GetAPIVersion(), d.object.GetKind())
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", d.source, err)
+		r, found := known[d.object.GroupVersionKind()]
+		if !found {
+			var err error
+			if r, err = c.ResourceOf(ctx, d.object.GetAPIVersion(), d.object.GetKind()); err != nil {
+				return nil, fmt.Errorf("%s: %w", d.source, err)
+			}
+			known[d.object.GroupVersionKind()] = r
 		}
 		ns := d.object.GetNamespace()
 		switch {

@@ -95,7 +95,7 @@ func (run *checkoutRun) all(ctx context.Context) error {
 
 // rankOf puts first what other objects need, because a repository's files are in no order.
 func rankOf(d document) int {
-	first := []string{"Role", "ClusterRole", "ServiceAccount", "ConfigMap", "Secret", "Namespace"}
+	first := []string{"Role", "ClusterRole", "ServiceAccount", "ConfigMap", "Secret", "Namespace", definitionKind}
 	return -slices.Index(first, d.object.GetKind())
 }
 

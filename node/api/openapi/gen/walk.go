@@ -60,7 +60,9 @@ func (w *walker) reference(t reflect.Type) (*openapi.Schema, error) {
 	s := &openapi.Schema{Description: docs(t)[""]}
 	w.schemas[name] = s // before its fields, which may refer to it
 	if said, ok := reflect.New(t).Interface().(typed); ok {
-		s.Type, s.Format = said.OpenAPISchemaType()[0], said.OpenAPISchemaFormat()
+		if types := said.OpenAPISchemaType(); len(types) > 0 { // or it is any JSON
+			s.Type, s.Format = types[0], said.OpenAPISchemaFormat()
+		}
 		if several, ok := reflect.New(t).Interface().(oneOf); ok {
 			s.Type = ""
 			for _, one := range several.OpenAPIV3OneOfTypes() {

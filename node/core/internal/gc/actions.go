@@ -52,7 +52,7 @@ func (a disown) Apply(env *step.Env) error {
 	if live == nil {
 		return nil
 	}
-	delta, err := env.Kinds.Of(a.key).Disowned(live, func(o state.Owner) bool { return slices.Contains(a.owners, o.UID) })
+	delta, err := env.Kinds.OfObjects(a.key, live).Disowned(live, func(o state.Owner) bool { return slices.Contains(a.owners, o.UID) })
 	if err != nil || len(delta) == 0 {
 		return err
 	}
@@ -73,7 +73,7 @@ func (a removeFinalizer) Apply(env *step.Env) error {
 		return nil
 	}
 	life := state.LifeOf(live)
-	delta, err := env.Kinds.Of(a.key).WithoutFinalizer(live, &life, a.finalizer)
+	delta, err := env.Kinds.OfObjects(a.key, live).WithoutFinalizer(live, &life, a.finalizer)
 	if err != nil || len(delta) == 0 {
 		return err
 	}

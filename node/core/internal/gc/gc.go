@@ -29,6 +29,34 @@ type Collector struct {
 	keys       map[crdt.UID]state.Key        // by the UID that they are planned under
 	dependants map[string]map[state.Key]bool // by the UID of an owner, as it is spelt
 	emptied    map[string]state.Key          // namespaces that are being deleted, by name
+	kinds      *state.Registry               // by which they were last planned
+	graves     graves
+}
+
+// graves know which custom objects are deleted. Once their definition is gone, a dependant's reference no longer leads to their keys.
+type graves struct {
+	of   map[state.Key][]string
+	dead map[string]bool // by UID; false: a live object has taken its place
+}
+
+func (g graves) read(key state.Key, rec *crdt.Record) {
+	for _, uid := range g.of[key] {
+		delete(g.dead, uid)
+	}
+	if delete(g.of, key); rec == nil {
+		return
+	}
+	note := func(uid string, dead bool) { g.of[key], g.dead[uid] = append(g.of[key], uid), dead }
+	for uid := range rec.Objects {
+		if rec.Buried(uid) {
+			note(uid.String(), true)
+		}
+	}
+	if live := rec.Live(); live != nil {
+		for _, former := range state.Names(live)[1:] {
+			note(former, false)
+		}
+	}
 }
 
 // life is one of them.
@@ -42,6 +70,7 @@ func New(env *step.Env, ro *roster.Roster, cat *catalog.Catalog) *Collector {
 	return &Collector{
 		env: env, statuses: ro.Statuses, catalog: cat,
 		lives: map[state.Key]life{}, keys: map[crdt.UID]state.Key{}, dependants: map[string]map[state.Key]bool{}, emptied: map[string]state.Key{},
+		kinds: env.Kinds, graves: graves{map[state.Key][]string{}, map[string]bool{}},
 	}
 }
 
@@ -60,6 +89,16 @@ func (c *Collector) AddUIDs(set map[crdt.UID]bool) {
 func (c *Collector) Read(key state.Key, rec *crdt.Record) {
 	if key.Internal() {
 		return
+	}
+	if c.kinds != c.env.Kinds {
+		c.kinds = c.env.Kinds
+		for _, of := range step.SortedKeys(c.lives) {
+			c.noteLife(of)
+		}
+	}
+	if !state.Builtin().Of(key).Shown() {
+		c.graves.read(key, rec)
+		c.noteLife(state.DefinitionKey(key.Resource()))
 	}
 	before, was := c.lives[key]
 	now := life{Life: state.LifeOf(rec.Live())}

@@ -34,10 +34,12 @@ func (c *Collector) planLife(uid crdt.UID) []step.Action {
 		return c.planOrphaning(key)
 	case l.InForeground():
 		return c.planForeground(key, &l)
-	case l.Held(), c.env.Ablate == step.ReleaseRule:
+	case l.Held() && key.Resource() != state.Definitions, c.env.Ablate == step.ReleaseRule:
 		return nil
 	case filled(c.env, key):
 		return c.planEmptying(key)
+	case l.Held():
+		return nil
 	}
 	return []step.Action{release{key}}
 }
@@ -85,6 +87,9 @@ const (
 func (c *Collector) ownerFate(o *state.Owner, namespace string) fate {
 	uid, err := crdt.ParseUID(o.UID)
 	key := c.env.Kinds.OwnerKey(*o, namespace)
+	if dead, known := c.graves.dead[o.UID]; !c.env.Kinds.Knows(*o) && (dead || !known && err == nil && c.env.Records.Purged(uid)) {
+		return ownerGone
+	}
 	if err != nil || key == "" {
 		return ownerStays
 	}
@@ -193,10 +198,9 @@ func (c *Collector) detach(dependant state.Key, owner *crdt.Object) step.Action 
 	return a
 }
 
-// planEmptying deletes the contents of a namespace that is being deleted.
+// planEmptying deletes the contents of a namespace that is being deleted, or the objects of a definition.
 func (c *Collector) planEmptying(key state.Key) (actions []step.Action) {
-	_, _, name := key.Split()
-	for _, of := range Contents(c.env, name, 0) {
+	for _, of := range held(c.env, key, 0) {
 		if len(actions) < collectMax && !c.lives[of].Deleting {
 			actions = append(actions, DeleteObject{Key: of, How: state.Background})
 		}

@@ -72,6 +72,9 @@ func (lv *Levels) TooOld(level int) (nodes []string) {
 	return nodes
 }
 
+// extensions are the kinds that change what the API of every member does.
+var extensions = []string{state.Definitions, state.MutatingWebhooks, state.ValidatingWebhooks, state.AdmissionPolicies, state.AdmissionBindings}
+
 // Await adds to a write of a workload that it waits, or waits no longer.
 func (lv *Levels) Await(key state.Key, live *crdt.Object, delta map[string][]byte) error {
 	if old := lv.TooOld(state.VolumesLevel); key.Resource() == state.Volumes && live == nil && len(old) > 0 {
@@ -91,6 +94,12 @@ func (lv *Levels) Await(key state.Key, live *crdt.Object, delta map[string][]byt
 	if r := key.Resource(); (r == state.BackupTargets || r == state.VolumeSnapshots) && live == nil {
 		if old := lv.TooOld(state.DataLevel); len(old) > 0 {
 			return fmt.Errorf("%w: backups are not supported by the version of holon on %s, which would leave its volumes out; "+
+				"update it there first, see holon status", step.ErrInvalid, strings.Join(old, ", "))
+		}
+	}
+	if live == nil && slices.Contains(extensions, key.Resource()) {
+		if old := lv.TooOld(state.ExtensionsLevel); len(old) > 0 {
+			return fmt.Errorf("%w: custom kinds and admission are not supported by the version of holon on %s; "+
 				"update it there first, see holon status", step.ErrInvalid, strings.Join(old, ", "))
 		}
 	}

@@ -114,7 +114,7 @@ func (pr *Presenter) derivePod(w *state.Workload, face *state.PodFace, shown map
 func keepStoredMeta(value map[string]any, w *state.Workload) {
 	meta := value["metadata"].(map[string]any)
 	stored, _ := w.Object["metadata"].(map[string]any)
-	for _, field := range []string{"generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "finalizers", "generateName", "ownerReferences"} {
+	for _, field := range []string{"generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "finalizers", "generateName", "ownerReferences", "managedFields"} {
 		if v, ok := stored[field]; ok {
 			meta[field] = v
 		}

@@ -25,6 +25,7 @@ const (
 	HoldRule     Rule = "hold"     // an object with finalizers is only marked
 	ReleaseRule  Rule = "release"  // what is marked and nothing holds is deleted, whoever finds it
 	ProofRule    Rule = "proof"    // an owner is gone if its tombstone was here
+	SeenRule     Rule = "seen"     // a definition takes along only the objects that its deleter knew
 	ShortRule    Rule = "short"    // memory is short only if a sample says so
 	PaceRule     Rule = "pace"     // one eviction, then a pause
 	ShunRule     Rule = "shun"     // what was evicted is not taken back while the pressure lasts

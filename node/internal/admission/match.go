@@ -1,0 +1,105 @@
+package admission
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	registrationv1 "k8s.io/api/admissionregistration/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"holon/crdt/state"
+	"holon/node/api/cache"
+	"holon/node/api/kinds"
+)
+
+// matcher says which requests a webhook, a policy or a binding is about. Without ResourceRules it is about all.
+type matcher registrationv1.MatchResources
+
+// names is the version of the request's kind that a rule names, its own if possible; nil if there is none.
+func (m *matcher) names(r *Request, set *kinds.Registry) *kinds.Kind {
+	versions := []*kinds.Kind{r.Kind}
+	if kinds.Deref(m.MatchPolicy) != registrationv1.Exact {
+		for k := range set.All() {
+			if k.Key() == r.Kind.Key() && k.GroupVersionKind != r.Kind.GroupVersionKind {
+				versions = append(versions, k)
+			}
+		}
+	}
+	first := func(rules []registrationv1.NamedRuleWithOperations) *kinds.Kind {
+		for _, k := range versions {
+			if slices.ContainsFunc(rules, func(rule registrationv1.NamedRuleWithOperations) bool { return covers(&rule, r, k) }) {
+				return k
+			}
+		}
+		return nil
+	}
+	switch {
+	case first(m.ExcludeResourceRules) != nil:
+		return nil
+	case len(m.ResourceRules) == 0:
+		return r.Kind
+	}
+	return first(m.ResourceRules)
+}
+
+func covers(rule *registrationv1.NamedRuleWithOperations, r *Request, k *kinds.Kind) bool {
+	scope := kinds.Deref(rule.Scope)
+	return lists(rule.Operations, registrationv1.OperationType(r.Operation)) && lists(rule.APIGroups, k.Group) && lists(rule.APIVersions, k.Version) &&
+		(scope != registrationv1.ClusterScope || !k.Namespaced) && (scope != registrationv1.NamespacedScope || k.Namespaced) &&
+		(len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, r.Name)) &&
+		slices.ContainsFunc(rule.Resources, func(text string) bool {
+			resource, sub, _ := strings.Cut(text, "/")
+			return (resource == "*" || resource == k.Plural) && (sub == "*" || sub == r.Subresource)
+		})
+}
+
+func lists[T ~string](list []T, one T) bool {
+	return slices.Contains(list, one) || slices.Contains(list, "*")
+}
+
+// match is names, if the selectors also choose the request's object and namespace.
+func (m *matcher) match(r *Request, now *cache.State) (*kinds.Kind, error) {
+	as := m.names(r, kinds.In(now))
+	if as == nil {
+		return nil, nil
+	}
+	namespaces, namespacesErr := selectorOf(m.NamespaceSelector)
+	objects, objectsErr := selectorOf(m.ObjectSelector)
+	if err := errors.Join(namespacesErr, objectsErr); err != nil {
+		return nil, err
+	}
+	chosen := func(by labels.Selector, value map[string]any) bool {
+		return value != nil && by.Matches(labels.Set((&unstructured.Unstructured{Object: value}).GetLabels()))
+	}
+	if !objects.Empty() && !chosen(objects, r.Object) && !chosen(objects, r.Old) {
+		return nil, nil
+	}
+	if namespace := namespaceOf(r, now); namespace != nil && !chosen(namespaces, namespace) {
+		return nil, nil
+	}
+	return as, nil
+}
+
+func selectorOf(s *metav1.LabelSelector) (labels.Selector, error) {
+	if s == nil {
+		return labels.Everything(), nil
+	}
+	return metav1.LabelSelectorAsSelector(s)
+}
+
+// namespaceOf is the Namespace that a request is in, or is about; nil if there is none.
+func namespaceOf(r *Request, now *cache.State) map[string]any {
+	name := r.Namespace
+	if r.Kind.Key() == state.Namespaces {
+		if name = r.Name; r.Object != nil {
+			return r.Object
+		}
+	}
+	if o := now.Find(cache.Key{Resource: state.Namespaces, Name: name}); o != nil {
+		return o.Value()
+	}
+	return nil
+}
