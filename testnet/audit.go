@@ -26,6 +26,7 @@ func (n *Node) audit(ready *core.Ready) (issued []func()) {
 		n.auditLife(change.Key, before, change.Record, func(reason string) bool {
 			return slices.ContainsFunc(ready.Facts, func(f core.Fact) bool { return f.Reason == reason && f.About == change.Key })
 		})
+		w.operators.audit(n, change.Key, before, change.Record, ready.Facts)
 		switch change.Key.Resource() {
 		case state.Slots:
 			n.auditSlot(change.Key, before, change.Record)

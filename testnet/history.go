@@ -60,6 +60,8 @@ type Shape struct {
 	Returns bool
 	// Lives: objects have finalizers and owners.
 	Lives bool
+	// Custom: clients define a kind, change and delete it, and write its objects.
+	Custom bool
 	// Scales: some of the Deployments have an autoscaler, and nodes do not say what pods use.
 	Scales bool
 	// Replicas: some of the Deployments are ReplicaSets or ReplicationControllers.
@@ -88,6 +90,7 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 		w.playAgreement()
 		return w, w.Violations()
 	}
+	w.operators = newOperators(w)
 	if shape.Trash {
 		w.keepDeleted()
 	}
@@ -127,6 +130,7 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 	if shape.Written {
 		w.judgeWriters()
 	}
+	w.operators.judge()
 	if shape.Lives {
 		w.judgeLives()
 	}
@@ -194,7 +198,10 @@ func (w *World) operate() {
 	case w.shape.Scales && w.rng.IntN(2) == 0:
 		n.operateScales()
 		return
-	case w.shape.Lives && w.rng.IntN(3) > 0:
+	case w.shape.Custom && w.rng.IntN(8) > 0:
+		w.operators.operate(n)
+		return
+	case w.shape.Lives && !w.shape.Custom && w.rng.IntN(3) > 0:
 		n.operateLives()
 		return
 	case w.shape.Snapshots && w.rng.IntN(2) == 0:

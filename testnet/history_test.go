@@ -58,6 +58,7 @@ var kinds = map[string]func(*Config, *Shape){
 	"services-split": func(c *Config, s *Shape) { c.Services, s.Odds = true, 2 },
 	"lan":            func(c *Config, s *Shape) { c.LAN, s.Every, s.Odds, s.Calm = true, 500*time.Millisecond, 4, time.Minute },
 	"lives":          func(_ *Config, s *Shape) { s.Lives = true },
+	"custom":         func(_ *Config, s *Shape) { s.Custom, s.Lives, s.Blackouts, s.Odds = true, true, true, 4 },
 	"volumes":        func(_ *Config, s *Shape) { s.Volumes = true },
 	"returns": func(_ *Config, s *Shape) {
 		s.Returns, s.Volumes, s.Every = true, true, 250*time.Millisecond
@@ -202,6 +203,13 @@ func TestWorkloadsWithPolicies(t *testing.T) {
 	playKinds(t, policiesPlayed, func(c Counts) bool {
 		return c.Taints > 0 && c.Halts > 0 && c.Evictions > 0 && c.Rebalanced > 0
 	}, "policies")
+}
+
+// TestCustomKindsInHistories plays histories in which both sides of splits edit custom objects, change their definition and delete it.
+func TestCustomKindsInHistories(t *testing.T) {
+	playKinds(t, 30, func(c Counts) bool {
+		return c.Defined > 0 && c.CustomDeleted > 0 && c.CustomTold > 0 && c.Collected > 0
+	}, "custom")
 }
 
 // jobsPlayed is how many histories TestJobsInHistories plays at most.

@@ -104,7 +104,7 @@ func (n *Node) letGo(some bool) {
 // take removes one finalizer, as a client does that has read the object.
 func (n *Node) take(key state.Key, live *crdt.Object, finalizer string) {
 	life := state.LifeOf(live)
-	delta, err := state.Builtin().Of(key).WithoutFinalizer(live, &life, finalizer)
+	delta, err := state.Builtin().OfObjects(key, live).WithoutFinalizer(live, &life, finalizer)
 	if err != nil {
 		n.w.violate("world: %v", err)
 		return

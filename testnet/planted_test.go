@@ -17,6 +17,7 @@ var plantedKinds = map[Bug]string{
 	NoHold:       "lives",
 	NoRelease:    "lives",
 	NoProof:      "lives",
+	TakeUnseen:   "custom",
 	StrayRuns:    "volumes-split",
 	EvictEagerly: "pressure",
 	EvictAll:     "pressure",
@@ -62,7 +63,7 @@ func TestPlantedBugs(t *testing.T) {
 	onceWithoutRace(t)
 	for _, bug := range []Bug{
 		SendFirst, AckFirst, ReuseCounters, DeafSync, KeepRuns, OpenDoor, EagerHomes, RunTwice, AllAtOnce, NoStalePath, NoIngestRule, NoOrphanRule, KeepReplica, TwoNames, StrayRuns, EvictEagerly, EvictAll, TakeBack, NoHold, NoRelease, NoProof, LoseCopies, HastyCopies, HastyMoves, MoveAll, EmptyData, TwoWriters, TwoBearers, DropUnseen,
-		ForgetWaits, KeepAddress, KeepGrant,
+		ForgetWaits, KeepAddress, KeepGrant, TakeUnseen,
 		NoReferee, GuardInside, NoStartGate, StrictEpochs, NoCopySync, NoMark, MissWrites, KeepName,
 		KeepSubnet, ReuseIPs, DeafPath, ChooseAnew, MoveRunning, DropStaged, SkipFill, HastyBackup, StayFrozen, TrustFuture,
 	} {

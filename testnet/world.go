@@ -107,6 +107,8 @@ const (
 	AnyEpoch      Bug = "any-epoch"
 	NoCarryWait   Bug = "no-carry-wait"
 	NoWriteBack   Bug = "no-write-back"
+
+	TakeUnseen Bug = "take-unseen" // a deleted definition takes along objects that its deleter never had: operators.audit
 	// These leave out a rule of replicated volumes, and are caught by the chronicle.
 	NoCopyWait   Bug = "no-copy-wait" // P1
 	DropFirst    Bug = "drop-first"   // P2
@@ -138,7 +140,7 @@ func (b Bug) ablates() core.Rule {
 		EvictEagerly: core.ShortRule, EvictAll: core.PaceRule, TakeBack: core.ShunRule,
 		DropUnseen: core.UnseenRule, LesserWish: core.GreaterRule,
 		HastyMoves: core.ReplacedRule, MoveAll: core.TurnRule, ChooseAnew: core.AllotRule, KeepSubnet: core.SubnetRule,
-		NoHold: core.HoldRule, NoRelease: core.ReleaseRule, NoProof: core.ProofRule, LoseCopies: core.CopyRule, HastyCopies: core.DurableRule, EmptyData: core.DataRule, TwoWriters: core.PairRule, TwoBearers: core.NameRule, TrustStarts: core.LastRule,
+		NoHold: core.HoldRule, NoRelease: core.ReleaseRule, NoProof: core.ProofRule, TakeUnseen: core.SeenRule, LoseCopies: core.CopyRule, HastyCopies: core.DurableRule, EmptyData: core.DataRule, TwoWriters: core.PairRule, TwoBearers: core.NameRule, TrustStarts: core.LastRule,
 	}[b]
 }
 
@@ -171,27 +173,28 @@ func (b Bug) Rule() string {
 		KeepAddress: "the holders of",
 		KeepSubnet:  "the same subnet", ReuseIPs: "not behind the Service",
 		DeafPath: "does not find", ChooseAnew: "no Event tells of a collision",
-		NoHold: "holds", NoRelease: "nothing holds", NoProof: "may be alive",
+		NoHold: "holds", NoRelease: "nothing holds", NoProof: "may be alive", TakeUnseen: "nobody has given up",
 		NoStalePath: "", NoIngestRule: "takes in again", KeepReplica: "", NoOrphanRule: "is not here", TwoNames: "several Jobs", StrayRuns: "data is elsewhere", KeepRuns: "eventually: slot", OpenDoor: "with room for", EagerHomes: "moved the home", RunTwice: "in sight, says that it has it", AllAtOnce: "has begun before",
 	}[b]
 }
 
 // World is a cluster in one goroutine.
 type World struct {
-	cfg      Config
-	rng      *rand.Rand
-	now      time.Duration
-	queue    events
-	seq      uint64
-	nodes    []*Node
-	cargo    *cargo
-	trash    *trash
-	restores *restores
-	archive  *archive
-	lan      *lan
-	guards   *guards
-	rivals   *rivals
-	engines  *engines
+	cfg       Config
+	rng       *rand.Rand
+	now       time.Duration
+	queue     events
+	seq       uint64
+	nodes     []*Node
+	cargo     *cargo
+	trash     *trash
+	operators *operators
+	restores  *restores
+	archive   *archive
+	lan       *lan
+	guards    *guards
+	rivals    *rivals
+	engines   *engines
 	// probesTake is how much longer than usual containers take to answer a probe.
 	probesTake time.Duration
 	// formers are machines that were replaced and may come back.

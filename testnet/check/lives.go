@@ -20,7 +20,11 @@ func Lives(replicas []Replica, dead map[string]bool) []string {
 	records := replicas[0].Records
 	blocked := map[string]bool{} // by what finalizers of users hold, by the UID of the owner
 	alive := map[string]bool{}
-	each(records, func(_ state.Key, live *crdt.Object, life state.Life) {
+	waiting := map[state.Key]bool{} // the definitions of objects that finalizers hold
+	each(records, func(key state.Key, live *crdt.Object, life state.Life) {
+		if life.Deleting {
+			waiting[state.DefinitionKey(key.Resource())] = true
+		}
 		for _, uid := range state.Names(live) {
 			alive[uid] = true
 		}
@@ -34,7 +38,7 @@ func Lives(replicas []Replica, dead map[string]bool) []string {
 			return f == state.OrphanFinalizer || f == state.ForegroundFinalizer && !waits
 		})
 		switch {
-		case life.Deleting && !life.Held():
+		case life.Deleting && !life.Held() && !waiting[key]:
 			bad = append(bad, fmt.Sprintf("eventually: nothing holds %s, and it is still there", key))
 		case life.Deleting && own:
 			bad = append(bad, fmt.Sprintf("eventually: %s is held by %v, which is nobody else's to take", key, life.Finalizers))
