@@ -226,6 +226,7 @@ test-modules:
 	cd testnet/clients && go test -vet=off -count=1 -timeout 60m -v ./...
 	cd testnet/bench && go test -vet=off ./...
 	cd testnet/upstream && go test -vet=off ./...
+	cd testnet/differential && go test -vet=off -count=1 ./...
 
 # Below testnet/ the race detector has nothing to find: the nodes are simulated, or programs of their own.
 COUNT := 10
@@ -253,7 +254,7 @@ test-long: needs deps build web clients released bin/_real bin/_avahi bin/holon-
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -run '^TestMounted' $(MOUNTING)
 	HOLON_TEST_LONG=1 $(MAKE) --no-print-directory test-kube test-modules
-	@$(MAKE) --no-print-directory test-volumes test-cuts test-fencing test-soak test-podman5 test-install test-arm
+	@$(MAKE) --no-print-directory test-differential test-volumes test-cuts test-fencing test-soak test-podman5 test-install test-arm
 
 NODES := 100
 SOAK  := 60m
@@ -281,7 +282,11 @@ demo: deps build web ## five nodes, a power cut, a partition, a heal; UI=1 waits
 
 # Debian has no kube-apiserver. Without micromamba, the row that needs it says that it is missing.
 bin/_kubernetes:
-	micromamba create --yes --quiet --prefix $(abspath $@) --override-channels --channel conda-forge kubernetes-server etcd
+	micromamba create --yes --quiet --prefix $(abspath $@) --override-channels --channel conda-forge kubernetes-server=1.34 etcd
+
+.PHONY: test-differential
+test-differential: build bin/_kubernetes ## the same requests to holon and to kube-apiserver; RECORD=1 records its answers; needs micromamba
+	cd testnet/differential && go test -count=1 . -kubernetes $(abspath bin/_kubernetes/bin) $(if $(RECORD),-record)
 
 .PHONY: bench
 bench: $(if $(shell command -v micromamba),bin/_kubernetes)
