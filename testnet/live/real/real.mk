@@ -27,3 +27,14 @@ test-long: bin/_prometheus
 .PHONY: test-prometheus
 test-prometheus: needs deps build bin/_real bin/_prometheus ## Prometheus as a pod scrapes three hosts; needs micromamba
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run Prometheus ./testnet/live/real
+
+bin/_operators: $(wildcard $(addprefix testnet/live/real/operators/,build.sh go.mod */go.mod))
+	@command -v micromamba >/dev/null || { echo "test-operators gets Prometheus and Traefik from conda-forge with micromamba: install that first"; exit 1; }
+	rm -rf $@-conda && micromamba create --yes --quiet --prefix $(abspath $@-conda) --override-channels --channel conda-forge prometheus traefik
+	testnet/live/real/operators/build.sh $(abspath $@) $(abspath $@-conda)
+
+test-long: bin/_operators
+
+.PHONY: test-operators
+test-operators: needs deps build bin/helm bin/_real bin/_operators ## five real operators, with CloudNativePG through a power cut and a split; needs micromamba
+	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run Operator ./testnet/live/real
