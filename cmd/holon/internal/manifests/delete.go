@@ -187,7 +187,11 @@ func waitGone(ctx context.Context, c *client.Client, p client.Item) error {
 	gone := func(event string, o metav1.Object) bool {
 		return event == "DELETED" || p.Object.GetUID() != "" && o.GetUID() != p.Object.GetUID()
 	}
-	return cli.WaitObject(ctx, c, p.Resource, p.Object.GetNamespace(), p.Object.GetName(), func(event string, o *cli.Object) (bool, error) {
+	err := cli.WaitObject(ctx, c, p.Resource, p.Object.GetNamespace(), p.Object.GetName(), func(event string, o *cli.Object) (bool, error) {
 		return o == nil || gone(event, o), nil
 	})
+	if apierrors.IsNotFound(err) { // its definition was deleted with it
+		return nil
+	}
+	return err
 }
