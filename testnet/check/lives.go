@@ -21,6 +21,11 @@ func Lives(replicas []Replica, dead map[string]bool) []string {
 	blocked := map[string]bool{} // by what finalizers of users hold, by the UID of the owner
 	alive := map[string]bool{}
 	waiting := map[state.Key]bool{} // the definitions of objects that finalizers hold
+	for _, rec := range records {
+		for uid := range crdt.Join(rec, nil).Objects {
+			alive[uid.String()] = !rec.Gone(uid) // also one that has lost its name, and whose deletion a power cut took back
+		}
+	}
 	each(records, func(key state.Key, live *crdt.Object, life state.Life) {
 		if life.Deleting {
 			waiting[state.DefinitionKey(key.Resource())] = true
