@@ -33,6 +33,9 @@ const (
 	lastOctet  = 176
 )
 
+// nodesTried is how many addresses have to be free even for a small testnet: the first nodes of another user's may be down.
+const nodesTried = 16
+
 func stateDir() string { return local.UserDir("XDG_STATE_HOME", ".local/state") }
 
 func registryFile() string { return filepath.Join(stateDir(), "testnets.json") }
@@ -117,7 +120,7 @@ func (r *registry) freeOctet(nodes int) (octet int, release func(), err error) {
 		}
 		release, err := reserve(octet)
 		if err == nil {
-			err = canListen(octet, nodes)
+			err = canListen(octet, max(nodes, nodesTried))
 			if err == nil {
 				return octet, release, nil
 			}
