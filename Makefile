@@ -91,7 +91,7 @@ released: $(addprefix bin/released/,$(IN_HISTORY))
 # Clients to prove holon with, unchanged; built once.
 bin/kubectl bin/helm: testnet/kube/go.mod
 	@mkdir -p bin
-	cd testnet/kube && go build -ldflags "-s -w" -o ../../$@ $(if $(filter %helm,$@),helm.sh/helm/v3/cmd/helm,./kubectl)
+	cd testnet/kube && go build -ldflags "-s -w -X k8s.io/component-base/version.gitVersion=v1.35.0" -o ../../$@ $(if $(filter %helm,$@),helm.sh/helm/v3/cmd/helm,./kubectl)
 
 # $(call taken-apart,PACKAGE,PROGRAM,WITHOUT): a program of Debian, whose package is taken apart
 # and not installed; WITHOUT says what that means where there is no Debian.
@@ -177,6 +177,7 @@ needs:
 	fi
 
 include testnet/live/real/real.mk
+include testnet/live/conformance/conformance.mk
 
 # How many of the suites below run at once. Each waits for much of its time. JOBS=1 runs them in turn.
 JOBS := 4

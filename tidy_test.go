@@ -74,7 +74,8 @@ var imports = map[string][]string{
 	},
 	"node/core/internal/backups":     {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "runtime", "scheduler"},
 	"node/core/internal/balance":     {"crdt/state", "crdt/state/defaults", "crdt/state/valid", "p2p/ports"},
-	"node/core/internal/catalog":     {"crdt", "crdt/state", "p2p/swim", "scheduler"},
+	"node/core/internal/handover":    {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid"},
+	"node/core/internal/catalog":     {"crdt", "crdt/state", "crdt/state/defaults", "p2p/swim", "scheduler"},
 	"node/core/internal/frame":       {},
 	"node/core/internal/definitions": {"crdt", "crdt/state"},
 	"node/core/internal/gc":          {"crdt", "crdt/state"},
@@ -83,14 +84,14 @@ var imports = map[string][]string{
 		"crdt", "crdt/state", "node/core/clock", "node/core/edits", "node/core/internal/catalog", "node/core/internal/roster",
 		"node/core/internal/step", "node/core/internal/votes", "node/core/internal/workload", "node/core/replica", "p2p/swim",
 	},
-	"node/core/internal/plan":   {"crdt", "crdt/state", "node/core/rollout", "runtime", "scheduler"},
+	"node/core/internal/plan":   {"crdt", "crdt/state", "crdt/state/defaults", "node/internal/quota", "node/core/rollout", "runtime", "scheduler"},
 	"node/core/internal/report": {"crdt/state", "node/core/clock", "node/core/replica", "p2p", "p2p/swim"},
 	"node/core/internal/roster": {
 		"crdt", "crdt/state", "node/core/clock", "node/core/clone", "node/core/replica", "node/core/steady", "node/core/subnets",
 		"node/network", "p2p", "p2p/cert", "p2p/swim", "runtime",
 	},
 	"node/core/internal/run": {
-		"crdt", "crdt/state", "crdt/state/valid", "node/core/clock", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/network", "runtime",
+		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/clock", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/network", "runtime",
 		"scheduler",
 	},
 	"node/core/internal/votes":     {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "p2p", "p2p/quorum"},
@@ -109,7 +110,7 @@ var imports = map[string][]string{
 		"crdt", "crdt/state", "node/core/clock", "node/core/edits", "node/core/pressure", "node/core/replica", "node/network", "p2p", "runtime",
 	},
 	"node/core/internal/storage":  {"crdt", "crdt/state", "crdt/state/valid", "node/core/pod", "runtime", "scheduler"},
-	"node/core/internal/workload": {"crdt", "crdt/state", "node/core/clock", "node/core/rollout", "scheduler"},
+	"node/core/internal/workload": {"crdt", "crdt/state", "crdt/state/defaults", "node/core/clock", "node/core/rollout", "scheduler"},
 
 	"runtime/process": {"runtime", "runtime/guard", "runtime/process/crilog", "runtime/process/proc", "runtime/process/shim", "runtime/process/statefile"},
 	"runtime/process/shim": { // not runtime, which would make every shim larger
@@ -176,7 +177,7 @@ var imports = map[string][]string{
 	"node/api/encoding":    {"node/api/kinds"},
 	"node/api/openapi/gen": {"node/api", "node/api/openapi"}, // writes its schemas
 	"node/api": {
-		"node/api/view", "crdt/state/defaults", "node/internal/admission", "node/internal/adoption", "node/internal/custom", "node/internal/webhook",
+		"node/api/view", "crdt/state/defaults", "node/internal/admission", "node/internal/adoption", "node/internal/custom", "node/internal/limits", "node/internal/webhook",
 		"crdt", "crdt/seal", // for a Backend of its tests
 		"crdt/state", "crdt/state/valid", "crdt/state/schema", "node/api/cache", "node/api/fields", "node/api/openapi", "node/api/rbac", "node/api/access", "node/api/kinds", "node/api/owners", "node/api/encoding",
 		"runtime",
@@ -189,6 +190,8 @@ var imports = map[string][]string{
 	"node/network/internal/firewall":    {"node/network", "node/network/nft", "node/network/route"},
 	"node/network/internal/source":      {"node/network", "node/network/listen", "node/network/networktest", "node/network/nft", "node/network/route"},
 	"node/network/internal/mdns":        {"node/internal/localnames", "node/network"},
+	"testnet/live/conformance":          {"testnet/live/hosts"},
+	"testnet/live/conformance/suite":    {},
 	"testnet/live/real":                 {"testnet/live/hosts"},
 	"testnet/machines":                  {},
 	"testnet/machines/crossed":          {"node/disk", "node/disk/agent"},
@@ -230,6 +233,8 @@ var imports = map[string][]string{
 	"node/internal/webhook":    {},
 	"node/internal/custom":     {"crdt/state", "crdt/state/schema", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/openapi", "node/core"},
 	"node/internal/admission":  {"crdt/state", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/rbac"},
+	"node/internal/quota":      {"crdt/state", "crdt/state/valid"},
+	"node/internal/limits":     {"crdt/state", "crdt/state/valid", "node/api/cache", "node/api/kinds"},
 	"node/internal/peers":      {"node/api", "node/core", "p2p"},
 	"node/internal/projection": {"crdt", "crdt/state", "node/api/cache", "node/api/kinds", "node/core"},
 	"node/internal/restore": {
@@ -357,11 +362,11 @@ var imports = map[string][]string{
 // core, this is also the order in which settle runs them. Other imports need a row in the table above.
 var parts = map[string][]string{
 	"node/core/internal": {
-		"frame", "step", "roster", "definitions", "catalog", "votes", "gc", "referee", "leases", "storage", "workload", "plan", "move", "fences", "run", "custody", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
+		"frame", "step", "roster", "definitions", "catalog", "votes", "gc", "referee", "leases", "storage", "workload", "handover", "plan", "move", "fences", "run", "custody", "relocate", "trash", "show", "balance", "services", "floats", "scale", "snapshots", "backups", "report",
 	},
 	"node/disk/agent/internal": {"shm", "image", "fuse", "ext4", "holder", "stream", "volume"},
 	"node/internal": {
-		"pinned", "adoption", "webhook", "custom", "admission", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "disks", "host", "usage", "metrics", "rebind", "volumes", "archive", "conversion", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
+		"pinned", "adoption", "webhook", "custom", "admission", "quota", "limits", "localnames", "object", "projection", "transfer", "tree", "target", "restic", "datadir", "devices", "nfs", "peers", "events", "disks", "host", "usage", "metrics", "rebind", "volumes", "archive", "conversion", "keys", "rotation", "vault", "backup", "session", "unused", "images", "traffic", "ingresses", "restore", "worker", "relocation", "saver", "backupcheck", "problems", "explain", "alerts", "notify", "git", "gitplan", "gitops",
 	},
 }
 
@@ -379,7 +384,7 @@ var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpep
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument. The parts of a pure package are pure.
-var pure = []string{"node/disk", "node/disk/mirror", "node/internal/gitplan", "node/internal/unused", "node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "p2p/quorum", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
+var pure = []string{"node/internal/quota", "node/disk", "node/disk/mirror", "node/internal/gitplan", "node/internal/unused", "node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "p2p/quorum", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.
@@ -474,7 +479,7 @@ var owners = []struct {
 	{
 		[]string{"k8s.io/client-go", "k8s.io/apimachinery/pkg/util/httpstream"},
 		// crdt/state/schema: its test compares with the schemas in there; testnet/kube and clients are clients like any other.
-		[]string{"node/api", "node/api/access", "cmd/holon", "cmd/holon/client", "cmd/holon/internal/pods", "cmd/holon/internal/workloads", "cmd/holon/term", "cmd/holon/testnet", "crdt/state/schema", "testnet/kube", "testnet/clients"}, "only the API server and its clients speak HTTP streams and kubeconfig",
+		[]string{"node/api", "node/api/access", "cmd/holon", "cmd/holon/client", "cmd/holon/internal/pods", "cmd/holon/internal/workloads", "cmd/holon/term", "cmd/holon/testnet", "crdt/state/schema", "testnet/kube", "testnet/clients", "testnet/live/conformance"}, "only the API server and its clients speak HTTP streams and kubeconfig",
 	},
 }
 

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt"
 	"holon/crdt/state"
@@ -104,32 +107,23 @@ func (n *Node) mutation(m api.Mutation) (core.Mutate, error) {
 	return op, nil
 }
 
-// podMetaMutation keeps the labels, annotations and conditions written on a derived pod in a
-// small record of their own.
+// podMetaMutation turns a write to a derived pod into one of its state.Amendment.
 func podMetaMutation(op core.Mutate, m api.Mutation) (core.Mutate, error) {
 	if m.New == nil {
 		return op, errors.New("a derived pod is deleted by DeletePod")
 	}
-	uid := op.UID
-	op.Key = state.MakeKey(state.PodMeta, m.Namespace, m.UID)
-	op.Token = 0
-	op.UID, op.NewUID = crdt.UID{}, state.DerivedUID("podmeta", uid.String())
-	op.Upsert = true
-	for _, side := range []*map[string][]byte{&op.Old, &op.New} {
-		kept := map[string][]byte{}
-		for path, value := range *side {
-			if strings.HasPrefix(path, "/status") {
-				kept[path] = value
-			}
-			for _, field := range []string{"labels", "annotations"} {
-				if rest, ok := strings.CutPrefix(path, "/metadata/"+field); ok {
-					kept["/"+field+rest] = value
-				}
-			}
-		}
-		*side = kept
+	var old, next corev1.Pod
+	if err := errors.Join(kinds.IntoGo(m.Old, &old), kinds.IntoGo(m.New, &next)); err != nil {
+		return op, err
 	}
-	return op, nil
+	amendment := core.Mutate{Key: state.MakeKey(state.PodMeta, m.Namespace, m.UID), NewUID: state.DerivedUID("podmeta", m.UID), Upsert: true, Old: op.Old, New: op.New}
+	for _, side := range []map[string][]byte{amendment.Old, amendment.New} {
+		maps.DeleteFunc(side, func(path string, _ []byte) bool { return !strings.HasPrefix(path, "/status") })
+	}
+	gone, come := state.Amend(&old, &next)
+	maps.Copy(amendment.Old, gone)
+	maps.Copy(amendment.New, come)
+	return amendment, nil
 }
 
 // DeletePod gives the slot behind a derived pod a new run.

@@ -179,6 +179,8 @@ type Spec struct {
 	// What the pod has of the host instead of its own. In the host's network its address is
 	// HostIP, its ports are the host's, and so is its host name.
 	HostNetwork, HostPID, HostIPC bool `json:",omitempty"`
+	// Handler is the OCI runtime of its containers, by the name that Podman has for it; empty: the usual one.
+	Handler string `json:",omitempty"`
 	// Guard, unless it is empty, is the path of a lease file (see runtime/guard). No program of the pod starts once its deadline
 	// has passed, and all of them are killed when it passes, without any help from the daemon.
 	Guard string `json:",omitempty"`
@@ -239,6 +241,8 @@ type Container struct {
 	// Stdin keeps the standard input open for Attach, TTY makes it a terminal's. A runtime
 	// that has neither says so in the container's message.
 	Stdin, TTY bool `json:",omitempty"`
+	// Target is a container of the pod whose processes this one sees, as a debugger does.
+	Target string `json:",omitempty"`
 	// Waits: the pod is prepared for this container (its ports are published, its volumes
 	// are there), but this EnsurePod neither gets its image nor makes it. A later one with
 	// the same Spec without Waits does. Until then Env may be incomplete, and a Status
@@ -319,6 +323,11 @@ type Device struct {
 // stays as it is.
 type VolumeMaker interface {
 	MakeVolume(ctx context.Context, name string) error
+}
+
+// Resizer is a Runtime that changes the limits of containers while they run. Of spec only the names and sizes count.
+type Resizer interface {
+	Resize(ctx context.Context, spec Spec) error
 }
 
 // File is one file of a Volume.

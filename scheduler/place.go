@@ -164,7 +164,10 @@ func (p *planner) choose(s *state.Slot, home bool) {
 	if s.Home.Node != "" {
 		why = "home " + s.Home.Node + " is " + p.v.whyNot(p.w, s) + "; "
 	}
-	i := p.best(s)
+	i, displaces := p.best(s), ""
+	if i < 0 {
+		i, displaces = p.displacing(s), "; no node has room, so pods of lower priority make way there"
+	}
 	if i < 0 {
 		if waits := p.v.whyWaits(p.w, s.ID); waits != "" {
 			why += waits + "; "
@@ -174,7 +177,7 @@ func (p *planner) choose(s *state.Slot, home bool) {
 		return
 	}
 	c := &p.nodes[i]
-	text := fmt.Sprintf("%s%s chosen (replicas of this workload there: %d, free: about %d%%)", why, c.node.Name, c.slots, c.room*roomStep)
+	text := fmt.Sprintf("%s%s chosen (replicas of this workload there: %d, free: about %d%%)", why, c.node.Name, c.slots, c.room*roomStep) + displaces
 	if c.unsteady {
 		text += "; it keeps disconnecting, but no other node fits"
 	}

@@ -34,6 +34,11 @@ type View struct {
 	// Isolated tells whether a NetworkPolicy selects the pods of a workload, with the same promise; nil: none does.
 	Isolated func(w *state.Workload) bool
 
+	// Preempts tells whether the slots of a workload may displace others, and Tenant what a booked workload is, with the
+	// same promise. Preempts may be nil: none does.
+	Preempts func(w *state.Workload) bool
+	Tenant   func(workload crdt.UID) Tenant
+
 	byName  map[string]int // position in Nodes
 	tallies tallies
 	asked   demand      // of the workload asked for last

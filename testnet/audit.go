@@ -69,6 +69,9 @@ func (n *Node) audit(ready *core.Ready) (issued []func()) {
 			_, namespace, _ := f.About.Split()
 			n.auditCron(state.MakeKey(state.Jobs, namespace, job))
 		}
+		if f.Reason == "Released" || f.Reason == "Adopted" {
+			w.Counts.ChangedHands++
+		}
 		if f.Reason == "SuccessfulRescale" {
 			n.auditRescale(f)
 		}
@@ -238,7 +241,7 @@ func (n *Node) slotOf(run *runtime.Spec) (state.Slot, bool) {
 // runs reports whether a run is one that its home shall execute.
 func (n *Node) runs(s *state.Slot, id runtime.RunID) bool {
 	for _, revision := range []string{s.Run.Revision, s.Run.Prev} {
-		if revision != "" && string(id) == string(state.MakeRunID(s.ID, revision, n.name, s.Run.Nonce)) {
+		if revision != "" && string(id) == string(s.RunID(revision, n.name)) {
 			return true
 		}
 	}

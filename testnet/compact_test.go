@@ -16,6 +16,7 @@ import (
 // goes on, and deleting it leaves nothing.
 func TestCompactAtTheBoundOfRegisters(t *testing.T) {
 	s := newStage(t, 3)
+	s.downgrade(3, state.ExtensionsLevel-1) // or what is removed would be forgotten
 	web := deployment("web")
 	s.deploy(s.node(1), "web", "web", map[string]any{"replicas": int64(2)})
 	s.within(5*time.Second, "two pods", s.whole(web, 2))

@@ -42,6 +42,7 @@ type Counts struct {
 	SubnetsMoved                                                                int // after a collision
 	Ended, Released, Collected                                                  int // deleted; finalizers taken; deleted with their owners
 	Defined, CustomDeleted, CustomTold                                          int // writes of a definition; its objects that ended; warnings about them
+	ChangedHands                                                                int // pods that were released or adopted
 	FencedStarts, Fenced, Recoveries                                            int // pods that started under a lease, and that their guards ended
 	RacesWon, RacesLost                                                         int // conditional writes
 	Torn                                                                        int // crashes between a drop and what follows from it
@@ -88,7 +89,7 @@ func (c *Counts) accounts(now, before core.Counters) {
 var rare = map[string]bool{
 	"FencedStarts": true, "Fenced": true, "Recoveries": true, "RacesWon": true, "RacesLost": true,
 	"Terms": true, "Flushes": true, "CatchUps": true, "Failovers": true, "HandedOver": true, "VolumesForked": true, "EngineKills": true,
-	"Defined": true, "CustomDeleted": true, "CustomTold": true,
+	"ChangedHands": true, "Defined": true, "CustomDeleted": true, "CustomTold": true,
 	"Undeleted": true, "WaitsEnded": true, "WaitsCut": true,
 	"BackupsMade": true, "BackupsForgotten": true, "BackupHooks": true, "Freezes": true, "Thaws": true,
 	"Connections": true, "Unattended": true, "Found": true, "Collisions": true, "Regranted": true, "Shared": true, "SubnetsMoved": true, "AddressesTaken": true, "Handovers": true,

@@ -62,6 +62,8 @@ type Shape struct {
 	Lives bool
 	// Custom: clients define a kind, change and delete it, and write its objects.
 	Custom bool
+	// Handovers: pods are released, orphaned and adopted.
+	Handovers bool
 	// Scales: some of the Deployments have an autoscaler, and nodes do not say what pods use.
 	Scales bool
 	// Replicas: some of the Deployments are ReplicaSets or ReplicationControllers.
@@ -90,7 +92,9 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 		w.playAgreement()
 		return w, w.Violations()
 	}
-	w.operators = newOperators(w)
+	if w.operators = newOperators(w); shape.Handovers {
+		w.adoptDefaults()
+	}
 	if shape.Trash {
 		w.keepDeleted()
 	}
@@ -197,6 +201,9 @@ func (w *World) operate() {
 		return
 	case w.shape.Scales && w.rng.IntN(2) == 0:
 		n.operateScales()
+		return
+	case w.shape.Handovers && w.rng.IntN(4) > 0:
+		changeHands(n)
 		return
 	case w.shape.Custom && w.rng.IntN(8) > 0:
 		w.operators.operate(n)

@@ -57,6 +57,7 @@ var kinds = map[string]func(*Config, *Shape){
 	"balancers":      func(c *Config, s *Shape) { c.Services, c.LAN, s.Balancers, s.Odds = true, true, true, 2 },
 	"services-split": func(c *Config, s *Shape) { c.Services, s.Odds = true, 2 },
 	"lan":            func(c *Config, s *Shape) { c.LAN, s.Every, s.Odds, s.Calm = true, 500*time.Millisecond, 4, time.Minute },
+	"handovers":      func(_ *Config, s *Shape) { s.Handovers, s.Every = true, 500*time.Millisecond },
 	"lives":          func(_ *Config, s *Shape) { s.Lives = true },
 	"custom":         func(_ *Config, s *Shape) { s.Custom, s.Lives, s.Blackouts, s.Odds = true, true, true, 4 },
 	"volumes":        func(_ *Config, s *Shape) { s.Volumes = true },

@@ -175,7 +175,7 @@ func (n *Node) auditLife(key state.Key, before, after *crdt.Record, said func(re
 // judgeLives judges what is left after the calm; then every finalizer is taken away, and
 // nothing may be held any more.
 func (w *World) judgeLives() {
-	if w.Counts.DiskLosts+w.Counts.RollbacksSeen+w.Counts.RollbacksUnseen == 0 && (w.operators == nil || w.Counts.Quarantined == 0) { // or the proof of a death may be lost
+	if w.Counts.DiskLosts+w.Counts.RollbacksSeen+w.Counts.RollbacksUnseen == 0 && (w.operators == nil || !w.operators.quarantined) { // or the proof of a death may be lost
 		w.bad = append(w.bad, check.Lives(w.replicas(), w.dead)...)
 	}
 	w.letAllGo()

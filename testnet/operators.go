@@ -23,6 +23,8 @@ type operators struct {
 	written map[string]edit // the acknowledged ones
 	known   map[string]bool // those whose end somebody has caused or was told of
 	doomed  map[crdt.UID]bool
+	// quarantined: a node has set a whole record aside, with any tombstone in it (seed 69).
+	quarantined bool
 }
 
 // edit is where a value was written.
@@ -146,6 +148,7 @@ func (o *operators) audit(n *Node, key state.Key, before, after *crdt.Record, fa
 			o.w.Counts.CustomTold++
 			o.w.did("%s: %s %s: %s", n.name, f.Reason, key, f.Message)
 			if o.tell(f.Message); f.Reason == "Quarantined" { // which keeps the whole record
+				o.quarantined = true
 				for _, object := range crdt.Join(before, nil).Objects {
 					o.tell(fmt.Sprint(o.build(object)))
 				}

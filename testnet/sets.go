@@ -90,7 +90,7 @@ func (n *Node) putDaemon(key state.Key) {
 // have learned more since.
 func (n *Node) auditFirstHome(s *state.Slot) {
 	wl, err := state.DecodeWorkload(s.Owner, n.newest[s.Owner])
-	if err != nil || wl == nil || wl.UID != s.ID.Workload || !wl.InOrder {
+	if err != nil || wl == nil || wl.UID != s.ID.Workload || !wl.InOrder || s.Taken.Run != "" { // an adopted pod runs already
 		return
 	}
 	n.w.Counts.OrderedStarts++

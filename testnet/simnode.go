@@ -573,6 +573,7 @@ func (n *Node) carryOut(o core.Order) {
 		err = n.host.Start(n.w.now, *o.Spec, o.Container, o.Attempt)
 	case core.Update:
 		err = n.host.UpdateFiles(n.w.now, *o.Spec)
+	case core.Resize: // the simulated host limits nothing
 	case core.Discard:
 		err = n.host.RemoveVolume(n.w.now, o.Volume)
 	case core.Provision:

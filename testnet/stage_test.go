@@ -133,7 +133,7 @@ func (s *stage) running(key state.Key) []live { return s.runningSlots(s.uid(key)
 func (s *stage) runningSlots(uid crdt.UID) []live {
 	var found []live
 	for _, n := range s.machines() {
-		for _, p := range n.host.Statuses(s.now) {
+		for _, p := range slottedPods(n) {
 			id, err := state.ParseSlotID(p.Slot)
 			whole := err == nil && len(p.Containers) > 0
 			for _, c := range p.Containers {

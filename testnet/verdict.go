@@ -114,7 +114,7 @@ func (w *World) replicas() []check.Replica {
 	var all []check.Replica
 	for _, n := range w.nodes {
 		if n.up {
-			all = append(all, check.Replica{Node: n.name, Records: n.seen, Shown: n.shown, Pods: n.host.Statuses(w.now)})
+			all = append(all, check.Replica{Node: n.name, Records: n.seen, Shown: n.shown, Pods: slottedPods(n)})
 		}
 	}
 	return all

@@ -34,7 +34,7 @@ func (s *NodeStatus) messages() iter.Seq[*string] {
 			if !yield(&r.Message) {
 				return
 			}
-			for _, list := range [][]ContainerStatus{r.Init, r.Containers} {
+			for _, list := range [][]ContainerStatus{r.Init, r.Containers, r.Ephemeral} {
 				for k := range list {
 					if !yield(&list[k].Message) || !yield(&list[k].Last.Message) {
 						return

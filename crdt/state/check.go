@@ -148,7 +148,7 @@ var decoders = map[string]func(c *checker, key Key, rec *crdt.Record) error{
 	ReplicaSets: (*checker).decodeWorkload, ReplicationControllers: (*checker).decodeWorkload,
 	Nodes: reads(DecodeNode), PriorityClasses: reads(DecodePriorityClass), NetworkPolicies: decodes(DecodePolicySelector),
 	Claims: decodes(DecodeClaim), Volumes: decodes(DecodeVolume), Budgets: decodes(DecodeBudget), Autoscalers: decodes(DecodeAutoscaler), Snapshots: decodes(DecodeSnapshot), Services: decodes(DecodeService),
-	AddressPools: decodes(DecodePool), Definitions: decodes(DecodeDefinition),
+	AddressPools: decodes(DecodePool), Definitions: decodes(DecodeDefinition), Quotas: decodes(DecodeQuota),
 	BackupTargets: decodes(DecodeBacked[BackupTarget]), VolumeSnapshots: decodes(DecodeBacked[VolumeSnapshot]),
 	Endpoints: decodes(DecodeBacking), EndpointSlices: decodes(DecodeBacking),
 	Namespaces: (*checker).decodeObject, Tokens: (*checker).decodeObject, DataKeys: (*checker).decodeObject, PodMeta: (*checker).decodeObject,

@@ -277,7 +277,7 @@ func plants(d *document) map[string][]func() Severity {
 		"revision": {
 			broken(func() { d.doc[MakeKey(Revisions, "default", "x")] = d.doc[revision] }),
 			broken(func() { d.revision("0123456789", d.web.Template, 3) }),
-			broken(func() { d.revision(d.web.Revision, d.web.Template, 0) }),
+			broken(func() { d.revision(d.web.Revision, d.web.Template, -1) }),
 			broken(func() { d.set(revision, crdt.UID{4}, nil) }),
 			unsettled(func() { delete(d.doc, web) }),
 		},

@@ -1,6 +1,10 @@
 package state
 
-import corev1 "k8s.io/api/core/v1"
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+)
 
 // A pod's containers begin in one order: its init containers one after the other, and
 // then the others at once. A plain init container has to end well before the next one
@@ -12,12 +16,16 @@ func Sidecar(c *corev1.Container) bool {
 	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
 }
 
-// Containers lists those of a pod in the order in which they begin.
+// Containers lists those of a pod in the order in which they begin. Ephemeral ones come last.
 func Containers(spec *corev1.PodSpec) []corev1.Container {
-	if len(spec.InitContainers) == 0 {
+	if len(spec.InitContainers)+len(spec.EphemeralContainers) == 0 {
 		return spec.Containers
 	}
-	return append(append(make([]corev1.Container, 0, len(spec.InitContainers)+len(spec.Containers)), spec.InitContainers...), spec.Containers...)
+	all := slices.Concat(spec.InitContainers, spec.Containers)
+	for i := range spec.EphemeralContainers {
+		all = append(all, corev1.Container(spec.EphemeralContainers[i].EphemeralContainerCommon))
+	}
+	return all
 }
 
 // Serving lists those that run beside each other once a pod is initialized.

@@ -62,6 +62,16 @@ func IsResource(name string) bool {
 	return strings.Index(name, "/") > 0 && !strings.Contains(name, "=")
 }
 
+// advertised turns the extended resources of a list into devices without files.
+func advertised(capacity corev1.ResourceList) (devices []Device) {
+	for _, name := range slices.Sorted(maps.Keys(capacity)) {
+		if q := capacity[name]; IsResource(string(name)) && q.Sign() > 0 {
+			devices = append(devices, Device{Names: []string{string(name)}, Seats: int(min(q.Value(), RunsMax))})
+		}
+	}
+	return devices
+}
+
 // DevicesOf counts the extended resources that a container asks for; nil if there are none.
 func DevicesOf(c *corev1.Container) (counts map[string]int) {
 	for name, q := range c.Resources.Limits {

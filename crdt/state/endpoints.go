@@ -60,7 +60,7 @@ func (e *Endpoint) Equal(o *Endpoint) bool {
 // Endpoint is what a pod is to the Service; false if it is not behind it or cannot be
 // reached: it has no address yet, or has ended.
 func (s *Service) Endpoint(p *PodFace) (e Endpoint, is bool) {
-	if p.Status == nil || p.Template == nil || p.Status.Phase == Succeeded || p.Status.Phase == Failed || !s.Selects(p.labels()) {
+	if p.Status == nil || p.Template == nil || p.Status.Phase == Succeeded || p.Status.Phase == Failed || !s.Selects(p.LabelSet()) {
 		return e, false
 	}
 	address, err := netip.ParseAddr(p.Status.IP)
@@ -106,12 +106,13 @@ func targetPort(port *corev1.ServicePort, spec *corev1.PodSpec) int32 {
 	return 0
 }
 
-// labels are those that Value shows.
-func (p *PodFace) labels() labels.Set {
+// LabelSet is the labels that Value shows. The pod must have a Template.
+func (p *PodFace) LabelSet() labels.Set {
 	all := map[string]any{}
 	merge(all, p.Template.Labels)
 	merge(all, p.Labels)
 	p.owned(map[string]any{}, all, map[string]any{})
+	p.Amendment.mark(map[string]any{}, all, map[string]any{})
 	set := labels.Set{}
 	for k, v := range all {
 		set[k], _ = v.(string)

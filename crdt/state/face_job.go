@@ -1,10 +1,13 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
 )
 
 // JobCounts are what the status of a Job counts beside how attempts ended.
@@ -33,7 +36,10 @@ func JobFace(w *Workload, n JobCounts) map[string]any {
 		timestamp(status, "completionTime", j.finished())
 	}
 	if j.Indexed && j.Succeeded > 0 {
-		status["completedIndexes"] = j.completedIndexes()
+		status["completedIndexes"] = spellIndexes(j.completed())
+	}
+	if j.Policy.PerIndex != nil {
+		status["failedIndexes"] = spellIndexes(j.FailedIndexes)
 	}
 	if conditions := append(j.conditions(), w.standing()...); len(conditions) > 0 {
 		status["conditions"] = conditions
@@ -54,14 +60,10 @@ func (j *Job) conditions() []any {
 	var list []any
 	switch j.State {
 	case JobComplete:
-		list = append(list, condition("SuccessCriteriaMet", true, batchv1.JobReasonCompletionsReached, "Reached expected number of succeeded pods"),
-			condition("Complete", true, batchv1.JobReasonCompletionsReached, "Reached expected number of succeeded pods"))
+		why := cmp.Or(j.Why, batchv1.JobReasonCompletionsReached)
+		list = append(list, condition("SuccessCriteriaMet", true, why, jobMessages[why]), condition("Complete", true, why, jobMessages[why]))
 	case JobFailed:
-		message := "Job has reached the specified backoff limit"
-		if j.Why == batchv1.JobReasonDeadlineExceeded {
-			message = "Job was active longer than specified deadline"
-		}
-		list = append(list, condition("FailureTarget", true, j.Why, message), condition("Failed", true, j.Why, message))
+		list = append(list, condition("FailureTarget", true, j.Why, jobMessages[j.Why]), condition("Failed", true, j.Why, jobMessages[j.Why]))
 	default:
 		if j.Suspended {
 			list = append(list, condition("Suspended", true, "JobSuspended", "Job suspended"))
@@ -73,8 +75,18 @@ func (j *Job) conditions() []any {
 	return list
 }
 
-// completedIndexes spells the slots that succeeded as Kubernetes does: 0-2,5.
-func (j *Job) completedIndexes() string {
+// completed lists the slots that have succeeded, in order.
+func (j *Job) completed() (indexes []SlotIndex) {
+	for i := range j.Attempts {
+		if j.Attempts[i].OK {
+			indexes = append(indexes, j.Attempts[i].Index)
+		}
+	}
+	return slices.Compact(indexes)
+}
+
+// spellIndexes spells rising indexes as Kubernetes does: 0-2,5.
+func spellIndexes(indexes []SlotIndex) string {
 	text, first, last := "", SlotIndex(-1), SlotIndex(-1)
 	flush := func() {
 		if first < 0 {
@@ -90,16 +102,12 @@ func (j *Job) completedIndexes() string {
 			text += fmt.Sprintf("-%d", last)
 		}
 	}
-	for i := range j.Attempts {
-		a := &j.Attempts[i]
-		switch {
-		case !a.OK || a.Index == last:
-		case last >= 0 && a.Index == last+1:
-			last = a.Index
-		default:
+	for _, index := range indexes {
+		if last < 0 || index != last+1 {
 			flush()
-			first, last = a.Index, a.Index
+			first = index
 		}
+		last = index
 	}
 	flush()
 	return text
@@ -113,4 +121,12 @@ func (p *PodFace) ofJob(meta, labels, notes map[string]any) {
 		meta["generateName"] = w.Name + "-" + index + "-"
 		labels[JobIndexLabel], notes[JobIndexLabel] = index, index
 	}
+}
+
+// Hostname is the one that a workload gives the pod of a slot; empty if it leaves that to the template.
+func (w *Workload) Hostname(t *corev1.PodTemplateSpec, index SlotIndex) string {
+	if w.Set() || w.Job != nil && w.Job.Indexed && t.Spec.Hostname == "" {
+		return SetPodName(w.Name, index)
+	}
+	return ""
 }

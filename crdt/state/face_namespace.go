@@ -56,6 +56,7 @@ func NamespaceFace(key Key, rec *crdt.Record, left Remains) (map[string]any, err
 	setStatus(value, map[string]any{"phase": "Terminating", "conditions": []any{
 		condition("NamespaceContentRemaining", left.Content != "", pick(left.Content, "SomeResourcesRemain", "ContentRemoved"), pick(left.Content, left.Content, "All content successfully removed")),
 		condition("NamespaceFinalizersRemaining", left.Finalizers != "", pick(left.Finalizers, "SomeFinalizersRemain", "ContentHasNoFinalizers"), pick(left.Finalizers, left.Finalizers, "All content-preserving finalizers finished")),
+		condition("NamespaceDeletionContentFailure", false, "ContentDeleted", ""),
 	}})
 	return value, nil
 }
@@ -66,4 +67,13 @@ func pick(something, yes, no string) string {
 		return yes
 	}
 	return no
+}
+
+// NamespaceHolders are the entries of a namespace's spec.finalizers that others have to remove before it goes.
+func NamespaceHolders(o *crdt.Object) []string {
+	var names []string
+	if DecodeRegisters("", o, map[string]any{"/spec/finalizers": &names}) != nil {
+		return nil
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == string(corev1.FinalizerKubernetes) })
 }

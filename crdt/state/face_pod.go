@@ -1,9 +1,11 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -33,6 +35,10 @@ type PodFace struct {
 	Labels   map[string]string
 	Notes    map[string]string // annotations
 	Kept     map[string]any    // see KeptStatus
+	// Amendment is all that clients have written on a derived pod; Labels, Notes and Kept are a part of it. It may be nil.
+	Amendment  *Amendment
+	ReplicaSet string // see Revision.Adopted
+	Leaves     bool   // its slot has another home, and it only goes on until the pod there is ready
 }
 
 // SpecOfPods is the spec of a template as its pods show it, as JSON: in the host's network
@@ -54,7 +60,8 @@ func (p *PodFace) Value() (map[string]any, error) {
 		timestamp(meta, "creationTimestamp", p.Status.Started)
 		timestamp(meta, "creationTimestamp", p.Status.Created)
 	}
-	if p.Status != nil && p.Status.Stopping {
+	meta["generation"] = p.generation()
+	if p.Status != nil && (p.Status.Stopping || p.Leaves) {
 		p.terminating(meta)
 	}
 	spec := map[string]any{}
@@ -72,6 +79,10 @@ func (p *PodFace) Value() (map[string]any, error) {
 			return nil, err
 		}
 	}
+	if p.Template != nil {
+		words(spec, "hostname", p.Workload.Hostname(p.Template, p.Slot.Index))
+		words(spec, "subdomain", p.Workload.Governor)
+	}
 	if p.Node != "" {
 		spec["nodeName"] = p.Node
 	}
@@ -79,8 +90,36 @@ func (p *PodFace) Value() (map[string]any, error) {
 		spec["priority"] = int64(p.Priority)
 	}
 	status := p.status()
+	p.date(status, meta)
 	withKept(status, p.Kept)
 	return map[string]any{"apiVersion": "v1", "kind": "Pod", "metadata": meta, "spec": spec, "status": status}, nil
+}
+
+// generation counts the changes of the spec. As in Kubernetes, a deletion is one more.
+func (p *PodFace) generation() int64 {
+	generation := p.Amendment.Generation()
+	if p.Workload.Bare() {
+		generation = max(p.Workload.Generation, 1)
+	}
+	if p.Status != nil && p.Status.Stopping && !p.Workload.Deleting && p.Workload.Evicted == "" {
+		generation++
+	}
+	return generation
+}
+
+// date says in a status which generation it is of, and since when its conditions have held.
+func (p *PodFace) date(status, meta map[string]any) {
+	s := valid.Deref(p.Status)
+	if status["observedGeneration"] = max(s.Generation, 1); p.Status == nil {
+		status["observedGeneration"] = meta["generation"]
+	}
+	created, _ := meta["creationTimestamp"].(string)
+	for _, entry := range status["conditions"].([]any) {
+		c := entry.(map[string]any)
+		if timestamp(c, "lastTransitionTime", created); c["type"] == "Ready" || c["type"] == "ContainersReady" {
+			timestamp(c, "lastTransitionTime", s.Since)
+		}
+	}
 }
 
 // Marks are the labels and annotations of the Pod object; what else it has of its owner
@@ -94,6 +133,7 @@ func (p *PodFace) Marks(meta map[string]any) (labels, notes map[string]any) {
 	merge(labels, p.Labels)
 	merge(notes, p.Notes)
 	p.owned(meta, labels, notes)
+	p.Amendment.mark(meta, labels, notes)
 	notes["holon.dev/slot"], notes["holon.dev/run"] = p.Slot.String(), string(p.Run)
 	return labels, notes
 }
@@ -117,8 +157,9 @@ func (p *PodFace) owned(meta, labels, notes map[string]any) {
 		meta["ownerReferences"] = ownerRef(owner.APIVersion, owner.Kind, w.Name, w.ObjectUID.String())
 	default:
 		labels[TemplateHashLabel] = p.Revision
-		meta["generateName"] = ReplicaSetName(w, p.Revision) + "-"
-		meta["ownerReferences"] = ownerRef("apps/v1", "ReplicaSet", ReplicaSetName(w, p.Revision), ReplicaSetUID(w, p.Revision))
+		set := cmp.Or(p.ReplicaSet, ReplicaSetName(w, p.Revision))
+		meta["generateName"] = set + "-"
+		meta["ownerReferences"] = ownerRef("apps/v1", "ReplicaSet", set, ReplicaSetUID(w, p.Revision))
 	}
 }
 
@@ -157,6 +198,7 @@ func (p *PodFace) status() map[string]any {
 	timestamp(status, "startTime", s.Created)
 	p.containers(status, "initContainerStatuses", s.Init)
 	p.containers(status, "containerStatuses", s.Containers)
+	p.containers(status, "ephemeralContainerStatuses", s.Ephemeral)
 	return status
 }
 
@@ -165,8 +207,12 @@ func (p *PodFace) containers(status map[string]any, field string, of []Container
 		return
 	}
 	list := make([]any, len(of))
+	specs := Containers(&cmp.Or(p.Template, &corev1.PodTemplateSpec{}).Spec)
 	for i := range of {
-		list[i] = of[i].value(p.NodeLost)
+		c, at := of[i].value(p.NodeLost), slices.IndexFunc(specs, func(c corev1.Container) bool { return c.Name == of[i].Name })
+		if list[i] = c; at >= 0 && of[i].State == "running" {
+			of[i].Size.show(c, &specs[at].Resources)
+		}
 	}
 	status[field] = list
 }
@@ -175,13 +221,13 @@ func (p *PodFace) containers(status map[string]any, field string, of []Container
 func (p *PodFace) trouble(s *RunStatus) (reason, message string) {
 	switch {
 	case p.Workload.Evicted != "": // for good, wherever that was
-		return Evicted, p.Workload.Evicted
+		return EndReason(p.Workload.Evicted), p.Workload.Evicted
 	case p.NodeLost && p.Workload.Template != nil && p.Workload.Keeps() && !p.Unpinned:
 		return "NodeUnreachable", p.Node + " is out of reach; this is what was last seen. VolumeOnUnreachableNode: its volume is there, so it waits for it"
 	case p.NodeLost:
 		return "NodeUnreachable", p.Node + " is out of reach; this is what was last seen"
 	case p.evicted(s) != "":
-		return Evicted, p.evicted(s)
+		return EndReason(p.evicted(s)), p.evicted(s)
 	case s.Refused != "" && s.Message != "" && (strings.HasPrefix(s.Refused, "Device") || s.Refused == CannotMount):
 		return s.Refused, p.Node + " does not admit this pod: " + s.Message
 	case s.Refused != "":
@@ -223,10 +269,14 @@ func (p *PodFace) conditions(s *RunStatus) []any {
 	if s.Initializing {
 		initialized = condition("Initialized", false, "ContainersNotInitialized", fmt.Sprintf("containers with incomplete status: %v", s.incomplete()))
 	}
-	return []any{
+	list := []any{
 		condition("PodScheduled", true, "", ""), initialized,
 		condition("ContainersReady", ready, reason, message), condition("Ready", ready, reason, message),
 	}
+	if resizing := p.resizing(s); resizing != nil {
+		list = append(list, resizing)
+	}
+	return list
 }
 
 // incomplete names the init containers that others wait for: a plain one is ready when it
@@ -267,7 +317,7 @@ func (p *PodFace) ofMerge() []any {
 // limits for cpu and memory and asks for no less, BestEffort if none says anything.
 func QOSClass(spec *corev1.PodSpec) corev1.PodQOSClass {
 	asks, guaranteed := false, len(spec.Containers) > 0
-	for _, c := range Containers(spec) {
+	for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {
 		r := &c.Resources
 		for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 			request, limit := positive(r.Requests, name), positive(r.Limits, name)

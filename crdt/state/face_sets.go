@@ -74,6 +74,9 @@ func ControllerRevisionFace(w *Workload, r *Revision) (map[string]any, error) {
 	labels := map[string]any{}
 	merge(labels, r.Template.Labels)
 	labels["controller.kubernetes.io/hash"] = r.Hash
+	if w.Daemon() {
+		labels[RevisionLabel] = r.Hash
+	}
 	kind := builtin.Of(w.Key).Kind
 	meta := map[string]any{
 		"name": RevisionName(w, r.Hash), "namespace": w.Namespace, "labels": labels,

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 
@@ -14,6 +15,12 @@ type Revision struct {
 	Template *corev1.PodTemplateSpec
 	Created  string // RFC 3339, display only
 	Cause    string // see CauseAnnotation
+	Adopted  string // the name of the ReplicaSet that it came from, if any
+}
+
+// ReplicaSet names the one that shows a revision of a Deployment.
+func (r *Revision) ReplicaSet(w *Workload) string {
+	return cmp.Or(r.Adopted, ReplicaSetName(w, r.Hash))
 }
 
 // ReplicaSetName names the ReplicaSet that is derived for one template.
@@ -47,6 +54,8 @@ type Rollout struct {
 	Counts
 	Number  int64 // of the present template; 0: it is not stored yet
 	Stalled bool  // it has got no further for longer than its deadline
+	// Surge counts the slots that have a second pod, and Surged those of them in which that has the present template.
+	Surge, Surged int
 }
 
 // DeploymentFace adds the derived status to a stored Deployment.
@@ -77,7 +86,7 @@ func DeploymentFace(w *Workload, n Rollout) map[string]any {
 		availability = condition("Available", false, "MinimumReplicasUnavailable", "Deployment does not have minimum availability.")
 	}
 	status := map[string]any{
-		"observedGeneration": w.Generation, "replicas": int64(n.Placed), "updatedReplicas": int64(n.Updated),
+		"observedGeneration": w.Generation, "replicas": int64(n.Placed + n.Surge), "updatedReplicas": int64(n.Updated + n.Surged),
 		"conditions": append([]any{availability, progressing}, w.standing()...),
 	}
 	n.fill(status)
@@ -115,7 +124,7 @@ func ReplicaSetFace(w *Workload, r *Revision, n Counts) (map[string]any, error) 
 		notes[CauseAnnotation] = r.Cause
 	}
 	meta := map[string]any{
-		"name": ReplicaSetName(w, r.Hash), "namespace": w.Namespace, "uid": ReplicaSetUID(w, r.Hash),
+		"name": r.ReplicaSet(w), "namespace": w.Namespace, "uid": ReplicaSetUID(w, r.Hash),
 		"labels": labels(r.Template.Labels), "generation": int64(1),
 		"annotations":     notes,
 		"ownerReferences": ownerRef("apps/v1", "Deployment", w.Name, w.ObjectUID.String()),

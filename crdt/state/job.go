@@ -31,6 +31,7 @@ type Job struct {
 	Parallelism int
 	Indexed     bool
 	Limit       int // backoffLimit
+	Policy      JobPolicy
 	Suspended   bool
 	Deadline    time.Duration // 0: none
 	TTL         *time.Duration
@@ -42,7 +43,8 @@ type Job struct {
 
 	Succeeded, Failed int
 	State             JobState
-	Why               string // of JobFailed, in Kubernetes' words
+	FailedIndexes     []SlotIndex // that are not tried again, see JobPolicy
+	Why               string      // of JobFailed, or of a success by its policy, in Kubernetes' words
 	open              map[SlotIndex]bool
 }
 
@@ -66,6 +68,9 @@ type Attempt struct {
 	Nonce    uint64    `json:"nonce,omitempty"`
 	Finished string    `json:"finished,omitempty"` // RFC 3339, display only
 	Evicted  string    `json:"evicted,omitempty"`  // why its node has ended it; empty: it has not
+	Deleted  bool      `json:"deleted,omitempty"`  // its pod is not kept for its log
+	// Action is what the Job's JobPolicy says of this failure; empty: it counts.
+	Action batchv1.PodFailurePolicyAction `json:"action,omitempty"`
 }
 
 // The hidden registers of a Job.
@@ -104,6 +109,7 @@ func (w *Workload) fromJob(value map[string]any) error {
 		Completions: int(or(j.Spec.Completions, 0)), Single: j.Spec.Completions == nil, Parallelism: int(or(j.Spec.Parallelism, 1)),
 		Indexed: or(j.Spec.CompletionMode, "") == batchv1.IndexedCompletion, Limit: int(or(j.Spec.BackoffLimit, 6)), Suspended: or(j.Spec.Suspend, false),
 		Deadline: time.Duration(or(j.Spec.ActiveDeadlineSeconds, 0)) * time.Second,
+		Policy:   JobPolicy{j.Spec.BackoffLimitPerIndex, j.Spec.MaxFailedIndexes, j.Spec.PodFailurePolicy, j.Spec.SuccessPolicy},
 	}
 	if ttl := j.Spec.TTLSecondsAfterFinished; ttl != nil {
 		after := time.Duration(*ttl) * time.Second
@@ -193,19 +199,8 @@ func (j *Job) readEnds(key Key, o *crdt.Object) error {
 
 // conclude judges a Job of so many slots by how its attempts ended.
 func (j *Job) conclude(slots int) {
-	done, ended, over := map[SlotIndex]bool{}, map[SlotIndex]bool{}, false
-	for i := range j.Attempts {
-		a := &j.Attempts[i]
-		ended[a.Index] = true
-		switch {
-		case a.OK:
-			done[a.Index] = true
-		default:
-			j.Failed++
-			over = over || a.Over
-		}
-	}
-	left := 0
+	o := j.sum()
+	done, ended, left := o.done, o.ended, 0
 	for i := range SlotIndex(slots) {
 		switch {
 		case done[i]:
@@ -214,20 +209,20 @@ func (j *Job) conclude(slots int) {
 			left++
 		}
 	}
-	switch {
+	switch failure := j.failure(&o, left); {
+	case j.Policy.met(done):
+		j.State, j.Why = JobComplete, batchv1.JobReasonSuccessPolicy
 	case !j.Single && left == 0 || j.Single && left == 0 && j.Succeeded > 0:
 		j.State = JobComplete
-	case over || j.Failed > j.Limit:
-		j.State, j.Why = JobFailed, batchv1.JobReasonBackoffLimitExceeded
-	case j.Expired:
-		j.State, j.Why = JobFailed, batchv1.JobReasonDeadlineExceeded
+	case failure != "":
+		j.State, j.Why = JobFailed, failure
 	}
 	j.open = map[SlotIndex]bool{}
 	if j.State != JobOpen || j.Suspended {
 		return
 	}
 	for i := SlotIndex(0); i < SlotIndex(slots) && len(j.open) < j.Parallelism; i++ {
-		if !done[i] && (!ended[i] || !j.Single || j.Succeeded == 0) {
+		if !done[i] && !slices.Contains(j.FailedIndexes, i) && (!ended[i] || !j.Single || j.Succeeded == 0) {
 			j.open[i] = true
 		}
 	}

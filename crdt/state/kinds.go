@@ -36,6 +36,12 @@ const (
 	IngressClasses  = "ingressclasses.networking.k8s.io"
 	NetworkPolicies = "networkpolicies.networking.k8s.io"
 
+	PodTemplates    = "podtemplates"
+	Quotas          = "resourcequotas"
+	LimitRanges     = "limitranges"
+	RuntimeClasses  = "runtimeclasses.node.k8s.io"
+	SigningRequests = "certificatesigningrequests.certificates.k8s.io"
+
 	Leases         = "leases.coordination.k8s.io"
 	Claims         = "persistentvolumeclaims"
 	Volumes        = "persistentvolumes"             // those of holon's own claims are derived
@@ -67,7 +73,7 @@ const (
 	Revisions = "revisions.holon.dev" // one per pod template, named <workload UID>-<hash>
 	Tokens    = "tokens.holon.dev"    // join tokens, named by token ID
 	DataKeys  = "datakeys.holon.dev"  // data keys wrapped for each member, named by key ID
-	PodMeta   = "podmeta.holon.dev"   // labels and annotations written on a derived pod, named by pod UID
+	PodMeta   = "podmeta.holon.dev"   // the Amendment of a derived pod, named by pod UID
 )
 
 // Kind is one row of a Registry: how the objects of a kind are named, stored, merged and validated.
@@ -90,7 +96,7 @@ type Kind struct {
 	Generations bool
 	// Custom: a Definition has made the row.
 	Custom bool
-	// StatusFields are the objects and lists in the status, besides conditions, that are stored as clients write them.
+	// StatusFields are the fields of the status, besides conditions, that are stored as clients write them.
 	StatusFields []string
 	// StatusMap is an object in the status of which each key is stored as a register of its own.
 	StatusMap string
@@ -128,7 +134,8 @@ const (
 var kinds = []Kind{
 	{
 		Resource: Pods, APIVersion: "v1", Kind: "Pod", Short: "po", All: true, Status: true,
-		Source: Stored, Reader: Planners, Conditions: []string{"PodScheduled", "Initialized", "ContainersReady", "Ready"},
+		Source: Stored, Reader: Planners, StatusFields: []string{"reason", "message"},
+		Conditions: []string{"PodScheduled", "Initialized", "ContainersReady", "Ready", "PodResizePending", "PodResizeInProgress"},
 	},
 	{
 		Resource: Services, APIVersion: "v1", Kind: "Service", Short: "svc", All: true, Status: true,
@@ -165,7 +172,7 @@ var kinds = []Kind{
 	{Resource: ControllerRevisions, APIVersion: "apps/v1", Kind: "ControllerRevision", Source: Derived},
 	{
 		Resource: Budgets, APIVersion: "policy/v1", Kind: "PodDisruptionBudget", Short: "pdb", Status: true, Generations: true,
-		Source: Stored, Reader: Planners, Conditions: []string{"DisruptionAllowed"},
+		Source: Stored, Reader: Planners, Conditions: []string{"DisruptionAllowed"}, StatusFields: []string{"disruptedPods"},
 	},
 	{
 		Resource: Autoscalers, APIVersion: "autoscaling/v2", Kind: "HorizontalPodAutoscaler", Short: "hpa", All: true, Status: true,
@@ -174,6 +181,14 @@ var kinds = []Kind{
 	{
 		Resource: PriorityClasses, APIVersion: "scheduling.k8s.io/v1", Kind: "PriorityClass", Short: "pc", Cluster: true,
 		Source: Stored, Reader: PlannersToo,
+	},
+	{Resource: Quotas, APIVersion: "v1", Kind: "ResourceQuota", Short: "quota", Status: true, Source: Stored, Reader: PlannersToo},
+	{Resource: LimitRanges, APIVersion: "v1", Kind: "LimitRange", Short: "limits", Source: Stored, Reader: Anybody},
+	{Resource: RuntimeClasses, APIVersion: "node.k8s.io/v1", Kind: "RuntimeClass", Cluster: true, Source: Stored, Reader: Anybody},
+	{Resource: PodTemplates, APIVersion: "v1", Kind: "PodTemplate", Generations: true, Source: Stored, Reader: Anybody},
+	{
+		Resource: SigningRequests, APIVersion: "certificates.k8s.io/v1", Kind: "CertificateSigningRequest", Short: "csr", Cluster: true,
+		Status: true, WholeStatus: true, Source: Stored, Reader: Anybody,
 	},
 	{Resource: ConfigMaps, APIVersion: "v1", Kind: "ConfigMap", Short: "cm", Source: Stored, Reader: Anybody},
 	{Resource: Secrets, APIVersion: "v1", Kind: "Secret", Source: Stored, Reader: Anybody},
@@ -191,11 +206,11 @@ var kinds = []Kind{
 	{Resource: ServiceAccounts, APIVersion: "v1", Kind: "ServiceAccount", Short: "sa", Source: Stored, Reader: Anybody},
 	{
 		Resource: Namespaces, APIVersion: "v1", Kind: "Namespace", Short: "ns", Cluster: true, Status: true,
-		Source: Stored, Reader: Planners, Conditions: []string{"NamespaceContentRemaining", "NamespaceFinalizersRemaining"},
+		Source: Stored, Reader: Planners, Conditions: []string{"NamespaceDeletionContentFailure", "NamespaceContentRemaining", "NamespaceFinalizersRemaining"},
 	},
 	{
 		Resource: Nodes, APIVersion: "v1", Kind: "Node", Short: "no", Cluster: true, Status: true, Generations: true,
-		Source: Stored, Reader: Planners,
+		Source: Stored, Reader: Planners, StatusMap: "capacity",
 		Conditions: []string{"Ready", "MemoryPressure", "DiskPressure", "PIDPressure", "NetworkUnavailable", Cloned},
 	},
 	{

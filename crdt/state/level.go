@@ -33,6 +33,8 @@ const (
 	ReplicasLevel = 8
 	// ExtensionsLevel is the first that knows custom kinds, admission and OverflowPath. An older node would let writes pass unasked.
 	ExtensionsLevel = 9
+	// PodsLevel is the first at which pods change hands, are resized, debugged and preempted, and at which Jobs have policies.
+	PodsLevel = 9
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that
@@ -68,6 +70,19 @@ func needsDevicesLevel(field string, value []byte) bool {
 		return json.Unmarshal(value, &c.Resources) == nil && DevicesOf(&c) != nil
 	}
 	return false
+}
+
+// needsPodsLevel reports whether a register of a workload asks for what PodsLevel has brought. spec is where its pods' spec is.
+func needsPodsLevel(spec, path string, value []byte) bool {
+	if value == nil {
+		return false
+	}
+	if field, inPod := strings.CutPrefix(path, spec+"/"); inPod {
+		return field == "runtimeClassName" || field == "nodeName" && spec != "/spec" || strings.HasPrefix(field, "ephemeralContainers") ||
+			strings.Contains(field, "/volumeMounts") && (strings.HasSuffix(field, "/subPathExpr") || bytes.Contains(value, []byte(`"subPathExpr":`)))
+	}
+	field, _, _ := strings.Cut(strings.TrimPrefix(path, strings.TrimSuffix(spec, "template/spec")), "/")
+	return slices.Contains([]string{"podFailurePolicy", "successPolicy", "backoffLimitPerIndex"}, field)
 }
 
 const atMostOncePath = "/metadata/annotations/holon.dev~1at-most-once"
@@ -106,6 +121,10 @@ func LevelOf(resource string, registers map[string]crdt.Register) (level int, fi
 		field, inPod := strings.CutPrefix(path, at)
 		if inPod && needsDevicesLevel(field, register.Value) {
 			level = max(level, DevicesLevel)
+			fields = append(fields, FieldName(path))
+		}
+		if needsPodsLevel(at+"/spec", path, register.Value) {
+			level = max(level, PodsLevel)
 			fields = append(fields, FieldName(path))
 		}
 		if dot := strings.LastIndexByte(field, '.'); honouredSince[field] == 0 {

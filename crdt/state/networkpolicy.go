@@ -47,7 +47,7 @@ func (p *PodFace) SelectedBy(policies map[string]labels.Selector) bool {
 	if p.Template == nil || p.Template.Spec.HostNetwork {
 		return false
 	}
-	set := p.labels()
+	set := p.LabelSet()
 	for _, selector := range policies {
 		if selector.Matches(set) {
 			return true

@@ -25,7 +25,8 @@ type Node struct {
 	Labels        map[string]string
 	Taints        []corev1.Taint
 	Unschedulable bool
-	Drain         bool // what runs there shall run elsewhere
+	Drain         bool     // what runs there shall run elsewhere
+	Advertised    []Device // the extended resources that clients have written into its capacity
 	Object        map[string]any
 	Conflicts     []Conflict
 }
@@ -44,7 +45,7 @@ func DecodeNode(key Key, rec *crdt.Record) (n Node, ok bool, err error) {
 	return Node{
 		Name: name, UID: obj.UID, Labels: typed.Labels, Taints: typed.Spec.Taints,
 		Unschedulable: typed.Spec.Unschedulable, Drain: typed.Spec.Unschedulable && typed.Annotations[DrainAnnotation] == valid.DrainOn,
-		Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec),
+		Advertised: advertised(typed.Status.Capacity), Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec),
 	}, true, nil
 }
 

@@ -7,8 +7,8 @@ import (
 )
 
 // What controllers that holon does not know keep in the status of an object: a condition of a type
-// of their own, one register each, and where a load balancer of theirs serves a Service. All else
-// of a status is derived.
+// of their own, one register each, and the kind's StatusFields, such as where a load balancer of theirs
+// serves a Service. All else of a status is derived.
 
 // mergedConditions may be of any object; see mergeConditions and standing.
 var mergedConditions = []string{"FieldConflict", "MergedInvalid", "AwaitsUpdate"}
@@ -47,7 +47,8 @@ func (k *Kind) KeptStatus(object map[string]any) (map[string][]byte, error) {
 	}
 	for _, field := range k.StatusFields {
 		value, _ := status[field].(map[string]any)
-		if list, _ := status[field].([]any); len(value)+len(list) > 0 {
+		text, _ := status[field].(string)
+		if list, _ := status[field].([]any); len(value)+len(list)+len(text) > 0 {
 			if err := leaf(kept, "/status/"+field, status[field], 0); err != nil {
 				return nil, err
 			}
@@ -74,6 +75,11 @@ func withKept(status, kept map[string]any) {
 	if balancer, there := kept["loadBalancer"]; there {
 		status["loadBalancer"] = balancer
 	}
+	for _, field := range []string{"reason", "message", "disruptedPods"} { // unless holon has something to say there
+		if value, there := kept[field]; there && status[field] == nil {
+			status[field] = value
+		}
+	}
 	list, _ := status["conditions"].([]any)
 	theirs, _ := kept["conditions"].([]any)
 	for _, c := range theirs {
@@ -89,4 +95,27 @@ func withKept(status, kept map[string]any) {
 func typeOf(condition any) any {
 	c, _ := condition.(map[string]any)
 	return c["type"]
+}
+
+// The reasons for which a pod is a DisruptionTarget, in Kubernetes' words.
+const (
+	Preempted     = "PreemptionByScheduler"
+	TaintedAway   = "DeletionByTaintManager"
+	EvictedByUser = "EvictionByEvictionAPI"
+)
+
+// Disrupted gives the registers of a stored Pod that say why it is deleted.
+func Disrupted(reason, message, now string) (map[string][]byte, error) {
+	c := condition("DisruptionTarget", true, reason, message)
+	timestamp(c, "lastTransitionTime", now)
+	return builtin.Look(Pods).KeptStatus(map[string]any{"status": map[string]any{"conditions": []any{c}}})
+}
+
+// WithReplicaFailure adds to the face of a workload why it cannot have all of its pods.
+func WithReplicaFailure(face map[string]any, why string) map[string]any {
+	if status := object(face, "status"); why != "" {
+		list, _ := status["conditions"].([]any)
+		status["conditions"] = append(list, condition("ReplicaFailure", true, "FailedCreate", why))
+	}
+	return face
 }

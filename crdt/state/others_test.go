@@ -1,9 +1,11 @@
 package state
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 
 	"holon/crdt"
@@ -56,7 +58,12 @@ func TestEveryDerivedConditionIsKnown(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if kept, err := builtin.Look(resources[face["kind"]]).KeptStatus(face); err != nil || len(kept) > 0 {
+		kept, err := builtin.Look(resources[face["kind"]]).KeptStatus(face)
+		// Both holon and clients write these; the API stores them only if a client changes them.
+		maps.DeleteFunc(kept, func(path string, _ []byte) bool {
+			return path == "/status/reason" || path == "/status/message" || strings.HasPrefix(path, "/status/capacity/")
+		})
+		if err != nil || len(kept) > 0 {
 			t.Errorf("%s: %q %v", file, kept, err)
 		}
 	}

@@ -14,6 +14,7 @@ type PriorityClass struct {
 	Name    string
 	Value   int32
 	Default bool // of pods that name no class
+	Patient bool // its pods wait for room, and preempt nobody
 }
 
 // Kubernetes' own classes are always there.
@@ -36,13 +37,14 @@ func DecodePriorityClass(key Key, rec *crdt.Record) (c PriorityClass, ok bool, e
 		return c, false, fmt.Errorf("%s: %w", key, err)
 	}
 	_, _, name := key.Split()
-	return PriorityClass{Name: name, Value: typed.Value, Default: typed.GlobalDefault}, true, nil
+	patient := or(typed.PreemptionPolicy, "") == corev1.PreemptNever
+	return PriorityClass{Name: name, Value: typed.Value, Default: typed.GlobalDefault, Patient: patient}, true, nil
 }
 
 // Priorities are the classes that are known. The zero value knows Kubernetes' own.
 type Priorities struct {
 	classes map[string]PriorityClass
-	preset  int32 // of pods that name no class
+	preset  PriorityClass // of pods that name no class
 }
 
 // Put takes over a class; there is false if it is gone.
@@ -53,11 +55,11 @@ func (p *Priorities) Put(name string, class PriorityClass, there bool) {
 	if delete(p.classes, name); there {
 		p.classes[name] = class
 	}
-	p.preset = 0
+	p.preset = PriorityClass{}
 	first := true
 	for _, c := range p.classes { // of several defaults the least, as in Kubernetes
-		if c.Default && (first || c.Value < p.preset) {
-			p.preset, first = c.Value, false
+		if c.Default && (first || c.Value < p.preset.Value || c.Value == p.preset.Value && c.Patient) {
+			p.preset, first = c, false
 		}
 	}
 }
@@ -67,7 +69,7 @@ func (p *Priorities) Put(name string, class PriorityClass, there bool) {
 func (p *Priorities) Of(spec *corev1.PodSpec) int32 {
 	name := spec.PriorityClassName
 	if name == "" {
-		return p.preset
+		return p.preset.Value
 	}
 	if value, ok := SystemPriority(name); ok {
 		return value
@@ -75,5 +77,14 @@ func (p *Priorities) Of(spec *corev1.PodSpec) int32 {
 	if c, ok := p.classes[name]; ok {
 		return c.Value
 	}
-	return min(p.preset, 0)
+	return min(p.preset.Value, 0)
+}
+
+// Preempts reports whether a pod may take the room of pods of lower priority.
+func (p *Priorities) Preempts(spec *corev1.PodSpec) bool {
+	class := p.preset
+	if name := spec.PriorityClassName; name != "" {
+		class = p.classes[name]
+	}
+	return !class.Patient && or(spec.PreemptionPolicy, "") != corev1.PreemptNever
 }

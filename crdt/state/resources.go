@@ -48,7 +48,8 @@ func Requests(spec *corev1.PodSpec) Resources {
 	for i := range spec.Containers {
 		lasting = lasting.Add(requests(&spec.Containers[i]))
 	}
-	most = most.max(lasting)
+	overhead := &corev1.Container{Resources: corev1.ResourceRequirements{Requests: spec.Overhead}}
+	most = most.max(lasting).Add(requests(overhead))
 	most.Pods = 1
 	return most
 }

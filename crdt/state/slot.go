@@ -24,6 +24,7 @@ type Slot struct {
 	Home      Home
 	StandIn   StandIn
 	Run       Run
+	Taken     Taken // zero: all its runs have begun as its own
 	// Born orders admission on a node: older slots first.
 	Born crdt.Stamp
 	UID  crdt.UID
@@ -38,7 +39,7 @@ type Slot struct {
 // Equal reports whether two slots say the same.
 func (s Slot) Equal(o *Slot) bool {
 	return s.ID == o.ID && s.Namespace == o.Namespace && s.Owner == o.Owner && s.Home == o.Home && s.StandIn == o.StandIn &&
-		s.Run == o.Run && s.Born == o.Born && s.UID == o.UID && s.OwnerBirth == o.OwnerBirth && slices.Equal(s.Rivals, o.Rivals)
+		s.Run == o.Run && s.Taken == o.Taken && s.Born == o.Born && s.UID == o.UID && s.OwnerBirth == o.OwnerBirth && slices.Equal(s.Rivals, o.Rivals)
 }
 
 // Home is the node that a slot belongs to. An empty Node: not placed yet.
@@ -122,7 +123,9 @@ func DecodeSlot(key Key, rec *crdt.Record) (s Slot, ok bool, err error) {
 		return Slot{}, false, err
 	}
 	s = Slot{ID: id, Namespace: namespace, Born: obj.Birth.Stamp, UID: obj.UID, Rivals: rivals}
-	err = DecodeRegisters(key, obj, map[string]any{SlotOwner: &s.Owner, SlotOwnerBirth: &s.OwnerBirth, SlotHome: &s.Home, SlotStandIn: &s.StandIn, SlotRun: &s.Run})
+	err = DecodeRegisters(key, obj, map[string]any{
+		SlotOwner: &s.Owner, SlotOwnerBirth: &s.OwnerBirth, SlotHome: &s.Home, SlotStandIn: &s.StandIn, SlotRun: &s.Run, SlotTaken: &s.Taken,
+	})
 	if err != nil {
 		return Slot{}, false, err
 	}

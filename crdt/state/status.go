@@ -104,6 +104,13 @@ type RunStatus struct {
 	Name         string            `cbor:"13,keyasint,omitempty"` // of the Pod object
 	// Fence is the fencing number of the lease that it runs under; 0: it has none.
 	Fence uint64 `cbor:"22,keyasint,omitempty" json:",omitempty"`
+	// Since is when Ready last changed (RFC 3339, display only); empty if the pod has never been ready.
+	Since string `cbor:"23,keyasint,omitempty" json:",omitempty"`
+	// Generation is that of the spec which the node has seen; 0 stands for the first.
+	Generation int64             `cbor:"24,keyasint,omitempty" json:",omitempty"`
+	Ephemeral  []ContainerStatus `cbor:"25,keyasint,omitempty" json:",omitempty"`
+	// Resize is why its containers do not have the size of their spec, such as ResizeDeferred.
+	Resize string `cbor:"26,keyasint,omitempty" json:",omitempty"`
 }
 
 // Phase is where a pod is in its life, with Kubernetes' words.
@@ -134,6 +141,7 @@ type ContainerStatus struct {
 	Last     Termination `cbor:"13,keyasint,omitzero"`
 	Started  string      `cbor:"10,keyasint,omitempty"` // RFC 3339, display only
 	Finished string      `cbor:"11,keyasint,omitempty"` // RFC 3339, display only
+	Size     Size        `cbor:"14,keyasint,omitzero" json:",omitzero"`
 }
 
 // Termination is how one attempt of a container ended.
@@ -156,7 +164,8 @@ func (r *RunStatus) Equal(o *RunStatus) bool {
 	return r.Slot == o.Slot && r.Run == o.Run && r.Revision == o.Revision && r.Phase == o.Phase && r.Ready == o.Ready &&
 		r.Refused == o.Refused && r.Message == o.Message && r.IP == o.IP && r.Started == o.Started && r.Stopping == o.Stopping &&
 		r.Namespace == o.Namespace && r.Name == o.Name && r.Warming == o.Warming && r.Created == o.Created && slices.Equal(r.Containers, o.Containers) &&
-		slices.Equal(r.Init, o.Init) && r.Initializing == o.Initializing && r.Fence == o.Fence
+		slices.Equal(r.Init, o.Init) && r.Initializing == o.Initializing && r.Fence == o.Fence &&
+		r.Since == o.Since && r.Generation == o.Generation && slices.Equal(r.Ephemeral, o.Ephemeral) && r.Resize == o.Resize
 }
 
 // ServiceRange is the one that the node was started with.

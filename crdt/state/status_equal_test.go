@@ -18,6 +18,8 @@ func TestEveryFieldOfARunCounts(t *testing.T) {
 			f.SetBool(true)
 		case reflect.Uint64:
 			f.SetUint(1)
+		case reflect.Int64:
+			f.SetInt(1)
 		case reflect.Slice:
 			f.Set(reflect.MakeSlice(f.Type(), 1, 1))
 		case reflect.Struct:

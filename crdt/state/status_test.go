@@ -43,6 +43,12 @@ func golden(t *testing.T, name string, have []byte) {
 
 // fullStatus has every field set.
 func fullStatus() *NodeStatus {
+	ended := ContainerStatus{
+		Name: "init", ID: "f01", Image: "i", State: "terminated", Ready: true, Restarts: 1, Reason: "Completed", Message: "m", ExitCode: 1,
+		Started: "2026-01-02T03:04:03Z", Finished: "2026-01-02T03:04:04Z", Starting: true,
+		Last: Termination{ExitCode: 1, Reason: "Error", Message: "m", Started: "2026-01-02T03:04:01Z", Finished: "2026-01-02T03:04:02Z", ID: "e98"},
+		Size: Size{CPURequest: 1, CPULimit: 2, MemoryRequest: 3, MemoryLimit: 4},
+	}
 	return &NodeStatus{
 		Node: "n1", Epoch: 3, Seq: 9, Runtime: "podman", Version: "4.3.1", HostPortsOnly: true, Server: "https://127.77.1.1:6443", HostIP: "127.77.1.1",
 		Allocatable: Resources{CPU: 4000, Memory: 8 << 30, Pods: 110}, Draining: true,
@@ -54,13 +60,10 @@ func fullStatus() *NodeStatus {
 				Name: "c", ID: "f00", Image: "i", State: "terminated", Ready: true, Restarts: 2, Reason: "Error", Message: "m", ExitCode: 137,
 				Started: "2026-01-02T03:04:05Z", Finished: "2026-01-02T03:04:06Z", Starting: true,
 				Last: Termination{ExitCode: 3, Reason: "Error", Message: "m", Started: "2026-01-02T03:04:03Z", Finished: "2026-01-02T03:04:04Z", ID: "e99"},
+				Size: Size{CPURequest: 1, CPULimit: 2, MemoryRequest: 3, MemoryLimit: 4},
 			}},
-			Init: []ContainerStatus{{
-				Name: "init", ID: "f01", Image: "i", State: "terminated", Ready: true, Restarts: 1, Reason: "Completed", Message: "m", ExitCode: 1,
-				Started: "2026-01-02T03:04:03Z", Finished: "2026-01-02T03:04:04Z", Starting: true,
-				Last: Termination{ExitCode: 1, Reason: "Error", Message: "m", Started: "2026-01-02T03:04:01Z", Finished: "2026-01-02T03:04:02Z", ID: "e98"},
-			}},
-			Initializing: true, Fence: 1<<32 | 5,
+			Init: []ContainerStatus{ended}, Ephemeral: []ContainerStatus{ended},
+			Initializing: true, Fence: 1<<32 | 5, Since: "2026-01-02T03:04:05Z", Generation: 2, Resize: ResizeDeferred,
 		}},
 		Copies: []SnapshotCopy{{
 			UID: crdt.UID{5, 6}, State: CopyKept, Bytes: 4096, Objects: 17, Taken: "2026-01-02T03:04:05Z", Sum: [32]byte{7, 8}, Message: "m",

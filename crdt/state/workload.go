@@ -165,8 +165,9 @@ func DecodeWorkload(key Key, rec *crdt.Record) (*Workload, error) {
 	}
 	life := LifeOf(rec.Live())
 	w.Deleting = life.Deleting
-	err = DecodeRegisters(key, rec.Live(), map[string]any{PodEnded: &w.Ended, PodEvicted: &w.Evicted})
-	w.Stops = life.Deleting && (w.Bare() || life.InForeground()) || w.Evicted != ""
+	orphaned := false
+	err = DecodeRegisters(key, rec.Live(), map[string]any{PodEnded: &w.Ended, PodEvicted: &w.Evicted, OrphanedPath: &orphaned})
+	w.Stops = life.Deleting && (w.Bare() || life.InForeground() || orphaned) || w.Evicted != ""
 	w.Paused = w.Paused || w.Deleting
 	w.OnDelete = w.OnDelete || w.Deleting && (w.Set() || w.Daemon())
 	return w, err
@@ -181,6 +182,17 @@ const PodEvicted = "#evicted"
 
 // Evicted is the reason of a pod that its node has ended because it lacks what that uses.
 const Evicted = "Evicted"
+
+// PastDeadline is why a node ends a pod after its activeDeadlineSeconds. Its reason is DeadlineExceeded, and not Evicted.
+const PastDeadline = "Pod was active on the node longer than the specified deadline"
+
+// EndReason is the reason of a pod that its node has ended with some words.
+func EndReason(why string) string {
+	if why == PastDeadline {
+		return "DeadlineExceeded"
+	}
+	return Evicted
+}
 
 func (w *Workload) fromDeployment(value map[string]any) error {
 	var d appsv1.Deployment

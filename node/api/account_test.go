@@ -169,7 +169,7 @@ func TestImpersonation(t *testing.T) {
 	as(f.http, 201, `["system:serviceaccounts","system:serviceaccounts:default","system:authenticated"]`, "Impersonate-User: system:serviceaccount:default:bot")
 	f.do("GET", "/api/v1/pods", "", "Impersonate-User: eve").want(t, 403, `User \"eve\" cannot list`)
 	for _, bad := range [][]string{
-		{"Impersonate-Group: devs"}, {"Impersonate-User: system:anonymous"}, {"Impersonate-User: eve", "Impersonate-Uid: 1"},
+		{"Impersonate-Group: devs"}, {"Impersonate-User: system:anonymous"}, {"Impersonate-Uid: 1"},
 		{"Impersonate-User: eve", "Impersonate-Extra-Scopes: x"}, {"Impersonate-User: " + strings.Repeat("x", 254)},
 	} {
 		as(f.http, 400, "", bad...)

@@ -132,7 +132,7 @@ func (s *Server) deleteObject(
 			return cache.Object{}, err
 		}
 	}
-	if err := s.refuseDerived(t, o, "delete"); err != nil {
+	if err := s.refuseDerived(t, o, "delete"); err != nil && kinds.ServiceOf(o) == "" {
 		return cache.Object{}, err
 	}
 	if err := s.admitDelete(ctx, t, o, opts, warn); err != nil {
@@ -153,6 +153,9 @@ func (s *Server) deleteObject(
 		held, err = s.deleteNamespace(ctx, t, o)
 	case o.IsGiven():
 		err = s.config.Cache.Apply(nil, []cache.Key{o.Key}) // and another one takes its place
+	case kinds.ServiceOf(o) != "":
+		warn.add("it is made again at once: %s", s.whyBehind(o))
+		err = s.config.Cache.Renew(o.Key)
 	case kinds.DerivedPod(o):
 		err = ofBackend(s.config.Backend.DeletePod(ctx, o.Namespace, o.Name), t.kind.GroupResource(), o.Name)
 	default:
@@ -184,12 +187,6 @@ func (s *Server) remove(ctx context.Context, t *target, m Mutation) (held cache.
 }
 
 func warnDelete(t *target, o cache.Object, opts *metav1.DeleteOptions, warn *warnings) {
-	if p := opts.PropagationPolicy; p != nil && *p == metav1.DeletePropagationOrphan {
-		switch {
-		case state.IsWorkload(t.kind.Key()) && t.kind.Key() != state.Pods:
-			warn.add("propagationPolicy Orphan is ignored for pods: those of a %s are derived from it and stop with it", t.kind.Kind)
-		}
-	}
 	if g := opts.GracePeriodSeconds; g != nil && t.kind.Key() == state.Pods {
 		own, there, _ := unstructured.NestedInt64(o.Value(), "spec", "terminationGracePeriodSeconds")
 		switch {
@@ -225,7 +222,6 @@ func (s *Server) deleteCollection(w http.ResponseWriter, r *http.Request, t *tar
 	if err != nil {
 		return err
 	}
-	warn := warningsTo(w)
 	err = eachOf(r.Context(), slices.DeleteFunc(slices.Clone(p.Objects), isReadOnly), func(ctx context.Context, o cache.Object) error {
 		one := &target{kind: t.kind, namespace: o.Namespace, name: o.Name}
 		_, err := s.deleteObject(ctx, one, o, opts, &warnings{header: http.Header{}})
@@ -236,9 +232,6 @@ func (s *Server) deleteCollection(w http.ResponseWriter, r *http.Request, t *tar
 	})
 	if err != nil {
 		return err
-	}
-	if policy := opts.PropagationPolicy; policy != nil && len(p.Objects) > 0 {
-		warnDelete(t, p.Objects[0], &metav1.DeleteOptions{PropagationPolicy: policy}, warn)
 	}
 	if t.kind.Sealed { // deleting needs no key, so its answer shows nothing that does
 		status := successStatus()

@@ -50,6 +50,9 @@ var samples = map[string]string{
 	state.AdmissionBindings: `"spec":{"policyName":"p","validationActions":["Deny"]}`,
 	state.AdmissionPolicies: `"spec":{"validations":[{"expression":"true"}],
 		"matchConstraints":{"resourceRules":[{"operations":["CREATE"],"apiGroups":[""],"apiVersions":["v1"],"resources":["secrets"]}]}}`,
+	state.Quotas: `"spec":{"hard":{"pods":"3"}}`, state.LimitRanges: `"spec":{"limits":[{"type":"Container","max":{"cpu":"1"}}]}`,
+	state.RuntimeClasses: `"handler":"crun"`, state.PodTemplates: templateSample,
+	state.SigningRequests:  `"spec":{"signerName":"example.org/signer","usages":["client auth"],"request":"` + signingRequest("eve") + `"}`,
 	state.Events:           `"involvedObject":{"namespace":"default"},"reason":"Seen"`,
 	"events.events.k8s.io": `"regarding":{"namespace":"default"},"reason":"Seen","action":"See","type":"Normal","eventTime":"2026-01-02T03:04:05.000000Z","reportingController":"me","reportingInstance":"me-0"`,
 }

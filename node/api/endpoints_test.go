@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"holon/crdt/state"
@@ -38,8 +39,10 @@ func TestEndpointsAreWrittenWhereNobodyDerivesThem(t *testing.T) {
 	}, nil))
 	f.do("POST", core+"endpoints", endpoints("web", "192.0.2.7")).want(t, 409, `"AlreadyExists"`, "the Service web has a selector")
 	f.do("PUT", core+"endpoints/web", endpoints("web", "192.0.2.7")).want(t, 405, "the Service web has a selector")
-	f.do("DELETE", slices+"/web-1", "").want(t, 405, "the Service web has a selector")
-	f.do("DELETE", slices+"/db-1", "").want(t, 405, "mirrors the Endpoints db")
+	if a := f.do("DELETE", slices+"/web-1", "").want(t, 200); !strings.Contains(a.warnings, "again") {
+		t.Errorf("nobody is told that the slice comes back: %q", a.warnings)
+	}
+	f.do("GET", slices+"/web-1", "").want(t, 200)
 	f.do("PATCH", core+"endpoints/kubernetes", `{"subsets":null}`, merge).want(t, 405, "the API addresses of the nodes")
 
 	const service = `"kubernetes.io/service-name":`

@@ -71,6 +71,7 @@ type session struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	outcome        io.Writer // takes the final Status
+	plain          bool      // the first version of the protocol has words in its place, and only for a failure
 	resize         io.Reader // JSON documents of TerminalSize; ends with the connection on WebSockets
 	gone           <-chan bool
 	close          func()
@@ -118,8 +119,12 @@ func (h *streamHandlers) exec(w http.ResponseWriter, r *http.Request, t *target)
 	if err != nil {
 		err = h.ofOwner(err, t, pod)
 	}
-	status, _ := json.Marshal(execStatus(code, err)) // a Status always has a JSON form
-	_, _ = sess.outcome.Write(status)                // nobody is there to read it, or it arrives
+	status := execStatus(code, err)
+	outcome, _ := json.Marshal(status) // a Status always has a JSON form
+	if sess.plain {
+		outcome = []byte(status.Message)
+	}
+	_, _ = sess.outcome.Write(outcome) // nobody is there to read it, or it arrives
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -23,7 +24,7 @@ const (
 	resizeChannel
 )
 
-// openWebSocket upgrades to version 5 or 4 of channel.k8s.io. The resize channel
+// openWebSocket upgrades to version 5, 4 or 1 of channel.k8s.io. The resize channel
 // is always read: its end is how the loss of the connection shows.
 func openWebSocket(w http.ResponseWriter, r *http.Request, o execOptions) (*session, error) {
 	kind := func(wanted bool, t wsstream.ChannelType) wsstream.ChannelType {
@@ -43,9 +44,11 @@ func openWebSocket(w http.ResponseWriter, r *http.Request, o execOptions) (*sess
 		remotecommand.StreamProtocolV5Name:              {Binary: true, Channels: channels},
 		remotecommand.StreamProtocolV4Name:              {Binary: true, Channels: channels},
 		"v4." + wsstream.Base64ChannelWebSocketProtocol: {Binary: false, Channels: channels},
+		wsstream.ChannelWebSocketProtocol:               {Binary: true, Channels: channels},
+		wsstream.Base64ChannelWebSocketProtocol:         {Binary: false, Channels: channels},
 	})
 	conn.SetIdleTimeout(execIdleMax)
-	_, streams, err := conn.Open(w, r)
+	protocol, streams, err := conn.Open(w, r)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +58,7 @@ func openWebSocket(w http.ResponseWriter, r *http.Request, o execOptions) (*sess
 		return nil, err
 	}
 	sess := &session{
-		outcome: streams[errorChannel], resize: streams[resizeChannel],
+		outcome: streams[errorChannel], resize: streams[resizeChannel], plain: !strings.HasPrefix(protocol, "v"),
 		close: func() { _ = conn.Close() }, // nothing is left to be said
 	}
 	if o.stdin {

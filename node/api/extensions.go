@@ -7,7 +7,9 @@ import (
 	"net/http"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	schedulingv1 "k8s.io/api/scheduling/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -73,6 +75,14 @@ func (s *Server) adviseAggregation(obj runtime.Object, warn *warnings) {
 		if label := rbacv1.GroupName + "/aggregate-to-" + name; role.Labels[label] == "true" {
 			warn.add("the label %s adds nothing to the role %s until you run 'holon defaults adopt %s'", label, name, defaults.AggregateRoles)
 		}
+	}
+}
+
+// advisePreemption warns of a PriorityClass that would preempt, in a cluster that has not adopted that.
+func (s *Server) advisePreemption(obj runtime.Object, warn *warnings) {
+	class, is := obj.(*schedulingv1.PriorityClass)
+	if is && kinds.Deref(class.PreemptionPolicy) == corev1.PreemptLowerPriority && !adoption.Cluster(s.config.Cache.Now()).Has(defaults.Preemption) {
+		warn.add("pods of higher priority are placed first, but do not stop running ones until you run 'holon defaults adopt %s'", defaults.Preemption)
 	}
 }
 

@@ -113,8 +113,14 @@ func (f *frameWriter) of(sel *selector, c cache.Change) ([]byte, error) {
 			c.Prev = &prev
 		}
 	}
-	matches := sel.matches(c.Object)
-	matched := c.Prev != nil && sel.matches(*c.Prev)
+	matches, err := sel.judge(c.Object)
+	matched := false
+	if c.Prev != nil && err == nil {
+		matched, err = sel.judge(*c.Prev)
+	}
+	if err != nil {
+		return nil, err
+	}
 	kind, object := c.Type, c.Object
 	switch {
 	case c.Type == cache.Deleted && !matched, c.Type != cache.Deleted && !matches && !matched:
@@ -127,7 +133,6 @@ func (f *frameWriter) of(sel *selector, c cache.Change) ([]byte, error) {
 	}
 	look := look{kind: f.kind, event: kind, format: f.format, include: f.include, header: f.rows == 0}
 	var data []byte
-	var err error
 	if f.kind.Sealed || f.kind.Custom != nil { // a conversion that has failed once must not fail for all who come later
 		data, err = f.encode(look, object)
 	} else {

@@ -175,7 +175,7 @@ func lost(pod *corev1.Pod) bool { return pod.Status.Reason == "NodeUnreachable" 
 
 // statusIn finds what is known of a container; nil: nothing yet.
 func statusIn(pod *corev1.Pod, container string) *corev1.ContainerStatus {
-	for _, list := range [][]corev1.ContainerStatus{pod.Status.ContainerStatuses, pod.Status.InitContainerStatuses} {
+	for _, list := range [][]corev1.ContainerStatus{pod.Status.ContainerStatuses, pod.Status.InitContainerStatuses, pod.Status.EphemeralContainerStatuses} {
 		for i := range list {
 			if list[i].Name == container {
 				return &list[i]

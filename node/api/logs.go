@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/httpstream/wsstream"
 
 	"holon/crdt/state"
 	"holon/node/api/access"
@@ -50,6 +51,10 @@ func (h *streamHandlers) logs(w http.ResponseWriter, r *http.Request, t *target)
 		return err
 	}
 	opts.Actor = access.ActorOf(r.Context())
+	if wsstream.IsWebSocketRequest(r) {
+		h.logsOverWebSocket(w, r, t, opts, limit)
+		return nil
+	}
 	out := &logWriter{w: w, out: timed(w, frameTimeout), left: limit}
 	err = h.backend.Logs(r.Context(), t.namespace, t.name, opts, out)
 	if r.Context().Err() != nil {
@@ -166,7 +171,7 @@ func (h *streamHandlers) findPod(t *target) (*corev1.Pod, error) {
 func containerOf(pod *corev1.Pod, name string) (string, error) {
 	inits, mains := namesOf(pod.Spec.InitContainers), namesOf(pod.Spec.Containers)
 	switch {
-	case name != "" && !slices.Contains(inits, name) && !slices.Contains(mains, name):
+	case name != "" && !slices.Contains(namesOf(state.Containers(&pod.Spec)), name):
 		return "", apierrors.NewBadRequest(fmt.Sprintf("container %s is not valid for pod %s", name, pod.Name))
 	case name != "":
 		return name, nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
@@ -105,7 +106,10 @@ func (s *Server) deleteNamespace(ctx context.Context, t *target, o cache.Object)
 			}
 			return nil
 		}
-		for _, group := range inDeletionOrder(content) {
+		for i, group := range inDeletionOrder(content) {
+			if i > 0 && slices.ContainsFunc(s.config.Cache.Now().List(state.Pods, o.Name), isHeld) {
+				return s.remove(ctx, t, Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value()}) // the nodes delete the rest after those pods
+			}
 			if err := eachOf(ctx, group, remove); err != nil {
 				return held, err
 			}
@@ -116,18 +120,27 @@ func (s *Server) deleteNamespace(ctx context.Context, t *target, o cache.Object)
 		"objects keep appearing in this namespace: delete it again once nothing creates them"))
 }
 
-// inDeletionOrder puts the claims last. A StatefulSet that outlived its claim, however briefly, would make another one on
+// isHeld reports whether finalizers keep an object from going.
+func isHeld(o cache.Object) bool {
+	return len((&unstructured.Unstructured{Object: o.Value()}).GetFinalizers()) > 0
+}
+
+// inDeletionOrder puts pods and workloads first, so that their NetworkPolicies outlast them, and the claims last.
+// A StatefulSet that outlived its claim, however briefly, would make another one on
 // some node, and that empty claim would keep a restore from binding the old data.
 func inDeletionOrder(content []cache.Object) [][]cache.Object {
-	var claims, others []cache.Object
+	var workloads, claims, others []cache.Object
 	for _, o := range content {
-		if o.Resource == state.Claims {
+		switch {
+		case state.Plans(o.Resource):
+			workloads = append(workloads, o)
+		case o.Resource == state.Claims:
 			claims = append(claims, o)
-		} else {
+		default:
 			others = append(others, o)
 		}
 	}
-	return [][]cache.Object{others, claims}
+	return [][]cache.Object{workloads, others, claims}
 }
 
 // NamespaceContent lists the stored objects of a namespace: those that are not

@@ -386,8 +386,8 @@ func TestPods(t *testing.T) {
 		t.Errorf("warnings: %s", a.warnings)
 	}
 	bare.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "x", UID: "x"}}
-	if _, err = pods.Create(f.ctx, bare, create); !apierrors.IsInvalid(err) {
-		t.Errorf("a pod that claims an owner: %v", err)
+	if _, err = pods.Create(f.ctx, bare, create); err != nil {
+		t.Errorf("a pod that names an owner: %v", err)
 	}
 }
 

@@ -94,6 +94,9 @@ func (h *streamHandlers) portOfPod(ctx context.Context, t *target, port string) 
 			}
 		}
 	}
+	if port == "" {
+		return 80, nil // as in Kubernetes
+	}
 	return 0, apierrors.NewBadRequest(fmt.Sprintf("pod %s has no port %q: use POD:PORT with a number", t.name, port))
 }
 

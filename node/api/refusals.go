@@ -42,15 +42,8 @@ const (
 
 // refusals are the kinds that charts and manifests bring along most often.
 var refusals = []refusal{
-	{coreV1, "LimitRange", "limitranges", []string{"limits"}, true, "containers get no defaults; set resources.requests and resources.limits in each of them"},
-	{coreV1, "ResourceQuota", "resourcequotas", []string{"quota"}, true,
-		"a namespace has no bound; set resources.requests in each container, which nodes count, and PriorityClasses for who comes first"},
 	{schema.GroupVersion{Group: "apiregistration.k8s.io", Version: "v1"}, "APIService", "apiservices", nil, false,
 		"requests are not passed on to other servers; call the program at its own address"},
-	{schema.GroupVersion{Group: "certificates.k8s.io", Version: "v1"}, "CertificateSigningRequest", "certificatesigningrequests", []string{"csr"}, false,
-		"holon kubeconfig --user makes a credential"},
-	{schema.GroupVersion{Group: "node.k8s.io", Version: "v1"}, "RuntimeClass", "runtimeclasses", nil, false,
-		"each node has one runtime (holon up --runtime); choose nodes with a nodeSelector"},
 	{storage, "CSIDriver", "csidrivers", nil, false,
 		"volumes are directories of nodes; use a PersistentVolumeClaim, and let the program copy its data between its replicas"},
 }
@@ -59,7 +52,6 @@ var refusals = []refusal{
 // does not name them: a chart that asks whether their groups are there is to do without.
 var unnamed = []refusal{
 	{coreV1, "ComponentStatus", "componentstatuses", nil, false, "holon status says how the nodes are"},
-	{coreV1, "PodTemplate", "podtemplates", nil, true, "a Deployment or a Job has a template of its own"},
 	{flowcontrol, "FlowSchema", "flowschemas", nil, false, noPaces},
 	{flowcontrol, "PriorityLevelConfiguration", "prioritylevelconfigurations", nil, false, noPaces},
 	{networking, "IPAddress", "ipaddresses", nil, false, noRanges},

@@ -61,16 +61,16 @@ func TestRefusedKindsAreEmpty(t *testing.T) {
 			f.do("GET", path, "", "Accept: application/json;as=Table;v=v1;g=meta.k8s.io").want(t, 200, `"rows":[]`, r.why)
 		}
 	}
-	f.do("GET", "/api/v1/resourcequotas?watch=1&timeoutSeconds=1&allowWatchBookmarks=true&sendInitialEvents=true&resourceVersionMatch=NotOlderThan", "").
-		want(t, 200, `{"type":"BOOKMARK","object":{"apiVersion":"v1","kind":"ResourceQuota"`, "k8s.io/initial-events-end", "a namespace has no bound")
+	f.do("GET", "/apis/storage.k8s.io/v1/csinodes?watch=1&timeoutSeconds=1&allowWatchBookmarks=true&sendInitialEvents=true&resourceVersionMatch=NotOlderThan", "").
+		want(t, 200, `{"type":"BOOKMARK","object":{"apiVersion":"storage.k8s.io/v1","kind":"CSINode"`, "k8s.io/initial-events-end", "nothing is attached")
 	config := rest.CopyConfig(f.config)
 	config.ContentType, config.AcceptContentTypes = typeProtobuf, typeProtobuf
 	kube, err := kubernetes.NewForConfig(config)
 	check(t, err)
-	quotas, err := kube.CoreV1().ResourceQuotas("").List(f.ctx, metav1.ListOptions{})
+	nodes, err := kube.StorageV1().CSINodes().List(f.ctx, metav1.ListOptions{})
 	check(t, err)
-	if len(quotas.Items) != 0 || quotas.ResourceVersion == "" {
-		t.Errorf("in protobuf: %+v", quotas)
+	if len(nodes.Items) != 0 || nodes.ResourceVersion == "" {
+		t.Errorf("in protobuf: %+v", nodes)
 	}
 	factory := informers.NewSharedInformerFactory(kube, 0)
 	for _, synced := range []clientcache.InformerSynced{

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"mime"
 	"net/http"
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -99,6 +100,19 @@ func (f format) contentType() string {
 	return typeJSON
 }
 
+// negotiateFor is negotiate for the objects of a kind, which may have no columns.
+func negotiateFor(r *http.Request, k *kinds.Kind) (format, error) {
+	f, err := negotiate(r, inProtobuf(k.Make()))
+	if err != nil || f.shape != asTable || k.HasTable() {
+		return f, err
+	}
+	others := slices.DeleteFunc(strings.Split(strings.Join(r.Header.Values("Accept"), ","), ","), func(clause string) bool { return strings.Contains(clause, "Table") })
+	if len(others) == 0 {
+		return f, statusError(http.StatusNotAcceptable, metav1.StatusReasonNotAcceptable, "a %s cannot be shown as a Table; accept %s", k.Kind, typeJSON)
+	}
+	return negotiate(&http.Request{Header: http.Header{"Accept": others}}, inProtobuf(k.Make()))
+}
+
 // marshal writes a document that is not in protobuf.
 func (f format) marshal(pretty bool, body any) ([]byte, error) {
 	if f.yaml {
@@ -129,7 +143,7 @@ func includeObject(r *http.Request) metav1.IncludeObjectPolicy {
 
 // respond answers with one object.
 func (s *Server) respond(w http.ResponseWriter, r *http.Request, code int, k *kinds.Kind, o cache.Object) error {
-	f, err := negotiate(r, inProtobuf(k.Make()))
+	f, err := negotiateFor(r, k)
 	if err != nil {
 		return err
 	}

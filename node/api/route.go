@@ -216,8 +216,9 @@ func verbOf(r *http.Request, t *target) string {
 
 func (s *Server) serveSubresource(w http.ResponseWriter, r *http.Request, t *target) error {
 	switch has := t.kind.Subresource(t.sub) != nil; {
-	case t.sub == "status" && (has || t.kind.Face != nil && t.kind.Stored != nil && t.kind.Stored.Status):
-		return s.serveStatus(w, r, t)
+	case t.sub == "status" && (has || t.kind.Face != nil && t.kind.Stored != nil && t.kind.Stored.Status),
+		has && (t.sub == "approval" || facets[t.kind.Key()+"/"+t.sub].take != nil):
+		return s.servePart(w, r, t)
 	case t.sub == "scale" && has:
 		return s.scale(w, r, t)
 	}
@@ -253,8 +254,6 @@ func (s *Server) serveSubresource(w http.ResponseWriter, r *http.Request, t *tar
 		return s.snapshots.snapshotData(w, r, t)
 	case state.ServiceAccounts + "/token":
 		return s.createAccountToken(w, r, t)
-	case state.Pods + "/ephemeralcontainers":
-		return notServedAs("holon has no ephemeral containers: a pod has those that it was made with; kubectl debug --copy-to makes a pod like it with another one more, kubectl exec runs a command in one of its own")
 	}
 	return notServed()
 }

@@ -52,19 +52,24 @@ func selectorOf(r *http.Request, t *target) (*selector, error) {
 }
 
 func (s *selector) matches(o cache.Object) bool {
+	is, err := s.judge(o)
+	return is || err != nil // so that a list fails with that error, and does not leave the object out
+}
+
+// judge fails if an object cannot be converted to the version whose fields are asked for.
+func (s *selector) judge(o cache.Object) (matches bool, err error) {
 	if !s.labels.Empty() {
 		own, _, _ := unstructured.NestedStringMap(o.Value(), "metadata", "labels")
 		if !s.labels.Matches(labels.Set(own)) {
-			return false
+			return false, nil
 		}
 	}
 	if s.forms != nil {
-		var err error
 		if o, err = s.forms.open(s.kind, o); err != nil {
-			return true // so that the answer fails with this error, and does not leave the object out
+			return false, err
 		}
 	}
-	return s.fields.Empty() || s.fields.Matches(fieldsOf(o))
+	return s.fields.Empty() || s.fields.Matches(fieldsOf(o)), nil
 }
 
 // all tells a selector that chooses nothing.

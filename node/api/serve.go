@@ -23,6 +23,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/internal/admission"
+	"holon/node/internal/limits"
 	"holon/node/internal/webhook"
 )
 
@@ -90,6 +91,7 @@ type Server struct {
 	access       *access.Access
 	issuer       *access.Issuer
 	forms        *forms
+	quotas       *limits.Quotas
 	admission    *admission.Chain
 	exporter     Exporter // nil: the Backend has no metrics
 
@@ -108,6 +110,7 @@ func New(config Config) (*Server, error) {
 	s := &Server{
 		config: config, log: config.Logger,
 		short: newSlots(shortRequestsMax), long: newSlots(longRequestsMax), large: newLists(), small: newLists(), seats: newSlots(seatsMax()),
+		quotas: limits.NewQuotas(config.Cache),
 		access: access.New(config.Cache, config.Backend.ClusterTime),
 		issuer: &access.Issuer{CA: config.CA, Cache: config.Cache, Time: config.Backend.ClusterTime},
 	}
@@ -232,6 +235,7 @@ func (s *Server) Run(ctx context.Context) error {
 	var own sync.WaitGroup
 	own.Go(func() { s.events.followEvents(ctx) })
 	own.Go(func() { s.access.Follow(ctx) })
+	own.Go(func() { s.quotas.Follow(ctx, s.log) })
 	own.Go(func() { s.config.Cache.PackHistory(ctx) })
 	failed := make(chan error, len(s.listeners))
 	for _, l := range s.listeners {
@@ -298,6 +302,7 @@ func (s *Server) routerFor(set *kinds.Registry) *router {
 	mux := http.NewServeMux()
 	discoveryRoutes(mux, set)
 	openAPIRoutes(mux, set)
+	issuerRoutes(mux, s.config.CA)
 	s.holonRoutes(mux)
 	s.metricsRoutes(mux)
 	mux.Handle("/", answerWith(s.serveObjects))

@@ -23,10 +23,8 @@ import (
 	"holon/node/internal/custom"
 )
 
-// serveStatus answers the status subresource. What holon derives of a status stays as it is,
-// whoever writes it, as Kubernetes' own controllers would write it again; what others may keep
-// there (state.Kind.KeptStatus) is stored with the object.
-func (s *Server) serveStatus(w http.ResponseWriter, r *http.Request, t *target) error {
+// servePart answers a subresource that speaks the whole object: the status, or one of the facets.
+func (s *Server) servePart(w http.ResponseWriter, r *http.Request, t *target) error {
 	switch r.Method {
 	case http.MethodGet:
 		return s.get(w, r, t)
@@ -38,7 +36,8 @@ func (s *Server) serveStatus(w http.ResponseWriter, r *http.Request, t *target) 
 	return notAllowed(t, r.Method, "")
 }
 
-// writeStatus keeps what may be kept of the status of obj, and warns of what else it says anew.
+// writeStatus stores what others may keep in a status (state.Kind.KeptStatus). What holon derives is set back at once,
+// as Kubernetes' own controllers would, and the client is warned.
 func (s *Server) writeStatus(ctx context.Context, t *target, current cache.Object, obj runtime.Object, opts writeOptions, warn *warnings) (cache.Object, error) {
 	u, err := s.beginUpdate(t, current, obj)
 	if err != nil {
@@ -52,7 +51,7 @@ func (s *Server) writeStatus(ctx context.Context, t *target, current cache.Objec
 	if err != nil {
 		return cache.Object{}, err
 	}
-	if custom.Of(t.kind) != nil {
+	if err = s.judgeSigning(ctx, t, obj, u.typed); err == nil && custom.Of(t.kind) != nil {
 		err = s.judgeBySchema(ctx, t.kind, next, u.old, warn)
 	}
 	if err == nil {
@@ -61,6 +60,40 @@ func (s *Server) writeStatus(ctx context.Context, t *target, current cache.Objec
 	if err != nil {
 		return cache.Object{}, err
 	}
+	stored, err := s.storeStatus(ctx, t, current, u, next, opts, warn)
+	if err != nil || opts.dryRun || t.kind.Face != nil {
+		return stored, err
+	}
+	lost := overruled(t.kind, u.old, next)
+	if sent := balancerOf(next); !reflect.DeepEqual(sent, balancerOf(u.old)) && !reflect.DeepEqual(sent, balancerOf(stored.Value())) {
+		lost["loadBalancer"] = sent // it is stored, but holon's own addresses are shown
+	}
+	if len(lost) == 0 {
+		return stored, nil
+	}
+	shown, there, err := s.config.Cache.Overrule(current.Key, func(value map[string]any) map[string]any {
+		status, _ := value["status"].(map[string]any)
+		value, status = maps.Clone(value), maps.Collect(maps.All(status))
+		maps.Copy(status, lost)
+		maps.DeleteFunc(status, func(_ string, v any) bool { return v == nil })
+		value["status"] = status
+		return value
+	})
+	if err != nil || !there {
+		return stored, err
+	}
+	return shown, s.endPod(ctx, current, obj, u.typed)
+}
+
+func balancerOf(object map[string]any) any {
+	balancer, _, _ := unstructured.NestedFieldNoCopy(object, "status", "loadBalancer")
+	return balancer
+}
+
+// storeStatus stores what is kept of the status and the metadata in next.
+func (s *Server) storeStatus(
+	ctx context.Context, t *target, current cache.Object, u *updating, next map[string]any, opts writeOptions, warn *warnings,
+) (_ cache.Object, err error) {
 	var kept [2]map[string][]byte
 	for i, v := range []map[string]any{u.old, next} {
 		if kept[i], err = t.kind.Stored.KeptStatus(v); err != nil {
@@ -135,12 +168,43 @@ func butHolons(was, next map[string]string, warn *warnings) map[string]string {
 	return out
 }
 
-// warnStatus names the fields of a status that somebody changes in vain.
-func warnStatus(k *kinds.Kind, old, next map[string]any, warn *warnings) {
+// overruled are the fields of a status that a client changes although holon derives them, with the values that it has sent.
+func overruled(k *kinds.Kind, old, next map[string]any) map[string]any {
 	was, _ := old["status"].(map[string]any)
 	is, _ := next["status"].(map[string]any)
-	for _, field := range slices.Sorted(maps.Keys(is)) {
-		if !k.Stored.KeepsStatus(field) && !fields.IsZero(is[field]) && !reflect.DeepEqual(was[field], is[field]) {
+	lost := map[string]any{}
+	for _, field := range slices.Concat(slices.Collect(maps.Keys(was)), slices.Collect(maps.Keys(is))) {
+		if !k.Stored.KeepsStatus(field) && !reflect.DeepEqual(was[field], is[field]) {
+			lost[field] = is[field]
+		}
+	}
+	said := func(status map[string]any) map[string]any {
+		states := map[string]any{}
+		list, _ := status["conditions"].([]any)
+		for _, entry := range list {
+			c, _ := entry.(map[string]any)
+			if kind, _ := c["type"].(string); !k.Stored.WholeStatus && k.Stored.DerivesCondition(kind) {
+				states[kind] = c["status"]
+			}
+		}
+		return states
+	}
+	before := said(was)
+	for kind, is := range said(is) {
+		if before[kind] != is {
+			lost["conditions"] = next["status"].(map[string]any)["conditions"]
+		}
+	}
+	return lost
+}
+
+// warnStatus names the fields of a status that somebody changes in vain.
+func warnStatus(k *kinds.Kind, old, next map[string]any, warn *warnings) {
+	lost := overruled(k, old, next)
+	for _, field := range slices.Sorted(maps.Keys(lost)) {
+		if field == "conditions" {
+			warn.add("status.conditions: holon derives some of these, so only those of other types are kept")
+		} else if !fields.IsZero(lost[field]) {
 			warn.add("status.%s: holon derives it, so what is written there is not kept", field)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
@@ -19,10 +20,29 @@ import (
 	"holon/node/network"
 )
 
-// reserve refuses a Service that asks for an address or a node port which it cannot get, in Kubernetes' words.
-// Old is what obj replaces, if anything. The caller releases once the write is shown, so that of two requests
-// to this node only one succeeds. Between nodes, node/core/allot settles it afterwards.
+// reserve refuses a write that takes more than there is. Old is what obj replaces, if anything. The caller releases once the write is shown.
 func (s *Server) reserve(ctx context.Context, t *target, obj, old runtime.Object) (release func(), err error) {
+	counted, err := s.quotas.Reserve(t.kind.Key(), t.namespace, obj, old)
+	if err != nil {
+		return nil, apierrors.NewForbidden(t.kind.GroupResource(), obj.(metav1.Object).GetName(), err)
+	}
+	addressed, err := s.reserveAddresses(ctx, t, obj, old)
+	if err != nil {
+		counted()
+		return nil, err
+	}
+	return func() {
+		addressed()
+		counted()
+		if t.kind.Key() == state.Quotas { // so that its writer reads a status that fits
+			_ = s.quotas.Show() // Follow tries again, and logs
+		}
+	}, nil
+}
+
+// reserveAddresses refuses a Service that asks for an address or a node port which it cannot get, in Kubernetes' words.
+// Of two requests to this node only one succeeds. Between nodes, node/core/allot settles it afterwards.
+func (s *Server) reserveAddresses(ctx context.Context, t *target, obj, old runtime.Object) (release func(), err error) {
 	service, is := obj.(*corev1.Service)
 	if !is {
 		return func() {}, nil

@@ -25,7 +25,7 @@ import (
 func (s *Server) overwrite(
 	ctx context.Context, t *target, current cache.Object, obj runtime.Object, opts writeOptions, warn *warnings,
 ) (cache.Object, error) {
-	if t.sub == "status" {
+	if t.sub == "status" || t.sub == "approval" {
 		return s.writeStatus(ctx, t, current, obj, opts, warn)
 	}
 	return s.replace(ctx, t, current, obj, opts, warn)
@@ -158,13 +158,17 @@ func (s *Server) revise(
 ) (_ runtime.Object, value map[string]any, err error) {
 	s.keepReplicas(t, obj, u.typed)
 	var admit *admitter
-	if t.sub == "" { // a Scale was admitted as such
+	if t.sub != "scale" { // a Scale was admitted as such
 		admit = s.admitWrite(ctx, t, &u.opened, opts, warn)
 	}
 	if obj, err = admit.mutate(ctx, obj); err != nil {
 		return nil, nil, err
 	}
-	if value, err = s.prepare(t.kind, obj, u.typed, u.old, warn); err != nil {
+	obj, kind := narrow(t, obj, u.typed)
+	if err := s.furnish(ctx, t, obj, u.typed, warn); err != nil {
+		return nil, nil, err
+	}
+	if value, err = s.prepare(kind, obj, u.typed, u.old, warn); err != nil {
 		return nil, nil, err
 	}
 	if err := s.access.MayChange(access.UserOf(ctx), t.kind.GroupResource(), t.key(), obj, u.typed); err != nil {

@@ -151,6 +151,9 @@ func (s *Server) compose(
 	if obj, err = admit.mutate(ctx, obj); err != nil {
 		return nil, nil, err
 	}
+	if err := s.furnish(ctx, &named, obj, nil, warn); err != nil {
+		return nil, nil, err
+	}
 	if value, err = s.prepare(t.kind, obj, nil, nil, warn); err != nil {
 		return nil, nil, err
 	}
@@ -265,6 +268,7 @@ func (s *Server) prepare(k *kinds.Kind, obj, old runtime.Object, oldValue map[st
 		}
 	}
 	s.adviseAggregation(obj, warn)
+	s.advisePreemption(obj, warn)
 	s.adviseAtMostOnce(k, value, oldValue, warn)
 	if old != nil && reflect.DeepEqual(value["spec"], oldValue["spec"]) && reflect.DeepEqual(value["webhooks"], oldValue["webhooks"]) {
 		return value, nil

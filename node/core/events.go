@@ -2,6 +2,7 @@ package core
 
 import (
 	"reflect"
+	"slices"
 
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
@@ -176,6 +177,7 @@ func (c *Core) handle(ev Event) {
 
 func (c *Core) hostChanged(h Host) {
 	before := c.env.Host
+	h.Devices = c.withAdvertised(h.Devices)
 	c.env.Host = h
 	if c.env.Clocks.HearOwn(h.Wall, c.env.Now) {
 		c.env.Journal.Note(step.ReportChanged) // soon: somebody has set it
@@ -184,6 +186,28 @@ func (c *Core) hostChanged(h Host) {
 	c.trash.Sampled()
 	before.Wall, before.Spare = h.Wall, h.Spare // others hear of these in other ways
 	if !reflect.DeepEqual(before, h) {
+		c.env.Journal.Note(step.HostChanged)
+	}
+}
+
+// withAdvertised is the devices of this host, with the extended resources that clients have written into its Node. Those
+// have no files.
+func (c *Core) withAdvertised(devices []step.Device) []step.Device {
+	const stamp = "advertised"
+	devices = slices.DeleteFunc(slices.Clone(devices), func(d step.Device) bool { return d.Stamp == stamp })
+	for _, d := range c.catalog.Node(c.env.Node).Advertised {
+		if len(devices) < state.DevicesMax && !slices.ContainsFunc(devices, func(own step.Device) bool { return own.Answers(d.Names[0]) }) {
+			devices = append(devices, step.Device{Device: d, Stamp: stamp})
+		}
+	}
+	return devices
+}
+
+// advertise follows a change of this node's own Node.
+func (c *Core) advertise() {
+	before := c.env.Host
+	if c.env.Host.Devices = c.withAdvertised(before.Devices); len(before.Devices)+len(c.env.Host.Devices) > 0 && !reflect.DeepEqual(before.Devices, c.env.Host.Devices) {
+		c.run.DevicesChanged()
 		c.env.Journal.Note(step.HostChanged)
 	}
 }

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/edits"
 	"holon/node/core/internal/gc"
+	"holon/node/core/internal/handover"
 )
 
 func (c *Core) mutate(op Mutate) (crdt.UID, error) {
@@ -27,6 +29,8 @@ func (c *Core) mutate(op Mutate) (crdt.UID, error) {
 		return crdt.UID{}, ErrConflict
 	}
 	switch {
+	case op.Key.Resource() == state.PodMeta && op.New[state.AmendedSpec] != nil && len(c.roster.Levels.TooOld(state.PodsLevel)) > 0:
+		return crdt.UID{}, c.roster.Levels.Await(op.Key, live, op.New)
 	case op.Upsert && live == nil:
 		return op.NewUID, c.env.Set(op.Key, op.NewUID, state.Changes(nil, op.Old, op.New))
 	case op.Upsert:
@@ -35,12 +39,23 @@ func (c *Core) mutate(op Mutate) (crdt.UID, error) {
 		return crdt.UID{}, ErrExists
 	case op.Create:
 		return op.NewUID, c.create(op)
-	case live == nil || live.UID != op.UID:
+	case live == nil || live.UID != op.UID && (op.Key.Resource() != state.Pods || !state.Succeeds(live, op.UID)): // a released pod keeps the UID that it showed
 		return crdt.UID{}, ErrNotFound
 	case op.Delete:
-		return live.UID, gc.Delete(c.env, op.Key, op.Cascade)
+		return live.UID, c.delete(op, live)
 	}
 	return live.UID, cmp.Or(c.env.Edits.Update(op.Key, live, op.Old, op.New), gc.Release(c.env, op.Key))
+}
+
+func (c *Core) delete(op Mutate, live *crdt.Object) error {
+	if w := c.catalog.Workload(c.catalog.UID(op.Key)); w != nil && !w.Bare() && !w.Stops {
+		life := state.LifeOf(live)
+		orphan := slices.Contains(life.Finalized(op.Cascade), state.OrphanFinalizer)
+		if err := (handover.Broker{Cluster: c.cluster, Collector: c.gc}).Deleting(w, c.plan.Slots(w), orphan); err != nil {
+			return err
+		}
+	}
+	return gc.Delete(c.env, op.Key, op.Cascade)
 }
 
 func (c *Core) create(op Mutate) error {

@@ -25,7 +25,7 @@ func (c *Core) makeReaders() map[string]reader {
 		state.Snapshots: c.snapshots.ReadSnapshot,
 
 		// These are read from their records when they are needed.
-		state.Namespaces: nil, state.Tokens: nil, state.DataKeys: nil,
+		state.Tokens: nil, state.DataKeys: nil,
 	})
 	return readers
 }
@@ -76,6 +76,9 @@ func (c *Core) read(key state.Key, rec *crdt.Record) {
 	}
 	c.gc.Read(key, rec)
 	c.roster.Levels.Read(key, rec)
+	if key == state.MakeKey(state.Nodes, "", c.env.Node) {
+		c.advertise()
+	}
 }
 
 // apply does what follows from an event of the replica. Changed records are read before merges are

@@ -179,7 +179,7 @@ func TestAPodShowsWhenItsNamesakeGoes(t *testing.T) {
 	w, names := x.catalog.Workload(x.uid), map[string]state.RunStatus{}
 	for i := state.SlotIndex(0); ; i++ { // names have 25 bits, so this takes some thousand tries
 		r := state.RunStatus{Slot: state.SlotID{Workload: x.uid, Index: i}, Run: state.RunID(fmt.Sprintf("%08d", i)), Revision: w.Revision}
-		name := workload.PodName(w, r.Slot, r.Revision, r.Run)
+		name := workload.PodName(w, &state.Slot{ID: r.Slot}, r.Revision, r.Run)
 		first, taken := names[name]
 		if names[name] = r; !taken {
 			continue
@@ -199,7 +199,7 @@ func TestOneOfTwoNamesakesIsReplaced(t *testing.T) {
 	w, last := x.catalog.Workload(x.uid), x.catalog.Slots(x.uid)[replicas-1]
 	for taken := false; !taken; { // as if its pod had been deleted until a successor drew the name of another
 		last.Run.Nonce++
-		name := workload.PodName(w, last.ID, w.Revision, state.MakeRunID(last.ID, w.Revision, last.Home.Node, last.Run.Nonce))
+		name := workload.PodName(w, &last, w.Revision, state.MakeRunID(last.ID, w.Revision, last.Home.Node, last.Run.Nonce))
 		other, shown := x.shown[state.MakeKey(state.Pods, "default", name)]
 		taken = shown && other.Pod.Slot != last.ID
 	}

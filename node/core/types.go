@@ -103,6 +103,7 @@ const (
 	Discard   = run.Discard
 	Provision = run.Provision
 	Rename    = run.Rename
+	Resize    = run.Resize
 )
 
 // StagedPrefix begins the name under which the target of a move stages a volume.

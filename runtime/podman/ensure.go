@@ -208,6 +208,9 @@ func (r *Runtime) runAttempt(ctx context.Context, spec runtime.Spec, index, numb
 	if err := r.giveDevices(ctx, s, &c, box.rootful); err != nil {
 		return err
 	}
+	if err := r.joinTarget(ctx, s, &spec, &c); err != nil {
+		return err
+	}
 	if err := r.inheritVolumes(ctx, s, before); err != nil {
 		return err
 	}

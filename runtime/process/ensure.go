@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"holon/runtime"
 	"holon/runtime/process/shim"
@@ -40,6 +41,9 @@ func (r *Runtime) EnsurePod(ctx context.Context, spec runtime.Spec) error {
 		if err := r.refill(p, spec); err != nil {
 			return diskError(op, r.cfg.Dir, err)
 		}
+	}
+	if slices.ContainsFunc(spec.Containers[min(len(p.containers), len(spec.Containers)):], func(c runtime.Container) bool { return !c.Waits }) {
+		return &runtime.Error{Kind: runtime.BadSpec, Op: op, Err: errors.New("this node runs pods as plain processes, and cannot add a container to one"), Next: "use exec"}
 	}
 	for _, c := range p.containers {
 		wanted := containerOf(spec, c.spec)
@@ -123,6 +127,9 @@ func (r *Runtime) find(op string, id runtime.RunID, name string) (*pod, *contain
 
 // checkSpec refuses whole what can never run here.
 func (r *Runtime) checkSpec(spec runtime.Spec) error {
+	if spec.Handler != "" {
+		return fmt.Errorf("its RuntimeClass asks for the OCI runtime %s, and this node runs pods as plain processes", spec.Handler)
+	}
 	if !runIDRE.MatchString(string(spec.ID)) {
 		return fmt.Errorf("RunID %q is not 1 to 32 characters of [a-z0-9]", spec.ID)
 	}

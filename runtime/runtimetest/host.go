@@ -185,7 +185,11 @@ func (h *Host) Apply(now time.Duration, spec runtime.Spec) error {
 	}
 	for _, wanted := range spec.Containers {
 		_, c := h.find(spec.ID, wanted.Name)
-		if c == nil || c.id != "" || wanted.Waits { // nil: of another spec than the pod was made from
+		if c == nil { // added since, to look at the others
+			c = newContainer(wanted)
+			pod.containers = append(pod.containers, c)
+		}
+		if c.id != "" || wanted.Waits {
 			continue
 		}
 		if c.spec = wanted; h.missing[wanted.Image] {
@@ -296,11 +300,15 @@ func (h *Host) create(op string, spec runtime.Spec) (*simPod, error) {
 		pod.hostIPs = []string{ip}
 	}
 	for _, c := range spec.Containers {
-		pod.containers = append(pod.containers, &simContainer{spec: c, state: runtime.Created, startAt: Never, exitAt: Never, killAt: Never})
+		pod.containers = append(pod.containers, newContainer(c))
 	}
 	h.pods[spec.ID] = pod
 	h.counts.Applied++
 	return pod, nil
+}
+
+func newContainer(spec runtime.Container) *simContainer {
+	return &simContainer{spec: spec, state: runtime.Created, startAt: Never, exitAt: Never, killAt: Never}
 }
 
 // Start is StartContainer.

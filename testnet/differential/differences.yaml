@@ -17,3 +17,5 @@
   why: The same meaning; lists of custom objects are written like those of other kinds.
 - where: 'objects/(status|scaled): \.metadata\.managedFields\[differential,Update,status]\.fieldsV1'
   why: Kubernetes makes the writer of a status the owner of labels that it has just ignored.
+- where: 'objects/scaled: \.metadata\.managedFields\[differential,Update,scale]\.time'
+  why: Kubernetes leaves out the time of a write through scale.

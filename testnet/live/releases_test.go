@@ -26,6 +26,9 @@ func stored(t *testing.T, r result) (objects []string) {
 	return objects
 }
 
+// defaultsShown are those of Services and namespaces, which no release has shown.
+const defaultsShown = `"kubernetes.io/metadata.name":"shop",|"(in|ex)ternalTrafficPolicy":"Cluster",|"ipFamilies":\["IPv4"\],"ipFamilyPolicy":"SingleStack",|"sessionAffinity":"None",`
+
 // A node has no peer here to fetch anything from, so all that it shows after the update comes from the disk that the release wrote.
 func TestDataOfEveryReleaseOpensWhole(t *testing.T) {
 	t.Parallel()
@@ -34,7 +37,7 @@ func TestDataOfEveryReleaseOpensWhole(t *testing.T) {
 		manifests []string
 		changes   string // what the changelog says an update changes
 	}{
-		{firstRelease, []string{"0.1.0.yaml"}, `"clusterIP":"[\d.]+","clusterIPs":\["[\d.]+"\]`},
+		{firstRelease, []string{"0.1.0.yaml"}, `|"clusterIP":"[\d.]+","clusterIPs":\["[\d.]+"\]`},
 		{lastRelease, []string{"0.1.0.yaml", "0.2.0.yaml"}, ``},
 	} {
 		t.Run(release.commit, func(t *testing.T) {
@@ -59,7 +62,7 @@ func TestDataOfEveryReleaseOpensWhole(t *testing.T) {
 			if len(before) != len(names) || len(after) != len(names) {
 				t.Fatalf("%d objects before the update and %d after it, want %d", len(before), len(after), len(names))
 			}
-			changes := regexp.MustCompile(release.changes)
+			changes := regexp.MustCompile(defaultsShown + release.changes)
 			for i := range before {
 				if changes.ReplaceAllString(before[i], "") != changes.ReplaceAllString(after[i], "") {
 					t.Errorf("before the update: %s\nafter it: %s", before[i], after[i])

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-const programBytesMax = 75_000_000
+const programBytesMax = 76_000_000
 
 func TestTheProgramStaysSmall(t *testing.T) {
 	info, err := os.Stat(holonProgram)

@@ -24,6 +24,8 @@ const (
 	RemoveUnusedImages    Name = "remove-unused-images"
 	MajorityLeases        Name = "majority-leases"
 	AggregateRoles        Name = "aggregate-roles"
+	AdoptPods             Name = "adopt-pods"
+	Preemption            Name = "preemption"
 	RenewAnonymousVolumes Name = "renew-anonymous-volumes"
 	IsolateNetworks       Name = "isolate-networks"
 	ImageHealthchecks     Name = "image-healthchecks"
@@ -60,6 +62,8 @@ var All = []Default{
 	{Name: RemoveUnusedImages, Scope: Cluster, Effect: "a node whose disk is short removes unused images that holon brought and can get again"},
 	{Name: MajorityLeases, Scope: Cluster, Effect: "from three members on, a Lease is a lock: a side without a majority of the voters cannot take or renew it"},
 	{Name: AggregateRoles, Scope: Cluster, Effect: "the roles view, edit and admin also grant what ClusterRoles add to them by their labels"},
+	{Name: AdoptPods, Scope: Cluster, Effect: "workloads release pods whose labels no longer match, and adopt matching ones that have no owner"},
+	{Name: Preemption, Scope: Cluster, Effect: "pods that fit nowhere take the room of pods of lower priority, and NoExecute taints delete bare Pods"},
 	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
 	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
 	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},

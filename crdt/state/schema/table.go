@@ -5,414 +5,440 @@ package schema
 var (
 	t0 = &Type{Kind: Scalar}
 	t1 = &Type{Kind: Atomic}
-	// v1.ClusterRoleBinding
-	t2 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"roleRef", t1}, {"subjects", t1}}}
+	// v1.CertificateSigningRequest
+	t2 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t8}}}
 	// v1.ObjectMeta
 	t3 = &Type{Kind: Struct, named: []field{{"annotations", t4}, {"creationTimestamp", t0}, {"deletionGracePeriodSeconds", t0}, {"deletionTimestamp", t0}, {"finalizers", t6}, {"generateName", t0}, {"generation", t0}, {"labels", t4}, {"managedFields", t7}, {"name", t0}, {"namespace", t0}, {"ownerReferences", t5}, {"resourceVersion", t0}, {"selfLink", t0}, {"uid", t0}}}
 	t4 = &Type{Kind: Map, elem: t0}
 	t5 = &Type{Kind: ListMap, elem: t1, keys: []string{"uid"}}
 	t6 = &Type{Kind: Set, elem: t0}
 	t7 = &Type{Kind: ListMap, elem: t1, keys: []string{"manager", "operation", "apiVersion", "subresource"}}
+	// v1.CertificateSigningRequestSpec
+	t8 = &Type{Kind: Struct, named: []field{{"expirationSeconds", t0}, {"extra", t9}, {"groups", t1}, {"request", t0}, {"signerName", t0}, {"uid", t0}, {"usages", t1}, {"username", t0}}}
+	t9 = &Type{Kind: Map, elem: t1}
+	// v1.ClusterRoleBinding
+	t10 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"roleRef", t1}, {"subjects", t1}}}
 	// v1.ClusterRole
-	t8 = &Type{Kind: Struct, named: []field{{"aggregationRule", t9}, {"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"rules", t1}}}
+	t11 = &Type{Kind: Struct, named: []field{{"aggregationRule", t12}, {"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"rules", t1}}}
 	// v1.AggregationRule
-	t9 = &Type{Kind: Struct, named: []field{{"clusterRoleSelectors", t1}}}
+	t12 = &Type{Kind: Struct, named: []field{{"clusterRoleSelectors", t1}}}
 	// v1.ConfigMap
-	t10 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"binaryData", t4}, {"data", t4}, {"immutable", t0}, {"kind", t0}, {"metadata", t3}}}
+	t13 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"binaryData", t4}, {"data", t4}, {"immutable", t0}, {"kind", t0}, {"metadata", t3}}}
 	// v1.CronJob
-	t11 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t12}}}
+	t14 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t15}}}
 	// v1.CronJobSpec
-	t12 = &Type{Kind: Struct, named: []field{{"concurrencyPolicy", t0}, {"failedJobsHistoryLimit", t0}, {"jobTemplate", t13}, {"schedule", t0}, {"startingDeadlineSeconds", t0}, {"successfulJobsHistoryLimit", t0}, {"suspend", t0}, {"timeZone", t0}}}
+	t15 = &Type{Kind: Struct, named: []field{{"concurrencyPolicy", t0}, {"failedJobsHistoryLimit", t0}, {"jobTemplate", t16}, {"schedule", t0}, {"startingDeadlineSeconds", t0}, {"successfulJobsHistoryLimit", t0}, {"suspend", t0}, {"timeZone", t0}}}
 	// v1.JobTemplateSpec
-	t13 = &Type{Kind: Struct, named: []field{{"metadata", t3}, {"spec", t14}}}
+	t16 = &Type{Kind: Struct, named: []field{{"metadata", t3}, {"spec", t17}}}
 	// v1.JobSpec
-	t14 = &Type{Kind: Struct, named: []field{{"activeDeadlineSeconds", t0}, {"backoffLimit", t0}, {"backoffLimitPerIndex", t0}, {"completionMode", t0}, {"completions", t0}, {"managedBy", t0}, {"manualSelector", t0}, {"maxFailedIndexes", t0}, {"parallelism", t0}, {"podFailurePolicy", t15}, {"podReplacementPolicy", t0}, {"selector", t1}, {"successPolicy", t16}, {"suspend", t0}, {"template", t17}, {"ttlSecondsAfterFinished", t0}}}
+	t17 = &Type{Kind: Struct, named: []field{{"activeDeadlineSeconds", t0}, {"backoffLimit", t0}, {"backoffLimitPerIndex", t0}, {"completionMode", t0}, {"completions", t0}, {"managedBy", t0}, {"manualSelector", t0}, {"maxFailedIndexes", t0}, {"parallelism", t0}, {"podFailurePolicy", t18}, {"podReplacementPolicy", t0}, {"selector", t1}, {"successPolicy", t19}, {"suspend", t0}, {"template", t20}, {"ttlSecondsAfterFinished", t0}}}
 	// v1.PodFailurePolicy
-	t15 = &Type{Kind: Struct, Whole: true, named: []field{{"rules", t1}}}
+	t18 = &Type{Kind: Struct, Whole: true, named: []field{{"rules", t1}}}
 	// v1.SuccessPolicy
-	t16 = &Type{Kind: Struct, Whole: true, named: []field{{"rules", t1}}}
+	t19 = &Type{Kind: Struct, Whole: true, named: []field{{"rules", t1}}}
 	// v1.PodTemplateSpec
-	t17 = &Type{Kind: Struct, named: []field{{"metadata", t3}, {"spec", t18}}}
+	t20 = &Type{Kind: Struct, named: []field{{"metadata", t3}, {"spec", t21}}}
 	// v1.PodSpec
-	t18 = &Type{Kind: Struct, named: []field{{"activeDeadlineSeconds", t0}, {"affinity", t87}, {"automountServiceAccountToken", t0}, {"containers", t82}, {"dnsConfig", t93}, {"dnsPolicy", t0}, {"enableServiceLinks", t0}, {"ephemeralContainers", t84}, {"hostAliases", t92}, {"hostIPC", t0}, {"hostNetwork", t0}, {"hostPID", t0}, {"hostUsers", t0}, {"hostname", t0}, {"hostnameOverride", t0}, {"imagePullSecrets", t86}, {"initContainers", t82}, {"nodeName", t0}, {"nodeSelector", t1}, {"os", t96}, {"overhead", t4}, {"preemptionPolicy", t0}, {"priority", t0}, {"priorityClassName", t0}, {"readinessGates", t1}, {"resourceClaims", t100}, {"resources", t61}, {"restartPolicy", t0}, {"runtimeClassName", t0}, {"schedulerName", t0}, {"schedulingGates", t98}, {"securityContext", t85}, {"serviceAccount", t0}, {"serviceAccountName", t0}, {"setHostnameAsFQDN", t0}, {"shareProcessNamespace", t0}, {"subdomain", t0}, {"terminationGracePeriodSeconds", t0}, {"tolerations", t1}, {"topologySpreadConstraints", t95}, {"volumes", t54}, {"workloadRef", t101}}}
+	t21 = &Type{Kind: Struct, named: []field{{"activeDeadlineSeconds", t0}, {"affinity", t90}, {"automountServiceAccountToken", t0}, {"containers", t85}, {"dnsConfig", t96}, {"dnsPolicy", t0}, {"enableServiceLinks", t0}, {"ephemeralContainers", t87}, {"hostAliases", t95}, {"hostIPC", t0}, {"hostNetwork", t0}, {"hostPID", t0}, {"hostUsers", t0}, {"hostname", t0}, {"hostnameOverride", t0}, {"imagePullSecrets", t89}, {"initContainers", t85}, {"nodeName", t0}, {"nodeSelector", t1}, {"os", t99}, {"overhead", t4}, {"preemptionPolicy", t0}, {"priority", t0}, {"priorityClassName", t0}, {"readinessGates", t1}, {"resourceClaims", t103}, {"resources", t64}, {"restartPolicy", t0}, {"runtimeClassName", t0}, {"schedulerName", t0}, {"schedulingGates", t101}, {"securityContext", t88}, {"serviceAccount", t0}, {"serviceAccountName", t0}, {"setHostnameAsFQDN", t0}, {"shareProcessNamespace", t0}, {"subdomain", t0}, {"terminationGracePeriodSeconds", t0}, {"tolerations", t1}, {"topologySpreadConstraints", t98}, {"volumes", t57}, {"workloadRef", t104}}}
 	// v1.Volume
-	t19 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"awsElasticBlockStore", t23}, {"azureDisk", t41}, {"azureFile", t37}, {"cephfs", t33}, {"cinder", t32}, {"configMap", t38}, {"csi", t47}, {"downwardAPI", t35}, {"emptyDir", t21}, {"ephemeral", t48}, {"fc", t36}, {"flexVolume", t31}, {"flocker", t34}, {"gcePersistentDisk", t22}, {"gitRepo", t24}, {"glusterfs", t28}, {"hostPath", t20}, {"image", t53}, {"iscsi", t27}, {"name", t0}, {"nfs", t26}, {"persistentVolumeClaim", t29}, {"photonPersistentDisk", t42}, {"portworxVolume", t44}, {"projected", t43}, {"quobyte", t40}, {"rbd", t30}, {"scaleIO", t45}, {"secret", t25}, {"storageos", t46}, {"vsphereVolume", t39}}}
+	t22 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"awsElasticBlockStore", t26}, {"azureDisk", t44}, {"azureFile", t40}, {"cephfs", t36}, {"cinder", t35}, {"configMap", t41}, {"csi", t50}, {"downwardAPI", t38}, {"emptyDir", t24}, {"ephemeral", t51}, {"fc", t39}, {"flexVolume", t34}, {"flocker", t37}, {"gcePersistentDisk", t25}, {"gitRepo", t27}, {"glusterfs", t31}, {"hostPath", t23}, {"image", t56}, {"iscsi", t30}, {"name", t0}, {"nfs", t29}, {"persistentVolumeClaim", t32}, {"photonPersistentDisk", t45}, {"portworxVolume", t47}, {"projected", t46}, {"quobyte", t43}, {"rbd", t33}, {"scaleIO", t48}, {"secret", t28}, {"storageos", t49}, {"vsphereVolume", t42}}}
 	// v1.HostPathVolumeSource
-	t20 = &Type{Kind: Struct, named: []field{{"path", t0}, {"type", t0}}}
+	t23 = &Type{Kind: Struct, named: []field{{"path", t0}, {"type", t0}}}
 	// v1.EmptyDirVolumeSource
-	t21 = &Type{Kind: Struct, named: []field{{"medium", t0}, {"sizeLimit", t0}}}
+	t24 = &Type{Kind: Struct, named: []field{{"medium", t0}, {"sizeLimit", t0}}}
 	// v1.GCEPersistentDiskVolumeSource
-	t22 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"partition", t0}, {"pdName", t0}, {"readOnly", t0}}}
+	t25 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"partition", t0}, {"pdName", t0}, {"readOnly", t0}}}
 	// v1.AWSElasticBlockStoreVolumeSource
-	t23 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"partition", t0}, {"readOnly", t0}, {"volumeID", t0}}}
+	t26 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"partition", t0}, {"readOnly", t0}, {"volumeID", t0}}}
 	// v1.GitRepoVolumeSource
-	t24 = &Type{Kind: Struct, named: []field{{"directory", t0}, {"repository", t0}, {"revision", t0}}}
+	t27 = &Type{Kind: Struct, named: []field{{"directory", t0}, {"repository", t0}, {"revision", t0}}}
 	// v1.SecretVolumeSource
-	t25 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"items", t1}, {"optional", t0}, {"secretName", t0}}}
+	t28 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"items", t1}, {"optional", t0}, {"secretName", t0}}}
 	// v1.NFSVolumeSource
-	t26 = &Type{Kind: Struct, named: []field{{"path", t0}, {"readOnly", t0}, {"server", t0}}}
+	t29 = &Type{Kind: Struct, named: []field{{"path", t0}, {"readOnly", t0}, {"server", t0}}}
 	// v1.ISCSIVolumeSource
-	t27 = &Type{Kind: Struct, named: []field{{"chapAuthDiscovery", t0}, {"chapAuthSession", t0}, {"fsType", t0}, {"initiatorName", t0}, {"iqn", t0}, {"iscsiInterface", t0}, {"lun", t0}, {"portals", t1}, {"readOnly", t0}, {"secretRef", t1}, {"targetPortal", t0}}}
+	t30 = &Type{Kind: Struct, named: []field{{"chapAuthDiscovery", t0}, {"chapAuthSession", t0}, {"fsType", t0}, {"initiatorName", t0}, {"iqn", t0}, {"iscsiInterface", t0}, {"lun", t0}, {"portals", t1}, {"readOnly", t0}, {"secretRef", t1}, {"targetPortal", t0}}}
 	// v1.GlusterfsVolumeSource
-	t28 = &Type{Kind: Struct, named: []field{{"endpoints", t0}, {"path", t0}, {"readOnly", t0}}}
+	t31 = &Type{Kind: Struct, named: []field{{"endpoints", t0}, {"path", t0}, {"readOnly", t0}}}
 	// v1.PersistentVolumeClaimVolumeSource
-	t29 = &Type{Kind: Struct, named: []field{{"claimName", t0}, {"readOnly", t0}}}
+	t32 = &Type{Kind: Struct, named: []field{{"claimName", t0}, {"readOnly", t0}}}
 	// v1.RBDVolumeSource
-	t30 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"image", t0}, {"keyring", t0}, {"monitors", t1}, {"pool", t0}, {"readOnly", t0}, {"secretRef", t1}, {"user", t0}}}
+	t33 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"image", t0}, {"keyring", t0}, {"monitors", t1}, {"pool", t0}, {"readOnly", t0}, {"secretRef", t1}, {"user", t0}}}
 	// v1.FlexVolumeSource
-	t31 = &Type{Kind: Struct, named: []field{{"driver", t0}, {"fsType", t0}, {"options", t4}, {"readOnly", t0}, {"secretRef", t1}}}
+	t34 = &Type{Kind: Struct, named: []field{{"driver", t0}, {"fsType", t0}, {"options", t4}, {"readOnly", t0}, {"secretRef", t1}}}
 	// v1.CinderVolumeSource
-	t32 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeID", t0}}}
+	t35 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeID", t0}}}
 	// v1.CephFSVolumeSource
-	t33 = &Type{Kind: Struct, named: []field{{"monitors", t1}, {"path", t0}, {"readOnly", t0}, {"secretFile", t0}, {"secretRef", t1}, {"user", t0}}}
+	t36 = &Type{Kind: Struct, named: []field{{"monitors", t1}, {"path", t0}, {"readOnly", t0}, {"secretFile", t0}, {"secretRef", t1}, {"user", t0}}}
 	// v1.FlockerVolumeSource
-	t34 = &Type{Kind: Struct, named: []field{{"datasetName", t0}, {"datasetUUID", t0}}}
+	t37 = &Type{Kind: Struct, named: []field{{"datasetName", t0}, {"datasetUUID", t0}}}
 	// v1.DownwardAPIVolumeSource
-	t35 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"items", t1}}}
+	t38 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"items", t1}}}
 	// v1.FCVolumeSource
-	t36 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"lun", t0}, {"readOnly", t0}, {"targetWWNs", t1}, {"wwids", t1}}}
+	t39 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"lun", t0}, {"readOnly", t0}, {"targetWWNs", t1}, {"wwids", t1}}}
 	// v1.AzureFileVolumeSource
-	t37 = &Type{Kind: Struct, named: []field{{"readOnly", t0}, {"secretName", t0}, {"shareName", t0}}}
+	t40 = &Type{Kind: Struct, named: []field{{"readOnly", t0}, {"secretName", t0}, {"shareName", t0}}}
 	// v1.ConfigMapVolumeSource
-	t38 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"items", t1}, {"name", t0}, {"optional", t0}}}
+	t41 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"items", t1}, {"name", t0}, {"optional", t0}}}
 	// v1.VsphereVirtualDiskVolumeSource
-	t39 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"storagePolicyID", t0}, {"storagePolicyName", t0}, {"volumePath", t0}}}
+	t42 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"storagePolicyID", t0}, {"storagePolicyName", t0}, {"volumePath", t0}}}
 	// v1.QuobyteVolumeSource
-	t40 = &Type{Kind: Struct, named: []field{{"group", t0}, {"readOnly", t0}, {"registry", t0}, {"tenant", t0}, {"user", t0}, {"volume", t0}}}
+	t43 = &Type{Kind: Struct, named: []field{{"group", t0}, {"readOnly", t0}, {"registry", t0}, {"tenant", t0}, {"user", t0}, {"volume", t0}}}
 	// v1.AzureDiskVolumeSource
-	t41 = &Type{Kind: Struct, named: []field{{"cachingMode", t0}, {"diskName", t0}, {"diskURI", t0}, {"fsType", t0}, {"kind", t0}, {"readOnly", t0}}}
+	t44 = &Type{Kind: Struct, named: []field{{"cachingMode", t0}, {"diskName", t0}, {"diskURI", t0}, {"fsType", t0}, {"kind", t0}, {"readOnly", t0}}}
 	// v1.PhotonPersistentDiskVolumeSource
-	t42 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"pdID", t0}}}
+	t45 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"pdID", t0}}}
 	// v1.ProjectedVolumeSource
-	t43 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"sources", t1}}}
+	t46 = &Type{Kind: Struct, named: []field{{"defaultMode", t0}, {"sources", t1}}}
 	// v1.PortworxVolumeSource
-	t44 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"volumeID", t0}}}
+	t47 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"volumeID", t0}}}
 	// v1.ScaleIOVolumeSource
-	t45 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"gateway", t0}, {"protectionDomain", t0}, {"readOnly", t0}, {"secretRef", t1}, {"sslEnabled", t0}, {"storageMode", t0}, {"storagePool", t0}, {"system", t0}, {"volumeName", t0}}}
+	t48 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"gateway", t0}, {"protectionDomain", t0}, {"readOnly", t0}, {"secretRef", t1}, {"sslEnabled", t0}, {"storageMode", t0}, {"storagePool", t0}, {"system", t0}, {"volumeName", t0}}}
 	// v1.StorageOSVolumeSource
-	t46 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeName", t0}, {"volumeNamespace", t0}}}
+	t49 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeName", t0}, {"volumeNamespace", t0}}}
 	// v1.CSIVolumeSource
-	t47 = &Type{Kind: Struct, named: []field{{"driver", t0}, {"fsType", t0}, {"nodePublishSecretRef", t1}, {"readOnly", t0}, {"volumeAttributes", t4}}}
+	t50 = &Type{Kind: Struct, named: []field{{"driver", t0}, {"fsType", t0}, {"nodePublishSecretRef", t1}, {"readOnly", t0}, {"volumeAttributes", t4}}}
 	// v1.EphemeralVolumeSource
-	t48 = &Type{Kind: Struct, named: []field{{"volumeClaimTemplate", t49}}}
+	t51 = &Type{Kind: Struct, named: []field{{"volumeClaimTemplate", t52}}}
 	// v1.PersistentVolumeClaimTemplate
-	t49 = &Type{Kind: Struct, named: []field{{"metadata", t3}, {"spec", t50}}}
+	t52 = &Type{Kind: Struct, named: []field{{"metadata", t3}, {"spec", t53}}}
 	// v1.PersistentVolumeClaimSpec
-	t50 = &Type{Kind: Struct, named: []field{{"accessModes", t1}, {"dataSource", t1}, {"dataSourceRef", t52}, {"resources", t51}, {"selector", t1}, {"storageClassName", t0}, {"volumeAttributesClassName", t0}, {"volumeMode", t0}, {"volumeName", t0}}}
+	t53 = &Type{Kind: Struct, named: []field{{"accessModes", t1}, {"dataSource", t1}, {"dataSourceRef", t55}, {"resources", t54}, {"selector", t1}, {"storageClassName", t0}, {"volumeAttributesClassName", t0}, {"volumeMode", t0}, {"volumeName", t0}}}
 	// v1.VolumeResourceRequirements
-	t51 = &Type{Kind: Struct, Whole: true, named: []field{{"limits", t4}, {"requests", t4}}}
+	t54 = &Type{Kind: Struct, Whole: true, named: []field{{"limits", t4}, {"requests", t4}}}
 	// v1.TypedObjectReference
-	t52 = &Type{Kind: Struct, named: []field{{"apiGroup", t0}, {"kind", t0}, {"name", t0}, {"namespace", t0}}}
+	t55 = &Type{Kind: Struct, named: []field{{"apiGroup", t0}, {"kind", t0}, {"name", t0}, {"namespace", t0}}}
 	// v1.ImageVolumeSource
-	t53 = &Type{Kind: Struct, named: []field{{"pullPolicy", t0}, {"reference", t0}}}
-	t54 = &Type{Kind: ListMap, elem: t19, keys: []string{"name"}}
+	t56 = &Type{Kind: Struct, named: []field{{"pullPolicy", t0}, {"reference", t0}}}
+	t57 = &Type{Kind: ListMap, elem: t22, keys: []string{"name"}}
 	// v1.Container
-	t55 = &Type{Kind: Struct, named: []field{{"args", t1}, {"command", t1}, {"env", t60}, {"envFrom", t1}, {"image", t0}, {"imagePullPolicy", t0}, {"lifecycle", t73}, {"livenessProbe", t68}, {"name", t0}, {"ports", t57}, {"readinessProbe", t68}, {"resizePolicy", t1}, {"resources", t61}, {"restartPolicy", t0}, {"restartPolicyRules", t1}, {"securityContext", t76}, {"startupProbe", t68}, {"stdin", t0}, {"stdinOnce", t0}, {"terminationMessagePath", t0}, {"terminationMessagePolicy", t0}, {"tty", t0}, {"volumeDevices", t67}, {"volumeMounts", t65}, {"workingDir", t0}}}
+	t58 = &Type{Kind: Struct, named: []field{{"args", t1}, {"command", t1}, {"env", t63}, {"envFrom", t1}, {"image", t0}, {"imagePullPolicy", t0}, {"lifecycle", t76}, {"livenessProbe", t71}, {"name", t0}, {"ports", t60}, {"readinessProbe", t71}, {"resizePolicy", t1}, {"resources", t64}, {"restartPolicy", t0}, {"restartPolicyRules", t1}, {"securityContext", t79}, {"startupProbe", t71}, {"stdin", t0}, {"stdinOnce", t0}, {"terminationMessagePath", t0}, {"terminationMessagePolicy", t0}, {"tty", t0}, {"volumeDevices", t70}, {"volumeMounts", t68}, {"workingDir", t0}}}
 	// v1.ContainerPort
-	t56 = &Type{Kind: Struct, Whole: true, named: []field{{"containerPort", t0}, {"hostIP", t0}, {"hostPort", t0}, {"name", t0}, {"protocol", t0}}}
-	t57 = &Type{Kind: ListMap, elem: t56, keys: []string{"containerPort", "protocol"}}
+	t59 = &Type{Kind: Struct, Whole: true, named: []field{{"containerPort", t0}, {"hostIP", t0}, {"hostPort", t0}, {"name", t0}, {"protocol", t0}}}
+	t60 = &Type{Kind: ListMap, elem: t59, keys: []string{"containerPort", "protocol"}}
 	// v1.EnvVar
-	t58 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"name", t0}, {"value", t0}, {"valueFrom", t59}}}
+	t61 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"name", t0}, {"value", t0}, {"valueFrom", t62}}}
 	// v1.EnvVarSource
-	t59 = &Type{Kind: Struct, Choice: true, named: []field{{"configMapKeyRef", t1}, {"fieldRef", t1}, {"fileKeyRef", t1}, {"resourceFieldRef", t1}, {"secretKeyRef", t1}}}
-	t60 = &Type{Kind: ListMap, elem: t58, keys: []string{"name"}}
+	t62 = &Type{Kind: Struct, Choice: true, named: []field{{"configMapKeyRef", t1}, {"fieldRef", t1}, {"fileKeyRef", t1}, {"resourceFieldRef", t1}, {"secretKeyRef", t1}}}
+	t63 = &Type{Kind: ListMap, elem: t61, keys: []string{"name"}}
 	// v1.ResourceRequirements
-	t61 = &Type{Kind: Struct, Whole: true, named: []field{{"claims", t63}, {"limits", t4}, {"requests", t4}}}
+	t64 = &Type{Kind: Struct, Whole: true, named: []field{{"claims", t66}, {"limits", t4}, {"requests", t4}}}
 	// v1.ResourceClaim
-	t62 = &Type{Kind: Struct, named: []field{{"name", t0}, {"request", t0}}}
-	t63 = &Type{Kind: ListMap, elem: t62, keys: []string{"name"}}
+	t65 = &Type{Kind: Struct, named: []field{{"name", t0}, {"request", t0}}}
+	t66 = &Type{Kind: ListMap, elem: t65, keys: []string{"name"}}
 	// v1.VolumeMount
-	t64 = &Type{Kind: Struct, named: []field{{"mountPath", t0}, {"mountPropagation", t0}, {"name", t0}, {"readOnly", t0}, {"recursiveReadOnly", t0}, {"subPath", t0}, {"subPathExpr", t0}}}
-	t65 = &Type{Kind: ListMap, elem: t64, keys: []string{"mountPath"}}
+	t67 = &Type{Kind: Struct, named: []field{{"mountPath", t0}, {"mountPropagation", t0}, {"name", t0}, {"readOnly", t0}, {"recursiveReadOnly", t0}, {"subPath", t0}, {"subPathExpr", t0}}}
+	t68 = &Type{Kind: ListMap, elem: t67, keys: []string{"mountPath"}}
 	// v1.VolumeDevice
-	t66 = &Type{Kind: Struct, named: []field{{"devicePath", t0}, {"name", t0}}}
-	t67 = &Type{Kind: ListMap, elem: t66, keys: []string{"devicePath"}}
+	t69 = &Type{Kind: Struct, named: []field{{"devicePath", t0}, {"name", t0}}}
+	t70 = &Type{Kind: ListMap, elem: t69, keys: []string{"devicePath"}}
 	// v1.Probe
-	t68 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"exec", t69}, {"failureThreshold", t0}, {"grpc", t72}, {"httpGet", t70}, {"initialDelaySeconds", t0}, {"periodSeconds", t0}, {"successThreshold", t0}, {"tcpSocket", t71}, {"terminationGracePeriodSeconds", t0}, {"timeoutSeconds", t0}}}
+	t71 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"exec", t72}, {"failureThreshold", t0}, {"grpc", t75}, {"httpGet", t73}, {"initialDelaySeconds", t0}, {"periodSeconds", t0}, {"successThreshold", t0}, {"tcpSocket", t74}, {"terminationGracePeriodSeconds", t0}, {"timeoutSeconds", t0}}}
 	// v1.ExecAction
-	t69 = &Type{Kind: Struct, named: []field{{"command", t1}}}
+	t72 = &Type{Kind: Struct, named: []field{{"command", t1}}}
 	// v1.HTTPGetAction
-	t70 = &Type{Kind: Struct, named: []field{{"host", t0}, {"httpHeaders", t1}, {"path", t0}, {"port", t0}, {"scheme", t0}}}
+	t73 = &Type{Kind: Struct, named: []field{{"host", t0}, {"httpHeaders", t1}, {"path", t0}, {"port", t0}, {"scheme", t0}}}
 	// v1.TCPSocketAction
-	t71 = &Type{Kind: Struct, named: []field{{"host", t0}, {"port", t0}}}
+	t74 = &Type{Kind: Struct, named: []field{{"host", t0}, {"port", t0}}}
 	// v1.GRPCAction
-	t72 = &Type{Kind: Struct, named: []field{{"port", t0}, {"service", t0}}}
+	t75 = &Type{Kind: Struct, named: []field{{"port", t0}, {"service", t0}}}
 	// v1.Lifecycle
-	t73 = &Type{Kind: Struct, Whole: true, named: []field{{"postStart", t74}, {"preStop", t74}, {"stopSignal", t0}}}
+	t76 = &Type{Kind: Struct, Whole: true, named: []field{{"postStart", t77}, {"preStop", t77}, {"stopSignal", t0}}}
 	// v1.LifecycleHandler
-	t74 = &Type{Kind: Struct, Choice: true, named: []field{{"exec", t69}, {"httpGet", t70}, {"sleep", t75}, {"tcpSocket", t71}}}
+	t77 = &Type{Kind: Struct, Choice: true, named: []field{{"exec", t72}, {"httpGet", t73}, {"sleep", t78}, {"tcpSocket", t74}}}
 	// v1.SleepAction
-	t75 = &Type{Kind: Struct, named: []field{{"seconds", t0}}}
+	t78 = &Type{Kind: Struct, named: []field{{"seconds", t0}}}
 	// v1.SecurityContext
-	t76 = &Type{Kind: Struct, named: []field{{"allowPrivilegeEscalation", t0}, {"appArmorProfile", t81}, {"capabilities", t77}, {"privileged", t0}, {"procMount", t0}, {"readOnlyRootFilesystem", t0}, {"runAsGroup", t0}, {"runAsNonRoot", t0}, {"runAsUser", t0}, {"seLinuxOptions", t78}, {"seccompProfile", t80}, {"windowsOptions", t79}}}
+	t79 = &Type{Kind: Struct, named: []field{{"allowPrivilegeEscalation", t0}, {"appArmorProfile", t84}, {"capabilities", t80}, {"privileged", t0}, {"procMount", t0}, {"readOnlyRootFilesystem", t0}, {"runAsGroup", t0}, {"runAsNonRoot", t0}, {"runAsUser", t0}, {"seLinuxOptions", t81}, {"seccompProfile", t83}, {"windowsOptions", t82}}}
 	// v1.Capabilities
-	t77 = &Type{Kind: Struct, named: []field{{"add", t1}, {"drop", t1}}}
+	t80 = &Type{Kind: Struct, named: []field{{"add", t1}, {"drop", t1}}}
 	// v1.SELinuxOptions
-	t78 = &Type{Kind: Struct, named: []field{{"level", t0}, {"role", t0}, {"type", t0}, {"user", t0}}}
+	t81 = &Type{Kind: Struct, named: []field{{"level", t0}, {"role", t0}, {"type", t0}, {"user", t0}}}
 	// v1.WindowsSecurityContextOptions
-	t79 = &Type{Kind: Struct, named: []field{{"gmsaCredentialSpec", t0}, {"gmsaCredentialSpecName", t0}, {"hostProcess", t0}, {"runAsUserName", t0}}}
+	t82 = &Type{Kind: Struct, named: []field{{"gmsaCredentialSpec", t0}, {"gmsaCredentialSpecName", t0}, {"hostProcess", t0}, {"runAsUserName", t0}}}
 	// v1.SeccompProfile
-	t80 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"localhostProfile", t0}, {"type", t0}}}
+	t83 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"localhostProfile", t0}, {"type", t0}}}
 	// v1.AppArmorProfile
-	t81 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"localhostProfile", t0}, {"type", t0}}}
-	t82 = &Type{Kind: ListMap, elem: t55, keys: []string{"name"}}
+	t84 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"localhostProfile", t0}, {"type", t0}}}
+	t85 = &Type{Kind: ListMap, elem: t58, keys: []string{"name"}}
 	// v1.EphemeralContainer
-	t83 = &Type{Kind: Struct, named: []field{{"args", t1}, {"command", t1}, {"env", t60}, {"envFrom", t1}, {"image", t0}, {"imagePullPolicy", t0}, {"lifecycle", t73}, {"livenessProbe", t68}, {"name", t0}, {"ports", t57}, {"readinessProbe", t68}, {"resizePolicy", t1}, {"resources", t61}, {"restartPolicy", t0}, {"restartPolicyRules", t1}, {"securityContext", t76}, {"startupProbe", t68}, {"stdin", t0}, {"stdinOnce", t0}, {"targetContainerName", t0}, {"terminationMessagePath", t0}, {"terminationMessagePolicy", t0}, {"tty", t0}, {"volumeDevices", t67}, {"volumeMounts", t65}, {"workingDir", t0}}}
-	t84 = &Type{Kind: ListMap, elem: t83, keys: []string{"name"}}
+	t86 = &Type{Kind: Struct, named: []field{{"args", t1}, {"command", t1}, {"env", t63}, {"envFrom", t1}, {"image", t0}, {"imagePullPolicy", t0}, {"lifecycle", t76}, {"livenessProbe", t71}, {"name", t0}, {"ports", t60}, {"readinessProbe", t71}, {"resizePolicy", t1}, {"resources", t64}, {"restartPolicy", t0}, {"restartPolicyRules", t1}, {"securityContext", t79}, {"startupProbe", t71}, {"stdin", t0}, {"stdinOnce", t0}, {"targetContainerName", t0}, {"terminationMessagePath", t0}, {"terminationMessagePolicy", t0}, {"tty", t0}, {"volumeDevices", t70}, {"volumeMounts", t68}, {"workingDir", t0}}}
+	t87 = &Type{Kind: ListMap, elem: t86, keys: []string{"name"}}
 	// v1.PodSecurityContext
-	t85 = &Type{Kind: Struct, named: []field{{"appArmorProfile", t81}, {"fsGroup", t0}, {"fsGroupChangePolicy", t0}, {"runAsGroup", t0}, {"runAsNonRoot", t0}, {"runAsUser", t0}, {"seLinuxChangePolicy", t0}, {"seLinuxOptions", t78}, {"seccompProfile", t80}, {"supplementalGroups", t1}, {"supplementalGroupsPolicy", t0}, {"sysctls", t1}, {"windowsOptions", t79}}}
-	t86 = &Type{Kind: ListMap, elem: t1, keys: []string{"name"}}
+	t88 = &Type{Kind: Struct, named: []field{{"appArmorProfile", t84}, {"fsGroup", t0}, {"fsGroupChangePolicy", t0}, {"runAsGroup", t0}, {"runAsNonRoot", t0}, {"runAsUser", t0}, {"seLinuxChangePolicy", t0}, {"seLinuxOptions", t81}, {"seccompProfile", t83}, {"supplementalGroups", t1}, {"supplementalGroupsPolicy", t0}, {"sysctls", t1}, {"windowsOptions", t82}}}
+	t89 = &Type{Kind: ListMap, elem: t1, keys: []string{"name"}}
 	// v1.Affinity
-	t87 = &Type{Kind: Struct, Whole: true, named: []field{{"nodeAffinity", t88}, {"podAffinity", t89}, {"podAntiAffinity", t90}}}
+	t90 = &Type{Kind: Struct, Whole: true, named: []field{{"nodeAffinity", t91}, {"podAffinity", t92}, {"podAntiAffinity", t93}}}
 	// v1.NodeAffinity
-	t88 = &Type{Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", t1}, {"requiredDuringSchedulingIgnoredDuringExecution", t1}}}
+	t91 = &Type{Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", t1}, {"requiredDuringSchedulingIgnoredDuringExecution", t1}}}
 	// v1.PodAffinity
-	t89 = &Type{Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", t1}, {"requiredDuringSchedulingIgnoredDuringExecution", t1}}}
+	t92 = &Type{Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", t1}, {"requiredDuringSchedulingIgnoredDuringExecution", t1}}}
 	// v1.PodAntiAffinity
-	t90 = &Type{Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", t1}, {"requiredDuringSchedulingIgnoredDuringExecution", t1}}}
+	t93 = &Type{Kind: Struct, named: []field{{"preferredDuringSchedulingIgnoredDuringExecution", t1}, {"requiredDuringSchedulingIgnoredDuringExecution", t1}}}
 	// v1.HostAlias
-	t91 = &Type{Kind: Struct, named: []field{{"hostnames", t1}, {"ip", t0}}}
-	t92 = &Type{Kind: ListMap, elem: t91, keys: []string{"ip"}}
+	t94 = &Type{Kind: Struct, named: []field{{"hostnames", t1}, {"ip", t0}}}
+	t95 = &Type{Kind: ListMap, elem: t94, keys: []string{"ip"}}
 	// v1.PodDNSConfig
-	t93 = &Type{Kind: Struct, named: []field{{"nameservers", t1}, {"options", t1}, {"searches", t1}}}
+	t96 = &Type{Kind: Struct, named: []field{{"nameservers", t1}, {"options", t1}, {"searches", t1}}}
 	// v1.TopologySpreadConstraint
-	t94 = &Type{Kind: Struct, Whole: true, named: []field{{"labelSelector", t1}, {"matchLabelKeys", t1}, {"maxSkew", t0}, {"minDomains", t0}, {"nodeAffinityPolicy", t0}, {"nodeTaintsPolicy", t0}, {"topologyKey", t0}, {"whenUnsatisfiable", t0}}}
-	t95 = &Type{Kind: ListMap, elem: t94, keys: []string{"topologyKey", "whenUnsatisfiable"}}
+	t97 = &Type{Kind: Struct, Whole: true, named: []field{{"labelSelector", t1}, {"matchLabelKeys", t1}, {"maxSkew", t0}, {"minDomains", t0}, {"nodeAffinityPolicy", t0}, {"nodeTaintsPolicy", t0}, {"topologyKey", t0}, {"whenUnsatisfiable", t0}}}
+	t98 = &Type{Kind: ListMap, elem: t97, keys: []string{"topologyKey", "whenUnsatisfiable"}}
 	// v1.PodOS
-	t96 = &Type{Kind: Struct, named: []field{{"name", t0}}}
+	t99 = &Type{Kind: Struct, named: []field{{"name", t0}}}
 	// v1.PodSchedulingGate
-	t97 = &Type{Kind: Struct, named: []field{{"name", t0}}}
-	t98 = &Type{Kind: ListMap, elem: t97, keys: []string{"name"}}
+	t100 = &Type{Kind: Struct, named: []field{{"name", t0}}}
+	t101 = &Type{Kind: ListMap, elem: t100, keys: []string{"name"}}
 	// v1.PodResourceClaim
-	t99  = &Type{Kind: Struct, named: []field{{"name", t0}, {"resourceClaimName", t0}, {"resourceClaimTemplateName", t0}}}
-	t100 = &Type{Kind: ListMap, elem: t99, keys: []string{"name"}}
+	t102 = &Type{Kind: Struct, named: []field{{"name", t0}, {"resourceClaimName", t0}, {"resourceClaimTemplateName", t0}}}
+	t103 = &Type{Kind: ListMap, elem: t102, keys: []string{"name"}}
 	// v1.WorkloadReference
-	t101 = &Type{Kind: Struct, named: []field{{"name", t0}, {"podGroup", t0}, {"podGroupReplicaKey", t0}}}
+	t104 = &Type{Kind: Struct, named: []field{{"name", t0}, {"podGroup", t0}, {"podGroupReplicaKey", t0}}}
 	// v1.DaemonSet
-	t102 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t103}}}
+	t105 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t106}}}
 	// v1.DaemonSetSpec
-	t103 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"revisionHistoryLimit", t0}, {"selector", t1}, {"template", t17}, {"updateStrategy", t104}}}
+	t106 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"revisionHistoryLimit", t0}, {"selector", t1}, {"template", t20}, {"updateStrategy", t107}}}
 	// v1.DaemonSetUpdateStrategy
-	t104 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", t105}, {"type", t0}}}
+	t107 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", t108}, {"type", t0}}}
 	// v1.RollingUpdateDaemonSet
-	t105 = &Type{Kind: Struct, named: []field{{"maxSurge", t0}, {"maxUnavailable", t0}}}
+	t108 = &Type{Kind: Struct, named: []field{{"maxSurge", t0}, {"maxUnavailable", t0}}}
 	// v1.Deployment
-	t106 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t107}}}
+	t109 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t110}}}
 	// v1.DeploymentSpec
-	t107 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"paused", t0}, {"progressDeadlineSeconds", t0}, {"replicas", t0}, {"revisionHistoryLimit", t0}, {"selector", t1}, {"strategy", t108}, {"template", t17}}}
+	t110 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"paused", t0}, {"progressDeadlineSeconds", t0}, {"replicas", t0}, {"revisionHistoryLimit", t0}, {"selector", t1}, {"strategy", t111}, {"template", t20}}}
 	// v1.DeploymentStrategy
-	t108 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", t109}, {"type", t0}}}
+	t111 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", t112}, {"type", t0}}}
 	// v1.RollingUpdateDeployment
-	t109 = &Type{Kind: Struct, named: []field{{"maxSurge", t0}, {"maxUnavailable", t0}}}
+	t112 = &Type{Kind: Struct, named: []field{{"maxSurge", t0}, {"maxUnavailable", t0}}}
 	// v1.Endpoints
-	t110 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"subsets", t1}}}
+	t113 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"subsets", t1}}}
 	// v1.EndpointSlice
-	t111 = &Type{Kind: Struct, named: []field{{"addressType", t0}, {"apiVersion", t0}, {"endpoints", t1}, {"kind", t0}, {"metadata", t3}, {"ports", t1}}}
+	t114 = &Type{Kind: Struct, named: []field{{"addressType", t0}, {"apiVersion", t0}, {"endpoints", t1}, {"kind", t0}, {"metadata", t3}, {"ports", t1}}}
 	// v2.HorizontalPodAutoscaler
-	t112 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t113}}}
+	t115 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t116}}}
 	// v2.HorizontalPodAutoscalerSpec
-	t113 = &Type{Kind: Struct, named: []field{{"behavior", t115}, {"maxReplicas", t0}, {"metrics", t1}, {"minReplicas", t0}, {"scaleTargetRef", t114}}}
+	t116 = &Type{Kind: Struct, named: []field{{"behavior", t118}, {"maxReplicas", t0}, {"metrics", t1}, {"minReplicas", t0}, {"scaleTargetRef", t117}}}
 	// v2.CrossVersionObjectReference
-	t114 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"name", t0}}}
+	t117 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"name", t0}}}
 	// v2.HorizontalPodAutoscalerBehavior
-	t115 = &Type{Kind: Struct, named: []field{{"scaleDown", t116}, {"scaleUp", t116}}}
+	t118 = &Type{Kind: Struct, named: []field{{"scaleDown", t119}, {"scaleUp", t119}}}
 	// v2.HPAScalingRules
-	t116 = &Type{Kind: Struct, named: []field{{"policies", t1}, {"selectPolicy", t0}, {"stabilizationWindowSeconds", t0}, {"tolerance", t0}}}
+	t119 = &Type{Kind: Struct, named: []field{{"policies", t1}, {"selectPolicy", t0}, {"stabilizationWindowSeconds", t0}, {"tolerance", t0}}}
 	// v1.IngressClass
-	t117 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t118}}}
-	// v1.IngressClassSpec
-	t118 = &Type{Kind: Struct, named: []field{{"controller", t0}, {"parameters", t119}}}
-	// v1.IngressClassParametersReference
-	t119 = &Type{Kind: Struct, named: []field{{"apiGroup", t0}, {"kind", t0}, {"name", t0}, {"namespace", t0}, {"scope", t0}}}
-	// v1.Ingress
 	t120 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t121}}}
+	// v1.IngressClassSpec
+	t121 = &Type{Kind: Struct, named: []field{{"controller", t0}, {"parameters", t122}}}
+	// v1.IngressClassParametersReference
+	t122 = &Type{Kind: Struct, named: []field{{"apiGroup", t0}, {"kind", t0}, {"name", t0}, {"namespace", t0}, {"scope", t0}}}
+	// v1.Ingress
+	t123 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t124}}}
 	// v1.IngressSpec
-	t121 = &Type{Kind: Struct, named: []field{{"defaultBackend", t122}, {"ingressClassName", t0}, {"rules", t1}, {"tls", t1}}}
+	t124 = &Type{Kind: Struct, named: []field{{"defaultBackend", t125}, {"ingressClassName", t0}, {"rules", t1}, {"tls", t1}}}
 	// v1.IngressBackend
-	t122 = &Type{Kind: Struct, named: []field{{"resource", t1}, {"service", t123}}}
+	t125 = &Type{Kind: Struct, named: []field{{"resource", t1}, {"service", t126}}}
 	// v1.IngressServiceBackend
-	t123 = &Type{Kind: Struct, named: []field{{"name", t0}, {"port", t1}}}
+	t126 = &Type{Kind: Struct, named: []field{{"name", t0}, {"port", t1}}}
 	// v1.Job
-	t124 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t14}}}
+	t127 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t17}}}
 	// v1.Lease
-	t125 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t126}}}
+	t128 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t129}}}
 	// v1.LeaseSpec
-	t126 = &Type{Kind: Struct, Whole: true, named: []field{{"acquireTime", t0}, {"holderIdentity", t0}, {"leaseDurationSeconds", t0}, {"leaseTransitions", t0}, {"preferredHolder", t0}, {"renewTime", t0}, {"strategy", t0}}}
+	t129 = &Type{Kind: Struct, Whole: true, named: []field{{"acquireTime", t0}, {"holderIdentity", t0}, {"leaseDurationSeconds", t0}, {"leaseTransitions", t0}, {"preferredHolder", t0}, {"renewTime", t0}, {"strategy", t0}}}
+	// v1.LimitRange
+	t130 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t131}}}
+	// v1.LimitRangeSpec
+	t131 = &Type{Kind: Struct, named: []field{{"limits", t1}}}
 	// v1.MutatingWebhookConfiguration
-	t127 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"webhooks", t133}}}
+	t132 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"webhooks", t138}}}
 	// v1.MutatingWebhook
-	t128 = &Type{Kind: Struct, named: []field{{"admissionReviewVersions", t1}, {"clientConfig", t129}, {"failurePolicy", t0}, {"matchConditions", t132}, {"matchPolicy", t0}, {"name", t0}, {"namespaceSelector", t1}, {"objectSelector", t1}, {"reinvocationPolicy", t0}, {"rules", t1}, {"sideEffects", t0}, {"timeoutSeconds", t0}}}
+	t133 = &Type{Kind: Struct, named: []field{{"admissionReviewVersions", t1}, {"clientConfig", t134}, {"failurePolicy", t0}, {"matchConditions", t137}, {"matchPolicy", t0}, {"name", t0}, {"namespaceSelector", t1}, {"objectSelector", t1}, {"reinvocationPolicy", t0}, {"rules", t1}, {"sideEffects", t0}, {"timeoutSeconds", t0}}}
 	// v1.WebhookClientConfig
-	t129 = &Type{Kind: Struct, named: []field{{"caBundle", t0}, {"service", t130}, {"url", t0}}}
+	t134 = &Type{Kind: Struct, named: []field{{"caBundle", t0}, {"service", t135}, {"url", t0}}}
 	// v1.ServiceReference
-	t130 = &Type{Kind: Struct, named: []field{{"name", t0}, {"namespace", t0}, {"path", t0}, {"port", t0}}}
+	t135 = &Type{Kind: Struct, named: []field{{"name", t0}, {"namespace", t0}, {"path", t0}, {"port", t0}}}
 	// v1.MatchCondition
-	t131 = &Type{Kind: Struct, named: []field{{"expression", t0}, {"name", t0}}}
-	t132 = &Type{Kind: ListMap, elem: t131, keys: []string{"name"}}
-	t133 = &Type{Kind: ListMap, elem: t128, keys: []string{"name"}}
+	t136 = &Type{Kind: Struct, named: []field{{"expression", t0}, {"name", t0}}}
+	t137 = &Type{Kind: ListMap, elem: t136, keys: []string{"name"}}
+	t138 = &Type{Kind: ListMap, elem: t133, keys: []string{"name"}}
 	// v1.Namespace
-	t134 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t135}}}
+	t139 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t140}}}
 	// v1.NamespaceSpec
-	t135 = &Type{Kind: Struct, named: []field{{"finalizers", t1}}}
+	t140 = &Type{Kind: Struct, named: []field{{"finalizers", t1}}}
 	// v1.NetworkPolicy
-	t136 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t137}}}
+	t141 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t142}}}
 	// v1.NetworkPolicySpec
-	t137 = &Type{Kind: Struct, Whole: true, named: []field{{"egress", t1}, {"ingress", t1}, {"podSelector", t1}, {"policyTypes", t1}}}
+	t142 = &Type{Kind: Struct, Whole: true, named: []field{{"egress", t1}, {"ingress", t1}, {"podSelector", t1}, {"policyTypes", t1}}}
 	// v1.Node
-	t138 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t139}}}
-	// v1.NodeSpec
-	t139 = &Type{Kind: Struct, named: []field{{"configSource", t140}, {"externalID", t0}, {"podCIDR", t0}, {"podCIDRs", t6}, {"providerID", t0}, {"taints", t1}, {"unschedulable", t0}}}
-	// v1.NodeConfigSource
-	t140 = &Type{Kind: Struct, named: []field{{"configMap", t141}}}
-	// v1.ConfigMapNodeConfigSource
-	t141 = &Type{Kind: Struct, named: []field{{"kubeletConfigKey", t0}, {"name", t0}, {"namespace", t0}, {"resourceVersion", t0}, {"uid", t0}}}
-	// v1.PersistentVolumeClaim
-	t142 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t50}}}
-	// v1.PersistentVolume
 	t143 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t144}}}
+	// v1.NodeSpec
+	t144 = &Type{Kind: Struct, named: []field{{"configSource", t145}, {"externalID", t0}, {"podCIDR", t0}, {"podCIDRs", t6}, {"providerID", t0}, {"taints", t1}, {"unschedulable", t0}}}
+	// v1.NodeConfigSource
+	t145 = &Type{Kind: Struct, named: []field{{"configMap", t146}}}
+	// v1.ConfigMapNodeConfigSource
+	t146 = &Type{Kind: Struct, named: []field{{"kubeletConfigKey", t0}, {"name", t0}, {"namespace", t0}, {"resourceVersion", t0}, {"uid", t0}}}
+	// v1.PersistentVolumeClaim
+	t147 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t53}}}
+	// v1.PersistentVolume
+	t148 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t149}}}
 	// v1.PersistentVolumeSpec
-	t144 = &Type{Kind: Struct, named: []field{{"accessModes", t1}, {"awsElasticBlockStore", t23}, {"azureDisk", t41}, {"azureFile", t151}, {"capacity", t4}, {"cephfs", t149}, {"cinder", t148}, {"claimRef", t156}, {"csi", t155}, {"fc", t36}, {"flexVolume", t150}, {"flocker", t34}, {"gcePersistentDisk", t22}, {"glusterfs", t145}, {"hostPath", t20}, {"iscsi", t147}, {"local", t153}, {"mountOptions", t1}, {"nfs", t26}, {"nodeAffinity", t157}, {"persistentVolumeReclaimPolicy", t0}, {"photonPersistentDisk", t42}, {"portworxVolume", t44}, {"quobyte", t40}, {"rbd", t146}, {"scaleIO", t152}, {"storageClassName", t0}, {"storageos", t154}, {"volumeAttributesClassName", t0}, {"volumeMode", t0}, {"vsphereVolume", t39}}}
+	t149 = &Type{Kind: Struct, named: []field{{"accessModes", t1}, {"awsElasticBlockStore", t26}, {"azureDisk", t44}, {"azureFile", t156}, {"capacity", t4}, {"cephfs", t154}, {"cinder", t153}, {"claimRef", t161}, {"csi", t160}, {"fc", t39}, {"flexVolume", t155}, {"flocker", t37}, {"gcePersistentDisk", t25}, {"glusterfs", t150}, {"hostPath", t23}, {"iscsi", t152}, {"local", t158}, {"mountOptions", t1}, {"nfs", t29}, {"nodeAffinity", t162}, {"persistentVolumeReclaimPolicy", t0}, {"photonPersistentDisk", t45}, {"portworxVolume", t47}, {"quobyte", t43}, {"rbd", t151}, {"scaleIO", t157}, {"storageClassName", t0}, {"storageos", t159}, {"volumeAttributesClassName", t0}, {"volumeMode", t0}, {"vsphereVolume", t42}}}
 	// v1.GlusterfsPersistentVolumeSource
-	t145 = &Type{Kind: Struct, named: []field{{"endpoints", t0}, {"endpointsNamespace", t0}, {"path", t0}, {"readOnly", t0}}}
+	t150 = &Type{Kind: Struct, named: []field{{"endpoints", t0}, {"endpointsNamespace", t0}, {"path", t0}, {"readOnly", t0}}}
 	// v1.RBDPersistentVolumeSource
-	t146 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"image", t0}, {"keyring", t0}, {"monitors", t1}, {"pool", t0}, {"readOnly", t0}, {"secretRef", t1}, {"user", t0}}}
+	t151 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"image", t0}, {"keyring", t0}, {"monitors", t1}, {"pool", t0}, {"readOnly", t0}, {"secretRef", t1}, {"user", t0}}}
 	// v1.ISCSIPersistentVolumeSource
-	t147 = &Type{Kind: Struct, named: []field{{"chapAuthDiscovery", t0}, {"chapAuthSession", t0}, {"fsType", t0}, {"initiatorName", t0}, {"iqn", t0}, {"iscsiInterface", t0}, {"lun", t0}, {"portals", t1}, {"readOnly", t0}, {"secretRef", t1}, {"targetPortal", t0}}}
+	t152 = &Type{Kind: Struct, named: []field{{"chapAuthDiscovery", t0}, {"chapAuthSession", t0}, {"fsType", t0}, {"initiatorName", t0}, {"iqn", t0}, {"iscsiInterface", t0}, {"lun", t0}, {"portals", t1}, {"readOnly", t0}, {"secretRef", t1}, {"targetPortal", t0}}}
 	// v1.CinderPersistentVolumeSource
-	t148 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeID", t0}}}
+	t153 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeID", t0}}}
 	// v1.CephFSPersistentVolumeSource
-	t149 = &Type{Kind: Struct, named: []field{{"monitors", t1}, {"path", t0}, {"readOnly", t0}, {"secretFile", t0}, {"secretRef", t1}, {"user", t0}}}
+	t154 = &Type{Kind: Struct, named: []field{{"monitors", t1}, {"path", t0}, {"readOnly", t0}, {"secretFile", t0}, {"secretRef", t1}, {"user", t0}}}
 	// v1.FlexPersistentVolumeSource
-	t150 = &Type{Kind: Struct, named: []field{{"driver", t0}, {"fsType", t0}, {"options", t4}, {"readOnly", t0}, {"secretRef", t1}}}
+	t155 = &Type{Kind: Struct, named: []field{{"driver", t0}, {"fsType", t0}, {"options", t4}, {"readOnly", t0}, {"secretRef", t1}}}
 	// v1.AzureFilePersistentVolumeSource
-	t151 = &Type{Kind: Struct, named: []field{{"readOnly", t0}, {"secretName", t0}, {"secretNamespace", t0}, {"shareName", t0}}}
+	t156 = &Type{Kind: Struct, named: []field{{"readOnly", t0}, {"secretName", t0}, {"secretNamespace", t0}, {"shareName", t0}}}
 	// v1.ScaleIOPersistentVolumeSource
-	t152 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"gateway", t0}, {"protectionDomain", t0}, {"readOnly", t0}, {"secretRef", t1}, {"sslEnabled", t0}, {"storageMode", t0}, {"storagePool", t0}, {"system", t0}, {"volumeName", t0}}}
+	t157 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"gateway", t0}, {"protectionDomain", t0}, {"readOnly", t0}, {"secretRef", t1}, {"sslEnabled", t0}, {"storageMode", t0}, {"storagePool", t0}, {"system", t0}, {"volumeName", t0}}}
 	// v1.LocalVolumeSource
-	t153 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"path", t0}}}
+	t158 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"path", t0}}}
 	// v1.StorageOSPersistentVolumeSource
-	t154 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeName", t0}, {"volumeNamespace", t0}}}
+	t159 = &Type{Kind: Struct, named: []field{{"fsType", t0}, {"readOnly", t0}, {"secretRef", t1}, {"volumeName", t0}, {"volumeNamespace", t0}}}
 	// v1.CSIPersistentVolumeSource
-	t155 = &Type{Kind: Struct, named: []field{{"controllerExpandSecretRef", t1}, {"controllerPublishSecretRef", t1}, {"driver", t0}, {"fsType", t0}, {"nodeExpandSecretRef", t1}, {"nodePublishSecretRef", t1}, {"nodeStageSecretRef", t1}, {"readOnly", t0}, {"volumeAttributes", t4}, {"volumeHandle", t0}}}
+	t160 = &Type{Kind: Struct, named: []field{{"controllerExpandSecretRef", t1}, {"controllerPublishSecretRef", t1}, {"driver", t0}, {"fsType", t0}, {"nodeExpandSecretRef", t1}, {"nodePublishSecretRef", t1}, {"nodeStageSecretRef", t1}, {"readOnly", t0}, {"volumeAttributes", t4}, {"volumeHandle", t0}}}
 	// v1.ObjectReference
-	t156 = &Type{Kind: Struct, Whole: true, named: []field{{"apiVersion", t0}, {"fieldPath", t0}, {"kind", t0}, {"name", t0}, {"namespace", t0}, {"resourceVersion", t0}, {"uid", t0}}}
+	t161 = &Type{Kind: Struct, Whole: true, named: []field{{"apiVersion", t0}, {"fieldPath", t0}, {"kind", t0}, {"name", t0}, {"namespace", t0}, {"resourceVersion", t0}, {"uid", t0}}}
 	// v1.VolumeNodeAffinity
-	t157 = &Type{Kind: Struct, Whole: true, named: []field{{"required", t1}}}
+	t162 = &Type{Kind: Struct, Whole: true, named: []field{{"required", t1}}}
 	// v1.PodDisruptionBudget
-	t158 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t159}}}
+	t163 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t164}}}
 	// v1.PodDisruptionBudgetSpec
-	t159 = &Type{Kind: Struct, named: []field{{"maxUnavailable", t0}, {"minAvailable", t0}, {"selector", t1}, {"unhealthyPodEvictionPolicy", t0}}}
+	t164 = &Type{Kind: Struct, named: []field{{"maxUnavailable", t0}, {"minAvailable", t0}, {"selector", t1}, {"unhealthyPodEvictionPolicy", t0}}}
 	// v1.Pod
-	t160 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t18}}}
+	t165 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t21}}}
+	// v1.PodTemplate
+	t166 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"template", t20}}}
 	// v1.PriorityClass
-	t161 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"description", t0}, {"globalDefault", t0}, {"kind", t0}, {"metadata", t3}, {"preemptionPolicy", t0}, {"value", t0}}}
+	t167 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"description", t0}, {"globalDefault", t0}, {"kind", t0}, {"metadata", t3}, {"preemptionPolicy", t0}, {"value", t0}}}
 	// v1.ReplicaSet
-	t162 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t163}}}
+	t168 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t169}}}
 	// v1.ReplicaSetSpec
-	t163 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"replicas", t0}, {"selector", t1}, {"template", t17}}}
+	t169 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"replicas", t0}, {"selector", t1}, {"template", t20}}}
 	// v1.ReplicationController
-	t164 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t165}}}
-	// v1.ReplicationControllerSpec
-	t165 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"replicas", t0}, {"selector", t1}, {"template", t17}}}
-	// v1.RoleBinding
-	t166 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"roleRef", t1}, {"subjects", t1}}}
-	// v1.Role
-	t167 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"rules", t1}}}
-	// v1.Secret
-	t168 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"data", t4}, {"immutable", t0}, {"kind", t0}, {"metadata", t3}, {"stringData", t4}, {"type", t0}}}
-	// v1.ServiceAccount
-	t169 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"automountServiceAccountToken", t0}, {"imagePullSecrets", t1}, {"kind", t0}, {"metadata", t3}, {"secrets", t86}}}
-	// v1.Service
 	t170 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t171}}}
+	// v1.ReplicationControllerSpec
+	t171 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"replicas", t0}, {"selector", t1}, {"template", t20}}}
+	// v1.ResourceQuota
+	t172 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t173}}}
+	// v1.ResourceQuotaSpec
+	t173 = &Type{Kind: Struct, named: []field{{"hard", t4}, {"scopeSelector", t1}, {"scopes", t1}}}
+	// v1.RoleBinding
+	t174 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"roleRef", t1}, {"subjects", t1}}}
+	// v1.Role
+	t175 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"rules", t1}}}
+	// v1.RuntimeClass
+	t176 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"handler", t0}, {"kind", t0}, {"metadata", t3}, {"overhead", t177}, {"scheduling", t178}}}
+	// v1.Overhead
+	t177 = &Type{Kind: Struct, named: []field{{"podFixed", t4}}}
+	// v1.Scheduling
+	t178 = &Type{Kind: Struct, named: []field{{"nodeSelector", t1}, {"tolerations", t1}}}
+	// v1.Secret
+	t179 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"data", t4}, {"immutable", t0}, {"kind", t0}, {"metadata", t3}, {"stringData", t4}, {"type", t0}}}
+	// v1.ServiceAccount
+	t180 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"automountServiceAccountToken", t0}, {"imagePullSecrets", t1}, {"kind", t0}, {"metadata", t3}, {"secrets", t89}}}
+	// v1.Service
+	t181 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t182}}}
 	// v1.ServiceSpec
-	t171 = &Type{Kind: Struct, named: []field{{"allocateLoadBalancerNodePorts", t0}, {"clusterIP", t0}, {"clusterIPs", t1}, {"externalIPs", t1}, {"externalName", t0}, {"externalTrafficPolicy", t0}, {"healthCheckNodePort", t0}, {"internalTrafficPolicy", t0}, {"ipFamilies", t1}, {"ipFamilyPolicy", t0}, {"loadBalancerClass", t0}, {"loadBalancerIP", t0}, {"loadBalancerSourceRanges", t1}, {"ports", t173}, {"publishNotReadyAddresses", t0}, {"selector", t1}, {"sessionAffinity", t0}, {"sessionAffinityConfig", t174}, {"trafficDistribution", t0}, {"type", t0}}}
+	t182 = &Type{Kind: Struct, named: []field{{"allocateLoadBalancerNodePorts", t0}, {"clusterIP", t0}, {"clusterIPs", t1}, {"externalIPs", t1}, {"externalName", t0}, {"externalTrafficPolicy", t0}, {"healthCheckNodePort", t0}, {"internalTrafficPolicy", t0}, {"ipFamilies", t1}, {"ipFamilyPolicy", t0}, {"loadBalancerClass", t0}, {"loadBalancerIP", t0}, {"loadBalancerSourceRanges", t1}, {"ports", t184}, {"publishNotReadyAddresses", t0}, {"selector", t1}, {"sessionAffinity", t0}, {"sessionAffinityConfig", t185}, {"trafficDistribution", t0}, {"type", t0}}}
 	// v1.ServicePort
-	t172 = &Type{Kind: Struct, Whole: true, named: []field{{"appProtocol", t0}, {"name", t0}, {"nodePort", t0}, {"port", t0}, {"protocol", t0}, {"targetPort", t0}}}
-	t173 = &Type{Kind: ListMap, elem: t172, keys: []string{"port", "protocol"}}
+	t183 = &Type{Kind: Struct, Whole: true, named: []field{{"appProtocol", t0}, {"name", t0}, {"nodePort", t0}, {"port", t0}, {"protocol", t0}, {"targetPort", t0}}}
+	t184 = &Type{Kind: ListMap, elem: t183, keys: []string{"port", "protocol"}}
 	// v1.SessionAffinityConfig
-	t174 = &Type{Kind: Struct, Whole: true, named: []field{{"clientIP", t175}}}
+	t185 = &Type{Kind: Struct, Whole: true, named: []field{{"clientIP", t186}}}
 	// v1.ClientIPConfig
-	t175 = &Type{Kind: Struct, named: []field{{"timeoutSeconds", t0}}}
+	t186 = &Type{Kind: Struct, named: []field{{"timeoutSeconds", t0}}}
 	// v1.StatefulSet
-	t176 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t177}}}
+	t187 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t188}}}
 	// v1.StatefulSetSpec
-	t177 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"ordinals", t181}, {"persistentVolumeClaimRetentionPolicy", t180}, {"podManagementPolicy", t0}, {"replicas", t0}, {"revisionHistoryLimit", t0}, {"selector", t1}, {"serviceName", t0}, {"template", t17}, {"updateStrategy", t178}, {"volumeClaimTemplates", t1}}}
+	t188 = &Type{Kind: Struct, named: []field{{"minReadySeconds", t0}, {"ordinals", t192}, {"persistentVolumeClaimRetentionPolicy", t191}, {"podManagementPolicy", t0}, {"replicas", t0}, {"revisionHistoryLimit", t0}, {"selector", t1}, {"serviceName", t0}, {"template", t20}, {"updateStrategy", t189}, {"volumeClaimTemplates", t1}}}
 	// v1.StatefulSetUpdateStrategy
-	t178 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", t179}, {"type", t0}}}
+	t189 = &Type{Kind: Struct, Whole: true, Choice: true, named: []field{{"rollingUpdate", t190}, {"type", t0}}}
 	// v1.RollingUpdateStatefulSetStrategy
-	t179 = &Type{Kind: Struct, named: []field{{"maxUnavailable", t0}, {"partition", t0}}}
+	t190 = &Type{Kind: Struct, named: []field{{"maxUnavailable", t0}, {"partition", t0}}}
 	// v1.StatefulSetPersistentVolumeClaimRetentionPolicy
-	t180 = &Type{Kind: Struct, named: []field{{"whenDeleted", t0}, {"whenScaled", t0}}}
+	t191 = &Type{Kind: Struct, named: []field{{"whenDeleted", t0}, {"whenScaled", t0}}}
 	// v1.StatefulSetOrdinals
-	t181 = &Type{Kind: Struct, named: []field{{"start", t0}}}
+	t192 = &Type{Kind: Struct, named: []field{{"start", t0}}}
 	// v1.StorageClass
-	t182 = &Type{Kind: Struct, named: []field{{"allowVolumeExpansion", t0}, {"allowedTopologies", t1}, {"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"mountOptions", t1}, {"parameters", t4}, {"provisioner", t0}, {"reclaimPolicy", t0}, {"volumeBindingMode", t0}}}
+	t193 = &Type{Kind: Struct, named: []field{{"allowVolumeExpansion", t0}, {"allowedTopologies", t1}, {"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"mountOptions", t1}, {"parameters", t4}, {"provisioner", t0}, {"reclaimPolicy", t0}, {"volumeBindingMode", t0}}}
 	// v1.ValidatingAdmissionPolicy
-	t183 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t184}}}
+	t194 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t195}}}
 	// v1.ValidatingAdmissionPolicySpec
-	t184 = &Type{Kind: Struct, named: []field{{"auditAnnotations", t1}, {"failurePolicy", t0}, {"matchConditions", t132}, {"matchConstraints", t1}, {"paramKind", t1}, {"validations", t1}, {"variables", t86}}}
+	t195 = &Type{Kind: Struct, named: []field{{"auditAnnotations", t1}, {"failurePolicy", t0}, {"matchConditions", t137}, {"matchConstraints", t1}, {"paramKind", t1}, {"validations", t1}, {"variables", t89}}}
 	// v1.ValidatingAdmissionPolicyBinding
-	t185 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t186}}}
+	t196 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t197}}}
 	// v1.ValidatingAdmissionPolicyBindingSpec
-	t186 = &Type{Kind: Struct, named: []field{{"matchResources", t1}, {"paramRef", t1}, {"policyName", t0}, {"validationActions", t6}}}
+	t197 = &Type{Kind: Struct, named: []field{{"matchResources", t1}, {"paramRef", t1}, {"policyName", t0}, {"validationActions", t6}}}
 	// v1.ValidatingWebhookConfiguration
-	t187 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"webhooks", t189}}}
+	t198 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"webhooks", t200}}}
 	// v1.ValidatingWebhook
-	t188 = &Type{Kind: Struct, named: []field{{"admissionReviewVersions", t1}, {"clientConfig", t129}, {"failurePolicy", t0}, {"matchConditions", t132}, {"matchPolicy", t0}, {"name", t0}, {"namespaceSelector", t1}, {"objectSelector", t1}, {"rules", t1}, {"sideEffects", t0}, {"timeoutSeconds", t0}}}
-	t189 = &Type{Kind: ListMap, elem: t188, keys: []string{"name"}}
+	t199 = &Type{Kind: Struct, named: []field{{"admissionReviewVersions", t1}, {"clientConfig", t134}, {"failurePolicy", t0}, {"matchConditions", t137}, {"matchPolicy", t0}, {"name", t0}, {"namespaceSelector", t1}, {"objectSelector", t1}, {"rules", t1}, {"sideEffects", t0}, {"timeoutSeconds", t0}}}
+	t200 = &Type{Kind: ListMap, elem: t199, keys: []string{"name"}}
 	// snapshots.holon.dev
-	t190 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t201 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// backuptargets.holon.dev
-	t191 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t202 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// volumesnapshots.snapshot.storage.k8s.io
-	t192 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t203 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// addresspools.holon.dev
-	t193 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t204 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// receivers.holon.dev
-	t194 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t205 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// gitsources.holon.dev
-	t195 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	t206 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 )
 
 var roots = [...]root{
-	{"addresspools.holon.dev", t193},
-	{"backuptargets.holon.dev", t191},
-	{"clusterrolebindings.rbac.authorization.k8s.io", t2},
-	{"clusterroles.rbac.authorization.k8s.io", t8},
-	{"configmaps", t10},
-	{"cronjobs.batch", t11},
-	{"daemonsets.apps", t102},
-	{"deployments.apps", t106},
-	{"endpoints", t110},
-	{"endpointslices.discovery.k8s.io", t111},
-	{"gitsources.holon.dev", t195},
-	{"horizontalpodautoscalers.autoscaling", t112},
-	{"ingressclasses.networking.k8s.io", t117},
-	{"ingresses.networking.k8s.io", t120},
-	{"jobs.batch", t124},
-	{"leases.coordination.k8s.io", t125},
-	{"mutatingwebhookconfigurations.admissionregistration.k8s.io", t127},
-	{"namespaces", t134},
-	{"networkpolicies.networking.k8s.io", t136},
-	{"nodes", t138},
-	{"persistentvolumeclaims", t142},
-	{"persistentvolumes", t143},
-	{"poddisruptionbudgets.policy", t158},
-	{"pods", t160},
-	{"priorityclasses.scheduling.k8s.io", t161},
-	{"receivers.holon.dev", t194},
-	{"replicasets.apps", t162},
-	{"replicationcontrollers", t164},
-	{"rolebindings.rbac.authorization.k8s.io", t166},
-	{"roles.rbac.authorization.k8s.io", t167},
-	{"secrets", t168},
-	{"serviceaccounts", t169},
-	{"services", t170},
-	{"snapshots.holon.dev", t190},
-	{"statefulsets.apps", t176},
-	{"storageclasses.storage.k8s.io", t182},
-	{"validatingadmissionpolicies.admissionregistration.k8s.io", t183},
-	{"validatingadmissionpolicybindings.admissionregistration.k8s.io", t185},
-	{"validatingwebhookconfigurations.admissionregistration.k8s.io", t187},
-	{"volumesnapshots.snapshot.storage.k8s.io", t192},
+	{"addresspools.holon.dev", t204},
+	{"backuptargets.holon.dev", t202},
+	{"certificatesigningrequests.certificates.k8s.io", t2},
+	{"clusterrolebindings.rbac.authorization.k8s.io", t10},
+	{"clusterroles.rbac.authorization.k8s.io", t11},
+	{"configmaps", t13},
+	{"cronjobs.batch", t14},
+	{"daemonsets.apps", t105},
+	{"deployments.apps", t109},
+	{"endpoints", t113},
+	{"endpointslices.discovery.k8s.io", t114},
+	{"gitsources.holon.dev", t206},
+	{"horizontalpodautoscalers.autoscaling", t115},
+	{"ingressclasses.networking.k8s.io", t120},
+	{"ingresses.networking.k8s.io", t123},
+	{"jobs.batch", t127},
+	{"leases.coordination.k8s.io", t128},
+	{"limitranges", t130},
+	{"mutatingwebhookconfigurations.admissionregistration.k8s.io", t132},
+	{"namespaces", t139},
+	{"networkpolicies.networking.k8s.io", t141},
+	{"nodes", t143},
+	{"persistentvolumeclaims", t147},
+	{"persistentvolumes", t148},
+	{"poddisruptionbudgets.policy", t163},
+	{"pods", t165},
+	{"podtemplates", t166},
+	{"priorityclasses.scheduling.k8s.io", t167},
+	{"receivers.holon.dev", t205},
+	{"replicasets.apps", t168},
+	{"replicationcontrollers", t170},
+	{"resourcequotas", t172},
+	{"rolebindings.rbac.authorization.k8s.io", t174},
+	{"roles.rbac.authorization.k8s.io", t175},
+	{"runtimeclasses.node.k8s.io", t176},
+	{"secrets", t179},
+	{"serviceaccounts", t180},
+	{"services", t181},
+	{"snapshots.holon.dev", t201},
+	{"statefulsets.apps", t187},
+	{"storageclasses.storage.k8s.io", t193},
+	{"validatingadmissionpolicies.admissionregistration.k8s.io", t194},
+	{"validatingadmissionpolicybindings.admissionregistration.k8s.io", t196},
+	{"validatingwebhookconfigurations.admissionregistration.k8s.io", t198},
+	{"volumesnapshots.snapshot.storage.k8s.io", t203},
 }

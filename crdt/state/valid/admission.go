@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"slices"
 
-	admissionv1 "k8s.io/api/admissionregistration/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	metavalidation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
@@ -28,8 +28,8 @@ func ReviewVersion(understood []string) string {
 }
 
 // AsValidating is a mutating webhook without its reinvocationPolicy, which is all that tells the two types apart.
-func AsValidating(w *admissionv1.MutatingWebhook) admissionv1.ValidatingWebhook {
-	return admissionv1.ValidatingWebhook{
+func AsValidating(w *admissionregistrationv1.MutatingWebhook) admissionregistrationv1.ValidatingWebhook {
+	return admissionregistrationv1.ValidatingWebhook{
 		Name: w.Name, ClientConfig: w.ClientConfig, Rules: w.Rules, FailurePolicy: w.FailurePolicy, MatchPolicy: w.MatchPolicy,
 		NamespaceSelector: w.NamespaceSelector, ObjectSelector: w.ObjectSelector, SideEffects: w.SideEffects, TimeoutSeconds: w.TimeoutSeconds,
 		AdmissionReviewVersions: w.AdmissionReviewVersions, MatchConditions: w.MatchConditions,
@@ -42,9 +42,9 @@ func fill[T any](p **T, value T) {
 	}
 }
 
-func defaultWebhook(w *admissionv1.ValidatingWebhook) {
-	fill(&w.FailurePolicy, admissionv1.Fail)
-	fill(&w.MatchPolicy, admissionv1.Equivalent)
+func defaultWebhook(w *admissionregistrationv1.ValidatingWebhook) {
+	fill(&w.FailurePolicy, admissionregistrationv1.Fail)
+	fill(&w.MatchPolicy, admissionregistrationv1.Equivalent)
 	fill(&w.NamespaceSelector, metav1.LabelSelector{})
 	fill(&w.ObjectSelector, metav1.LabelSelector{})
 	fill(&w.TimeoutSeconds, 10)
@@ -52,31 +52,31 @@ func defaultWebhook(w *admissionv1.ValidatingWebhook) {
 		fill(&service.Port, 443)
 	}
 	for i := range w.Rules {
-		fill(&w.Rules[i].Scope, admissionv1.AllScopes)
+		fill(&w.Rules[i].Scope, admissionregistrationv1.AllScopes)
 	}
 }
 
-func defaultValidatingWebhooks(c *admissionv1.ValidatingWebhookConfiguration) {
+func defaultValidatingWebhooks(c *admissionregistrationv1.ValidatingWebhookConfiguration) {
 	for i := range c.Webhooks {
 		defaultWebhook(&c.Webhooks[i])
 	}
 }
 
-func defaultMutatingWebhooks(c *admissionv1.MutatingWebhookConfiguration) {
+func defaultMutatingWebhooks(c *admissionregistrationv1.MutatingWebhookConfiguration) {
 	for i := range c.Webhooks {
 		w, v := &c.Webhooks[i], AsValidating(&c.Webhooks[i])
 		defaultWebhook(&v)
 		w.FailurePolicy, w.MatchPolicy, w.TimeoutSeconds = v.FailurePolicy, v.MatchPolicy, v.TimeoutSeconds
 		w.NamespaceSelector, w.ObjectSelector = v.NamespaceSelector, v.ObjectSelector
-		fill(&w.ReinvocationPolicy, admissionv1.NeverReinvocationPolicy)
+		fill(&w.ReinvocationPolicy, admissionregistrationv1.NeverReinvocationPolicy)
 	}
 }
 
-func validatingWebhooks(c *admissionv1.ValidatingWebhookConfiguration) field.ErrorList {
+func validatingWebhooks(c *admissionregistrationv1.ValidatingWebhookConfiguration) field.ErrorList {
 	errs := validateMetadata(&c.ObjectMeta, false, apivalidation.NameIsDNSSubdomain)
 	for i := range c.Webhooks {
 		w, at := &c.Webhooks[i], field.NewPath("webhooks").Index(i)
-		if slices.ContainsFunc(c.Webhooks[:i], func(other admissionv1.ValidatingWebhook) bool { return other.Name == w.Name }) {
+		if slices.ContainsFunc(c.Webhooks[:i], func(other admissionregistrationv1.ValidatingWebhook) bool { return other.Name == w.Name }) {
 			errs = append(errs, field.Duplicate(at.Child("name"), w.Name))
 		}
 		errs = append(errs, validateWebhook(w, at)...)
@@ -84,12 +84,12 @@ func validatingWebhooks(c *admissionv1.ValidatingWebhookConfiguration) field.Err
 	return errs
 }
 
-func mutatingWebhooks(c *admissionv1.MutatingWebhookConfiguration) (errs field.ErrorList) {
-	same := &admissionv1.ValidatingWebhookConfiguration{ObjectMeta: c.ObjectMeta}
+func mutatingWebhooks(c *admissionregistrationv1.MutatingWebhookConfiguration) (errs field.ErrorList) {
+	same := &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: c.ObjectMeta}
 	for i := range c.Webhooks {
 		same.Webhooks = append(same.Webhooks, AsValidating(&c.Webhooks[i]))
 		errs = append(errs, among(field.NewPath("webhooks").Index(i).Child("reinvocationPolicy"), c.Webhooks[i].ReinvocationPolicy,
-			admissionv1.IfNeededReinvocationPolicy, admissionv1.NeverReinvocationPolicy)...)
+			admissionregistrationv1.IfNeededReinvocationPolicy, admissionregistrationv1.NeverReinvocationPolicy)...)
 	}
 	return append(validatingWebhooks(same), errs...)
 }
@@ -105,13 +105,13 @@ func among[T ~string](at *field.Path, value *T, known ...T) field.ErrorList {
 	return nil
 }
 
-func validateWebhook(w *admissionv1.ValidatingWebhook, at *field.Path) field.ErrorList {
+func validateWebhook(w *admissionregistrationv1.ValidatingWebhook, at *field.Path) field.ErrorList {
 	errs := slices.Concat(
 		validation.IsFullyQualifiedName(at.Child("name"), w.Name),
 		validateWebhookClient(&w.ClientConfig, at.Child("clientConfig")),
-		among(at.Child("failurePolicy"), w.FailurePolicy, admissionv1.Fail, admissionv1.Ignore),
-		among(at.Child("matchPolicy"), w.MatchPolicy, admissionv1.Equivalent, admissionv1.Exact),
-		among(at.Child("sideEffects"), w.SideEffects, admissionv1.SideEffectClassNone, admissionv1.SideEffectClassNoneOnDryRun),
+		among(at.Child("failurePolicy"), w.FailurePolicy, admissionregistrationv1.Fail, admissionregistrationv1.Ignore),
+		among(at.Child("matchPolicy"), w.MatchPolicy, admissionregistrationv1.Equivalent, admissionregistrationv1.Exact),
+		among(at.Child("sideEffects"), w.SideEffects, admissionregistrationv1.SideEffectClassNone, admissionregistrationv1.SideEffectClassNoneOnDryRun),
 		validateMatchSelectors(w.NamespaceSelector, w.ObjectSelector, at),
 		validateMatchConditions(w.MatchConditions, at.Child("matchConditions")),
 	)
@@ -127,7 +127,7 @@ func validateWebhook(w *admissionv1.ValidatingWebhook, at *field.Path) field.Err
 	return errs
 }
 
-func validateWebhookClient(c *admissionv1.WebhookClientConfig, at *field.Path) (errs field.ErrorList) {
+func validateWebhookClient(c *admissionregistrationv1.WebhookClientConfig, at *field.Path) (errs field.ErrorList) {
 	if (c.URL == nil) == (c.Service == nil) {
 		return field.ErrorList{field.Required(at, "exactly one of url or service is required")}
 	}
@@ -147,11 +147,11 @@ func validateWebhookClient(c *admissionv1.WebhookClientConfig, at *field.Path) (
 		invalids(at.Child("port"), Deref(s.Port), validation.IsValidPortNum(int(Deref(s.Port)))))
 }
 
-func validateAdmissionRule(r *admissionv1.RuleWithOperations, at *field.Path) field.ErrorList {
-	errs := among(at.Child("scope"), r.Scope, admissionv1.AllScopes, admissionv1.ClusterScope, admissionv1.NamespacedScope)
+func validateAdmissionRule(r *admissionregistrationv1.RuleWithOperations, at *field.Path) field.ErrorList {
+	errs := among(at.Child("scope"), r.Scope, admissionregistrationv1.AllScopes, admissionregistrationv1.ClusterScope, admissionregistrationv1.NamespacedScope)
 	for i := range r.Operations {
 		errs = append(errs, among(at.Child("operations").Index(i), &r.Operations[i],
-			admissionv1.OperationAll, admissionv1.Connect, admissionv1.Create, admissionv1.Delete, admissionv1.Update)...)
+			admissionregistrationv1.OperationAll, admissionregistrationv1.Connect, admissionregistrationv1.Create, admissionregistrationv1.Delete, admissionregistrationv1.Update)...)
 	}
 	need := func(name string, entries int) {
 		if entries == 0 {
@@ -171,13 +171,13 @@ func validateMatchSelectors(namespaces, objects *metav1.LabelSelector, at *field
 		metavalidation.ValidateLabelSelector(objects, strict, at.Child("objectSelector"))...)
 }
 
-func validateMatchConditions(all []admissionv1.MatchCondition, at *field.Path) (errs field.ErrorList) {
+func validateMatchConditions(all []admissionregistrationv1.MatchCondition, at *field.Path) (errs field.ErrorList) {
 	if len(all) > conditionsMax {
 		return field.ErrorList{field.TooMany(at, len(all), conditionsMax)}
 	}
 	for i, c := range all {
 		errs = append(errs, invalids(at.Index(i).Child("name"), c.Name, validation.IsQualifiedName(c.Name))...)
-		if slices.ContainsFunc(all[:i], func(other admissionv1.MatchCondition) bool { return other.Name == c.Name }) {
+		if slices.ContainsFunc(all[:i], func(other admissionregistrationv1.MatchCondition) bool { return other.Name == c.Name }) {
 			errs = append(errs, field.Duplicate(at.Index(i).Child("name"), c.Name))
 		}
 	}

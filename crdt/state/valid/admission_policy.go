@@ -3,7 +3,7 @@ package valid
 import (
 	"slices"
 
-	admissionv1 "k8s.io/api/admissionregistration/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	metavalidation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
@@ -11,35 +11,35 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-func defaultMatchResources(m *admissionv1.MatchResources) {
+func defaultMatchResources(m *admissionregistrationv1.MatchResources) {
 	if m == nil {
 		return
 	}
-	fill(&m.MatchPolicy, admissionv1.Equivalent)
+	fill(&m.MatchPolicy, admissionregistrationv1.Equivalent)
 	fill(&m.NamespaceSelector, metav1.LabelSelector{})
 	fill(&m.ObjectSelector, metav1.LabelSelector{})
-	for _, rules := range [][]admissionv1.NamedRuleWithOperations{m.ResourceRules, m.ExcludeResourceRules} {
+	for _, rules := range [][]admissionregistrationv1.NamedRuleWithOperations{m.ResourceRules, m.ExcludeResourceRules} {
 		for i := range rules {
-			fill(&rules[i].Scope, admissionv1.AllScopes)
+			fill(&rules[i].Scope, admissionregistrationv1.AllScopes)
 		}
 	}
 }
 
-func defaultAdmissionPolicy(p *admissionv1.ValidatingAdmissionPolicy) {
-	fill(&p.Spec.FailurePolicy, admissionv1.Fail)
+func defaultAdmissionPolicy(p *admissionregistrationv1.ValidatingAdmissionPolicy) {
+	fill(&p.Spec.FailurePolicy, admissionregistrationv1.Fail)
 	defaultMatchResources(p.Spec.MatchConstraints)
 }
 
-func defaultAdmissionBinding(b *admissionv1.ValidatingAdmissionPolicyBinding) {
+func defaultAdmissionBinding(b *admissionregistrationv1.ValidatingAdmissionPolicyBinding) {
 	defaultMatchResources(b.Spec.MatchResources)
 }
 
-func validateMatchResources(m *admissionv1.MatchResources, at *field.Path) field.ErrorList {
+func validateMatchResources(m *admissionregistrationv1.MatchResources, at *field.Path) field.ErrorList {
 	if m == nil {
 		return nil
 	}
 	errs := append(validateMatchSelectors(m.NamespaceSelector, m.ObjectSelector, at),
-		among(at.Child("matchPolicy"), m.MatchPolicy, admissionv1.Equivalent, admissionv1.Exact)...)
+		among(at.Child("matchPolicy"), m.MatchPolicy, admissionregistrationv1.Equivalent, admissionregistrationv1.Exact)...)
 	for i := range m.ResourceRules {
 		errs = append(errs, validateAdmissionRule(&m.ResourceRules[i].RuleWithOperations, at.Child("resourceRules").Index(i))...)
 	}
@@ -49,11 +49,11 @@ func validateMatchResources(m *admissionv1.MatchResources, at *field.Path) field
 	return errs
 }
 
-func admissionPolicy(p *admissionv1.ValidatingAdmissionPolicy) field.ErrorList {
+func admissionPolicy(p *admissionregistrationv1.ValidatingAdmissionPolicy) field.ErrorList {
 	spec, at := &p.Spec, field.NewPath("spec")
 	errs := slices.Concat(
 		validateMetadata(&p.ObjectMeta, false, apivalidation.NameIsDNSSubdomain),
-		among(at.Child("failurePolicy"), spec.FailurePolicy, admissionv1.Fail, admissionv1.Ignore),
+		among(at.Child("failurePolicy"), spec.FailurePolicy, admissionregistrationv1.Fail, admissionregistrationv1.Ignore),
 		validateMatchResources(spec.MatchConstraints, at.Child("matchConstraints")),
 		validateMatchConditions(spec.MatchConditions, at.Child("matchConditions")),
 	)
@@ -78,7 +78,7 @@ func admissionPolicy(p *admissionv1.ValidatingAdmissionPolicy) field.ErrorList {
 	return errs
 }
 
-func admissionBinding(b *admissionv1.ValidatingAdmissionPolicyBinding) field.ErrorList {
+func admissionBinding(b *admissionregistrationv1.ValidatingAdmissionPolicyBinding) field.ErrorList {
 	spec, at := &b.Spec, field.NewPath("spec")
 	errs := slices.Concat(
 		validateMetadata(&b.ObjectMeta, false, apivalidation.NameIsDNSSubdomain),
@@ -90,9 +90,9 @@ func admissionBinding(b *admissionv1.ValidatingAdmissionPolicyBinding) field.Err
 		errs = append(errs, field.Required(actions, "at least one validation action is required"))
 	}
 	for i := range spec.ValidationActions {
-		errs = append(errs, among(actions.Index(i), &spec.ValidationActions[i], admissionv1.Audit, admissionv1.Deny, admissionv1.Warn)...)
+		errs = append(errs, among(actions.Index(i), &spec.ValidationActions[i], admissionregistrationv1.Audit, admissionregistrationv1.Deny, admissionregistrationv1.Warn)...)
 	}
-	if slices.Contains(spec.ValidationActions, admissionv1.Deny) && slices.Contains(spec.ValidationActions, admissionv1.Warn) {
+	if slices.Contains(spec.ValidationActions, admissionregistrationv1.Deny) && slices.Contains(spec.ValidationActions, admissionregistrationv1.Warn) {
 		errs = append(errs, field.Invalid(actions, spec.ValidationActions, "must not contain both Deny and Warn"))
 	}
 	ref, at := spec.ParamRef, at.Child("paramRef")
@@ -104,5 +104,5 @@ func admissionBinding(b *admissionv1.ValidatingAdmissionPolicyBinding) field.Err
 	}
 	return slices.Concat(errs,
 		metavalidation.ValidateLabelSelector(ref.Selector, metavalidation.LabelSelectorValidationOptions{}, at.Child("selector")),
-		among(at.Child("parameterNotFoundAction"), ref.ParameterNotFoundAction, admissionv1.AllowAction, admissionv1.DenyAction))
+		among(at.Child("parameterNotFoundAction"), ref.ParameterNotFoundAction, admissionregistrationv1.AllowAction, admissionregistrationv1.DenyAction))
 }

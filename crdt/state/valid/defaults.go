@@ -71,6 +71,9 @@ func defaultPodSpec(s *corev1.PodSpec) {
 	for _, c := range allContainers(s) {
 		defaultContainer(c)
 	}
+	for i := range s.EphemeralContainers {
+		defaultContainer((*corev1.Container)(&s.EphemeralContainers[i].EphemeralContainerCommon))
+	}
 	for i := range s.Volumes {
 		v := &s.Volumes[i]
 		if v.VolumeSource == (corev1.VolumeSource{}) {

@@ -71,7 +71,7 @@ func validateTemplateOf(kind string, t *corev1.PodTemplateSpec, at *field.Path) 
 		errs = append(errs, field.Forbidden(at.Child("spec", "activeDeadlineSeconds"),
 			"activeDeadlineSeconds in "+kind+" is not Supported"))
 	}
-	if t.Spec.NodeName != "" {
+	if t.Spec.NodeName != "" && kind == "DaemonSet" {
 		errs = append(errs, field.Forbidden(at.Child("spec", "nodeName"),
 			"holon chooses the nodes for pods of a "+kind+"; use nodeSelector instead"))
 	}

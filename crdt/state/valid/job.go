@@ -1,6 +1,8 @@
 package valid
 
 import (
+	"math"
+
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -20,7 +22,12 @@ func DefaultJob(j *batchv1.Job) {
 		setDefault(&spec.Completions, 1)
 	}
 	setDefault(&spec.Parallelism, 1)
-	setDefault(&spec.BackoffLimit, 6)
+	if spec.BackoffLimitPerIndex != nil {
+		setDefault(&spec.BackoffLimit, JobRetriesMax)
+	}
+	if setDefault(&spec.BackoffLimit, 6); *spec.BackoffLimit == math.MaxInt32 { // Kubernetes' way to say 'no limit'
+		spec.BackoffLimit = new(int32(JobRetriesMax))
+	}
 	setDefault(&spec.CompletionMode, batchv1.NonIndexedCompletion)
 	setDefault(&spec.Suspend, false)
 	setDefault(&spec.PodReplacementPolicy, batchv1.TerminatingOrFailed)
@@ -48,6 +55,7 @@ func Job(j *batchv1.Job) field.ErrorList {
 	if Deref(spec.CompletionMode) == batchv1.IndexedCompletion && spec.Completions == nil {
 		errs = append(errs, field.Required(at.Child("completions"), "when completion mode is Indexed"))
 	}
+	errs = append(errs, validateJobPolicies(spec, at)...)
 	return append(errs, validateJobTemplate(&spec.Template, at.Child("template"))...)
 }
 
@@ -59,9 +67,6 @@ func validateJobTemplate(t *corev1.PodTemplateSpec, at *field.Path) field.ErrorL
 	if t.Spec.RestartPolicy == corev1.RestartPolicyAlways {
 		errs = append(errs, field.Required(at.Child("spec", "restartPolicy"), `valid values: "OnFailure", "Never"`))
 	}
-	if t.Spec.NodeName != "" {
-		errs = append(errs, field.Forbidden(at.Child("spec", "nodeName"), "holon chooses the nodes for pods of a Job; use nodeSelector instead"))
-	}
 	return errs
 }
 
@@ -70,6 +75,8 @@ func JobUpdate(j, old *batchv1.Job) field.ErrorList {
 	at := field.NewPath("spec")
 	errs := apivalidation.ValidateImmutableField(j.Spec.Completions, old.Spec.Completions, at.Child("completions"))
 	errs = append(errs, apivalidation.ValidateImmutableField(j.Spec.CompletionMode, old.Spec.CompletionMode, at.Child("completionMode"))...)
+	errs = append(errs, apivalidation.ValidateImmutableField(j.Spec.PodFailurePolicy, old.Spec.PodFailurePolicy, at.Child("podFailurePolicy"))...)
+	errs = append(errs, apivalidation.ValidateImmutableField(j.Spec.SuccessPolicy, old.Spec.SuccessPolicy, at.Child("successPolicy"))...)
 	if j.Spec.Selector != nil && !equality.Semantic.DeepEqual(j.Spec.Selector, old.Spec.Selector) {
 		errs = append(errs, field.Invalid(at.Child("selector"), j.Spec.Selector, "field is immutable: holon generates it"))
 	}

@@ -4,14 +4,16 @@ import (
 	"fmt"
 	"slices"
 
-	admissionv1 "k8s.io/api/admissionregistration/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
+	certificatesv1 "k8s.io/api/certificates/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	nodev1 "k8s.io/api/node/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
@@ -48,6 +50,13 @@ var rules = map[string]Rules{
 		New: of[corev1.PersistentVolume], Default: by(DefaultVolume),
 		Whole: on(Volume), Create: on(VolumeCreate), Update: onUpdate(VolumeUpdate),
 	},
+	"podtemplates":               {New: of[corev1.PodTemplate], Default: by(defaultPodTemplate), Whole: on(podTemplate)},
+	"resourcequotas":             {New: of[corev1.ResourceQuota], Whole: on(resourceQuota), Update: onUpdate(resourceQuotaUpdate)},
+	"limitranges":                {New: of[corev1.LimitRange], Default: by(defaultLimitRange), Whole: on(limitRange)},
+	"runtimeclasses.node.k8s.io": {New: of[nodev1.RuntimeClass], Whole: on(runtimeClass), Update: onUpdate(runtimeClassUpdate)},
+	"certificatesigningrequests.certificates.k8s.io": {
+		New: of[certificatesv1.CertificateSigningRequest], Whole: on(signingRequest), Update: onUpdate(signingRequestUpdate),
+	},
 	"priorityclasses.scheduling.k8s.io": {
 		New: of[schedulingv1.PriorityClass], Whole: on(PriorityClass), Update: onUpdate(PriorityClassUpdate),
 	},
@@ -78,16 +87,16 @@ var rules = map[string]Rules{
 		New: of[storagev1.StorageClass], Default: by(DefaultStorageClass), Whole: on(StorageClass), Update: onUpdate(StorageClassUpdate),
 	},
 	"mutatingwebhookconfigurations.admissionregistration.k8s.io": {
-		New: of[admissionv1.MutatingWebhookConfiguration], Default: by(defaultMutatingWebhooks), Whole: on(mutatingWebhooks),
+		New: of[admissionregistrationv1.MutatingWebhookConfiguration], Default: by(defaultMutatingWebhooks), Whole: on(mutatingWebhooks),
 	},
 	"validatingwebhookconfigurations.admissionregistration.k8s.io": {
-		New: of[admissionv1.ValidatingWebhookConfiguration], Default: by(defaultValidatingWebhooks), Whole: on(validatingWebhooks),
+		New: of[admissionregistrationv1.ValidatingWebhookConfiguration], Default: by(defaultValidatingWebhooks), Whole: on(validatingWebhooks),
 	},
 	"validatingadmissionpolicies.admissionregistration.k8s.io": {
-		New: of[admissionv1.ValidatingAdmissionPolicy], Default: by(defaultAdmissionPolicy), Whole: on(admissionPolicy),
+		New: of[admissionregistrationv1.ValidatingAdmissionPolicy], Default: by(defaultAdmissionPolicy), Whole: on(admissionPolicy),
 	},
 	"validatingadmissionpolicybindings.admissionregistration.k8s.io": {
-		New: of[admissionv1.ValidatingAdmissionPolicyBinding], Default: by(defaultAdmissionBinding), Whole: on(admissionBinding),
+		New: of[admissionregistrationv1.ValidatingAdmissionPolicyBinding], Default: by(defaultAdmissionBinding), Whole: on(admissionBinding),
 	},
 	"roles.rbac.authorization.k8s.io":        {New: of[rbacv1.Role], Whole: on(Role), Lenient: true},
 	"clusterroles.rbac.authorization.k8s.io": {New: of[rbacv1.ClusterRole], Whole: on(ClusterRole), Lenient: true},
@@ -234,69 +243,4 @@ func Pod(p *corev1.Pod) field.ErrorList {
 	errs = append(errs, validateAtMostOnce(p.Annotations, &p.Spec)...)
 	errs = append(errs, validateExtras(p.Annotations, &p.Spec, field.NewPath("metadata"))...)
 	return append(errs, validatePodSpec(&p.Spec, field.NewPath("spec"))...)
-}
-
-// PodCreate refuses what only holon may set on a pod.
-func PodCreate(p *corev1.Pod) field.ErrorList {
-	if owner := derivedFrom(p); owner != nil {
-		return field.ErrorList{field.Forbidden(field.NewPath("metadata", "ownerReferences"),
-			fmt.Sprintf("a %s owns only the pods that holon derives from it; name another owner, or none", owner.Kind))}
-	}
-	return nil
-}
-
-// DerivesPods reports whether the pods that name an owner of some kind are holon's own work, and not stored.
-func DerivesPods(apiVersion, kind string) bool {
-	return slices.Contains([]string{
-		"apps/v1 ReplicaSet", "apps/v1 StatefulSet", "apps/v1 DaemonSet", "batch/v1 Job", "v1 ReplicationController",
-	}, apiVersion+" "+kind)
-}
-
-// derivedFrom is the workload of a pod; nil for one that somebody has created.
-func derivedFrom(p *corev1.Pod) *metav1.OwnerReference {
-	for i := range p.OwnerReferences {
-		if owner := &p.OwnerReferences[i]; DerivesPods(owner.APIVersion, owner.Kind) {
-			return owner
-		}
-	}
-	return nil
-}
-
-// workloadOf is the kind that people write where a pod is owned by one.
-func workloadOf(kind string) string {
-	if kind == "ReplicaSet" {
-		return "Deployment"
-	}
-	return kind
-}
-
-// PodUpdate lets only images change, and of a derived pod only labels and
-// annotations: its spec is its workload's.
-func PodUpdate(p, old *corev1.Pod) field.ErrorList {
-	var errs field.ErrorList
-	owner := derivedFrom(old)
-	if owner == nil {
-		errs = PodCreate(p)
-	} else if !equality.Semantic.DeepEqual(p.OwnerReferences, old.OwnerReferences) {
-		errs = append(errs, field.Forbidden(field.NewPath("metadata", "ownerReferences"), "may not be changed"))
-	}
-	if owner != nil && !equality.Semantic.DeepEqual(p.Finalizers, old.Finalizers) {
-		errs = append(errs, field.Forbidden(field.NewPath("metadata", "finalizers"), "a pod that holon derives from a workload has none"))
-	}
-	was := old.DeepCopy()
-	DefaultPod(was) // later versions of holon may fill in more
-	same := &was.Spec
-	same.Priority = p.Spec.Priority // follows from the class
-	why := "pod updates may not change fields other than `spec.containers[*].image`, `spec.initContainers[*].image`"
-	if owner != nil {
-		why = fmt.Sprintf("this pod is derived from %s %s: change its %s", owner.Kind, owner.Name, workloadOf(owner.Kind))
-	} else if before, now := allContainers(same), allContainers(&p.Spec); len(before) == len(now) {
-		for i := range before {
-			before[i].Image = now[i].Image
-		}
-	}
-	if !equality.Semantic.DeepEqual(*same, p.Spec) {
-		errs = append(errs, field.Forbidden(field.NewPath("spec"), why))
-	}
-	return errs
 }

@@ -19,6 +19,11 @@ func validatePodSpec(s *corev1.PodSpec, at *field.Path) field.ErrorList {
 	v := containerValidator{names: sets.New[string](), volumes: volumes, grace: Deref(s.TerminationGracePeriodSeconds)}
 	errs = append(errs, v.mains(s.Containers, at.Child("containers"))...)
 	errs = append(errs, v.inits(s.InitContainers, at.Child("initContainers"))...)
+	errs = append(errs, validateEphemeral(s, &v, at.Child("ephemeralContainers"))...)
+	errs = append(errs, amounts(s.Overhead, at.Child("overhead"))...)
+	if deadline := s.ActiveDeadlineSeconds; deadline != nil && *deadline < 1 {
+		errs = append(errs, field.Invalid(at.Child("activeDeadlineSeconds"), *deadline, "must be at least 1"))
+	}
 	errs = append(errs, oneOf(s.RestartPolicy, at.Child("restartPolicy"),
 		corev1.RestartPolicyAlways, corev1.RestartPolicyOnFailure, corev1.RestartPolicyNever)...)
 	errs = append(errs, nonNegative(Deref(s.TerminationGracePeriodSeconds), at.Child("terminationGracePeriodSeconds"))...)
@@ -104,8 +109,10 @@ func validateMounts(mounts []corev1.VolumeMount, volumes sets.Set[string], at *f
 			errs = append(errs, field.Invalid(at.Child("mountPath"), m.MountPath, "must not contain ':'"))
 		}
 		points.Insert(m.MountPath)
-		if m.SubPath != "" {
-			errs = append(errs, validateRelative(m.SubPath, at.Child("subPath"))...)
+		errs = append(errs, validateRelative(m.SubPath, at.Child("subPath"))...)
+		errs = append(errs, validateRelative(m.SubPathExpr, at.Child("subPathExpr"))...)
+		if m.SubPath != "" && m.SubPathExpr != "" {
+			errs = append(errs, field.Invalid(at.Child("subPathExpr"), m.SubPathExpr, "subPathExpr and subPath are mutually exclusive"))
 		}
 	}
 	return errs

@@ -54,10 +54,12 @@ func CheckSysctl(name string, pod *corev1.PodSpec) error {
 
 // validateSysctls refuses an unsafe one at once. Kubernetes accepts it, and then each kubelet rejects the pod.
 func validateSysctls(pod *corev1.PodSpec, at *field.Path) (errs field.ErrorList) {
-	seen := map[string]bool{}
-	for i, s := range Deref(pod.SecurityContext).Sysctls {
+	seen, sysctls := map[string]bool{}, Deref(pod.SecurityContext).Sysctls
+	malformed := slices.ContainsFunc(sysctls, func(s corev1.Sysctl) bool { return !sysctlName.MatchString(s.Name) })
+	for i, s := range sysctls {
 		at, name := at.Index(i).Child("name"), dotted(s.Name)
 		switch err := CheckSysctl(s.Name, pod); {
+		case malformed && sysctlName.MatchString(s.Name): // spelling comes first, as in Kubernetes
 		case name == "":
 			errs = append(errs, field.Required(at, ""))
 		case err != nil:

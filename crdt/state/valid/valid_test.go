@@ -129,7 +129,6 @@ func TestDeploymentRules(t *testing.T) {
 		validDeployment + "  replicas: -1": {"spec.replicas: Invalid value: -1: must be greater than or equal to 0"},
 		replace("containers: [", "restartPolicy: OnFailure, containers: ["): {
 			"spec.template.spec.restartPolicy: Unsupported value: \"OnFailure\": supported values: \"Always\""},
-		replace("containers: [", "nodeName: n1, containers: ["):                {"spec.template.spec.nodeName: Forbidden"},
 		replace("image: web", "image: ''"):                                     {"spec.template.spec.containers[0].image: Required value"},
 		strategy("{type: Recreate}"):                                           nil,
 		strategy("{type: Recreate, rollingUpdate: {maxSurge: 1}}"):             {"spec.strategy.rollingUpdate: Forbidden: may not be specified when strategy `type` is 'Recreate'"},

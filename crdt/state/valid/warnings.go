@@ -19,20 +19,30 @@ import (
 // node/api.
 func Warnings(obj any) []string {
 	t, in, name := TemplateOf(obj), field.NewPath("spec", "template"), "" // sets say nothing of theirs
+	var own []string
 	switch o := obj.(type) {
 	case *corev1.Pod:
 		return append(nameWarning(o.Name, "the Pod's hostname"), podWarnings(&o.ObjectMeta, &o.Spec, nil)...)
 	case *appsv1.Deployment:
 		name = o.Name
 	case *batchv1.Job:
-		t, name = &o.Spec.Template, o.Name
+		t, name, own = &o.Spec.Template, o.Name, retriesWarning(&o.Spec, in.Root())
 	case *batchv1.CronJob:
 		t, in, name = &o.Spec.JobTemplate.Spec.Template, field.NewPath("spec", "jobTemplate", "spec", "template"), o.Name
+		own = retriesWarning(&o.Spec.JobTemplate.Spec, field.NewPath("spec", "jobTemplate", "spec"))
 	}
 	if t == nil {
 		return nil
 	}
-	return append(nameWarning(name, "Pod names and hostnames"), podWarnings(&t.ObjectMeta, &t.Spec, in)...)
+	return slices.Concat(nameWarning(name, "Pod names and hostnames"), podWarnings(&t.ObjectMeta, &t.Spec, in), own)
+}
+
+// retriesWarning is for whoever has asked for no limit, which DefaultJob has turned into the highest one.
+func retriesWarning(spec *batchv1.JobSpec, at *field.Path) []string {
+	if Deref(spec.BackoffLimit) != JobRetriesMax || spec.BackoffLimitPerIndex != nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s: the Job fails after %d failed pods, the most that holon keeps", at.Child("backoffLimit"), JobRetriesMax)}
 }
 
 func nameWarning(name, use string) []string {

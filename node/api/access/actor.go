@@ -80,6 +80,7 @@ func (a *Access) Files(ctx context.Context, who Actor, namespace, claim string, 
 const (
 	impersonatePrefix = "Impersonate-"
 	impersonateUser   = impersonatePrefix + "User"
+	impersonateUID    = impersonatePrefix + "Uid"
 	impersonateGroup  = impersonatePrefix + "Group"
 	// anonymousUser is nobody: without a credential nothing is answered.
 	anonymousUser = "system:anonymous"
@@ -90,7 +91,7 @@ const (
 func (a *Access) ActsAs(u User, h http.Header) (User, error) {
 	name, groups := h.Get(impersonateUser), h[impersonateGroup]
 	for header := range h {
-		if strings.HasPrefix(header, impersonatePrefix) && header != impersonateUser && header != impersonateGroup {
+		if strings.HasPrefix(header, impersonatePrefix) && header != impersonateUser && header != impersonateGroup && (header != impersonateUID || name == "") {
 			return User{}, apierrors.NewBadRequest(header + ": holon's users only have a name and groups")
 		}
 	}
@@ -114,6 +115,11 @@ func (a *Access) ActsAs(u User, h http.Header) (User, error) {
 	}
 	if err := a.Allows(u, ask); err != nil {
 		return User{}, err
+	}
+	if uid := h.Get(impersonateUID); uid != "" { // no right depends on it, but naming one needs a right of its own
+		if err := a.Allows(u, rbac.Request{Verb: "impersonate", Group: "authentication.k8s.io", Resource: "uids", Name: uid}); err != nil {
+			return User{}, err
+		}
 	}
 	for _, g := range groups {
 		if err := a.Allows(u, rbac.Request{Verb: "impersonate", Resource: "groups", Name: g}); err != nil {

@@ -6,6 +6,8 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"holon/crdt/state"
+	"holon/node/api/cache"
 	"holon/node/api/rbac"
 )
 
@@ -93,7 +95,31 @@ func (a *Access) whose(token string, audiences []string, issuer *Issuer) authent
 		return authenticationv1.TokenReviewStatus{Error: err.Error()}
 	}
 	u = u.authenticated()
-	return authenticationv1.TokenReviewStatus{
-		Authenticated: true, Audiences: of, User: authenticationv1.UserInfo{Username: u.Name, Groups: u.Groups},
+	return authenticationv1.TokenReviewStatus{Authenticated: true, Audiences: of, User: issuer.describe(u)}
+}
+
+// describe says, for a ServiceAccount, also which token it has shown and where its pod runs.
+func (i *Issuer) describe(u User) authenticationv1.UserInfo {
+	info := authenticationv1.UserInfo{Username: u.Name, Groups: u.Groups}
+	if u.bound == nil {
+		return info
 	}
+	info.UID, info.Extra = u.bound.Account.UID, map[string]authenticationv1.ExtraValue{}
+	extra := func(name, value string) {
+		if value != "" {
+			info.Extra["authentication.kubernetes.io/"+name] = authenticationv1.ExtraValue{value}
+		}
+	}
+	if extra("credential-id", "JTI="+u.serial); u.bound.Pod == nil {
+		return info
+	}
+	pod, _ := i.Cache.Get(u.bound.podKey())
+	spec, _ := pod.Value()["spec"].(map[string]any)
+	name, _ := spec["nodeName"].(string)
+	node, _ := i.Cache.Get(cache.Key{Resource: state.Nodes, Name: name})
+	extra("pod-name", u.bound.Pod.Name)
+	extra("pod-uid", u.bound.Pod.UID)
+	extra("node-name", name)
+	extra("node-uid", cache.UIDOf(node.Value()))
+	return info
 }

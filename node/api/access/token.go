@@ -68,12 +68,17 @@ var encoding = base64.RawURLEncoding.Strict()
 // tokenHeader is the first part of every token of this cluster. There is one algorithm and
 // one key, so it is compared and never read: nobody is told by a token how to judge it.
 func tokenHeader(key *ecdsa.PublicKey) (string, error) {
-	point, err := key.Bytes()
-	if err != nil {
-		return "", fmt.Errorf("the API's CA has no key for tokens: %w", err)
+	_, id, err := tokenKey(key)
+	return encoding.EncodeToString([]byte(`{"alg":"ES256","kid":"` + id + `","typ":"JWT"}`)), err
+}
+
+// tokenKey is the uncompressed point of a key, and the ID under which tokens name it.
+func tokenKey(key *ecdsa.PublicKey) (point []byte, id string, err error) {
+	if point, err = key.Bytes(); err != nil {
+		return nil, "", fmt.Errorf("the API's CA has no key for tokens: %w", err)
 	}
 	sum := sha256.Sum256(point)
-	return encoding.EncodeToString([]byte(`{"alg":"ES256","kid":"` + hex.EncodeToString(sum[:8]) + `","typ":"JWT"}`)), nil
+	return point, hex.EncodeToString(sum[:8]), nil
 }
 
 // sign makes a token. What certificates sign begins otherwise (with a DER sequence), so no

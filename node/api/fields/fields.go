@@ -31,7 +31,7 @@ const (
 type rules struct {
 	honoured, filled []string
 	warned, refused  map[string]string // path -> why, and what to do instead
-	// harmless are values that ask for what happens anyway, besides zero values.
+	// harmless are values that ask for what happens anyway, besides empty ones.
 	harmless map[string][]any
 }
 
@@ -111,9 +111,7 @@ func (v *reviewer) children(rule string, at *field.Path, value map[string]any) {
 
 func (v *reviewer) value(path string, at *field.Path, value any) {
 	rule := v.table[path]
-	// An empty struct asks for its default, unless its presence alone is the wish (secret: {}).
-	_, isStruct := value.(map[string]any)
-	if IsZero(value) && (rule.handling != refused || !isStruct) || rule.isHarmless(value) {
+	if rule.asksNothing(value) || rule.isHarmless(value) {
 		return
 	}
 	switch rule.handling {
@@ -147,6 +145,18 @@ func (t Table) hasChildren(path string) bool {
 		}
 	}
 	return false
+}
+
+// asksNothing tells the values that mean the same as leaving the field out. The Go types omit a 0 or false unless the field is a
+// pointer, so one that is still there is a wish.
+func (r rule) asksNothing(value any) bool {
+	switch value.(type) {
+	case bool, int64:
+		return IsZero(value) && r.handling != warned && r.handling != refused
+	case map[string]any: // an empty struct asks for its default, unless its presence alone is the wish (secret: {})
+		return IsZero(value) && r.handling != refused
+	}
+	return IsZero(value)
 }
 
 func (r rule) isHarmless(value any) bool {

@@ -4,21 +4,18 @@ package fields
 var jobRules = rules{
 	honoured: []string{
 		"parallelism", "completions", "completionMode", "backoffLimit", "activeDeadlineSeconds", "ttlSecondsAfterFinished",
-		"suspend", "template", "template.metadata", "template.spec",
+		"suspend", "template", "template.metadata", "template.spec", "backoffLimitPerIndex", "maxFailedIndexes",
+		"podFailurePolicy", "podFailurePolicy.rules", "successPolicy", "successPolicy.rules",
 	},
 	filled: []string{"selector"},
 	warned: map[string]string{
 		"podReplacementPolicy": "a pod is replaced once it has failed; pods that are terminating are not counted",
 	},
 	refused: map[string]string{
-		"manualSelector":       "holon generates the selector of a Job; remove the field",
-		"managedBy":            "holon runs every Job itself; remove the field",
-		"podFailurePolicy":     "not supported yet, and failures that it excludes would be counted; remove it",
-		"successPolicy":        "not supported yet, and the Job would continue after its success; remove it",
-		"backoffLimitPerIndex": "not supported yet; use backoffLimit, which counts the failures of all indexes",
-		"maxFailedIndexes":     "only used with backoffLimitPerIndex, which is not supported yet",
+		"manualSelector": "holon generates the selector of a Job; remove the field",
+		"managedBy":      "holon runs every Job itself; remove the field",
 	},
-	harmless: map[string][]any{"podReplacementPolicy": {"TerminatingOrFailed"}},
+	harmless: map[string][]any{"podReplacementPolicy": {"TerminatingOrFailed"}, "manualSelector": {false}},
 }
 
 var Job = merged(

@@ -13,7 +13,7 @@ var Secret = merged(
 )
 
 var Namespace = merged(
-	typeRules.at(""), metadataRules.at("metadata"), rules{filled: []string{"finalizers"}}.at("spec"),
+	typeRules.at(""), metadataRules.at("metadata"), rules{honoured: []string{"finalizers"}}.at("spec"),
 )
 
 var Node = merged(

@@ -12,7 +12,7 @@ const (
 var podSpecRules = rules{
 	honoured: []string{
 		"containers", "initContainers", "volumes", "restartPolicy", "terminationGracePeriodSeconds", "nodeSelector", "nodeName", "hostname", "subdomain",
-		"enableServiceLinks",
+		"enableServiceLinks", "activeDeadlineSeconds", "overhead", "overhead.*", "preemptionPolicy", "runtimeClassName",
 		"affinity", "priorityClassName", "serviceAccountName", "serviceAccount", "automountServiceAccountToken",
 		"securityContext", "securityContext.fsGroup", "securityContext.fsGroupChangePolicy", "securityContext.runAsGroup",
 		"securityContext.runAsNonRoot", "securityContext.runAsUser", "securityContext.supplementalGroups",
@@ -56,12 +56,9 @@ var podSpecRules = rules{
 	},
 	filled: []string{"priority"},
 	warned: map[string]string{
-		"activeDeadlineSeconds": "not supported yet: the pod keeps running",
-		"hostUsers":             "has no effect: the container runtime decides about user namespaces",
-		"overhead":              "not supported yet: ignored when choosing a node for the pod",
-		"preemptionPolicy":      noPreemption,
-		"readinessGates":        "not supported yet: the pod is ready when its containers are",
-		"setHostnameAsFQDN":     "not supported yet: the pod only has its short hostname",
+		"hostUsers":         "has no effect: the container runtime decides about user namespaces",
+		"readinessGates":    "not supported yet: the pod is ready when its containers are",
+		"setHostnameAsFQDN": "not supported yet: the pod only has its short hostname",
 		"topologySpreadConstraints[].matchLabelKeys": "not supported yet: the whole constraint has no effect",
 
 		"securityContext.appArmorProfile":          noProfiles,
@@ -70,12 +67,11 @@ var podSpecRules = rules{
 		"securityContext.supplementalGroupsPolicy": "not supported: groups from the image are added unless runAsGroup is set",
 	},
 	refused: map[string]string{
-		"ephemeralContainers": "containers cannot be added to an existing pod; use kubectl exec, or kubectl debug --copy-to",
+		"ephemeralContainers": "are added to a pod that runs, with kubectl debug",
 		"hostnameOverride":    "not supported yet; use hostname",
 		"os":                  "holon runs Linux containers",
 		"resourceClaims":      noDevices,
 		"resources":           "resources of the whole pod are not supported yet; set them on its containers",
-		"runtimeClassName":    "runtime classes are not supported, and the pod would run with less isolation than requested",
 		"schedulerName":       "holon's own scheduler places every pod",
 		"schedulingGates":     "not supported, and the pod would start before its gates open",
 		"workloadRef":         "gang scheduling is not supported",
@@ -97,10 +93,10 @@ var podSpecRules = rules{
 		"volumes[].storageos": noVolumeKind, "volumes[].vsphereVolume": noVolumeKind,
 	},
 	harmless: map[string][]any{
-		"hostUsers":        {true},
-		"os":               {map[string]any{"name": "linux"}},
-		"preemptionPolicy": {"Never"},
-		"schedulerName":    {"default-scheduler"},
+		"hostUsers":         {true},
+		"setHostnameAsFQDN": {false},
+		"os":                {map[string]any{"name": "linux"}},
+		"schedulerName":     {"default-scheduler"},
 		"securityContext.supplementalGroupsPolicy": {"Merge"},
 	},
 }
@@ -122,15 +118,15 @@ var containerRules = rules{
 		"envFrom", "envFrom[].prefix", "envFrom[].configMapRef", "envFrom[].configMapRef.name", "envFrom[].configMapRef.optional",
 		"resources", "resources.requests", "resources.requests.cpu", "resources.requests.memory",
 		"resources.limits", "resources.limits.cpu", "resources.limits.memory", "resources.limits.*", "resources.requests.*",
-		"volumeMounts", "volumeMounts[].name", "volumeMounts[].mountPath", "volumeMounts[].subPath", "volumeMounts[].readOnly",
+		"volumeMounts", "volumeMounts[].name", "volumeMounts[].mountPath", "volumeMounts[].subPath", "volumeMounts[].subPathExpr", "volumeMounts[].readOnly",
 		"securityContext", "securityContext.allowPrivilegeEscalation", "securityContext.capabilities",
 		"securityContext.capabilities.add", "securityContext.capabilities.drop", "securityContext.privileged",
 		"securityContext.readOnlyRootFilesystem", "securityContext.runAsGroup", "securityContext.runAsNonRoot",
 		"securityContext.runAsUser", "securityContext.seccompProfile", "securityContext.seccompProfile.type",
+		"resizePolicy", "resizePolicy[].resourceName", "resizePolicy[].restartPolicy",
 		"stdin", "stdinOnce", "tty", "terminationMessagePath", "terminationMessagePolicy",
 	},
 	warned: map[string]string{
-		"resizePolicy":                     "not supported: changing the resources restarts the container",
 		"volumeMounts[].mountPropagation":  "mount propagation is not supported",
 		"volumeMounts[].recursiveReadOnly": "only the mount itself is read-only",
 
@@ -147,7 +143,6 @@ var containerRules = rules{
 		"restartPolicy":              "only init containers can have their own restart policy: Always, which makes them sidecars; set it on the pod",
 		"restartPolicyRules":         "restart rules for a single container are not supported yet; set restartPolicy on the pod",
 		"volumeDevices":              noVolumeKind,
-		"volumeMounts[].subPathExpr": "not supported yet; use subPath",
 
 		"securityContext.seccompProfile.localhostProfile": noSeccompFiles,
 		"securityContext.windowsOptions":                  "holon runs Linux containers",
@@ -220,4 +215,5 @@ var podMetadataRules = rules{
 	filled:   append([]string{"ownerReferences"}, metadataRules.filled...),
 }
 
-var Pod = merged(typeRules.at(""), podMetadataRules.at("metadata"), podSpecTable("spec"))
+var Pod = merged(typeRules.at(""), podMetadataRules.at("metadata"), podSpecTable("spec"),
+	rules{honoured: []string{"ephemeralContainers", "ephemeralContainers[].targetContainerName"}}.at("spec"), containerTable("spec.ephemeralContainers[]"))

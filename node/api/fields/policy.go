@@ -7,13 +7,9 @@ var Budget = merged(
 	}.at("spec"),
 )
 
-const noPreemption = "there is no preemption: pods of higher priority are placed first, but do not stop running ones"
-
 var PriorityClass = merged(
 	rules{
-		honoured: []string{"metadata", "value", "globalDefault", "description"}, filled: []string{"apiVersion", "kind"},
-		warned:   map[string]string{"preemptionPolicy": noPreemption},
-		harmless: map[string][]any{"preemptionPolicy": {"Never"}},
+		honoured: []string{"metadata", "value", "globalDefault", "description", "preemptionPolicy"}, filled: []string{"apiVersion", "kind"},
 	}.at(""),
 	metadataRules.at("metadata"),
 )

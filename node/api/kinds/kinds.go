@@ -117,6 +117,7 @@ func (k *Kind) WritesStatus() bool { return k.Custom != nil && k.Subresource("st
 // Verbs as discovery names them.
 var (
 	readVerbs = []string{"get", "list", "watch"}
+	partVerbs = []string{"get", "patch", "update"}
 	allVerbs  = []string{"create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"}
 )
 
@@ -135,7 +136,7 @@ func completed(is *state.Kind, k Kind) *Kind {
 		k.Categories = []string{"all"}
 	}
 	if is.Status {
-		k.Subresources = append(k.Subresources, Subresource{"status", k.GroupVersionKind, []string{"get", "patch", "update"}})
+		k.Subresources = append(k.Subresources, Subresource{"status", k.GroupVersionKind, partVerbs})
 	}
 	if rules := is.Rules; rules.New != nil {
 		k.Make, k.Defaults, k.ValidateCreate, k.ValidateUpdate = rules.New, rules.Default, rules.Create, rules.Update
@@ -157,13 +158,15 @@ var static = slices.Concat(ordinaryKinds, grantKinds, reviewKinds, []*Kind{
 	serviceKind, endpointsKind, endpointSliceKind, ingressKind, ingressClassKind, networkPolicyKind,
 	eventsKind, serviceAccountKind, claimKind, volumeKind, storageClassKind,
 	autoscalerKind, oldAutoscalerKind, revocationKind, issuedKind, snapshotKind, backupTargetKind, volumeSnapshotKind,
-	addressPoolKind, receiverKind, gitSourceKind, ConflictKind, nodeMetricsKind, podMetricsKind, definitionKind,
-}, admissionKinds)
+	addressPoolKind, receiverKind, gitSourceKind, ConflictKind, nodeMetricsKind, podMetricsKind, definitionKind, signingRequestKind,
+}, admissionKinds, podRuleKinds)
 
 var ordinaryKinds = []*Kind{
 	served(state.Namespaces, Kind{
-		Verbs:  []string{"create", "delete", "get", "list", "patch", "update", "watch"},
-		Fields: fields.Namespace, Selectable: []string{"status.phase"},
+		Verbs:        []string{"create", "delete", "get", "list", "patch", "update", "watch"},
+		Subresources: []Subresource{{"finalize", core("Namespace"), []string{"update"}}},
+		Carry:        func(obj, old runtime.Object) { obj.(*corev1.Namespace).Spec = old.(*corev1.Namespace).Spec },
+		Fields:       fields.Namespace, Selectable: []string{"status.phase"},
 		columns: namespaceColumns, row: row(namespaceRow),
 	}),
 	served(state.Nodes, Kind{
@@ -185,6 +188,8 @@ var ordinaryKinds = []*Kind{
 			{"portforward", core("PodPortForwardOptions"), []string{"create", "get"}},
 			{"proxy", core("PodProxyOptions"), proxyVerbs},
 			{"eviction", EvictionKind, []string{"create"}},
+			{"ephemeralcontainers", core("Pod"), partVerbs},
+			{"resize", core("Pod"), partVerbs},
 		},
 		Fields: fields.Pod,
 		Selectable: []string{

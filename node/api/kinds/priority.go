@@ -1,6 +1,7 @@
 package kinds
 
 import (
+	"cmp"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
@@ -16,7 +17,7 @@ var priorityColumns = []metav1.TableColumnDefinition{
 }
 
 func priorityRow(c *schedulingv1.PriorityClass) []any {
-	return []any{c.Name, int64(c.Value), c.GlobalDefault, age(c.CreationTimestamp), string(corev1.PreemptNever)}
+	return []any{c.Name, int64(c.Value), c.GlobalDefault, age(c.CreationTimestamp), string(cmp.Or(Deref(c.PreemptionPolicy), corev1.PreemptLowerPriority))}
 }
 
 // AdvisePriority names a class that is not here. It may be on its way from another

@@ -4,9 +4,11 @@ import (
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
@@ -66,6 +68,23 @@ func DerivedPod(o cache.Object) bool {
 		return false
 	}
 	return slices.ContainsFunc((&unstructured.Unstructured{Object: o.Value()}).GetOwnerReferences(), func(owner metav1.OwnerReference) bool {
-		return valid.DerivesPods(owner.APIVersion, owner.Kind)
+		return valid.Derives(&owner)
 	})
+}
+
+// PodSpecOf is the spec of a pod, or of the pods of any workload; nil for other objects.
+func PodSpecOf(obj runtime.Object) *corev1.PodSpec {
+	switch o := obj.(type) {
+	case *appsv1.ReplicaSet:
+		return &o.Spec.Template.Spec
+	case *corev1.ReplicationController:
+		if o.Spec.Template != nil {
+			return &o.Spec.Template.Spec
+		}
+	case *batchv1.Job:
+		return &o.Spec.Template.Spec
+	case *batchv1.CronJob:
+		return &o.Spec.JobTemplate.Spec.Template.Spec
+	}
+	return podSpecOf(obj)
 }

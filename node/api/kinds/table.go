@@ -28,6 +28,9 @@ var nameColumn = metav1.TableColumnDefinition{
 	Name: "Name", Type: "string", Format: "name", Description: metav1.ObjectMeta{}.SwaggerDoc()["name"],
 }
 
+// HasTable reports whether the objects of a kind can be shown as rows. Reviews cannot.
+func (k *Kind) HasTable() bool { return k.row != nil || k.Custom != nil || k.Absent }
+
 // Table renders objects as rows. The columns are left out of all but the first
 // table of a watch.
 func Table(k *Kind, objects []cache.Object, meta metav1.ListMeta, include metav1.IncludeObjectPolicy, headers bool) (*metav1.Table, error) {

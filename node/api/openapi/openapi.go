@@ -44,10 +44,22 @@ type Schema struct {
 	AllOf                []*Schema          `json:"allOf,omitempty"`
 	OneOf                []*Schema          `json:"oneOf,omitempty"`
 
+	Bounds
 	Words
 
 	// Verbatim, unless it is nil, is written in place of all the rest: a user's schema has words that this type lacks.
 	Verbatim json.RawMessage `json:"-"`
+}
+
+// Bounds are what a user's schema says about the values of a field.
+type Bounds struct {
+	Pattern   string   `json:"pattern,omitempty"`
+	Minimum   *float64 `json:"minimum,omitempty"`
+	Maximum   *float64 `json:"maximum,omitempty"`
+	MinLength *int64   `json:"minLength,omitempty"`
+	MaxLength *int64   `json:"maxLength,omitempty"`
+	MinItems  *int64   `json:"minItems,omitempty"`
+	MaxItems  *int64   `json:"maxItems,omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.

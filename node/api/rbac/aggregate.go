@@ -30,9 +30,8 @@ var builtInParts = func() ClusterRoles {
 }()
 
 // Aggregate gives the rules of the roles that have an aggregationRule. extend does so for view, edit and admin, too.
-func (stored ClusterRoles) Aggregate(extend bool) map[string]Role {
-	all := ClusterRoles{}
-	maps.Copy(all, stored)
+func (all ClusterRoles) Aggregate(extend bool) map[string]Role {
+	all = maps.Collect(maps.All(all))
 	maps.Copy(all, builtInParts)
 	aggregated := map[string]Role{}
 	for name, versions := range all {

@@ -82,8 +82,9 @@ var BuiltIn = map[string][]rbacv1.PolicyRule{
 }
 
 var (
-	discovery = []rbacv1.PolicyRule{getting("/api /api/* /apis /apis/* /healthz /livez /openapi /openapi/* /readyz /version /version/")}
-	basicUser = []rbacv1.PolicyRule{
+	discovery       = []rbacv1.PolicyRule{getting("/api /api/* /apis /apis/* /healthz /livez /openapi /openapi/* /readyz /version /version/")}
+	issuerDiscovery = []rbacv1.PolicyRule{getting("/.well-known/openid-configuration /.well-known/openid-configuration/ /openid/v1/jwks /openid/v1/jwks/")}
+	basicUser       = []rbacv1.PolicyRule{
 		on("authorization.k8s.io", "create", "selfsubjectaccessreviews selfsubjectrulesreviews"),
 		on("authentication.k8s.io", "create", "selfsubjectreviews"),
 	}
@@ -92,15 +93,16 @@ var (
 // System are the ClusterRoles of Kubernetes that charts bind to. Earlier versions lacked them, so a
 // cluster may have stored one of its own, and that one counts.
 var System = map[string][]rbacv1.PolicyRule{
-	"system:auth-delegator":     {on("authentication.k8s.io", "create", "tokenreviews"), on("authorization.k8s.io", "create", "subjectaccessreviews")},
-	"system:basic-user":         basicUser,
-	"system:discovery":          discovery,
-	"system:public-info-viewer": {getting("/healthz /livez /readyz /version /version/")},
+	"system:auth-delegator":                   {on("authentication.k8s.io", "create", "tokenreviews"), on("authorization.k8s.io", "create", "subjectaccessreviews")},
+	"system:basic-user":                       basicUser,
+	"system:discovery":                        discovery,
+	"system:service-account-issuer-discovery": issuerDiscovery,
+	"system:public-info-viewer":               {getting("/healthz /livez /readyz /version /version/")},
 }
 
 // BasicRules are what everybody with a credential may ask: what the server is, what kinds
 // there are, who he is and what he may do. Which objects there are it does not tell.
-var BasicRules = slices.Concat(basicUser, discovery, []rbacv1.PolicyRule{
+var BasicRules = slices.Concat(basicUser, discovery, issuerDiscovery, []rbacv1.PolicyRule{
 	getting("/ /version/*"),
 	// A link passes on the rights of its maker, and a view has only what other rights let its reader see.
 	on("holon.dev", "create", "links"),

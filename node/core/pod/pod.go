@@ -33,6 +33,9 @@ type Memory struct {
 	restart map[string]*backoff
 	start   start
 	warm    Instant // since when it has been ready; 0: it is not
+
+	abandoned map[string]Trouble // ephemeral containers that could not start
+	replaced  []replacement
 }
 
 // Containers are those of a pod in the order in which they begin.
@@ -48,14 +51,17 @@ type Role uint8
 
 // The roles.
 const (
-	Main    Role = iota
-	Init         // ends before others begin
-	Sidecar      // runs beside the others, and ends after them
+	Main      Role = iota
+	Init           // ends before others begin
+	Sidecar        // runs beside the others, and ends after them
+	Ephemeral      // was added to look at the others
 )
 
 // Role is that of the container at a place in Containers.
 func (p Pod) Role(at int) Role {
 	switch inits := p.Template.Spec.InitContainers; {
+	case at >= len(inits)+len(p.Template.Spec.Containers):
+		return Ephemeral
 	case at >= len(inits):
 		return Main
 	case state.Sidecar(&inits[at]):

@@ -22,7 +22,7 @@ type Trouble struct {
 func (p Pod) Report(now Instant, serves bool, t *Trouble) (s state.RunStatus, alive bool) {
 	s.Phase = state.Pending
 	begun, failed, ready := p.Begun(), false, serves
-	s.Initializing = !begun[len(begun)-1]
+	s.Initializing = !begun[min(len(p.Template.Spec.InitContainers), len(begun)-1)]
 	for at, spec := range p.Containers() {
 		role, seen := p.Role(at), p.Sees(spec.Name)
 		if seen == nil {
@@ -32,9 +32,17 @@ func (p Pod) Report(now Instant, serves bool, t *Trouble) (s state.RunStatus, al
 		if cs.Image == "" {
 			cs.Image = spec.Image
 		}
-		if role == Main {
+		switch role {
+		case Ephemeral:
+			if t, abandoned := p.abandoned[spec.Name]; abandoned {
+				cs.Reason, cs.Message = waitingReason(t.Reason, t.Failed), t.Message
+			}
+			cs.Ready = false
+			s.Ephemeral = append(s.Ephemeral, cs)
+			continue
+		case Main:
 			s.Containers = append(s.Containers, cs)
-		} else {
+		default:
 			s.Init = append(s.Init, cs)
 		}
 		ready = ready && (cs.Ready || role == Init && !s.Initializing)

@@ -44,7 +44,7 @@ func (p Pod) NextRestart(now Instant) (next *runtime.ContainerStatus, waits bool
 // condemned is, even if it took its leave with code 0.
 func (p Pod) restarts(seen *runtime.ContainerStatus) bool {
 	policy, w := p.PolicyOf(seen.Name), p.watched[seen.Name]
-	ended := w != nil && w.attempt == seen.Attempt && w.condemned != ""
+	ended := w != nil && w.attempt == seen.Attempt && w.condemned != "" || p.replacing(seen) != ""
 	return restarts(policy, seen.ExitCode) || ended && policy != corev1.RestartPolicyNever
 }
 

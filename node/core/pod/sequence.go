@@ -20,6 +20,8 @@ func (p Pod) PolicyOf(name string) corev1.RestartPolicy {
 	policy, inits := p.Template.Spec.RestartPolicy, p.Template.Spec.InitContainers
 	at := slices.IndexFunc(inits, func(c corev1.Container) bool { return c.Name == name })
 	switch {
+	case slices.ContainsFunc(p.Template.Spec.EphemeralContainers, func(c corev1.EphemeralContainer) bool { return c.Name == name }):
+		return corev1.RestartPolicyNever
 	case at < 0:
 	case state.Sidecar(&inits[at]):
 		return corev1.RestartPolicyAlways
@@ -35,7 +37,7 @@ func (p Pod) PolicyOf(name string) corev1.RestartPolicy {
 func (p Pod) Begun() []bool {
 	all, inits, last := p.Containers(), len(p.Template.Spec.InitContainers), -1
 	for at := range all {
-		if seen := p.Sees(all[at].Name); seen != nil && seen.State != runtime.Created {
+		if seen := p.Sees(all[at].Name); seen != nil && seen.State != runtime.Created && p.Role(at) != Ephemeral {
 			last = min(at, inits) // the main ones begin together
 		}
 	}
@@ -47,6 +49,10 @@ func (p Pod) Begun() []bool {
 	for at := range all {
 		turn := min(at, inits)
 		begun[at] = last <= turn && turn <= next || turn < last && p.Role(at) == Sidecar
+	}
+	for at := inits + len(p.Template.Spec.Containers); at < len(all); at++ {
+		_, abandoned := p.abandoned[all[at].Name]
+		begun[at] = !abandoned && p.debugs(begun)
 	}
 	return begun
 }
@@ -103,6 +109,9 @@ func (p Pod) Verdict(limit int) (a state.Attempt, over bool) {
 	a.OK, over = true, p.Over()
 	for at, spec := range p.Containers() {
 		s := p.Sees(spec.Name)
+		if p.Role(at) == Ephemeral {
+			continue
+		}
 		if s == nil || s.State != runtime.Exited {
 			over = over && (s == nil || s.State == runtime.Created)
 			continue
@@ -121,4 +130,15 @@ func (p Pod) Verdict(limit int) (a state.Attempt, over bool) {
 		over = false
 	}
 	return a, over
+}
+
+// ExitCodes are those of the containers that have ended, but for sidecars and ephemeral ones.
+func (p Pod) ExitCodes() map[string]int32 {
+	codes := map[string]int32{}
+	for at, spec := range p.Containers() {
+		if s := p.Sees(spec.Name); s != nil && s.State == runtime.Exited && p.Role(at) <= Init {
+			codes[spec.Name] = int32(s.ExitCode)
+		}
+	}
+	return codes
 }

@@ -218,6 +218,9 @@ func (p Pod) Condemned() *Condemned {
 		if w := p.watched[spec.Name]; w != nil && w.running && w.condemned != "" {
 			return &Condemned{at, w.attempt, w.condemned, w.grace}
 		}
+		if seen := p.Sees(spec.Name); runs(seen) && p.replacing(seen) != "" && p.PolicyOf(spec.Name) != corev1.RestartPolicyNever {
+			return &Condemned{at, seen.Attempt, p.replacing(seen), nil}
+		}
 	}
 	return nil
 }

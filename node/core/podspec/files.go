@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/runtime"
 )
 
@@ -160,4 +162,19 @@ func Shows(template *corev1.PodTemplateSpec, resource, name string) bool {
 		}
 	}
 	return false
+}
+
+// ShowsMarks reports whether a pod has files with its own labels, annotations or resources, which can change while it runs.
+func ShowsMarks(template *corev1.PodTemplateSpec) bool {
+	var items []corev1.DownwardAPIVolumeFile
+	for i := range template.Spec.Volumes {
+		v := &template.Spec.Volumes[i]
+		items = append(items, valid.Deref(v.DownwardAPI).Items...)
+		for _, s := range valid.Deref(v.Projected).Sources {
+			items = append(items, valid.Deref(s.DownwardAPI).Items...)
+		}
+	}
+	return slices.ContainsFunc(items, func(f corev1.DownwardAPIVolumeFile) bool {
+		return f.FieldRef == nil || strings.HasPrefix(f.FieldRef.FieldPath, "metadata.labels") || strings.HasPrefix(f.FieldRef.FieldPath, "metadata.annotations")
+	})
 }

@@ -72,6 +72,9 @@ func (p *Pod) Spec() (*runtime.Spec, []SealedUse, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if spec.Handler, err = p.handler(); err != nil {
+		return nil, nil, err
+	}
 	spec.DockerDefaults = p.adopted(defaults.ContainerDefaults)
 	readOnly := map[string]bool{}
 	for i := range spec.Volumes {
@@ -94,6 +97,9 @@ func (p *Pod) Spec() (*runtime.Spec, []SealedUse, error) {
 				sealed = append(sealed, use)
 			}
 			container.Env = append(container.Env, index...)
+			if err := p.expandSubPaths(&all[i], &container); err != nil {
+				return nil, nil, fmt.Errorf("container %s: %w", all[i].Name, err)
+			}
 		}
 		for j := range container.Mounts {
 			m := &container.Mounts[j]
@@ -115,8 +121,32 @@ func (p *Pod) Files() (spec *runtime.Spec, sealed []SealedUse, err error) {
 	}
 	for i, from := range state.Containers(&p.Template.Spec) { // for what they have mounted inside the volumes
 		spec.Containers = append(spec.Containers, p.fixedPart(i, &from))
+		_ = p.expandSubPaths(&from, &spec.Containers[i]) // or the container has not started, and Spec says why
 	}
 	return spec, sealed, err
+}
+
+// Sizes is the order that the containers of a pod get the limits of its template.
+func (p *Pod) Sizes() *runtime.Spec {
+	spec := p.outline()
+	for i, from := range state.Containers(&p.Template.Spec) {
+		spec.Containers = append(spec.Containers, p.fixedPart(i, &from))
+	}
+	return spec
+}
+
+// handler is that of the pod's RuntimeClass; empty if it names none.
+func (p *Pod) handler() (string, error) {
+	name := valid.Deref(p.Template.Spec.RuntimeClassName)
+	if name == "" {
+		return "", nil
+	}
+	class, _, err := state.DecodeObject(p.Record(state.MakeKey(state.RuntimeClasses, "", name)))
+	handler, _ := class.Value["handler"].(string)
+	if handler == "" {
+		return "", missing(err, nil, "runtimeclass %q not found", name)
+	}
+	return handler, nil
 }
 
 // hostNameMax is what the kernel takes for a host's name, less the zero.
@@ -139,7 +169,7 @@ func (p *Pod) outline() *runtime.Spec {
 	}
 	requests := state.Requests(&t.Spec)
 	spec.Requests = runtime.Requests{CPU: requests.CPU, Memory: requests.Memory}
-	spec.Hostname = hostName(cmp.Or(t.Spec.Hostname, spec.Name))
+	spec.Hostname = hostName(cmp.Or(t.Spec.Hostname, p.Workload.Hostname(t, p.Slot.Index), spec.Name))
 	p.surround(spec, &t.Spec)
 	if s := t.Spec.SecurityContext; s != nil {
 		spec.FSGroup = s.FSGroup
@@ -163,6 +193,9 @@ func (p *Pod) fixedPart(at int, from *corev1.Container) runtime.Container {
 		Message: runtime.Message{Path: from.TerminationMessagePath, FromLog: from.TerminationMessagePolicy == corev1.TerminationMessageFallbackToLogsOnError},
 	}
 	inits := p.Template.Spec.InitContainers
+	if debugger := at - len(inits) - len(p.Template.Spec.Containers); debugger >= 0 {
+		out.Target = p.Template.Spec.EphemeralContainers[debugger].TargetContainerName
+	}
 	for _, port := range from.Ports {
 		if at < len(inits) && !state.Sidecar(&inits[at]) {
 			break // see state.HostPorts

@@ -235,6 +235,9 @@ func (r *Replica) Vanished(key state.Key, uid crdt.UID, birth crdt.Dot) bool {
 func (r *Replica) Met() bool     { return r.sync.done > 0 }
 func (r *Replica) Pulling() bool { return len(r.sync.pulls) > 0 }
 
+// Overtaken reports whether a write has arrived before an earlier one of the same node.
+func (r *Replica) Overtaken() bool { return r.store.context.HasGaps() }
+
 // Confirm lets the sync go on that waits for a person.
 func (r *Replica) Confirm(now Instant) (Output, error) {
 	r.begin(now)

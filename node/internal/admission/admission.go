@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	admissionv1 "k8s.io/api/admission/v1"
-	registrationv1 "k8s.io/api/admissionregistration/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -86,20 +86,20 @@ func (c *Chain) current() *rules {
 
 func (c *Chain) read(now *cache.State) *rules {
 	r := &rules{}
-	for _, config := range typed[registrationv1.MutatingWebhookConfiguration](c, now, state.MutatingWebhooks) {
+	for _, config := range typed[admissionregistrationv1.MutatingWebhookConfiguration](c, now, state.MutatingWebhooks) {
 		for i := range config.Webhooks {
 			h := newHook("mutatingwebhookconfiguration/"+config.Name, valid.AsValidating(&config.Webhooks[i]))
-			h.again = kinds.Deref(config.Webhooks[i].ReinvocationPolicy) == registrationv1.IfNeededReinvocationPolicy
+			h.again = kinds.Deref(config.Webhooks[i].ReinvocationPolicy) == admissionregistrationv1.IfNeededReinvocationPolicy
 			r.mutating = append(r.mutating, h)
 		}
 	}
-	for _, config := range typed[registrationv1.ValidatingWebhookConfiguration](c, now, state.ValidatingWebhooks) {
+	for _, config := range typed[admissionregistrationv1.ValidatingWebhookConfiguration](c, now, state.ValidatingWebhooks) {
 		for _, w := range config.Webhooks {
 			r.validating = append(r.validating, newHook("validatingwebhookconfiguration/"+config.Name, w))
 		}
 	}
-	bindings := typed[registrationv1.ValidatingAdmissionPolicyBinding](c, now, state.AdmissionBindings)
-	for _, p := range typed[registrationv1.ValidatingAdmissionPolicy](c, now, state.AdmissionPolicies) {
+	bindings := typed[admissionregistrationv1.ValidatingAdmissionPolicyBinding](c, now, state.AdmissionBindings)
+	for _, p := range typed[admissionregistrationv1.ValidatingAdmissionPolicy](c, now, state.AdmissionPolicies) {
 		r.policies = append(r.policies, newPolicy(p, bindings))
 	}
 	return r
@@ -121,7 +121,7 @@ func typed[T any](c *Chain, now *cache.State, resource string) (all []*T) {
 // The configurations themselves and holon's own kinds are exempt, so that a broken webhook can be removed and a credential revoked.
 func (c *Chain) Concerns(r *Request) bool {
 	all := c.current()
-	if len(all.mutating)+len(all.validating)+len(all.policies) == 0 || r.Kind.Group == registrationv1.GroupName || r.Kind.Group == kinds.HolonGroup {
+	if len(all.mutating)+len(all.validating)+len(all.policies) == 0 || r.Kind.Group == admissionregistrationv1.GroupName || r.Kind.Group == kinds.HolonGroup {
 		return false
 	}
 	set := kinds.In(c.cfg.Cache.Now())

@@ -9,7 +9,7 @@ import (
 	"github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
-	registrationv1 "k8s.io/api/admissionregistration/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -57,7 +57,7 @@ func newExpression(name, text string, want *cel.Type) *expression {
 	})}
 }
 
-func conditionsOf(all []registrationv1.MatchCondition) (list []*expression) {
+func conditionsOf(all []admissionregistrationv1.MatchCondition) (list []*expression) {
 	for _, c := range all {
 		list = append(list, newExpression(c.Name, c.Expression, cel.BoolType))
 	}
@@ -76,19 +76,19 @@ func Compile(obj runtime.Object) (errs field.ErrorList) {
 			}
 		}
 	}
-	ofWebhook := func(i int, all []registrationv1.MatchCondition) {
+	ofWebhook := func(i int, all []admissionregistrationv1.MatchCondition) {
 		check(field.NewPath("webhooks").Index(i).Child("matchConditions"), "expression", conditionsOf(all))
 	}
 	switch obj := obj.(type) {
-	case *registrationv1.MutatingWebhookConfiguration:
+	case *admissionregistrationv1.MutatingWebhookConfiguration:
 		for i := range obj.Webhooks {
 			ofWebhook(i, obj.Webhooks[i].MatchConditions)
 		}
-	case *registrationv1.ValidatingWebhookConfiguration:
+	case *admissionregistrationv1.ValidatingWebhookConfiguration:
 		for i := range obj.Webhooks {
 			ofWebhook(i, obj.Webhooks[i].MatchConditions)
 		}
-	case *registrationv1.ValidatingAdmissionPolicy:
+	case *admissionregistrationv1.ValidatingAdmissionPolicy:
 		p, spec := newPolicy(obj, nil), field.NewPath("spec")
 		check(spec.Child("matchConditions"), "expression", p.conditions)
 		check(spec.Child("variables"), "expression", p.variables)

@@ -12,7 +12,7 @@ import (
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	admissionv1 "k8s.io/api/admission/v1"
-	registrationv1 "k8s.io/api/admissionregistration/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -26,17 +26,17 @@ import (
 
 // hook is one webhook of a configuration.
 type hook struct {
-	registrationv1.ValidatingWebhook
+	admissionregistrationv1.ValidatingWebhook
 	config     string // as kubectl names it
 	again      bool   // it is called once more if a later one changes the object
 	matcher    matcher
 	conditions []*expression
 }
 
-func newHook(config string, w registrationv1.ValidatingWebhook) *hook {
+func newHook(config string, w admissionregistrationv1.ValidatingWebhook) *hook {
 	h := &hook{ValidatingWebhook: w, config: config, conditions: conditionsOf(w.MatchConditions)}
 	h.matcher = matcher{NamespaceSelector: w.NamespaceSelector, ObjectSelector: w.ObjectSelector, MatchPolicy: w.MatchPolicy}
-	h.matcher.ResourceRules = make([]registrationv1.NamedRuleWithOperations, max(len(w.Rules), 1)) // an empty rule names nothing
+	h.matcher.ResourceRules = make([]admissionregistrationv1.NamedRuleWithOperations, max(len(w.Rules), 1)) // an empty rule names nothing
 	for i := range w.Rules {
 		h.matcher.ResourceRules[i].RuleWithOperations = w.Rules[i]
 	}
@@ -96,7 +96,7 @@ func (c *Chain) heed(h *hook, r *Request, v *verdict) error {
 	switch {
 	case errors.Is(v.failure, webhook.ErrBusy):
 		return apierrors.NewTooManyRequests(fmt.Sprintf("webhook %q: %v", h.Name, v.failure), 1)
-	case v.failure != nil && kinds.Deref(h.FailurePolicy) == registrationv1.Ignore:
+	case v.failure != nil && kinds.Deref(h.FailurePolicy) == admissionregistrationv1.Ignore:
 		c.cfg.Log.Warn("a request has passed without a webhook that may be ignored", "webhook", h.Name, "error", v.failure)
 		return nil
 	case v.failure != nil:

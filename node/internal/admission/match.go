@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	registrationv1 "k8s.io/api/admissionregistration/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
@@ -16,21 +16,21 @@ import (
 )
 
 // matcher says which requests a webhook, a policy or a binding is about. Without ResourceRules it is about all.
-type matcher registrationv1.MatchResources
+type matcher admissionregistrationv1.MatchResources
 
 // names is the version of the request's kind that a rule names, its own if possible; nil if there is none.
 func (m *matcher) names(r *Request, set *kinds.Registry) *kinds.Kind {
 	versions := []*kinds.Kind{r.Kind}
-	if kinds.Deref(m.MatchPolicy) != registrationv1.Exact {
+	if kinds.Deref(m.MatchPolicy) != admissionregistrationv1.Exact {
 		for k := range set.All() {
 			if k.Key() == r.Kind.Key() && k.GroupVersionKind != r.Kind.GroupVersionKind {
 				versions = append(versions, k)
 			}
 		}
 	}
-	first := func(rules []registrationv1.NamedRuleWithOperations) *kinds.Kind {
+	first := func(rules []admissionregistrationv1.NamedRuleWithOperations) *kinds.Kind {
 		for _, k := range versions {
-			if slices.ContainsFunc(rules, func(rule registrationv1.NamedRuleWithOperations) bool { return covers(&rule, r, k) }) {
+			if slices.ContainsFunc(rules, func(rule admissionregistrationv1.NamedRuleWithOperations) bool { return covers(&rule, r, k) }) {
 				return k
 			}
 		}
@@ -45,10 +45,10 @@ func (m *matcher) names(r *Request, set *kinds.Registry) *kinds.Kind {
 	return first(m.ResourceRules)
 }
 
-func covers(rule *registrationv1.NamedRuleWithOperations, r *Request, k *kinds.Kind) bool {
+func covers(rule *admissionregistrationv1.NamedRuleWithOperations, r *Request, k *kinds.Kind) bool {
 	scope := kinds.Deref(rule.Scope)
-	return lists(rule.Operations, registrationv1.OperationType(r.Operation)) && lists(rule.APIGroups, k.Group) && lists(rule.APIVersions, k.Version) &&
-		(scope != registrationv1.ClusterScope || !k.Namespaced) && (scope != registrationv1.NamespacedScope || k.Namespaced) &&
+	return lists(rule.Operations, admissionregistrationv1.OperationType(r.Operation)) && lists(rule.APIGroups, k.Group) && lists(rule.APIVersions, k.Version) &&
+		(scope != admissionregistrationv1.ClusterScope || !k.Namespaced) && (scope != admissionregistrationv1.NamespacedScope || k.Namespaced) &&
 		(len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, r.Name)) &&
 		slices.ContainsFunc(rule.Resources, func(text string) bool {
 			resource, sub, _ := strings.Cut(text, "/")

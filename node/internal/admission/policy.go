@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/google/cel-go/cel"
-	registrationv1 "k8s.io/api/admissionregistration/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -26,14 +26,14 @@ const paramsMax = 256
 
 // policy is a ValidatingAdmissionPolicy with its bindings.
 type policy struct {
-	*registrationv1.ValidatingAdmissionPolicy
-	bindings                           []*registrationv1.ValidatingAdmissionPolicyBinding
+	*admissionregistrationv1.ValidatingAdmissionPolicy
+	bindings                           []*admissionregistrationv1.ValidatingAdmissionPolicyBinding
 	matcher                            matcher
 	conditions, variables, validations []*expression
 	messages                           []*expression // of each validation; nil: it has none
 }
 
-func newPolicy(is *registrationv1.ValidatingAdmissionPolicy, bindings []*registrationv1.ValidatingAdmissionPolicyBinding) *policy {
+func newPolicy(is *admissionregistrationv1.ValidatingAdmissionPolicy, bindings []*admissionregistrationv1.ValidatingAdmissionPolicyBinding) *policy {
 	p := &policy{ValidatingAdmissionPolicy: is, matcher: matcher(kinds.Deref(is.Spec.MatchConstraints)), conditions: conditionsOf(is.Spec.MatchConditions)}
 	for _, b := range bindings {
 		if b.Spec.PolicyName == is.Name {
@@ -62,18 +62,18 @@ type breach struct {
 func (c *Chain) enforce(ctx context.Context, p *policy, r *Request) error {
 	for _, b := range p.bindings {
 		found, err := c.breaches(ctx, p, b, r)
-		if err != nil && kinds.Deref(p.Spec.FailurePolicy) != registrationv1.Ignore {
+		if err != nil && kinds.Deref(p.Spec.FailurePolicy) != admissionregistrationv1.Ignore {
 			found = append(found, breach{message: err.Error()})
 		}
 		for _, one := range found {
-			if slices.Contains(b.Spec.ValidationActions, registrationv1.Audit) {
+			if slices.Contains(b.Spec.ValidationActions, admissionregistrationv1.Audit) {
 				c.cfg.Log.Info("a request breaks a policy", "policy", p.Name, "binding", b.Name, "user", r.User.Name,
 					"resource", r.Kind.Key(), "namespace", r.Namespace, "name", r.Name, "message", one.message)
 			}
-			if slices.Contains(b.Spec.ValidationActions, registrationv1.Warn) {
+			if slices.Contains(b.Spec.ValidationActions, admissionregistrationv1.Warn) {
 				r.Warn(fmt.Sprintf("Validation failed for ValidatingAdmissionPolicy '%s' with binding '%s': %.*s", p.Name, b.Name, warningMax, one.message))
 			}
-			if slices.Contains(b.Spec.ValidationActions, registrationv1.Deny) {
+			if slices.Contains(b.Spec.ValidationActions, admissionregistrationv1.Deny) {
 				return one.denial(r, fmt.Errorf("ValidatingAdmissionPolicy '%s' with binding '%s' denied request: %s", p.Name, b.Name, one.message))
 			}
 		}
@@ -95,7 +95,7 @@ func (b breach) denial(r *Request, why error) error {
 }
 
 // breaches evaluates a policy under one binding. It returns those that it has found together with what could not be evaluated.
-func (c *Chain) breaches(ctx context.Context, p *policy, b *registrationv1.ValidatingAdmissionPolicyBinding, r *Request) (found []breach, err error) {
+func (c *Chain) breaches(ctx context.Context, p *policy, b *admissionregistrationv1.ValidatingAdmissionPolicyBinding, r *Request) (found []breach, err error) {
 	now := c.cfg.Cache.Now()
 	as, err := p.matcher.match(r, now)
 	if as == nil {
@@ -139,7 +139,7 @@ func (p *policy) message(ctx context.Context, s *scope, i int) string {
 }
 
 // params lists the objects with which a policy is evaluated: one nil if it takes none.
-func (c *Chain) params(of *registrationv1.ParamKind, ref *registrationv1.ParamRef, r *Request, now *cache.State) (all []map[string]any, err error) {
+func (c *Chain) params(of *admissionregistrationv1.ParamKind, ref *admissionregistrationv1.ParamRef, r *Request, now *cache.State) (all []map[string]any, err error) {
 	if of == nil || ref == nil {
 		return []map[string]any{nil}, nil
 	}
@@ -168,7 +168,7 @@ func (c *Chain) params(of *registrationv1.ParamKind, ref *registrationv1.ParamRe
 			return nil, fmt.Errorf("its paramRef selects more than %d objects", paramsMax)
 		}
 	}
-	if len(all) == 0 && kinds.Deref(ref.ParameterNotFoundAction) == registrationv1.DenyAction {
+	if len(all) == 0 && kinds.Deref(ref.ParameterNotFoundAction) == admissionregistrationv1.DenyAction {
 		return nil, errors.New("no params found for policy binding with `Deny` parameterNotFoundAction")
 	}
 	return all, nil

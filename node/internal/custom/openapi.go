@@ -19,7 +19,8 @@ func (v *Version) OpenAPI(v2 bool) (name string, s *openapi.Schema, err error) {
 	}
 	s = simplified(props)
 	s.Type, s.Kinds = "object", []openapi.Kind{{Group: v.of.Group, Kind: v.of.Names.Kind, Version: v.spec.Name}}
-	if s.PreservesUnknown = kinds.Deref(props.XPreserveUnknownFields); !v2 || !s.PreservesUnknown {
+	if open := kinds.Deref(props.XPreserveUnknownFields); !v2 || !open {
+		s.PreservesUnknown = open
 		if s.Properties == nil {
 			s.Properties = map[string]*openapi.Schema{}
 		}
@@ -45,6 +46,14 @@ func simplified(p *apiextensionsv1.JSONSchemaProps) *openapi.Schema {
 		return s
 	}
 	s.Type, s.Format, s.ListType, s.ListMapKeys, s.MapType = p.Type, p.Format, kinds.Deref(p.XListType), p.XListMapKeys, kinds.Deref(p.XMapType)
+	s.Bounds = openapi.Bounds{
+		Pattern: p.Pattern, Minimum: p.Minimum, Maximum: p.Maximum, MinLength: p.MinLength, MaxLength: p.MaxLength, MinItems: p.MinItems, MaxItems: p.MaxItems,
+	}
+	for _, value := range p.Enum {
+		if word := ""; p.Type == "string" && json.Unmarshal(value.Raw, &word) == nil {
+			s.Enum = append(s.Enum, word)
+		}
+	}
 	s.Required = slices.DeleteFunc(slices.Clone(p.Required), func(name string) bool { return p.Properties[name].Nullable || p.Properties[name].Default != nil })
 	for name, field := range p.Properties {
 		if s.Properties == nil {

@@ -56,7 +56,7 @@ func (v *Version) published() (*apiextensionsv1.JSONSchemaProps, error) {
 		err = json.Unmarshal(text, &validation)
 	}
 	if err != nil || validation.OpenAPIV3Schema == nil {
-		return nil, fmt.Errorf("the schema of %s in version %s cannot be read (%v); apply its CustomResourceDefinition again", v.of.Resource, v.spec.Name, err) //nolint:errorlint // it may be nil
+		return nil, fmt.Errorf("the schema of %s in version %s cannot be read (%v); apply its CustomResourceDefinition again", v.of.Resource, v.spec.Name, err)
 	}
 	return validation.OpenAPIV3Schema, nil
 }

@@ -149,7 +149,7 @@ func (ic *Controller) showIngresses(served []network.Ingress, addresses []string
 	for i := range served {
 		statuses[cache.Key{Resource: state.Ingresses, Namespace: served[i].Namespace, Name: served[i].Name}] = status
 	}
-	if err := ic.cfg.Cache.SetStatuses(statuses); err != nil {
+	if err := ic.cfg.Cache.SetStatusesOf(state.Ingresses, statuses); err != nil {
 		ic.cfg.Log.Error("cannot reserve resourceVersions", "error", err)
 	}
 }

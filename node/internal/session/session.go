@@ -50,7 +50,7 @@ type placed struct {
 	core.PodRef
 	namespace, name string
 	containers      []string
-	inits           []string // containers that only who names them means
+	inits           []string // and ephemeral containers, which are meant only if they are named
 }
 
 // request begins that of a session with one of its containers.
@@ -65,7 +65,7 @@ func (b *Broker) pod(namespace, name string) (placed, error) {
 	}
 	spec, _ := pod.Value()["spec"].(map[string]any)
 	p := placed{PodRef: object.PodRef(pod), namespace: namespace, name: name}
-	p.containers, p.inits = namesIn(spec["containers"]), namesIn(spec["initContainers"])
+	p.containers, p.inits = namesIn(spec["containers"]), append(namesIn(spec["initContainers"]), namesIn(spec["ephemeralContainers"])...)
 	return p, nil
 }
 

@@ -72,10 +72,11 @@ func (c *Caller) Call(ctx context.Context, to Target, timeout time.Duration, rev
 		return err
 	}
 	defer transport.CloseIdleConnections()
-	text, err := post(ctx, transport, address+"?timeout="+url.QueryEscape(timeout.String()), review)
+	asked := address + "?timeout=" + url.QueryEscape(timeout.String())
+	text, err := post(ctx, transport, asked, review)
 	switch {
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return fmt.Errorf("%s did not answer within %v", address, timeout)
+		return fmt.Errorf("%s did not answer in time: %w", asked, ctx.Err()) // clients look for the words of both
 	case err != nil:
 		return fmt.Errorf("%s: %w", address, err)
 	}

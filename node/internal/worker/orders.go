@@ -69,6 +69,12 @@ func (w *Worker) carryOut(ctx context.Context, o core.Order) error {
 	case o.Kind.Ends():
 		return w.end(ctx, o)
 	}
+	if o.Kind == core.Resize {
+		if resizer, limits := w.cfg.Runtime.(runtime.Resizer); limits {
+			return resizer.Resize(ctx, *o.Spec)
+		}
+		return nil // this runtime limits nothing, so only the booking changes
+	}
 	spec, err := w.cfg.Keys.OpenSpec(o)
 	if err != nil {
 		return err

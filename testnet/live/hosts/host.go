@@ -56,6 +56,15 @@ func (h *Host) Enter(ctx context.Context, stdin string, args ...string) (string,
 	return output(ctx, stdin, line...)
 }
 
+// Run is Enter for a command that may take as long as ctx allows, and writes its output elsewhere.
+func (h *Host) Run(ctx context.Context, args ...string) error {
+	line, err := h.inside(true, args...)
+	if err != nil {
+		return err
+	}
+	return exec.CommandContext(ctx, line[0], line[1:]...).Run()
+}
+
 // spawn starts a program that stays.
 func (h *Host) spawn(ctx context.Context, what string, env []string, args ...string) (*process, error) {
 	line, err := h.inside(true, args...)

@@ -5,10 +5,12 @@ package catalog
 import (
 	"reflect"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
 )
@@ -28,6 +30,8 @@ type Catalog struct {
 	contested map[crdt.UID]map[state.SlotIndex]bool // slots that were created on both sides of a split
 	revisions map[crdt.UID]map[string]Revision      // by hash
 	owned     map[crdt.UID]map[crdt.UID]owned       // Jobs, by the UIDs of their CronJob and their own
+	takers    map[state.RunID]map[state.SlotID]bool // the slots that have taken over a run
+	loose     map[string]map[crdt.UID]bool          // see Loose
 	jobs      jobTimes
 	// retired workloads were deleted, or lost their name to an older object that
 	// was created on the other side of a partition.
@@ -36,7 +40,9 @@ type Catalog struct {
 	orphans int
 
 	nodes      map[string]state.Node
-	podMeta    map[string]PodMeta                    // by pod UID
+	amendments map[string]map[string]*amended                  // by namespace and pod UID
+	quotas     map[string]map[string]*corev1.ResourceQuotaSpec // by namespace and name
+	adopted    defaults.Set
 	budgets    map[string]map[string]*state.Budget   // by namespace and name
 	policies   map[string]map[string]labels.Selector // of NetworkPolicies, likewise
 	priorities state.Priorities
@@ -50,7 +56,8 @@ func New(env *step.Env, ro *roster.Roster) *Catalog {
 		slots: map[crdt.UID]map[state.SlotIndex]state.Slot{}, here: map[crdt.UID]map[state.SlotIndex]bool{},
 		contested: map[crdt.UID]map[state.SlotIndex]bool{}, revisions: map[crdt.UID]map[string]Revision{},
 		owned: map[crdt.UID]map[crdt.UID]owned{}, jobs: jobTimes{}, retired: map[crdt.UID]bool{}, losers: map[crdt.UID]state.Key{},
-		nodes: map[string]state.Node{}, podMeta: map[string]PodMeta{},
+		nodes: map[string]state.Node{}, amendments: map[string]map[string]*amended{}, quotas: map[string]map[string]*corev1.ResourceQuotaSpec{},
+		takers: map[state.RunID]map[state.SlotID]bool{}, loose: map[string]map[crdt.UID]bool{},
 		budgets: map[string]map[string]*state.Budget{}, policies: map[string]map[string]labels.Selector{},
 	}
 }
@@ -61,8 +68,9 @@ func (c *Catalog) Readers() map[string]func(state.Key, *crdt.Record) error {
 		state.Deployments: c.readWorkload, state.StatefulSets: c.readWorkload, state.DaemonSets: c.readWorkload,
 		state.ReplicaSets: c.readWorkload, state.ReplicationControllers: c.readWorkload,
 		state.Pods: c.readWorkload, state.Jobs: c.readWorkload, state.CronJobs: c.readCronJob,
-		state.Slots: c.readSlot, state.Revisions: c.readRevision, state.Nodes: c.readNode, state.PodMeta: c.readPodMeta,
+		state.Slots: c.readSlot, state.Revisions: c.readRevision, state.Nodes: c.readNode, state.PodMeta: c.readAmendment,
 		state.PriorityClasses: c.readPriority, state.NetworkPolicies: c.readPolicy, state.Budgets: c.readBudget,
+		state.Quotas: c.readQuota, state.Namespaces: c.readNamespace,
 	}
 }
 

@@ -9,36 +9,11 @@ import (
 	"holon/node/core/internal/step"
 )
 
-// PodMeta is what users wrote on a derived pod.
-type PodMeta struct {
-	Labels      map[string]string `json:"labels,omitempty"`
-	Annotations map[string]string `json:"annotations,omitempty"`
-	Status      map[string]any    `json:"status,omitempty"` // see state.KeptStatus
-}
-
-// PodMeta finds it by the pod's UID; zero if users wrote nothing.
-func (c *Catalog) PodMeta(uid string) PodMeta { return c.podMeta[uid] }
-
-func (c *Catalog) readPodMeta(key state.Key, rec *crdt.Record) error {
-	_, _, uid := key.Split()
-	obj, ok, err := state.DecodeObject(rec)
-	if err != nil {
-		return err
-	}
-	delete(c.podMeta, uid)
-	if ok {
-		var m PodMeta
-		if err := state.Convert(obj.Value, &m); err != nil {
-			return err
-		}
-		c.podMeta[uid] = m
-	}
-	c.env.Journal.Note(step.PodMetaChanged)
-	return nil
-}
-
 // Priority is the priority of the pods of a spec.
 func (c *Catalog) Priority(spec *corev1.PodSpec) int32 { return c.priorities.Of(spec) }
+
+// Preempts reports whether their class lets them take the room of others.
+func (c *Catalog) Preempts(spec *corev1.PodSpec) bool { return c.priorities.Preempts(spec) }
 
 func (c *Catalog) readPriority(key state.Key, rec *crdt.Record) error {
 	class, ok, err := state.DecodePriorityClass(key, rec)

@@ -37,7 +37,7 @@ func (c *Catalog) readRevision(key state.Key, rec *crdt.Record) error {
 	r.UID, r.Born = live.UID, live.Birth.Stamp
 	err = state.DecodeRegisters(key, live, map[string]any{
 		state.RevisionTemplate: &r.Template, state.RevisionNumber: &r.Number, state.RevisionCreated: &r.Created,
-		state.RevisionCause: &r.Cause, state.RevisionOwner: &r.owner, state.RevisionOwnerBirth: &r.birth,
+		state.RevisionCause: &r.Cause, state.RevisionSet: &r.Adopted, state.RevisionOwner: &r.owner, state.RevisionOwnerBirth: &r.birth,
 	})
 	if err != nil {
 		return err

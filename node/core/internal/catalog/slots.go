@@ -40,6 +40,7 @@ func (c *Catalog) readSlot(key state.Key, rec *crdt.Record) error {
 		return err
 	}
 	c.env.Journal.NoteSlot(step.SlotChanged, id)
+	defer c.followTaken(id, c.slots[id.Workload][id.Index].Taken, s.Taken)
 	if step.DeleteIn(c.contested, id.Workload, id.Index); len(s.Rivals) > 0 {
 		step.SetIn(c.contested, id.Workload, id.Index, true)
 	}

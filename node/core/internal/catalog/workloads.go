@@ -29,6 +29,9 @@ func (c *Catalog) readWorkload(key state.Key, rec *crdt.Record) error {
 	delete(c.retired, w.UID)
 	c.workloads[w.UID], c.byKey[key] = w, w.UID
 	c.env.Journal.NoteWorkload(step.WorkloadChanged, w.UID) // it may be that of another object
+	if w.Bare() || key.Resource() == state.ReplicaSets {
+		step.SetIn(c.loose, w.Namespace, w.UID, true)
+	}
 	c.ownJob(w, rec.Live().Birth.Stamp)
 	return nil
 }
@@ -56,6 +59,9 @@ func (c *Catalog) retire(key state.Key) {
 		c.retired[uid] = true
 		c.env.Journal.NoteWorkload(step.WorkloadChanged, uid)
 		c.disownJob(uid)
+		if w := c.workloads[uid]; w != nil {
+			step.DeleteIn(c.loose, w.Namespace, uid)
+		}
 		delete(c.workloads, uid)
 		delete(c.crons, uid)
 		delete(c.losers, uid)

@@ -47,8 +47,10 @@ func Release(env *step.Env, key state.Key) error {
 	return env.Edits.Bury(key)
 }
 
-// filled reports whether a key names a namespace with something in it, or a definition with objects.
-func filled(env *step.Env, key state.Key) bool { return len(held(env, key, 1)) > 0 }
+// filled reports whether a key names a namespace with something in it or in its spec.finalizers, or a definition with objects.
+func filled(env *step.Env, key state.Key) bool {
+	return len(held(env, key, 1)) > 0 || key.Resource() == state.Namespaces && len(state.NamespaceHolders(env.Records.Record(key).Live())) > 0
+}
 
 // held lists what has to go before an object can, up to a number; 0: all.
 func held(env *step.Env, key state.Key, most int) []state.Key {

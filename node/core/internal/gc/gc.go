@@ -77,6 +77,11 @@ func New(env *step.Env, ro *roster.Roster, cat *catalog.Catalog) *Collector {
 // Life is the finalizers and owners of an object; zero unless it has owners or is being deleted.
 func (c *Collector) Life(key state.Key) state.Life { return c.lives[key].Life }
 
+// Owns reports whether anything names an object as its owner.
+func (c *Collector) Owns(key state.Key) bool {
+	return len(c.dependantsOf(c.env.Records.Record(key).Live())) > 0
+}
+
 // AddUIDs adds the UIDs for which Plan may have something to a set.
 func (c *Collector) AddUIDs(set map[crdt.UID]bool) {
 	for uid := range c.keys {

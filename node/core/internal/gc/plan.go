@@ -200,7 +200,11 @@ func (c *Collector) detach(dependant state.Key, owner *crdt.Object) step.Action 
 
 // planEmptying deletes the contents of a namespace that is being deleted, or the objects of a definition.
 func (c *Collector) planEmptying(key state.Key) (actions []step.Action) {
-	for _, of := range held(c.env, key, 0) {
+	contents := held(c.env, key, 0)
+	if slices.ContainsFunc(contents, func(of state.Key) bool { return of.Resource() == state.Pods }) {
+		contents = slices.DeleteFunc(contents, func(of state.Key) bool { return !state.Plans(of.Resource()) }) // what protects pods outlasts them
+	}
+	for _, of := range contents {
 		if len(actions) < collectMax && !c.lives[of].Deleting {
 			actions = append(actions, DeleteObject{Key: of, How: state.Background})
 		}

@@ -35,6 +35,9 @@ func (mv *Mover) Evict(op Eviction) error {
 		return nil // it waits for a node and disturbs nobody
 	}
 	gone := workload.TraitsOf(w).IsPod && !w.StandIn
+	if !w.Bare() && w.Template.Spec.NodeName != "" || w.Job != nil && w.Job.Policy.Failure != nil {
+		return mv.evictByEnding(w, &s, op)
+	}
 	if pin := mv.plan.Pin(w, s.ID); !gone && pin.Node != "" && pin.Node == op.Node {
 		return mv.evictPinned(w, &s, op)
 	}
@@ -62,6 +65,25 @@ func (mv *Mover) Evict(op Eviction) error {
 		return nil
 	}
 	return mv.moveHome(w, &s, node, "Evicted", "evicted from "+op.Node)
+}
+
+// evictByEnding is for a pod whose template names its node, and for one whose Job says what is to follow from an eviction.
+// The latter is placed anew, or its successor would start on a node that is being drained.
+func (mv *Mover) evictByEnding(w *state.Workload, s *state.Slot, op Eviction) error {
+	anew, why := w.Template.Spec.NodeName == "", "evicted from "+op.Node
+	if anew {
+		if elsewhere, err := mv.movable(w, s, op.Node); elsewhere || err != nil {
+			return err
+		}
+	}
+	if err := mv.spend(w, s, op.Node); err != nil || op.DryRun {
+		return err
+	}
+	if err := mv.cluster.Disrupt(w, s, s.RunID(s.Run.Revision, op.Node), state.EvictedByUser, why); err != nil || !anew {
+		return err
+	}
+	again := mv.catalog.Slots(w.UID)[s.ID.Index]
+	return mv.moveHome(w, &again, "", "Evicted", why)
 }
 
 // evictPinned ends the pod of a slot whose data is on its node. It waits without a home,

@@ -95,7 +95,7 @@ func (n *Node) Ready(w *state.Workload, index state.SlotIndex, node string) stat
 	id := state.MakeRunID(s.ID, revision, node, s.Run.Nonce)
 	return state.RunStatus{
 		Slot: s.ID, Run: id, Revision: revision, Phase: state.Running, Ready: true, IP: fmt.Sprint("10.0.0.", 1+index%250),
-		Namespace: w.Namespace, Name: workload.PodName(w, s.ID, revision, id),
+		Namespace: w.Namespace, Name: workload.PodName(w, &s, revision, id),
 	}
 }
 

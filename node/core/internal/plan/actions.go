@@ -26,15 +26,8 @@ func (a setHome) String() string {
 func (a setHome) Apply(env *step.Env) error {
 	w, key := a.workload, state.SlotKey(a.workload.Namespace, a.slot)
 	if a.create {
-		err := env.Edits.Write(key, func(rec *crdt.Record, at crdt.Write) (*crdt.Record, error) {
-			a.uid = state.SlotUID(a.slot, at.Dot)
-			return rec.Set(a.uid, at, map[string][]byte{
-				state.SlotOwner:      state.EncodeRegister(w.Key),
-				state.SlotOwnerBirth: state.EncodeRegister(w.Birth),
-				state.SlotRun:        state.EncodeRegister(state.Run{Revision: a.revision}),
-			})
-		})
-		if err != nil {
+		var err error
+		if a.uid, err = workload.CreateSlot(env, w, a.slot, state.Run{Revision: a.revision}, state.Taken{}); err != nil {
 			return err
 		}
 	}

@@ -103,7 +103,7 @@ func (pl *Planner) sayUnplaced(w *state.Workload, reasons []scheduler.Reason) {
 			return
 		}
 		revision := cmp.Or(s.Run.Revision, pl.FirstRevision(w, r.Slot.Index))
-		name := workload.PodName(w, r.Slot, revision, state.MakeRunID(r.Slot, revision, "", s.Run.Nonce))
+		name := workload.PodName(w, &s, revision, s.RunID(revision, ""))
 		pl.env.Warn(state.MakeKey(state.Pods, w.Namespace, name), "FailedScheduling", "%s", r.Text)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/workload"
 	"holon/scheduler"
@@ -102,13 +103,24 @@ func (pl *Planner) freshBooking() booking {
 func (pl *Planner) emptyView() *scheduler.View {
 	v := &scheduler.View{
 		Majority: pl.roster.Majority(), Held: pl.roster.HomesHeld(), Refused: pl.refusals.by, Pin: pl.Pin, Now: pl.env.Now, LostAfter: pl.cfg.LostAfter,
-		Isolated: pl.cluster.AllIsolated,
+		Isolated: pl.cluster.AllIsolated, Tenant: pl.tenant,
+	}
+	if pl.catalog.Follows(defaults.Preemption) {
+		v.Preempts = func(w *state.Workload) bool { return pl.catalog.Preempts(&w.Template.Spec) }
 	}
 	v.AloneSince, v.TogetherSince = pl.roster.MajoritySince()
 	for _, name := range pl.roster.Nodes() {
 		v.Nodes = append(v.Nodes, pl.viewNode(name))
 	}
 	return v
+}
+
+func (pl *Planner) tenant(uid crdt.UID) scheduler.Tenant {
+	w := pl.catalog.Workload(uid)
+	if w == nil {
+		return scheduler.Tenant{}
+	}
+	return scheduler.Tenant{Template: w.Template, Priority: pl.catalog.Priority(&w.Template.Spec)}
 }
 
 func (b *booking) bookAll(c *workload.Cluster) {

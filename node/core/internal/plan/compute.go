@@ -1,11 +1,13 @@
 package plan
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/internal/handover"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/workload"
 	"holon/node/core/rollout"
@@ -14,29 +16,43 @@ import (
 
 // result is the plan for one workload, CronJob or object that is being deleted.
 type result struct {
-	actions []step.Action
-	placed  scheduler.Plan
-	stable  bool // there is nothing to write, however the runs are
+	actions   []step.Action
+	placed    scheduler.Plan
+	stable    bool   // there is nothing to write, however the runs are
+	overQuota string // see OverQuota
 }
 
 // compute plans for one UID. It books the chosen nodes in the view, and writes nothing.
 func (pl *Planner) compute(view *scheduler.View, uid crdt.UID) (r result) {
 	if w := pl.catalog.Workload(uid); w != nil {
-		kind := workload.Of(w)
-		slots := kind.Slots(pl.cluster, view, w)
-		r.actions = slices.Concat(pl.cluster.Revise(w), pl.planRivals(uid), pl.planClaims(w, slots))
-		placed := kind.Place(pl.cluster, view, w, slots)
-		for _, d := range placed.Decisions {
-			r.actions = append(r.actions, pl.placement(w, d))
-		}
-		r.actions = append(r.actions, kind.Advance(pl.cluster, view, w, slots, &placed)...)
-		r.placed, r.stable = placed, !kind.Traits().Coupled && !w.Deleting && !w.Keeps() && !placed.Heeds && rollout.Done(w, slots)
+		r = pl.computeWorkload(view, w)
 	}
 	if j := pl.catalog.CronJob(uid); j != nil {
 		r.actions, r.placed.Again = pl.cluster.PlanCron(j)
 	}
 	r.actions = append(r.actions, pl.gc.Plan(uid)...)
 	r.stable = r.stable && len(r.actions) == 0
+	return r
+}
+
+func (pl *Planner) computeWorkload(view *scheduler.View, w *state.Workload) (r result) {
+	kind := workload.Of(w)
+	slots := kind.Slots(pl.cluster, view, w)
+	allowed, held := pl.withinQuota(view, w, slots)
+	r.placed = kind.Place(pl.cluster, view, w, allowed)
+	if len(held) > 0 {
+		r.overQuota, r.placed.Waits, r.placed.Reasons = held[0].Text, true, slices.Concat(r.placed.Reasons, held)
+		slices.SortFunc(r.placed.Reasons, func(a, b scheduler.Reason) int { return cmp.Compare(a.Slot.Index, b.Slot.Index) })
+	}
+	if r.actions = (handover.Broker{Cluster: pl.cluster, Collector: pl.gc}).Plan(w, slots); len(r.actions) > 0 {
+		return r
+	}
+	r.actions = slices.Concat(pl.cluster.Revise(w), pl.planRivals(w.UID), pl.planClaims(w, allowed))
+	for _, d := range r.placed.Decisions {
+		r.actions = append(r.actions, pl.placement(w, d))
+	}
+	r.actions = append(r.actions, kind.Advance(pl.cluster, view, w, slots, &r.placed)...)
+	r.stable = !kind.Traits().Coupled && !w.Deleting && !w.Keeps() && !r.placed.Heeds && len(held) == 0 && rollout.Done(w, slots)
 	return r
 }
 

@@ -55,6 +55,7 @@ type Planner struct {
 	refusals  *refusals
 	reasons   map[crdt.UID][]scheduler.Reason // one for each wanted slot
 	unwritten map[crdt.UID]unwritten
+	overQuota map[crdt.UID]string
 	stable    map[crdt.UID]bool // their plans hold whatever their runs report, short of a refusal
 	waiting   map[crdt.UID]bool // a slot of theirs found no node
 	affine    map[crdt.UID]bool // those of them that another workload's pod may let in
@@ -66,13 +67,13 @@ func New(c *workload.Cluster, collector *gc.Collector, st *storage.Storage, cfg 
 		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, gc: collector, storage: st, cluster: c, cfg: cfg,
 		allDue: true, due: map[crdt.UID]bool{}, strays: map[crdt.UID]bool{}, batches: map[crdt.UID]step.Instant{},
 		refusals: newRefusals(c), reasons: map[crdt.UID][]scheduler.Reason{}, unwritten: map[crdt.UID]unwritten{},
-		stable: map[crdt.UID]bool{}, waiting: map[crdt.UID]bool{}, affine: map[crdt.UID]bool{},
+		stable: map[crdt.UID]bool{}, waiting: map[crdt.UID]bool{}, affine: map[crdt.UID]bool{}, overQuota: map[crdt.UID]string{},
 	}
 }
 
 // nodeChanges are the changes after which the scheduler's view of the nodes is made again.
 const nodeChanges = step.HostChanged | step.DrainAsked | step.MemberChanged | step.NameReassigned | step.NodeChanged |
-	step.PriorityChanged | step.PolicyChanged | step.PodMetaChanged
+	step.PriorityChanged | step.PolicyChanged | step.PodMetaChanged | step.QuotaChanged
 
 // Follow reads the journal.
 func (pl *Planner) Follow() {
@@ -81,6 +82,9 @@ func (pl *Planner) Follow() {
 		case ch.Is(nodeChanges):
 			pl.allDue, pl.rebuild = true, true
 		case ch.Is(step.ReachChanged):
+			pl.allDue = true
+		case ch.Is(step.RunTaken): // which slots still claim the run is not indexed
+			pl.replan(uid)
 			pl.allDue = true
 		case ch.Is(step.WorkloadChanged | step.SlotChanged | step.ClaimChanged):
 			pl.replan(uid)
@@ -222,6 +226,12 @@ func (pl *Planner) planOne(uid crdt.UID) {
 		pl.keepReasons(w, r.placed.Reasons)
 	} else {
 		delete(pl.reasons, uid)
+	}
+	if r.overQuota != pl.overQuota[uid] {
+		pl.env.Journal.NoteWorkload(step.SlotsReplaced, uid)
+	}
+	if delete(pl.overQuota, uid); r.overQuota != "" {
+		pl.overQuota[uid] = r.overQuota
 	}
 	pl.alarms.Set(uid, r.placed.Again)
 	setOrDelete(pl.waiting, uid, r.placed.Waits)

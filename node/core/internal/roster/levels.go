@@ -103,6 +103,11 @@ func (lv *Levels) Await(key state.Key, live *crdt.Object, delta map[string][]byt
 				"update it there first, see holon status", step.ErrInvalid, strings.Join(old, ", "))
 		}
 	}
+	if r := key.Resource(); live == nil && (r == state.Quotas || r == state.LimitRanges) || r == state.PodMeta && delta[state.AmendedSpec] != nil {
+		if old := lv.TooOld(state.PodsLevel); len(old) > 0 {
+			return fmt.Errorf("%w: the version of holon on %s would ignore this; update it there first, see holon status", step.ErrInvalid, strings.Join(old, ", "))
+		}
+	}
 	if !state.Plans(key.Resource()) {
 		return nil
 	}

@@ -20,27 +20,64 @@ func (r Run) equal(o Run) bool { return r.Node == o.Node && r.Status.Equal(o.Sta
 
 // OfNonce reports whether the run has the present nonce of its slot, so its pod was not deleted.
 func (r Run) OfNonce(s *state.Slot) bool {
-	return r.Status.Run == state.MakeRunID(s.ID, r.Status.Revision, r.Node, s.Run.Nonce)
+	return r.Status.Run == s.RunID(r.Status.Revision, r.Node)
 }
 
 // runIndex holds the runs of all statuses.
 type runIndex struct {
 	runs   map[crdt.UID]map[string][]*state.RunStatus // by workload and node, sorted by run
 	bySlot map[state.SlotID][]Run                     // sorted by node and run
+	heirs  map[state.RunID]Heir
+}
+
+// Heir is the slot that has taken over a run, and the revision that the run has there.
+type Heir struct {
+	Slot     state.SlotID
+	Revision string
+}
+
+// indexed is a copy of a run as it is indexed: under its heir, even before its node has heard of that.
+func (x *runIndex) indexed(r *state.RunStatus) *state.RunStatus {
+	r = new(*r) // a pointer into the status would keep all of it alive
+	if heir, taken := x.heirs[r.Run]; taken {
+		r.Slot, r.Revision = heir.Slot, heir.Revision
+	}
+	return r
+}
+
+// Reassign says which slot has taken over a run; zero: none has.
+func (st *Statuses) Reassign(run state.RunID, to Heir) {
+	each := func(do func(string, *state.RunStatus)) {
+		for node, s := range st.All() {
+			if r := s.Find(run); r != nil {
+				r = st.indexed(r)
+				do(node, r)
+				st.noteRun(r)
+				st.env.Journal.NoteSlot(step.RunTaken, r.Slot)
+			}
+		}
+	}
+	each(st.remove)
+	if delete(st.heirs, run); to != (Heir{}) {
+		st.heirs[run] = to
+	}
+	each(st.add)
 }
 
 func newRunIndex() runIndex {
-	return runIndex{map[crdt.UID]map[string][]*state.RunStatus{}, map[state.SlotID][]Run{}}
+	return runIndex{map[crdt.UID]map[string][]*state.RunStatus{}, map[state.SlotID][]Run{}, map[state.RunID]Heir{}}
 }
 
 // move keeps runs when a node's status is replaced; nil: none. It returns those that differ, as they were and as they are.
 func (x *runIndex) move(node string, before, after *state.NodeStatus) []*state.RunStatus {
 	gone, come := state.DiffRuns(before, after)
-	for _, r := range gone {
-		x.remove(node, r)
+	for i, r := range gone {
+		gone[i] = x.indexed(r)
+		x.remove(node, gone[i])
 	}
-	for _, r := range come {
-		x.add(node, new(*r)) // a pointer into the status would keep all of it alive
+	for i, r := range come {
+		come[i] = x.indexed(r)
+		x.add(node, come[i])
 	}
 	return append(gone, come...)
 }
@@ -137,12 +174,12 @@ func (st *Statuses) slotSome(s *state.Slot, revision string, is func(*state.RunS
 
 // AvailableOn reports whether a node has an available run of a slot's present revision.
 func (st *Statuses) AvailableOn(s *state.Slot, node string) bool {
-	return st.Available(node, state.MakeRunID(s.ID, s.Run.Revision, node, s.Run.Nonce))
+	return st.Available(node, s.RunID(s.Run.Revision, node))
 }
 
 // EitherAvailableOn is AvailableOn for the present revision or the one that it replaces.
 func (st *Statuses) EitherAvailableOn(s *state.Slot, node string) bool {
-	return st.AvailableOn(s, node) || s.Run.Prev != "" && st.Available(node, state.MakeRunID(s.ID, s.Run.Prev, node, s.Run.Nonce))
+	return st.AvailableOn(s, node) || s.Run.Prev != "" && st.Available(node, s.RunID(s.Run.Prev, node))
 }
 
 // Mentions reports whether a node's status has a run of a slot. Refused runs count only if refusals is set.
@@ -157,4 +194,9 @@ func (st *Statuses) Served(slot state.SlotID) bool {
 	return slices.ContainsFunc(st.bySlot[slot], func(r Run) bool {
 		return !r.Status.Stopping && st.Available(r.Node, r.Status.Run)
 	})
+}
+
+// Finished reports whether a run of a slot has come to its end.
+func (st *Statuses) Finished(slot state.SlotID) bool {
+	return slices.ContainsFunc(st.bySlot[slot], func(r Run) bool { return r.Status.Phase == state.Succeeded || r.Status.Phase == state.Failed })
 }

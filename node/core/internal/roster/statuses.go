@@ -192,7 +192,7 @@ func (st *Statuses) replace(node string, before, after *state.NodeStatus, distru
 	}
 	if distrusted || before.HostIP != after.HostIP {
 		for i := range after.Runs {
-			st.noteRun(&after.Runs[i])
+			st.noteRun(st.indexed(&after.Runs[i]))
 		}
 	}
 }
@@ -224,6 +224,7 @@ func WithoutRuns(s *state.NodeStatus) string {
 
 func (st *Statuses) audit(say step.Say) {
 	fresh := newRunIndex()
+	fresh.heirs = st.heirs
 	for node, s := range st.All() {
 		fresh.move(node, nil, s)
 	}

@@ -13,8 +13,8 @@ import (
 
 func (rn *Runner) needsOf(r *record) *plan.Needs {
 	shared := rn.env.Host.Runtime.HostPortsOnly
-	if n := &r.needs; n.Template != r.template || n.HostPortsOnly != shared {
-		*n = plan.NeedsOf(r.template, shared)
+	if n := &r.needs; n.Template != r.sized() || n.HostPortsOnly != shared {
+		*n = plan.NeedsOf(r.sized(), shared)
 	}
 	return &r.needs
 }
@@ -42,6 +42,7 @@ func (rn *Runner) admit() {
 		return // or its room is not known yet, or who is in it already
 	}
 	in := rn.taken()
+	var promised []*record // they wait for the runs that they have preempted
 	for i, r := range waiting {
 		reason := rn.admitDevices(r, waiting[i+1:], in.Refusal(rn.needsOf(r), rn.env.Host.Allocatable))
 		if !rn.env.Host.Enforcement.Able && rn.cluster.Isolated(r.workload, r.slot.ID, r.revision) {
@@ -49,6 +50,11 @@ func (rn *Runner) admit() {
 		}
 		if why, evicted := rn.pressure.Shuns(r.slot.ID); evicted {
 			reason, r.message = state.Evicted, why
+		}
+		if lacksRoom(reason) && rn.makeRoom(r, promised) {
+			promised = append(promised, r)
+			in.Book(rn.needsOf(r))
+			continue
 		}
 		if reason != r.refused {
 			rn.podsChanged()

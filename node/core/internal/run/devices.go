@@ -190,8 +190,8 @@ func (rn *Runner) reseat(r *record, here bool) bool {
 	return true
 }
 
-// devicesChanged has the runs looked at that need devices.
-func (rn *Runner) devicesChanged() {
+// DevicesChanged has the runs looked at that need devices.
+func (rn *Runner) DevicesChanged() {
 	for id, r := range rn.runs {
 		if r.template != nil && len(rn.needsOf(r).Devices) > 0 {
 			rn.dirty[id], r.retryAt = true, 0

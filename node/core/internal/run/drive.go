@@ -29,6 +29,7 @@ const startsMax = 8
 func (rn *Runner) drive(r *record) {
 	_, here := rn.seen[r.id]
 	rn.watchContainers(r)
+	rn.expire(r)
 	defer func() {
 		if r.pauses() && rn.runs[r.id] == r {
 			rn.pausing[r.id] = true
@@ -48,6 +49,8 @@ func (rn *Runner) drive(r *record) {
 	case !r.wanted && !here && !r.stopped && !r.admitted:
 		rn.drop(r)
 		rn.env.Journal.Note(step.ReportChanged)
+	case here && rn.awaitsHeir(r):
+		r.retryAt = rn.env.Now + arrivalPause
 	case !r.wanted || r.evicted:
 		r.stopped = true
 		rn.env.Journal.Note(step.ReportChanged)
@@ -66,9 +69,11 @@ func (rn *Runner) drive(r *record) {
 	case here && (rn.renumber(r) || rn.makeAnew(r)):
 	case rn.starting >= startsMax:
 		rn.blocked[r.id] = true
+	case here && rn.pod(r).OnlyDebugs() && rn.restartExited(r): // which a slow image of a debugger must not hold up
 	case !here || rn.incomplete(r):
 		rn.ensure(r)
 	case rn.ended(r):
+	case rn.resize(r):
 	case r.stale:
 		rn.updateFiles(r)
 	default:
@@ -126,6 +131,10 @@ func (rn *Runner) ensure(r *record) {
 	if err == nil {
 		err = rn.specify(r, &o)
 	}
+	if err != nil && rn.pod(r).OnlyDebugs() {
+		rn.giveUpDebugging(r, configError, err.Error())
+		return
+	}
 	if err != nil {
 		if r.message != err.Error() {
 			rn.env.Warn(r.about(), configError, "%v", err)
@@ -142,14 +151,14 @@ func (rn *Runner) ensure(r *record) {
 }
 
 // restartExited starts a container that has exited and whose policy wants it back, once
-// its back-off is over.
-func (rn *Runner) restartExited(r *record) {
+// its back-off is over. It reports whether there was one.
+func (rn *Runner) restartExited(r *record) bool {
 	seen, waits := rn.pod(r).NextRestart(rn.env.Now)
 	if waits {
 		rn.env.Journal.Note(step.ReportChanged)
 	}
 	if seen == nil || rn.awaitsMount(r) {
-		return
+		return seen != nil
 	}
 	o := Order{Kind: Restart, Container: seen.Name, Attempt: seen.Attempt + 1}
 	err := rn.storage.Check(rn.mounts(r))
@@ -158,10 +167,11 @@ func (rn *Runner) restartExited(r *record) {
 	}
 	if err != nil {
 		r.reason, r.message, r.retryAt = configError, err.Error(), rn.env.Now+orderRetryMax
-		return
+		return true
 	}
 	rn.env.Warn(r.about(), "Restarting", "container %s exited with code %d; starting it again (attempt %d)", seen.Name, seen.ExitCode, seen.Attempt+1)
 	rn.order(r, o) // one at a time; the next outcome comes back here
+	return true
 }
 
 // retryUnconfigured tries those of some runs again at once that wait for an object or a volume.

@@ -55,7 +55,7 @@ func (p permit) granted() bool { return p.assigned || p.handover }
 // ask judges one run.
 func (g *gate) ask(c *candidate) (p permit) {
 	w := c.workload
-	if !g.open(w) || c.template != nil && !g.mayMount(c) {
+	if !g.open(w) || g.catalog.Lost(c.slot, c.id) || c.template != nil && !g.mayMount(c) {
 		return p
 	}
 	staying := c.record != nil && !c.record.stopped && c.record.refused == ""
@@ -157,7 +157,7 @@ func (g *gate) relieves(node string, r *record, s *state.Slot) bool {
 	if g.statuses.AvailableOn(s, node) || r.revision == s.Run.Prev && g.statuses.EitherAvailableOn(s, node) {
 		return true
 	}
-	return !g.statuses.Available(g.env.Node, r.id) && g.statuses.Ready(node, state.MakeRunID(s.ID, s.Run.Revision, node, s.Run.Nonce))
+	return !g.statuses.Available(g.env.Node, r.id) && g.statuses.Ready(node, s.RunID(s.Run.Revision, node))
 }
 
 // awaitsHome keeps a run until the home of its slot is ready. A stand-in keeps it until the home has been

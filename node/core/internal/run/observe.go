@@ -85,7 +85,7 @@ func (rn *Runner) HostChanged(before *step.Host) {
 		rn.allFilesChanged()
 	}
 	if before.Runtime.Name != h.Runtime.Name || !reflect.DeepEqual(before.Devices, h.Devices) {
-		rn.devicesChanged()
+		rn.DevicesChanged()
 	}
 	if before.HostIP != h.HostIP || !slices.Equal(before.Addresses, h.Addresses) {
 		rn.readdressed()

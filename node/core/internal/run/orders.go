@@ -4,6 +4,8 @@ import (
 	"maps"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"holon/crdt/state"
 	"holon/node/core/internal/storage"
 	"holon/node/core/pod"
@@ -24,10 +26,11 @@ const (
 	Discard                    // Volume: remove it with what is in it
 	Provision                  // Volume: make sure of it, for a claim that has none yet
 	Rename                     // Volume, NewName: give it another name
+	Resize                     // Spec: give its containers these limits, while they run
 )
 
 func (k OrderKind) String() string {
-	return [...]string{"ensure", "restart", "stop", "kill", "update", "discard", "provision", "rename"}[k]
+	return [...]string{"ensure", "restart", "stop", "kill", "update", "discard", "provision", "rename", "resize"}[k]
 }
 
 // Ends reports whether an order ends something, which may take its grace period.
@@ -56,6 +59,8 @@ type Order struct {
 	Volume  string
 	// Fill, unless it is zero, is what Provision puts into the volume first. Until that is complete, the answer is Pulling.
 	Fill storage.Fill
+
+	sized *corev1.PodTemplateSpec // that a Resize is for
 }
 
 func (rn *Runner) order(r *record, o Order) {
@@ -94,6 +99,10 @@ func (rn *Runner) Ordered(o Order, err *runtime.Error) {
 	arrived := r.arrived
 	r.busy, r.arrived = false, false
 	rn.dirty[r.id], rn.rejudge[r.slot.ID.Workload] = true, true
+	if o.Kind == Resize {
+		rn.resized(r, o.sized, err)
+		return
+	}
 	if o.Kind == Update {
 		if err != nil {
 			rn.filesFailed(r, err)
@@ -122,6 +131,10 @@ func (rn *Runner) Ordered(o Order, err *runtime.Error) {
 			r.pulling = min(max(2*r.pulling, pullingFirst), pullingMax)
 			r.retryAt = rn.env.Now + r.pulling
 		}
+		return
+	}
+	if o.Kind == Ensure && rn.pod(r).OnlyDebugs() {
+		rn.giveUpDebugging(r, string(err.Kind), err.Error())
 		return
 	}
 	r.pulling = 0

@@ -21,6 +21,9 @@ func (rn *Runner) sweepOrphans() {
 	for _, id := range step.SortedKeys(rn.strangers) {
 		pod := rn.seen[id]
 		slot, err := state.ParseSlotID(pod.Slot)
+		if heir, taken := rn.catalog.Heir(id); taken { // the pod itself still names the slot that it was made for
+			slot, err = heir.ID, nil
+		}
 		known := err == nil && (rn.catalog.Retired(slot.Workload) || rn.catalog.Workload(slot.Workload) != nil)
 		if known && !rn.gate.stopping && rn.waitsForTemplate(slot, id) {
 			continue
@@ -75,6 +78,6 @@ func (rn *Runner) waitsForTemplate(id state.SlotID, run state.RunID) bool {
 	if !ok {
 		return true // the slot's record is on its way
 	}
-	prev := state.MakeRunID(id, s.Run.Prev, rn.env.Node, s.Run.Nonce)
+	prev := s.RunID(s.Run.Prev, rn.env.Node)
 	return rn.catalog.Template(w.UID, s.Run.Revision) == nil || run == prev && rn.catalog.Template(w.UID, s.Run.Prev) == nil
 }

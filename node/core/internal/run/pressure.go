@@ -131,7 +131,7 @@ func (rn *Runner) evictRun(r *record, e pressure.Eviction) {
 	if w == nil {
 		return // deleted: it stops
 	}
-	if result := workload.Of(w).Evicted(rn.cluster, &r.slot, r.id, e.Message); result == nil {
+	if result := workload.Of(w).Evicted(rn.cluster, w, &r.slot, r.id, e.Message); result == nil {
 		r.refused, r.message = state.Evicted, e.Message
 	} else if err := rn.env.Set(w.Key, w.ObjectUID, result); err != nil {
 		rn.env.Warn(w.Key, "ResultNotWritten", "%v", err)
@@ -142,5 +142,5 @@ func (rn *Runner) evictRun(r *record, e pressure.Eviction) {
 	if rn.env.Ablate != step.ShunRule {
 		rn.pressure.Shun(r.slot.ID, e)
 	}
-	rn.env.Warn(r.about(), state.Evicted, "%s", e.Message)
+	rn.env.Warn(r.about(), state.EndReason(e.Message), "%s", e.Message)
 }

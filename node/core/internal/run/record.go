@@ -23,17 +23,21 @@ type record struct {
 	template *corev1.PodTemplateSpec
 	given    struct{ from, made *corev1.PodTemplateSpec } // see madeFrom
 
+	generation int64 // of the pod's spec, which template follows
+	size       sizing
+
 	needs  plan.Needs
 	seats  seats             // as admission has set them aside
 	claims map[string]string // as it was ordered, see runtime.Status.Claims
 
-	wanted   bool
-	ours     bool // its slot belongs here; else it is wanted until its successor elsewhere is ready
-	evicted  bool // is ended before its time, as this node lacks what it uses
-	kept     bool // has ended for good, and stays for its log: a Job's
-	admitted bool
-	refused  string
-	message  string
+	wanted    bool
+	ours      bool // its slot belongs here; else it is wanted until its successor elsewhere is ready
+	evicted   bool // is ended before its time, as this node lacks what it uses
+	kept      bool // has ended for good, and stays for its log: a Job's
+	preempted bool // its room is promised to a run of higher priority
+	admitted  bool
+	refused   string
+	message   string
 
 	busy    bool            // an order is under way
 	ensured step.Instant    // when Ensure was ordered last
@@ -52,6 +56,13 @@ type record struct {
 	renewAt step.Instant // when its tokens are to be made anew; 0: it has none, or they are due
 	thawed  step.Instant // when its last pause for a backup ended
 	back    step.Instant // since when the slot's home has been ready again; 0: it is not
+
+	began    step.Instant // when this daemon first had it
+	endsAt   step.Instant // its activeDeadlineSeconds; 0: it has none, or they are over
+	resizeAt step.Instant // when a resize is tried again
+	disowned step.Instant // since when its slot has been without it, see awaitsHeir
+	ready    bool         // as last reported
+	since    string       // see state.RunStatus
 }
 
 // pod is the pod of a run as it is now.
@@ -101,7 +112,7 @@ func (r *record) about() state.Key {
 }
 
 func (r *record) pauses() bool {
-	return r.retryAt != 0 || r.patient != 0 || r.renewAt != 0 ||
+	return r.retryAt != 0 || r.patient != 0 || r.renewAt != 0 || r.endsAt != 0 || r.resizeAt != 0 ||
 		slices.ContainsFunc(r.memory.Pauses(), func(until *step.Instant) bool { return *until != 0 })
 }
 
@@ -119,7 +130,7 @@ func (r *record) goesOn() bool {
 }
 
 // name is the name of the pod that shows the run.
-func (r *record) name() string { return workload.PodName(r.workload, r.slot.ID, r.revision, r.id) }
+func (r *record) name() string { return workload.PodName(r.workload, &r.slot, r.revision, r.id) }
 
 // finished reports whether a run has come to its end by itself.
 func (r *record) finished(seen runtime.Status) bool {

@@ -61,8 +61,26 @@ func (rn *Runner) reportRun(r *record) state.RunStatus {
 	s, alive := p.Report(rn.env.Now, r.wanted && !r.evicted && rn.shutdown != halting, &pod.Trouble{Refused: r.refused, Reason: r.reason, Message: r.message, Failed: r.failed})
 	s.Slot, s.Run, s.Revision, s.Refused, s.Message = r.slot.ID, r.id, r.revision, r.refused, r.message
 	s.IP, s.Stopping, s.Fence = rn.addressOf(r), !r.wanted, rn.fences.Of(r.id).Fence
+	if s.Ready != r.ready {
+		r.ready, r.since = s.Ready, rn.env.Timestamp()
+	}
+	if s.Since, s.Resize = r.since, r.size.why; r.generation > 1 {
+		s.Generation = r.generation
+	}
+	sizes := state.Sizes(&r.sized().Spec)
+	for i := range min(len(sizes), len(s.Init)+len(s.Containers)) {
+		if i < len(s.Init) {
+			s.Init[i].Size = sizes[i]
+		} else {
+			s.Containers[i-len(s.Init)].Size = sizes[i]
+		}
+	}
 	s.Namespace, s.Name = r.workload.Namespace, r.name()
-	due := p.WarmUntil(rn.env.Now, s.Ready, alive, pod.Reliance{MinReady: r.workload.MinReady, Adopted: r.ensured == 0, Hasty: rn.env.Ablate == step.LastRule})
+	want := pod.Reliance{MinReady: r.workload.MinReady, Adopted: r.ensured == 0, Hasty: rn.env.Ablate == step.LastRule}
+	if r.revision != r.workload.Revision && rn.catalog.Revisions(r.workload.UID)[r.revision].Adopted != "" {
+		want.MinReady = 0 // it was serving for its ReplicaSet before the Deployment came
+	}
+	due := p.WarmUntil(rn.env.Now, s.Ready, alive, want)
 	if s.Warming = rn.env.Now < due; s.Warming {
 		rn.warmAt = step.Sooner(rn.warmAt, due)
 		rn.env.Wake(due)

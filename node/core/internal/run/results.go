@@ -22,7 +22,9 @@ func (rn *Runner) ended(r *record) bool {
 	if !over {
 		return false
 	}
-	a.Node, a.Nonce = rn.env.Node, r.slot.Run.Nonce
+	if a.Node, a.Nonce = rn.env.Node, r.slot.Run.Nonce; !a.OK {
+		a.Action = w.Job.Policy.Action(rn.pod(r).ExitCodes(), false)
+	}
 	if err := rn.env.Set(w.Key, w.ObjectUID, map[string][]byte{state.AttemptPath(r.slot.ID.Index, r.id): state.EncodeRegister(a)}); err != nil {
 		rn.env.Warn(w.Key, "ResultNotWritten", "%v", err)
 		r.retryAt = rn.env.Now + orderRetryMax
@@ -32,7 +34,7 @@ func (rn *Runner) ended(r *record) bool {
 	if !a.OK {
 		word = "PodFailed"
 	}
-	rn.env.Tell(!a.OK, w.Key, word, "%s on %s", workload.PodName(w, r.slot.ID, r.revision, r.id), rn.env.Node)
+	rn.env.Tell(!a.OK, w.Key, word, "%s on %s", workload.PodName(w, &r.slot, r.revision, r.id), rn.env.Node)
 	return true
 }
 
@@ -44,7 +46,7 @@ func (rn *Runner) keepEnded(w *state.Workload) {
 	}
 	left := keptMax
 	for _, a := range slices.Backward(w.Job.Attempts) {
-		if a.Node != rn.env.Node || rn.seen[a.Run].ID == "" || left == 0 {
+		if a.Node != rn.env.Node || a.Deleted || rn.seen[a.Run].ID == "" || left == 0 {
 			continue
 		}
 		if rn.storage.Vacates(storage.Mounts{Uses: w.Claims(w.Template, a.Index), Has: rn.seen[a.Run].Claims}) {
@@ -59,7 +61,8 @@ func (rn *Runner) keepEnded(w *state.Workload) {
 			r.revision = w.Revision
 		}
 		if !r.stopped && r.slot.ID.Workload == w.UID {
-			r.workload, r.template, r.wanted, r.kept = w, w.Template, true, true
+			r.workload, r.wanted, r.kept = w, true, true
+			r.template, r.generation = rn.cluster.PodTemplate(w, &r.slot, w.Revision, r.id)
 		}
 	}
 }

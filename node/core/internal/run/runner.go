@@ -126,7 +126,7 @@ func (rn *Runner) Follow() {
 			rn.pending = true
 		case step.AllPlanned, step.NameContested:
 			rn.pending, rn.rejudgeAll = true, true
-		case step.WorkloadChanged, step.SlotChanged, step.WorkloadPlanned:
+		case step.WorkloadChanged, step.SlotChanged, step.WorkloadPlanned, step.RunTaken:
 			rn.workloadChanged(uid, true)
 		case step.PlanKept:
 			rn.workloadChanged(uid, false)
@@ -141,6 +141,8 @@ func (rn *Runner) Follow() {
 		case step.PlainRecordChanged:
 			rn.pending = true
 			rn.filesChanged(ch.Key)
+		case step.PodMetaChanged:
+			rn.marksChanged()
 		case step.ClaimChanged:
 			rn.workloadChanged(uid, true)
 			rn.retryUnconfigured(rn.of[uid])
@@ -232,7 +234,9 @@ func (rn *Runner) endPauses() {
 	for id := range rn.pausing {
 		r := rn.runs[id]
 		over := pause(&r.retryAt)
-		over = pause(&r.patient) || over
+		for _, until := range []*step.Instant{&r.patient, &r.endsAt, &r.resizeAt} {
+			over = pause(until) || over
+		}
 		if pause(&r.renewAt) {
 			r.stale, over = true, true
 		}

@@ -35,7 +35,7 @@ func (rn *Runner) specify(r *record, o *Order) (err error) {
 func (rn *Runner) podOf(r *record) *podspec.Pod {
 	return &podspec.Pod{
 		Workload: r.workload, Template: rn.madeFrom(r), Slot: r.slot.ID, Run: r.id, Created: r.created, Begun: rn.pod(r).Begun(),
-		Name: workload.PodName(r.workload, r.slot.ID, r.revision, r.id), UID: workload.PodUID(r.workload, r.slot.ID, r.id),
+		Name: r.name(), UID: workload.PodUID(r.workload, &r.slot, r.id),
 		Node: podspec.Node{
 			Name: rn.env.Node, HostIP: rn.env.Host.HostIP, Allocatable: rn.env.Host.Allocatable, RootCA: rn.cfg.RootCA, DNS: rn.dns(), Network: rn.roster.Subnets.PodNetwork(),
 			Resolver: &rn.env.Host.Resolver,

@@ -5,6 +5,7 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/internal/step"
 	"holon/node/core/internal/workload"
 	"holon/node/core/podspec"
 )
@@ -71,11 +72,12 @@ func (rn *Runner) wantWorkload(uid crdt.UID) {
 
 // wantRevision adds the run of a slot at a revision if it is assigned to this node.
 func (rn *Runner) wantRevision(w *state.Workload, s state.Slot, revision string) {
-	id := state.MakeRunID(s.ID, revision, rn.env.Node, s.Run.Nonce)
+	id := s.RunID(revision, rn.env.Node)
 	if revision == "" || !rn.permit(w, s.ID, id, revision, s.Run.Nonce).assigned {
 		return
 	}
-	r, template := rn.runs[id], rn.catalog.Template(w.UID, revision)
+	r := rn.runs[id]
+	template, generation := rn.cluster.PodTemplate(w, &s, revision, id)
 	if template == nil { // on its way: the workload's newer one was here first
 		if r != nil && r.slot.ID == s.ID { // not an orphan that is being stopped
 			r.ours = true
@@ -89,10 +91,13 @@ func (rn *Runner) wantRevision(w *state.Workload, s state.Slot, revision string)
 	if r.created == "" { // it is new, or came before this node knew any time
 		r.created = rn.createdAt(id)
 	}
+	if !found && r.slot.ID != s.ID { // it has changed hands
+		rn.env.Journal.Note(step.ReportChanged)
+	}
 	rn.put(r, s)
-	r.workload, r.revision, r.template, r.ours = w, revision, template, true
-	if found {
-		r.stale = podspec.Shows(rn.madeFrom(r), "", "")
+	r.workload, r.revision, r.ours = w, revision, true
+	if rn.edit(r, template, generation); found {
+		r.stale = podspec.Shows(rn.madeFrom(r), "", "") || podspec.ShowsMarks(template)
 	}
 }
 
@@ -115,7 +120,7 @@ func (rn *Runner) permit(w *state.Workload, slot state.SlotID, id state.RunID, r
 // begun reports whether the present run of a slot is here already, or may be, as it was
 // ordered and nothing has been seen since.
 func (rn *Runner) begun(s *state.Slot) bool {
-	id := state.MakeRunID(s.ID, s.Run.Revision, rn.env.Node, s.Run.Nonce)
+	id := s.RunID(s.Run.Revision, rn.env.Node)
 	r := rn.runs[id]
 	return rn.seen[id].ID != "" || r != nil && r.ensured != 0 && !r.stopped
 }

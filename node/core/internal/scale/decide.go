@@ -117,7 +117,7 @@ func (c *Controller) podsUsing(w *state.Workload, served map[state.RunID]bool, u
 		if template == nil {
 			template = w.Template
 		}
-		pod := autoscale.Pod{Name: workload.PodName(w, s.ID, s.Run.Revision, run), Containers: containersUsing(&template.Spec, used[runtime.RunID(run)])}
+		pod := autoscale.Pod{Name: workload.PodName(w, &s, s.Run.Revision, run), Containers: containersUsing(&template.Spec, used[runtime.RunID(run)])}
 		switch {
 		case node != "":
 			serve[run] = true
@@ -136,13 +136,13 @@ func (c *Controller) podsUsing(w *state.Workload, served map[state.RunID]bool, u
 func (c *Controller) servedBy(s *state.Slot) (node string, run state.RunID) {
 	for _, revision := range []string{s.Run.Revision, s.Run.Prev} {
 		for _, node := range []string{c.plan.Assigned(s), s.Home.Node, s.StandIn.Node} {
-			run := state.MakeRunID(s.ID, revision, node, s.Run.Nonce)
+			run := s.RunID(revision, node)
 			if node != "" && revision != "" && c.statuses.Ready(node, run) {
 				return node, run
 			}
 		}
 	}
-	return "", state.MakeRunID(s.ID, s.Run.Revision, c.plan.Assigned(s), s.Run.Nonce)
+	return "", s.RunID(s.Run.Revision, c.plan.Assigned(s))
 }
 
 // containersUsing are the containers that a pod has as long as it serves.

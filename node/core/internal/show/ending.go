@@ -93,7 +93,10 @@ func (pr *Presenter) ceded(r *state.RunStatus, key state.Key) bool {
 	shown, known := pr.objects[r.Slot.Workload][key]
 	reborn := pr.catalog.UID(key) != crdt.UID{}
 	bearer := cmp.Or(pr.pods[key].face.Run, pr.lastRuns[key], r.Run)
-	return known && !shown || reborn || bearer != r.Run
+	// A node may report a pod under a new owner whose record has not arrived. That pod is not ending.
+	former := pr.pods[key].face.Slot.Workload
+	handedOver := former != r.Slot.Workload && pr.catalog.Workload(former) != nil
+	return known && !shown || reborn || bearer != r.Run || handedOver
 }
 
 // Dismiss stops showing a pod that is on its way out: a user does not wait for its end, or

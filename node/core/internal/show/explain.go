@@ -5,6 +5,7 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/internal/roster"
 	"holon/scheduler"
 )
 
@@ -70,7 +71,8 @@ func (pr *Presenter) standsIn(s *state.Slot) string {
 	if pr.plan.Assigned(s) == node {
 		return node
 	}
-	if r := pr.statuses.Of(node).Find(state.MakeRunID(s.ID, s.Run.Revision, node, s.Run.Nonce)); r == nil || r.Stopping || !pr.roster.Live(node) {
+	run := s.RunID(s.Run.Revision, node)
+	if !pr.roster.Live(node) || !slices.ContainsFunc(pr.statuses.SlotRuns(s.ID), func(r roster.Run) bool { return r.Status.Run == run && !r.Status.Stopping }) {
 		return ""
 	}
 	return node

@@ -24,7 +24,8 @@ type madePod struct {
 // samePod reports whether two pods would look the same.
 func samePod(f, g *state.PodFace) bool {
 	return f.Workload == g.Workload && f.Node == g.Node && f.HostIP == g.HostIP && f.NodeLost == g.NodeLost && f.Unpinned == g.Unpinned && f.Run == g.Run &&
-		f.UID == g.UID && f.Template == g.Template && f.Priority == g.Priority && f.Why == g.Why && samePodStatus(f.Status, g.Status) &&
+		f.UID == g.UID && f.Template == g.Template && f.Priority == g.Priority && f.Why == g.Why &&
+		f.Amendment == g.Amendment && f.Leaves == g.Leaves && f.ReplicaSet == g.ReplicaSet && samePodStatus(f.Status, g.Status) &&
 		maps.Equal(f.Labels, g.Labels) && maps.Equal(f.Notes, g.Notes) && (len(f.Kept)+len(g.Kept) == 0 || reflect.DeepEqual(f.Kept, g.Kept))
 }
 
@@ -34,7 +35,8 @@ func samePodStatus(s, t *state.RunStatus) bool {
 	}
 	return s.Phase == t.Phase && s.Ready == t.Ready && s.Refused == t.Refused && s.Message == t.Message && s.IP == t.IP &&
 		s.Started == t.Started && s.Created == t.Created && s.Stopping == t.Stopping && slices.Equal(s.Containers, t.Containers) &&
-		slices.Equal(s.Init, t.Init) && s.Initializing == t.Initializing
+		slices.Equal(s.Init, t.Init) && s.Initializing == t.Initializing && s.Since == t.Since && s.Generation == t.Generation &&
+		slices.Equal(s.Ephemeral, t.Ephemeral) && s.Resize == t.Resize
 }
 
 // shownPod reports whether a pod is shown already as face says, and remembers
@@ -55,7 +57,7 @@ type madeSpec struct {
 
 // specOf makes the spec of a pod's template, once for all its pods.
 func (pr *Presenter) specOf(f *state.PodFace) map[string]any {
-	if f.Template == nil {
+	if f.Template == nil || f.Amendment != nil && f.Amendment.Spec != nil {
 		return nil
 	}
 	made := pr.specs[f.Workload.UID][f.Revision]
@@ -109,12 +111,11 @@ func (pr *Presenter) derivePod(w *state.Workload, face *state.PodFace, shown map
 	pr.board.out = append(pr.board.out, Derived{Key: key, Value: value, Token: token, Pod: ref})
 }
 
-// keepStoredMeta gives a bare pod the generation and timestamps it was stored
-// with.
+// keepStoredMeta gives a bare pod the timestamps and owners that it was stored with.
 func keepStoredMeta(value map[string]any, w *state.Workload) {
 	meta := value["metadata"].(map[string]any)
 	stored, _ := w.Object["metadata"].(map[string]any)
-	for _, field := range []string{"generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "finalizers", "generateName", "ownerReferences", "managedFields"} {
+	for _, field := range []string{"creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "finalizers", "generateName", "ownerReferences", "managedFields"} {
 		if v, ok := stored[field]; ok {
 			meta[field] = v
 		}
@@ -151,7 +152,7 @@ func (pr *Presenter) Pods(w *state.Workload) []state.PodFace {
 // appendSlotFaces appends the pods of a wanted slot, given its runs.
 func (pr *Presenter) appendSlotFaces(faces []state.PodFace, w *state.Workload, s *state.Slot, runs []roster.Run) []state.PodFace {
 	// Word of a deleted workload may come slot by slot: what runs is shown.
-	if s.Home.Node == "" && len(runs) == 0 && (pr.cluster.Queued(w, s.ID.Index) || pr.aboutToPlace(w)) {
+	if s.Home.Node == "" && len(runs) == 0 && (pr.cluster.Queued(w, s.ID.Index) || pr.aboutToPlace(w) || pr.heldByQuota(w, s)) {
 		return faces // it has no pod yet
 	}
 	assigned := pr.plan.Assigned(s)
@@ -162,7 +163,7 @@ func (pr *Presenter) appendSlotFaces(faces []state.PodFace, w *state.Workload, s
 	if revision == "" {
 		revision = pr.plan.FirstRevision(w, s.ID.Index)
 	}
-	expected := state.MakeRunID(s.ID, revision, assigned, s.Run.Nonce)
+	expected := s.RunID(revision, assigned)
 	found, before := false, len(faces)
 	for _, r := range runs {
 		status, deleted := r.Status, !workload.TraitsOf(w).Finite && !r.OfNonce(s)
@@ -194,6 +195,11 @@ func (pr *Presenter) appendSlotFaces(faces []state.PodFace, w *state.Workload, s
 	return faces
 }
 
+func (pr *Presenter) heldByQuota(w *state.Workload, s *state.Slot) bool {
+	why := pr.plan.OverQuota(w.UID)
+	return why != "" && why == pr.plan.Reason(w, s.ID.Index)
+}
+
 // aboutToPlace reports whether somebody else is expected to write in a moment where slots
 // go. Until then their pods have no names yet, but for those that do not follow from it:
 // whoever watches would see another pod come and go.
@@ -207,7 +213,7 @@ func (pr *Presenter) podFace(w *state.Workload, slot state.SlotID, node string, 
 		pin := pr.plan.Pin(w, slot)
 		f.Unpinned = pin.Copied || pin.Node != "" && pin.Node != node && !pin.Pledged
 	}
-	if f.Spec = pr.specOf(&f); r.Stopping {
+	if f.Spec = pr.specOf(&f); r.Stopping || f.Leaves {
 		f.Ends = pr.endsBy(podKey(&f), r.Run, f.Template)
 	}
 	return f

@@ -34,15 +34,15 @@ type sheet struct {
 
 // row is what one slot contributes.
 type row struct {
-	pods     []state.Key
-	revision string
-	tally    workload.Tally
+	pods  []state.Key
+	run   state.Run
+	tally workload.Tally
 }
 
 func (pr *Presenter) rowOf(w *state.Workload, s *state.Slot, wanted bool) (r row, pods []state.PodFace) {
 	switch {
 	case wanted:
-		r.revision, r.tally = s.Run.Revision, pr.cluster.Tally(pr.plan.View(), w, s)
+		r.run, r.tally = s.Run, pr.cluster.Tally(pr.plan.View(), w, s)
 		pods = pr.appendSlotFaces(nil, w, s, pr.shownRunsOf(s.ID))
 	case !pr.plan.Wants(w, s.ID.Index):
 		r.tally.Excess = step.Count(slices.ContainsFunc(pr.statuses.SlotRuns(s.ID), func(run roster.Run) bool { return pr.roster.Live(run.Node) }))
@@ -59,8 +59,8 @@ func (pr *Presenter) rowOf(w *state.Workload, s *state.Slot, wanted bool) (r row
 // put replaces the row of a slot.
 func (sh *sheet) put(index state.SlotIndex, r row) {
 	old := sh.rows[index]
-	sh.sum.Add(-1, old.revision, old.tally)
-	sh.sum.Add(1, r.revision, r.tally)
+	sh.sum.Add(-1, old.run, old.tally)
+	sh.sum.Add(1, r.run, r.tally)
 	if sh.rows[index] = r; len(r.pods) == 0 && r.tally == (workload.Tally{}) {
 		delete(sh.rows, index)
 	}
@@ -201,6 +201,9 @@ func (pr *Presenter) noteStanding(node string) {
 	pr.standings[node] = now
 	for i := range runs {
 		pr.invalidate(runs[i].Slot)
+		if heir, taken := pr.catalog.Heir(runs[i].Run); taken { // its node may not have heard of that
+			pr.invalidate(heir.ID)
+		}
 	}
 	for _, sh := range pr.sheets {
 		sh.invalidateUnreported(node)

@@ -102,7 +102,7 @@ func (pr *Presenter) Follow() {
 		case step.ReasonChanged:
 			pr.invalidate(ch.Slot)
 			pr.due[uid] = true
-		case step.SlotsReplaced:
+		case step.SlotsReplaced, step.RunTaken: // both hands show the change in one step, so that nobody sees the pod go
 			delete(pr.sheets, uid)
 			pr.due[uid] = true
 		}
@@ -140,6 +140,8 @@ func (pr *Presenter) derive() {
 		switch resource, _, name := key.Split(); resource {
 		case state.Namespaces:
 			pr.deriveNamespace(key)
+		case state.ReplicaSets:
+			pr.showAdopted(key)
 		case state.Claims:
 			pr.deriveClaim(key)
 		case state.Volumes:

@@ -27,6 +27,8 @@ func (d *display) Publish(key state.Key, value map[string]any, token uint64) {
 	d.pr.board.Publish(key, value, token)
 }
 
+func (d *display) OverQuota(w *state.Workload) string { return d.pr.plan.OverQuota(w.UID) }
+
 func (d *display) Stalled(w *state.Workload, n state.Counts) bool {
 	pr := d.pr
 	next, due := pr.progress[w.UID].Follow(w, n, pr.env.Now)
@@ -99,5 +101,21 @@ func (pr *Presenter) withdraw(uid crdt.UID, key state.Key) {
 		pr.lastRuns[key] = face.Run
 	}
 	delete(pr.pods, key)
-	pr.board.Retract(key)
+	if pr.board.Retract(key); key.Resource() == state.ReplicaSets {
+		pr.dueKeys[key] = true
+	}
+}
+
+// showAdopted shows a ReplicaSet again that a Deployment derives, after the stored one of its name has gone.
+func (pr *Presenter) showAdopted(key state.Key) {
+	if pr.catalog.UID(key) != (crdt.UID{}) {
+		return
+	}
+	for uid, shown := range pr.objects {
+		if shown[key] && pr.catalog.Workload(uid) != nil {
+			delete(pr.board.inputs, key)
+			pr.deriveWorkload(uid)
+			return
+		}
+	}
 }

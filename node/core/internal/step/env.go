@@ -51,6 +51,7 @@ type Records interface {
 	Vanished(key state.Key, uid crdt.UID, birth crdt.Dot) bool
 	Met() bool
 	Pulling() bool
+	Overtaken() bool
 	Greeting() []byte
 	Aside() []replica.QuarantineView
 	Held() *replica.HeldView

@@ -43,9 +43,11 @@ const (
 	WorkloadChanged // {Slot.Workload} anything about it may be different
 	SlotChanged     // {Slot} its record, or the nodes that refuse it
 	ZoneChanged     // the zone of a node
-	PriorityChanged // a PriorityClass
+	PriorityChanged // a PriorityClass, or the defaults that the cluster has adopted
+	QuotaChanged    // a ResourceQuota
+	RunTaken        // {Slot} it has taken over a run from another slot, or lost one to it
 	PolicyChanged   // a NetworkPolicy
-	PodMetaChanged  // the labels and annotations that users wrote on a derived pod
+	PodMetaChanged  // the amendment of a derived pod
 
 	// votes
 	VotersChanged // who votes, or whether enough of them are in reach

@@ -18,7 +18,8 @@ func (deployment) PodName(w *state.Workload, _ state.SlotID, revision string, ru
 func (deployment) Show(c *Cluster, _ *scheduler.View, w *state.Workload, sum *Summary, d Display) {
 	t, revisions := &sum.Total, c.Catalog.Revisions(w.UID)
 	total := state.Counts{Wanted: w.Replicas, Placed: t.Placed, Ready: t.EitherReady, Available: t.EitherAvailable, Updated: t.Updated}
-	showAs(c, d, w, state.Rollout{Counts: total, Number: revisions[w.Revision].Number, Stalled: d.Stalled(w, total)}, state.DeploymentFace)
+	rollout := state.Rollout{Counts: total, Number: revisions[w.Revision].Number, Stalled: d.Stalled(w, total), Surge: t.Surge, Surged: t.Surged}
+	showAs(c, d, w, rollout, state.DeploymentFace)
 	for _, hash := range step.SortedKeys(revisions) {
 		of := sum.ByRevision[hash]
 		c.showReplicaSet(w, revisions[hash], state.Counts{Wanted: of.Placed, Placed: of.Placed, Ready: of.Ready, Available: of.Available}, d)
@@ -31,8 +32,8 @@ func (c *Cluster) showReplicaSet(w *state.Workload, r catalog.Revision, n state.
 		revision state.Revision
 		born     crdt.Stamp
 	}
-	key := state.MakeKey(state.ReplicaSets, w.Namespace, state.ReplicaSetName(w, r.Hash))
-	if !d.Outdated(key, inputs{n, r.Revision, r.Born}) {
+	key := state.MakeKey(state.ReplicaSets, w.Namespace, r.ReplicaSet(w))
+	if c.Catalog.UID(key) != (crdt.UID{}) || !d.Outdated(key, inputs{n, r.Revision, r.Born}) { // the first: it is stored, since it was orphaned
 		return
 	}
 	face, err := state.ReplicaSetFace(w, &r.Revision, n)

@@ -94,8 +94,13 @@ func (a noteElapsed) Apply(env *step.Env) error {
 	return env.SetRanked(a.job.Key, a.job.ObjectUID, state.JobElapsed, uint64(a.seconds), state.EncodeRegister(a.seconds))
 }
 
-func (job) Evicted(c *Cluster, slot *state.Slot, run state.RunID, why string) map[string][]byte {
-	a := state.Attempt{Node: c.Env.Node, Nonce: slot.Run.Nonce, Finished: c.Env.Timestamp(), Evicted: why}
+func (job) Evicted(c *Cluster, w *state.Workload, slot *state.Slot, run state.RunID, why string) map[string][]byte {
+	return cutShort(c, w, slot, run, state.Attempt{Evicted: why})
+}
+
+// cutShort gives the register of an attempt that has not ended by itself.
+func cutShort(c *Cluster, w *state.Workload, slot *state.Slot, run state.RunID, a state.Attempt) map[string][]byte {
+	a.Node, a.Nonce, a.Finished, a.Action = c.Env.Node, slot.Run.Nonce, c.Env.Timestamp(), w.Job.Policy.Action(nil, a.Evicted != state.PastDeadline)
 	return map[string][]byte{state.AttemptPath(slot.ID.Index, run): state.EncodeRegister(a)}
 }
 

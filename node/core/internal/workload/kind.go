@@ -29,7 +29,7 @@ type Kind interface {
 	Advance(c *Cluster, view *scheduler.View, w *state.Workload, slots []state.Slot, placed *scheduler.Plan) []step.Action
 	// Evicted gives the registers of the workload that record the eviction of a run for good.
 	// Nil means that its slot is only refused here and runs elsewhere.
-	Evicted(c *Cluster, slot *state.Slot, run state.RunID, why string) map[string][]byte
+	Evicted(c *Cluster, w *state.Workload, slot *state.Slot, run state.RunID, why string) map[string][]byte
 	// Show publishes the workload with its status, and its revisions.
 	Show(c *Cluster, view *scheduler.View, w *state.Workload, sum *Summary, d Display)
 }
@@ -91,6 +91,8 @@ type Display interface {
 	Publish(key state.Key, value map[string]any, token uint64)
 	// Stalled reports whether a rollout has made no progress for longer than the workload allows.
 	Stalled(w *state.Workload, n state.Counts) bool
+	// OverQuota says why a workload cannot have all of its pods; empty if no quota is in the way.
+	OverQuota(w *state.Workload) string
 }
 
 // inputs are what a workload's object is made from.
@@ -98,11 +100,12 @@ type inputs[Status comparable] struct {
 	workload *state.Workload
 	status   Status
 	token    uint64
+	quota    string
 }
 
 // showAs publishes a workload with a status, unless it is shown so already.
 func showAs[Status comparable](c *Cluster, d Display, w *state.Workload, status Status, face func(*state.Workload, Status) map[string]any) {
-	if token := c.Env.Token(w.Key); d.Outdated(w.Key, inputs[Status]{w, status, token}) {
-		d.Publish(w.Key, face(w, status), token)
+	if in := (inputs[Status]{w, status, c.Env.Token(w.Key), d.OverQuota(w)}); d.Outdated(w.Key, in) {
+		d.Publish(w.Key, state.WithReplicaFailure(face(w, status), in.quota), in.token)
 	}
 }

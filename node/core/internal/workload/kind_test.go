@@ -74,7 +74,7 @@ func TestKinds(t *testing.T) {
 			if kind.Show(n.Cluster, nil, w, &workload.Summary{}, d); !slices.Equal(d.resources, want.shows) {
 				t.Errorf("it shows %v, want %v", d.resources, want.shows)
 			}
-			if written := kind.Evicted(n.Cluster, &state.Slot{}, run.Run, "why"); written != nil != want.forGood {
+			if written := kind.Evicted(n.Cluster, w, &state.Slot{}, run.Run, "why"); written != nil != want.forGood {
 				t.Errorf("an eviction writes %v", slices.Collect(maps.Keys(written)))
 			}
 		})
@@ -146,3 +146,5 @@ func TestACronJobMakesOneJobForEachTimeThatIsDue(t *testing.T) {
 		t.Errorf("it has made %d jobs, want %s alone", len(jobs), want)
 	}
 }
+
+func (*display) OverQuota(*state.Workload) string { return "" }

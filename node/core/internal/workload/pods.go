@@ -9,17 +9,36 @@ import (
 )
 
 // PodName names the pod that shows a run.
-func PodName(w *state.Workload, slot state.SlotID, revision string, run state.RunID) string {
-	return Of(w).PodName(w, slot, revision, run)
+func PodName(w *state.Workload, s *state.Slot, revision string, run state.RunID) string {
+	if s.Taken.Run == run && run != "" {
+		return s.Taken.Name
+	}
+	return Of(w).PodName(w, s.ID, revision, run)
 }
 
 // PodUID is the UID of the Pod object that shows a run: the object's own for a
 // bare pod.
-func PodUID(w *state.Workload, slot state.SlotID, run state.RunID) string {
-	if TraitsOf(w).IsPod {
+func PodUID(w *state.Workload, s *state.Slot, run state.RunID) string {
+	switch {
+	case s.Taken.Run != "" && (s.Taken.Run == run || TraitsOf(w).IsPod):
+		return s.Taken.UID
+	case TraitsOf(w).IsPod:
 		return w.ObjectUID.String()
 	}
-	return state.PodUID(slot, run).String()
+	return state.PodUID(s.ID, run).String()
+}
+
+// PodTemplate is what the pod of a run is to be now, and the generation of that; nil if it has not arrived here.
+func (c *Cluster) PodTemplate(w *state.Workload, s *state.Slot, revision string, run state.RunID) (*corev1.PodTemplateSpec, int64) {
+	t := c.Catalog.Template(w.UID, revision)
+	switch {
+	case w.Bare():
+		return t, max(w.Generation, 1)
+	case !c.Catalog.Amended(w.Namespace):
+		return t, 1
+	}
+	uid := PodUID(w, s, run)
+	return c.Catalog.AmendedTemplate(w.Namespace, uid, t), c.Catalog.Amendment(w.Namespace, uid).Generation()
 }
 
 // DefaultGrace is the grace period of a pod that names none.
@@ -36,12 +55,14 @@ func Grace(template *corev1.PodTemplateSpec) time.Duration {
 // Face describes the pod of a run, except for Spec and Ends, which depend on what was shown before.
 func (c *Cluster) Face(w *state.Workload, slot state.SlotID, node string, r *state.RunStatus) state.PodFace {
 	r = withheld(w, r)
+	s := c.Catalog.Slot(w, slot.Index)
 	f := state.PodFace{
-		Workload: w, Slot: slot, Run: r.Run, Revision: r.Revision, Name: PodName(w, slot, r.Revision, r.Run),
-		UID: PodUID(w, slot, r.Run), Node: node, Status: r, Template: c.Catalog.Template(w.UID, r.Revision),
+		Workload: w, Slot: slot, Run: r.Run, Revision: r.Revision, Name: PodName(w, &s, r.Revision, r.Run),
+		UID: PodUID(w, &s, r.Run), Node: node, Status: r, ReplicaSet: c.Catalog.Revisions(w.UID)[r.Revision].Adopted,
 		NodeLost: node != "" && !c.Roster.Live(node),
 	}
-	if f.Template != nil {
+	f.Leaves = !w.Bare() && !f.NodeLost && s.Home.Node != "" && node != s.Home.Node && node != s.StandIn.Node
+	if f.Template, _ = c.PodTemplate(w, &s, r.Revision, r.Run); f.Template != nil {
 		f.Priority = c.Catalog.Priority(&f.Template.Spec)
 	}
 	if s := c.Statuses.Of(node); s != nil {
@@ -49,9 +70,8 @@ func (c *Cluster) Face(w *state.Workload, slot state.SlotID, node string, r *sta
 	}
 	if TraitsOf(w).IsPod {
 		f.Kept, _ = w.Object["status"].(map[string]any)
-	} else {
-		m := c.Catalog.PodMeta(f.UID)
-		f.Labels, f.Notes, f.Kept = m.Labels, m.Annotations, m.Status
+	} else if a := c.Catalog.Amendment(w.Namespace, f.UID); a != nil {
+		f.Amendment, f.Labels, f.Notes, f.Kept = a, a.Labels, a.Annotations, a.Status
 	}
 	return f
 }

@@ -54,7 +54,9 @@ func (replicaSet) Advance(c *Cluster, view *scheduler.View, w *state.Workload, s
 	return slices.Concat(actions, c.rename(w, slots), c.forgetRevisions(w))
 }
 
-func (replicaSet) Evicted(*Cluster, *state.Slot, state.RunID, string) map[string][]byte { return nil }
+func (replicaSet) Evicted(*Cluster, *state.Workload, *state.Slot, state.RunID, string) map[string][]byte {
+	return nil
+}
 
 func (replicaSet) Show(c *Cluster, _ *scheduler.View, w *state.Workload, sum *Summary, d Display) {
 	t := &sum.Total

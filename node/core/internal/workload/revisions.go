@@ -52,20 +52,31 @@ type storeRevision struct {
 	number   int64
 }
 
-func (a storeRevision) key() state.Key {
-	return state.MakeKey(state.Revisions, a.workload.Namespace, a.workload.UID.String()+"-"+a.workload.Revision)
+func revisionKey(w *state.Workload, hash string) state.Key {
+	return state.MakeKey(state.Revisions, w.Namespace, w.UID.String()+"-"+hash)
 }
 
-func (a storeRevision) String() string { return "store " + string(a.key()) }
+func (a storeRevision) String() string {
+	return "store " + string(revisionKey(a.workload, a.workload.Revision))
+}
 
 func (a storeRevision) Apply(env *step.Env) error {
-	return env.Create(a.key(), "revision", map[string][]byte{
-		state.RevisionTemplate:   state.EncodeRegister(a.workload.Template),
-		state.RevisionNumber:     state.EncodeRegister(a.number),
+	return StoreRevision(env, a.workload, &state.Revision{Hash: a.workload.Revision, Template: a.workload.Template, Number: a.number})
+}
+
+// StoreRevision stores a template of a workload.
+func StoreRevision(env *step.Env, w *state.Workload, r *state.Revision) error {
+	values := map[string][]byte{
+		state.RevisionTemplate:   state.EncodeRegister(r.Template),
+		state.RevisionNumber:     state.EncodeRegister(r.Number),
 		state.RevisionCreated:    state.EncodeRegister(env.Timestamp()),
-		state.RevisionOwner:      state.EncodeRegister(a.workload.Key),
-		state.RevisionOwnerBirth: state.EncodeRegister(a.workload.Birth),
-	})
+		state.RevisionOwner:      state.EncodeRegister(w.Key),
+		state.RevisionOwnerBirth: state.EncodeRegister(w.Birth),
+	}
+	if r.Adopted != "" {
+		values[state.RevisionSet] = state.EncodeRegister(r.Adopted)
+	}
+	return env.Create(revisionKey(w, r.Hash), "revision", values)
 }
 
 // updateRevision writes the fields that are not zero.

@@ -66,6 +66,21 @@ func (o sight) AwaitsDevice(s *state.Slot) bool {
 	return byHome == state.DeviceHandover || byStandIn == state.DeviceHandover
 }
 
+// CreateSlot stores a slot that has no home yet, and returns the UID of its object.
+func CreateSlot(env *step.Env, w *state.Workload, id state.SlotID, run state.Run, taken state.Taken) (uid crdt.UID, err error) {
+	values := map[string][]byte{
+		state.SlotOwner: state.EncodeRegister(w.Key), state.SlotOwnerBirth: state.EncodeRegister(w.Birth), state.SlotRun: state.EncodeRegister(run),
+	}
+	if taken.Run != "" {
+		values[state.SlotTaken] = state.EncodeRegister(taken)
+	}
+	err = env.Edits.Write(state.SlotKey(w.Namespace, id), func(rec *crdt.Record, at crdt.Write) (*crdt.Record, error) {
+		uid = state.SlotUID(id, at.Dot)
+		return rec.Set(uid, at, values)
+	})
+	return uid, err
+}
+
 // SetRun gives a slot another run.
 type SetRun struct {
 	Key  state.Key
@@ -97,7 +112,7 @@ func (c *Cluster) rename(w *state.Workload, slots []state.Slot) (actions []step.
 		if s.Home.Node == "" || c.Catalog.Health(s.Home.Node) != scheduler.Serving {
 			continue
 		}
-		name := PodName(w, s.ID, s.Run.Revision, state.MakeRunID(s.ID, s.Run.Revision, s.Home.Node, s.Run.Nonce))
+		name := PodName(w, s, s.Run.Revision, s.RunID(s.Run.Revision, s.Home.Node))
 		if taken[name] {
 			actions = append(actions, setRun(w, s, state.Run{Revision: s.Run.Revision, Nonce: s.Run.Nonce + 1}))
 		}

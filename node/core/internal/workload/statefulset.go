@@ -38,6 +38,7 @@ func (statefulSet) Place(c *Cluster, view *scheduler.View, w *state.Workload, sl
 		}
 	}
 	plan := scheduler.Place(view, w, open)
+	plan.Waits = plan.Waits || len(held) > 0 // perhaps for a namesake, which frees room when it goes
 	plan.Reasons = slices.Concat(plan.Reasons, held)
 	slices.SortFunc(plan.Reasons, func(a, b scheduler.Reason) int { return cmp.Compare(a.Slot.Index, b.Slot.Index) })
 	return plan
@@ -55,6 +56,9 @@ func (c *Cluster) turns(view *scheduler.View, w *state.Workload, slots []state.S
 		ready := s.Home.Node != "" && c.Statuses.SlotAvailable(s, s.Run.Revision)
 		if s.Home.Node == "" && w.InOrder && waitsFor >= 0 {
 			why[i] = fmt.Sprintf("starts once %s is ready", state.SetPodName(w.Name, waitsFor))
+		}
+		if s.Home.Node == "" && c.namesake(w, s.ID.Index) {
+			why[i] = fmt.Sprintf("starts once the Pod %s is deleted, which has its name and may have its volumes", state.SetPodName(w.Name, s.ID.Index))
 		}
 		if !ready {
 			unready++
@@ -87,9 +91,15 @@ func (c *Cluster) currentRevision(w *state.Workload) string {
 	return w.Revision
 }
 
-// Queued reports whether a slot that was never placed waits for the one below it, and so has no pod yet.
+// Queued reports whether a slot that was never placed waits for the one below it or for its name, and so has no pod yet.
 func (c *Cluster) Queued(w *state.Workload, index state.SlotIndex) bool {
-	return w.InOrder && index != w.First && c.Catalog.Slots(w.UID)[index-1].Home.Node == ""
+	below := c.Catalog.Slot(w, index-1)
+	return w.Set() && c.namesake(w, index) || w.InOrder && index != w.First && (below.Home.Node == "" || !c.Statuses.SlotAvailable(&below, below.Run.Revision))
+}
+
+// namesake reports whether a stored Pod has the name of a slot's, as one that was orphaned does.
+func (c *Cluster) namesake(w *state.Workload, index state.SlotIndex) bool {
+	return c.Catalog.Workload(c.Catalog.UID(state.MakeKey(state.Pods, w.Namespace, state.SetPodName(w.Name, index)))) != nil
 }
 
 func (k statefulSet) Show(c *Cluster, view *scheduler.View, w *state.Workload, _ *Summary, d Display) {

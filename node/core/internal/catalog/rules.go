@@ -1,0 +1,58 @@
+package catalog
+
+import (
+	"maps"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"holon/crdt"
+	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/node/core/internal/step"
+)
+
+// Follows reports whether the cluster has adopted a default about pods, and every member knows it.
+func (c *Catalog) Follows(name defaults.Name) bool {
+	return c.adopted.Has(name) && len(c.roster.Levels.TooOld(state.PodsLevel)) == 0
+}
+
+func (c *Catalog) readNamespace(key state.Key, rec *crdt.Record) error {
+	if key != state.MakeKey(state.Namespaces, "", defaults.ClusterRecord) {
+		return nil
+	}
+	var n corev1.Namespace
+	if _, err := decode(rec, &n); err != nil {
+		return err
+	}
+	if !maps.Equal(c.adopted, n.Annotations) {
+		c.adopted = n.Annotations
+		c.env.Journal.Note(step.PriorityChanged)
+	}
+	return nil
+}
+
+// Quotas are the ResourceQuotas of a namespace, by name.
+func (c *Catalog) Quotas(namespace string) map[string]*corev1.ResourceQuotaSpec {
+	return c.quotas[namespace]
+}
+
+func (c *Catalog) readQuota(key state.Key, rec *crdt.Record) error {
+	q, err := state.DecodeQuota(key, rec)
+	if err != nil {
+		return err
+	}
+	_, namespace, name := key.Split()
+	if step.DeleteIn(c.quotas, namespace, name); q != nil {
+		step.SetIn(c.quotas, namespace, name, q)
+	}
+	c.env.Journal.Note(step.QuotaChanged)
+	return nil
+}
+
+func decode(rec *crdt.Record, into any) (there bool, err error) {
+	obj, there, err := state.DecodeObject(rec)
+	if err != nil || !there {
+		return false, err
+	}
+	return true, state.Convert(obj.Value, into)
+}

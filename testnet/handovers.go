@@ -1,0 +1,96 @@
+package testnet
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/node/core"
+	"holon/runtime"
+)
+
+// adoptDefaults makes the world a cluster that was founded with today's defaults about pods.
+func (w *World) adoptDefaults() {
+	w.nodes[0].put(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), map[string]any{"metadata": map[string]any{"annotations": map[string]any{
+		defaults.AdoptPods.Annotation(): string(defaults.Adopted), defaults.Preemption.Annotation(): string(defaults.Adopted),
+	}}})
+	w.Run(3 * time.Second)
+}
+
+// slottedPods are the pods of a node, each under the slot that has it now. A runtime only knows the one that it was made for.
+func slottedPods(n *Node) []runtime.Status {
+	pods := n.host.Statuses(n.w.now)
+	if n.w.Counts.ChangedHands == 0 {
+		return pods
+	}
+	heirs := map[state.RunID]state.Slot{}
+	for _, key := range slices.Sorted(maps.Keys(n.newest)) {
+		if key.Resource() != state.Slots {
+			continue
+		}
+		if s, ok, _ := state.DecodeSlot(key, n.newest[key]); ok && s.Taken.Run != "" && s.Taken.Hops >= heirs[s.Taken.Run].Taken.Hops {
+			heirs[s.Taken.Run] = s
+		}
+	}
+	pods = slices.Clone(pods)
+	for i := range pods {
+		if s, taken := heirs[state.RunID(pods[i].ID)]; taken {
+			pods[i].Slot = s.ID.String()
+		}
+	}
+	return pods
+}
+
+// labelled is a workload whose selector is the label app.
+func labelled(app, image string, replicas int) map[string]any {
+	labels := map[string]any{"app": app}
+	return map[string]any{"metadata": map[string]any{"labels": labels}, "spec": map[string]any{
+		"replicas": int64(replicas), "selector": map[string]any{"matchLabels": labels},
+		"template": map[string]any{"metadata": map[string]any{"labels": labels}, "spec": map[string]any{
+			"containers": []any{map[string]any{"name": "app", "image": image}},
+		}},
+	}}
+}
+
+// shownPods lists the pods that a node shows, by name.
+func shownPods(n *Node) (pods []*corev1.Pod) {
+	for _, key := range slices.Sorted(maps.Keys(n.shown)) {
+		var p corev1.Pod
+		if key.Resource() == state.Pods && state.Convert(n.shown[key], &p) == nil {
+			pods = append(pods, &p)
+		}
+	}
+	return pods
+}
+
+// amending is the request that changes a derived pod.
+func amending(pod *corev1.Pod, change func(*corev1.Pod)) core.Mutate {
+	next := pod.DeepCopy()
+	change(next)
+	op := core.Mutate{
+		Key: state.MakeKey(state.PodMeta, pod.Namespace, string(pod.UID)), NewUID: state.DerivedUID("podmeta", string(pod.UID)), Upsert: true,
+	}
+	op.Old, op.New = state.Amend(pod, next)
+	return op
+}
+
+// changeHands has a client make a workload, orphan its pods, or take one out by its label.
+func changeHands(n *Node) {
+	rng := n.w.rng
+	app := fmt.Sprint("h", rng.IntN(3))
+	key := state.MakeKey([]string{state.Deployments, state.ReplicaSets}[rng.IntN(2)], "default", app)
+	pods := slices.DeleteFunc(shownPods(n), func(p *corev1.Pod) bool { return p.Labels["app"] != app || len(p.OwnerReferences) == 0 })
+	switch live, k := n.seen[key].Live(), rng.IntN(4); {
+	case live == nil || k == 0:
+		n.put(key, labelled(app, "web", 1+rng.IntN(3)))
+	case k == 1 && len(pods) > 0:
+		n.ask(amending(pods[rng.IntN(len(pods))], func(p *corev1.Pod) { delete(p.Labels, "app") }), func(core.Ack) {})
+	case k == 2:
+		n.mutate(core.Mutate{Key: key, UID: live.UID, Delete: true, Cascade: state.Orphan})
+	}
+}
