@@ -55,7 +55,7 @@ var plantedKinds = map[Bug]string{
 }
 
 // plantedFirst is where to begin with a bug that few histories show: at one that has.
-var plantedFirst = map[Bug]uint64{NoStartGate: 15, EmptyData: 11, KeepGrant: 7, NoOrphanRule: 174, NoRelease: 28, TwoWriters: 116}
+var plantedFirst = map[Bug]uint64{NoStartGate: 9, EmptyData: 11, KeepGrant: 7, NoOrphanRule: 174, NoRelease: 28, TwoWriters: 116}
 
 // TestPlantedBugs shows that every rule is needed: each bug is caught, by the
 // rule that is there for it, within a few histories.

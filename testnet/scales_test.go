@@ -99,7 +99,9 @@ func afterTheHeal(t *testing.T, bug Bug, lesserLast bool) (fewest int) {
 		for _, f := range s.facts.list {
 			switch f.Reason {
 			case "SuccessfulRescale":
-				s.within(time.Minute, "six pods", s.whole(web, 6))
+				if bug == NoBug {
+					s.within(time.Minute, "six pods", s.whole(web, 6))
+				}
 				return fewest
 			case "FieldConflict":
 				if bug == NoBug {

@@ -95,7 +95,7 @@ func (pl *Planner) sayUnplaced(w *state.Workload, reasons []scheduler.Reason) {
 		return
 	}
 	for _, r := range reasons {
-		s := pl.catalog.Slots(uid)[r.Slot.Index]
+		s := pl.catalog.Slot(w, r.Slot.Index)
 		if !r.Pending || s.Home.Node != "" || pl.cluster.Queued(w, r.Slot.Index) || pl.Reason(w, r.Slot.Index) == r.Text {
 			continue
 		}
