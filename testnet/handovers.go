@@ -25,14 +25,15 @@ func (w *World) adoptDefaults() {
 // slottedPods are the pods of a node, each under the slot that has it now. A runtime only knows the one that it was made for.
 func slottedPods(n *Node) []runtime.Status {
 	pods := n.host.Statuses(n.w.now)
-	if n.w.Counts.ChangedHands == 0 {
-		return pods
-	}
-	heirs := map[state.RunID]state.Slot{}
-	for _, key := range slices.Sorted(maps.Keys(n.newest)) {
-		if key.Resource() != state.Slots {
-			continue
+	var takers []state.Key
+	for key, rec := range n.newest {
+		if key.Resource() == state.Slots && rec.Live() != nil && rec.Live().Registers[state.SlotTaken].Value != nil {
+			takers = append(takers, key)
 		}
+	}
+	slices.Sort(takers)
+	heirs := map[state.RunID]state.Slot{}
+	for _, key := range takers {
 		if s, ok, _ := state.DecodeSlot(key, n.newest[key]); ok && s.Taken.Run != "" && s.Taken.Hops >= heirs[s.Taken.Run].Taken.Hops {
 			heirs[s.Taken.Run] = s
 		}

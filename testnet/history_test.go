@@ -196,7 +196,7 @@ func playKinds(t *testing.T, seeds uint64, happened func(Counts) bool, kinds ...
 
 // policiesPlayed is how many histories TestWorkloadsWithPolicies plays at most: each of what it
 // is about happens in some of them.
-const policiesPlayed = 30
+const policiesPlayed = 100
 
 // TestWorkloadsWithPolicies plays histories in which workloads say how they want to be
 // treated, nodes expel pods, and people evict and rebalance.
