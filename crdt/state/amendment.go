@@ -25,7 +25,7 @@ type Amendment struct {
 	Status map[string]any          `json:"status,omitempty"` // see KeptStatus
 }
 
-// SpecAmendment is what may change in the spec of a pod that runs.
+// SpecAmendment holds the changes allowed on a running pod: new resources, and debug containers.
 type SpecAmendment struct {
 	Generation int64                                  `json:"generation"`
 	Resources  map[string]corev1.ResourceRequirements `json:"resources,omitempty"` // by container
@@ -76,7 +76,7 @@ func (a *Amendment) Controlled() bool {
 	return a != nil && slices.ContainsFunc(a.Owners, func(o metav1.OwnerReference) bool { return valid.Deref(o.Controller) })
 }
 
-// Generation is that of the pod.
+// Generation returns the amended pod's metadata.generation.
 func (a *Amendment) Generation() int64 {
 	if a == nil || a.Spec == nil {
 		return 1

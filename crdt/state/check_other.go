@@ -64,7 +64,7 @@ func (c *checker) checkTemplate(key Key, o *crdt.Object, hash string) {
 		c.find(Broken, key, "object %s holds no pod template: %v", o.UID, errTemplate)
 	case RevisionHash(template) != hash:
 		c.find(Broken, key, "object %s holds the template of revision %s", o.UID, RevisionHash(template))
-	case errNumber != nil || number < 0: // 0 is that of an adopted pod
+	case errNumber != nil || number < 0: // the revision of an adopted pod has the number 0
 		c.find(Broken, key, "object %s has the number %s", o.UID, o.Registers[RevisionNumber].Value)
 	}
 }

@@ -16,7 +16,7 @@ func Sidecar(c *corev1.Container) bool {
 	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
 }
 
-// Containers lists those of a pod in the order in which they begin. Ephemeral ones come last.
+// Containers lists a pod's containers in the order in which they start. Ephemeral ones come last.
 func Containers(spec *corev1.PodSpec) []corev1.Container {
 	if len(spec.InitContainers)+len(spec.EphemeralContainers) == 0 {
 		return spec.Containers

@@ -54,7 +54,7 @@ type Rollout struct {
 	Counts
 	Number  int64 // of the present template; 0: it is not stored yet
 	Stalled bool  // it has got no further for longer than its deadline
-	// Surge counts the slots that have a second pod, and Surged those of them in which that has the present template.
+	// Surge counts the extra pods of a rollout. Surged counts how many of them run the current template.
 	Surge, Surged int
 }
 

@@ -69,7 +69,7 @@ type Attempt struct {
 	Finished string    `json:"finished,omitempty"` // RFC 3339, display only
 	Evicted  string    `json:"evicted,omitempty"`  // why its node has ended it; empty: it has not
 	Deleted  bool      `json:"deleted,omitempty"`  // its pod is not kept for its log
-	// Action is what the Job's JobPolicy says of this failure; empty: it counts.
+	// Action is the podFailurePolicy action that matched this failure. If empty, the failure counts as usual.
 	Action batchv1.PodFailurePolicyAction `json:"action,omitempty"`
 }
 

@@ -9,7 +9,7 @@ import (
 	"holon/crdt/state/valid"
 )
 
-// JobPolicy is what a Job says about its failures and its success, beyond backoffLimit and completions.
+// JobPolicy holds a Job's failure and success policies, and its limits per index.
 type JobPolicy struct {
 	PerIndex, MaxFailedIndexes *int32
 	Failure                    *batchv1.PodFailurePolicy
