@@ -181,6 +181,9 @@ step("a manifest is deployed, a failed run shows as failed, and several pods hav
   await paste(page, chores.map((object) => JSON.stringify(object)).join("\n---\n"), "Deploy");
   await sees(page, "deployment.apps/notes created");
   await follow("See the workloads");
+  // The worst comes first, so the rows change places until the Deployments are ready.
+  await sees(page.getByRole("row", { name: "many" }), "3 of 3 ready");
+  await sees(page.getByRole("row", { name: "notes" }), "1 of 1 ready");
   await follow("dump");
   await sees(page, "Not run yet");
   await press(page, "Run now");

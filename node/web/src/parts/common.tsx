@@ -151,10 +151,12 @@ interface TableProps<T> {
   columns: Column<T>[];
   step?: number;
   rowClass?: (item: T) => string;
+  /** For rows that change places: a link that is being pressed must not become that of another row. */
+  rowKey?: (item: T) => string;
 }
 
 /** On a phone, each row becomes a card without its empty cells. */
-export function Table<T>({ label, items, columns, step = 50, rowClass }: TableProps<T>) {
+export function Table<T>({ label, items, columns, step = 50, rowClass, rowKey }: TableProps<T>) {
   const [rows, more] = useFirst(items, step);
   return (
     <div class="scroll" role="group" aria-label={label} tabIndex={0}>
@@ -170,7 +172,7 @@ export function Table<T>({ label, items, columns, step = 50, rowClass }: TablePr
         </thead>
         <tbody>
           {rows.map((item, i) => (
-            <tr key={i} class={rowClass?.(item)}>
+            <tr key={rowKey?.(item) ?? i} class={rowClass?.(item)}>
               {columns.map((c) => (
                 <td key={c.head} class={c.class} data-head={c.head}>
                   <div>{c.cell(item)}</div>

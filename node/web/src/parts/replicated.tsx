@@ -26,6 +26,7 @@ export function ReplicatedVolumes({ view }: { view: View }) {
       <Table
         label="Replicated volumes"
         items={replicatedOf(view)}
+        rowKey={claimOf}
         columns={[
           {
             head: "Claim",

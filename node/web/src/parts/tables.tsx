@@ -49,6 +49,7 @@ export function Workloads({ rows, view, use, children }: Parent & { view: View; 
       <Table
         label="Workloads"
         items={rows}
+        rowKey={({ ref }) => keyOf(ref)}
         step={20}
         columns={[
           {
@@ -98,6 +99,7 @@ export function Pods({ view, pods, chosen, as }: { view: View; pods: Pod[]; chos
     <Table
       label="Pods"
       items={pods}
+      rowKey={(pod) => `${pod.namespace}/${pod.name}`}
       step={20}
       rowClass={(pod) => (pod.name === chosen ? "chosen" : "")}
       columns={[

@@ -97,6 +97,7 @@ function Volumes({ view, items }: { view: View; items: Volume[] }) {
       <Table
         label="Volumes"
         items={byRisk(items)}
+        rowKey={(v) => `${v.node}/${v.volume}`}
         columns={[
           {
             head: "Claim",
