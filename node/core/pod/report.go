@@ -22,6 +22,7 @@ type Trouble struct {
 func (p Pod) Report(now Instant, serves bool, t *Trouble) (s state.RunStatus, alive bool) {
 	s.Phase = state.Pending
 	begun, failed, ready := p.Begun(), false, serves
+	unstarted := false // a main container has never run
 	s.Initializing = !begun[min(len(p.Template.Spec.InitContainers), len(begun)-1)]
 	for at, spec := range p.Containers() {
 		role, seen := p.Role(at), p.Sees(spec.Name)
@@ -42,6 +43,7 @@ func (p Pod) Report(now Instant, serves bool, t *Trouble) (s state.RunStatus, al
 			continue
 		case Main:
 			s.Containers = append(s.Containers, cs)
+			unstarted = unstarted || seen.State == runtime.Created && seen.Attempt == 0
 		default:
 			s.Init = append(s.Init, cs)
 		}
@@ -57,7 +59,7 @@ func (p Pod) Report(now Instant, serves bool, t *Trouble) (s state.RunStatus, al
 		s.Phase = state.Failed
 	case p.Over() && !alive:
 		s.Phase = state.Succeeded
-	case len(p.Seen) > 0 && !s.Initializing:
+	case len(p.Seen) > 0 && !s.Initializing && !unstarted:
 		s.Phase = state.Running
 	}
 	s.Ready = ready

@@ -77,7 +77,7 @@ func (k *Cluster) pasts(project *types.Project) map[string]past {
 		p := past{workload: o, template: templateOf(o)}
 		p.memory, p.remembered = memoryOf(o)
 		for i := range k.Pods {
-			if pod := &k.Pods[i]; belongsTo(pod, o) && pod.Status.Phase != corev1.PodPending && !hasEnded(pod) {
+			if pod := &k.Pods[i]; belongsTo(pod, o) && hasBegun(pod) && !hasEnded(pod) {
 				p.nodes = append(p.nodes, pod.Spec.NodeName)
 			}
 		}
@@ -90,6 +90,13 @@ func (k *Cluster) pasts(project *types.Project) map[string]past {
 		all[name] = byContainer[Name(LabelValue(name))]
 	}
 	return all
+}
+
+// hasBegun also holds for a pod that is Pending because only some of its containers have started.
+func hasBegun(pod *corev1.Pod) bool {
+	return pod.Status.Phase != corev1.PodPending || slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool {
+		return s.State.Waiting == nil || s.RestartCount > 0
+	})
 }
 
 func hasEnded(pod *corev1.Pod) bool {
