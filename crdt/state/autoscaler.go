@@ -1,7 +1,6 @@
 package state
 
 import (
-	"fmt"
 	"slices"
 
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
@@ -58,13 +57,10 @@ var scaledKinds = map[string]string{
 
 // DecodeAutoscaler reads a HorizontalPodAutoscaler from its record; nil if it is gone.
 func DecodeAutoscaler(key Key, rec *crdt.Record) (*Autoscaler, error) {
-	obj, ok, err := DecodeObject(rec)
+	var typed autoscalingv2.HorizontalPodAutoscaler
+	obj, ok, err := DecodeInto(key, rec, &typed)
 	if err != nil || !ok {
 		return nil, err
-	}
-	var typed autoscalingv2.HorizontalPodAutoscaler
-	if err := Convert(obj.Value, &typed); err != nil {
-		return nil, fmt.Errorf("%s: %w", key, err)
 	}
 	_, namespace, _ := key.Split()
 	ref := typed.Spec.ScaleTargetRef

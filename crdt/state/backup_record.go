@@ -2,7 +2,6 @@ package state
 
 import (
 	"encoding/json"
-	"fmt"
 	"time"
 
 	"holon/crdt"
@@ -43,15 +42,12 @@ type Backed[T any] struct {
 
 // DecodeBacked reads one from its record; nil if it is gone.
 func DecodeBacked[T BackupTarget | VolumeSnapshot](key Key, rec *crdt.Record) (*Backed[T], error) {
-	obj, ok, err := DecodeObject(rec)
+	var typed T
+	obj, ok, err := DecodeInto(key, rec, &typed)
 	if err != nil || !ok {
 		return nil, err
 	}
-	b := &Backed[T]{Key: key, Object: obj, Outcome: BackupOutcomeOf(rec.Live(), BackupRegister)}
-	if err := Convert(obj.Value, &b.Typed); err != nil {
-		return nil, fmt.Errorf("%s: %w", key, err)
-	}
-	return b, nil
+	return &Backed[T]{Key: key, Object: obj, Typed: typed, Outcome: BackupOutcomeOf(rec.Live(), BackupRegister)}, nil
 }
 
 // Name is the object's name.

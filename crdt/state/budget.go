@@ -44,13 +44,10 @@ func (n BudgetCounts) Minus(o BudgetCounts) BudgetCounts {
 
 // DecodeBudget reads a PodDisruptionBudget from its record; nil if it is gone.
 func DecodeBudget(key Key, rec *crdt.Record) (*Budget, error) {
-	obj, ok, err := DecodeObject(rec)
+	var typed policyv1.PodDisruptionBudget
+	obj, ok, err := DecodeInto(key, rec, &typed)
 	if err != nil || !ok {
 		return nil, err
-	}
-	var typed policyv1.PodDisruptionBudget
-	if err := Convert(obj.Value, &typed); err != nil {
-		return nil, fmt.Errorf("%s: %w", key, err)
 	}
 	_, namespace, _ := key.Split()
 	b := &Budget{

@@ -130,13 +130,10 @@ func (c *Claim) LaterRound(volume string) uint64 {
 
 // DecodeClaim reads a claim from its record; nil if it is gone.
 func DecodeClaim(key Key, rec *crdt.Record) (*Claim, error) {
-	obj, ok, err := DecodeObject(rec)
+	var typed corev1.PersistentVolumeClaim
+	obj, ok, err := DecodeInto(key, rec, &typed)
 	if err != nil || !ok {
 		return nil, err
-	}
-	var typed corev1.PersistentVolumeClaim
-	if err := Convert(obj.Value, &typed); err != nil {
-		return nil, fmt.Errorf("%s: %w", key, err)
 	}
 	_, namespace, name := key.Split()
 	live := rec.Live()

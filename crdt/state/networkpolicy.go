@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"fmt"
 
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -30,13 +29,10 @@ func (e Enforcement) WhyNot() string {
 
 // DecodePolicySelector reads which pods a NetworkPolicy selects; nil if it is gone.
 func DecodePolicySelector(key Key, rec *crdt.Record) (labels.Selector, error) {
-	obj, ok, err := DecodeObject(rec)
+	var typed networkingv1.NetworkPolicy
+	_, ok, err := DecodeInto(key, rec, &typed)
 	if err != nil || !ok {
 		return nil, err
-	}
-	var typed networkingv1.NetworkPolicy
-	if err := Convert(obj.Value, &typed); err != nil {
-		return nil, fmt.Errorf("%s: %w", key, err)
 	}
 	return metav1.LabelSelectorAsSelector(&typed.Spec.PodSelector)
 }

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"fmt"
 	"net/netip"
 
 	corev1 "k8s.io/api/core/v1"
@@ -33,13 +32,10 @@ type Node struct {
 
 // DecodeNode reads a node from its record; ok is false if it is gone.
 func DecodeNode(key Key, rec *crdt.Record) (n Node, ok bool, err error) {
-	obj, ok, err := DecodeObject(rec)
+	var typed corev1.Node
+	obj, ok, err := DecodeInto(key, rec, &typed)
 	if err != nil || !ok {
 		return Node{}, false, err
-	}
-	var typed corev1.Node
-	if err := Convert(obj.Value, &typed); err != nil {
-		return Node{}, false, fmt.Errorf("%s: %w", key, err)
 	}
 	_, _, name := key.Split()
 	return Node{

@@ -123,13 +123,10 @@ type Pool struct {
 
 // DecodePool reads an AddressPool from its record; nil if it is gone.
 func DecodePool(key Key, rec *crdt.Record) (*Pool, error) {
-	obj, ok, err := DecodeObject(rec)
+	var typed AddressPool
+	obj, ok, err := DecodeInto(key, rec, &typed)
 	if err != nil || !ok {
 		return nil, err
-	}
-	var typed AddressPool
-	if err := Convert(obj.Value, &typed); err != nil {
-		return nil, fmt.Errorf("%s: %w", key, err)
 	}
 	_, _, name := key.Split()
 	return &Pool{Key: key, Name: name, Object: obj, Addresses: typed.Spec.Floats(), AutoAssign: typed.Spec.AutoAssign == nil || *typed.Spec.AutoAssign}, nil

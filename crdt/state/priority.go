@@ -1,8 +1,6 @@
 package state
 
 import (
-	"fmt"
-
 	corev1 "k8s.io/api/core/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 
@@ -28,13 +26,10 @@ func SystemPriority(class string) (value int32, ok bool) {
 
 // DecodePriorityClass reads a class from its record; ok is false if it is gone.
 func DecodePriorityClass(key Key, rec *crdt.Record) (c PriorityClass, ok bool, err error) {
-	obj, ok, err := DecodeObject(rec)
+	var typed schedulingv1.PriorityClass
+	_, ok, err = DecodeInto(key, rec, &typed)
 	if err != nil || !ok {
 		return c, false, err
-	}
-	var typed schedulingv1.PriorityClass
-	if err := Convert(obj.Value, &typed); err != nil {
-		return c, false, fmt.Errorf("%s: %w", key, err)
 	}
 	_, _, name := key.Split()
 	patient := or(typed.PreemptionPolicy, "") == corev1.PreemptNever

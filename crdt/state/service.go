@@ -48,13 +48,10 @@ const ServiceAllocation = "#allocated"
 
 // DecodeService reads a Service from its record; nil if it is gone.
 func DecodeService(key Key, rec *crdt.Record) (*Service, error) {
-	obj, ok, err := DecodeObject(rec)
+	var typed corev1.Service
+	obj, ok, err := DecodeInto(key, rec, &typed)
 	if err != nil || !ok {
 		return nil, err
-	}
-	var typed corev1.Service
-	if err := Convert(obj.Value, &typed); err != nil {
-		return nil, fmt.Errorf("%s: %w", key, err)
 	}
 	live := rec.Live()
 	s := &Service{

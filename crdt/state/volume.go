@@ -1,7 +1,6 @@
 package state
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -42,13 +41,10 @@ const (
 
 // DecodeVolume reads a volume from its record; nil if it is gone.
 func DecodeVolume(key Key, rec *crdt.Record) (*Volume, error) {
-	obj, ok, err := DecodeObject(rec)
+	var typed corev1.PersistentVolume
+	obj, ok, err := DecodeInto(key, rec, &typed)
 	if err != nil || !ok {
 		return nil, err
-	}
-	var typed corev1.PersistentVolume
-	if err := Convert(obj.Value, &typed); err != nil {
-		return nil, fmt.Errorf("%s: %w", key, err)
 	}
 	_, _, name := key.Split()
 	if typed.Spec.NFS != nil {

@@ -121,6 +121,17 @@ func DecodeObject(rec *crdt.Record) (o Object, ok bool, err error) {
 	return Object{UID: live.UID, Birth: live.Birth, Value: value}, true, nil
 }
 
+// DecodeInto is DecodeObject that also fills the object's Go type.
+func DecodeInto(key Key, rec *crdt.Record, typed any) (o Object, ok bool, err error) {
+	if o, ok, err = DecodeObject(rec); err != nil || !ok {
+		return Object{}, false, err
+	}
+	if err := Convert(o.Value, typed); err != nil {
+		return Object{}, false, fmt.Errorf("%s: %w", key, err)
+	}
+	return o, true, nil
+}
+
 // readers read what is stored of each kind of workload.
 var readers = map[string]func(w *Workload, value map[string]any) error{
 	Deployments: (*Workload).fromDeployment, Pods: (*Workload).fromPod,

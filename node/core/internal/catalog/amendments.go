@@ -39,15 +39,12 @@ func (c *Catalog) AmendedTemplate(namespace, pod string, t *corev1.PodTemplateSp
 
 func (c *Catalog) readAmendment(key state.Key, rec *crdt.Record) error {
 	_, namespace, pod := key.Split()
-	obj, ok, err := state.DecodeObject(rec)
+	var a amended
+	_, ok, err := state.DecodeInto(key, rec, &a.Amendment)
 	if err != nil {
 		return err
 	}
 	if step.DeleteIn(c.amendments, namespace, pod); ok {
-		var a amended
-		if err := state.Convert(obj.Value, &a.Amendment); err != nil {
-			return err
-		}
 		step.SetIn(c.amendments, namespace, pod, &a)
 	}
 	c.env.Journal.Note(step.PodMetaChanged)

@@ -21,7 +21,7 @@ func (c *Catalog) readNamespace(key state.Key, rec *crdt.Record) error {
 		return nil
 	}
 	var n corev1.Namespace
-	if _, err := decode(rec, &n); err != nil {
+	if _, _, err := state.DecodeInto(key, rec, &n); err != nil {
 		return err
 	}
 	if !maps.Equal(c.adopted, n.Annotations) {
@@ -47,12 +47,4 @@ func (c *Catalog) readQuota(key state.Key, rec *crdt.Record) error {
 	}
 	c.env.Journal.Note(step.QuotaChanged)
 	return nil
-}
-
-func decode(rec *crdt.Record, into any) (there bool, err error) {
-	obj, there, err := state.DecodeObject(rec)
-	if err != nil || !there {
-		return false, err
-	}
-	return true, state.Convert(obj.Value, into)
 }
