@@ -52,7 +52,7 @@ func (mv *Mover) spend(w *state.Workload, s *state.Slot, node string) error {
 	}
 	b, sum := budgets[0], mv.counts(budgets[0])
 	desired := b.Desired(sum)
-	if !mv.statuses.EitherAvailableOn(s, node) && (b.AlwaysAllow || sum.Healthy >= desired && desired > 0 || !mv.liveRun(s, node)) {
+	if started, ready := mv.runOn(s, node); !ready && (b.AlwaysAllow || sum.Healthy >= desired && desired > 0 || !started) {
 		return nil
 	}
 	if b.Allowed(sum) > 0 {
@@ -61,12 +61,13 @@ func (mv *Mover) spend(w *state.Workload, s *state.Slot, node string) error {
 	return &BudgetError{Budget: b.Key, Needs: desired, Has: sum.Healthy - sum.Moving}
 }
 
-// liveRun reports whether a run of a slot has started on a node and is not over.
-func (mv *Mover) liveRun(s *state.Slot, node string) bool {
+// runOn reports whether a run of a slot has started on a node and is not over, and whether one is ready. The user sees it as
+// Ready from then on, though it does not count as healthy before it has lasted.
+func (mv *Mover) runOn(s *state.Slot, node string) (started, ready bool) {
 	for _, r := range mv.statuses.Runs(s.ID.Workload)[node] {
 		if r.Slot == s.ID && r.Phase == state.Running {
-			return true
+			started, ready = true, ready || mv.statuses.Ready(node, r.Run)
 		}
 	}
-	return false
+	return started, ready
 }

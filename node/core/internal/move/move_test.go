@@ -52,6 +52,18 @@ func TestDeletingAPodGivesItsSlotANewRunAtHome(t *testing.T) {
 	}
 }
 
+func TestAPodThatHasJustBecomeReadyIsProtectedByItsBudget(t *testing.T) {
+	n, mv, w := crowded(t)
+	oneMayGo(n)
+	fresh := n.Ready(w, 0, "n0")
+	fresh.Warming = true
+	n.Runs("n0", fresh, n.Ready(w, 1, "n0"), n.Ready(w, 2, "n0"))
+	n.Settle(0)
+	if err := evict(mv, w, 0); !errors.As(err, new(*BudgetError)) {
+		t.Errorf("it went as if it were not ready: %v", err)
+	}
+}
+
 func TestAPodThatIsMovingCountsAgainstItsBudget(t *testing.T) {
 	n, mv, w := crowded(t)
 	oneMayGo(n)
