@@ -38,7 +38,7 @@ type PodFace struct {
 	// Amendment is all that clients have written on a derived pod; Labels, Notes and Kept are a part of it. It may be nil.
 	Amendment  *Amendment
 	ReplicaSet string // see Revision.Adopted
-	Leaves     bool   // its slot has another home, and it only goes on until the pod there is ready
+	Leaves     bool   // its slot has another home or revision, though its node may not have begun to stop it
 }
 
 // SpecOfPods is the spec of a template as its pods show it, as JSON: in the host's network

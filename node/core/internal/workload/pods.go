@@ -61,7 +61,9 @@ func (c *Cluster) Face(w *state.Workload, slot state.SlotID, node string, r *sta
 		UID: PodUID(w, &s, r.Run), Node: node, Status: r, ReplicaSet: c.Catalog.Revisions(w.UID)[r.Revision].Adopted,
 		NodeLost: node != "" && !c.Roster.Live(node),
 	}
-	f.Leaves = !w.Bare() && !f.NodeLost && s.Home.Node != "" && node != s.Home.Node && node != s.StandIn.Node
+	moved := node != s.Home.Node && node != s.StandIn.Node
+	superseded := r.Revision != s.Run.Revision && r.Revision != s.Run.Prev && r.Revision != w.Revision
+	f.Leaves = !w.Bare() && !f.NodeLost && s.Home.Node != "" && (moved || superseded)
 	if f.Template, _ = c.PodTemplate(w, &s, r.Revision, r.Run); f.Template != nil {
 		f.Priority = c.Catalog.Priority(&f.Template.Spec)
 	}
