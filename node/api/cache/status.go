@@ -2,6 +2,7 @@ package cache
 
 import (
 	"maps"
+	"reflect"
 
 	"holon/crdt/state"
 )
@@ -24,7 +25,11 @@ func (c *Cache) SetStatusesOf(resource string, statuses map[Key]map[string]any) 
 			}
 		}
 		for k, status := range statuses {
-			touched[k], next[k] = true, status
+			if next[k] = status; touched[k] && reflect.DeepEqual(c.statuses[k], status) {
+				delete(touched, k) // to put it would decode the object twice, only to find it the same
+			} else {
+				touched[k] = true
+			}
 		}
 		c.statuses = next
 		for k := range touched {

@@ -48,6 +48,7 @@ type Config struct {
 type Controller struct {
 	cfg    Config
 	served servedMemo
+	typed  object.Memo[networkingv1.Ingress, *networkingv1.Ingress]
 }
 
 // New returns a Controller.
@@ -160,7 +161,7 @@ func (ic *Controller) ingressesIn(now *cache.State) ([]network.Ingress, []ingres
 	if err != nil {
 		return nil, nil, err
 	}
-	objects, err := object.Typed[networkingv1.Ingress](now.List(state.Ingresses, ""))
+	objects, err := ic.typed.Typed(now.List(state.Ingresses, ""))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -191,12 +192,19 @@ func (ic *Controller) ingressesIn(now *cache.State) ([]network.Ingress, []ingres
 	return all, problems, nil
 }
 
+// servicesIn decodes each Service once, however many rules lead to it.
 func servicesIn(now *cache.State) ingress.Services {
+	decoded := map[cache.Key]*corev1.Service{}
 	return func(namespace, name string) *corev1.Service {
-		s, object := &corev1.Service{}, now.Find(cache.Key{Resource: state.Services, Namespace: namespace, Name: name})
-		if object == nil || kinds.IntoGo(object.Value(), s) != nil {
-			return nil
+		key := cache.Key{Resource: state.Services, Namespace: namespace, Name: name}
+		if s, known := decoded[key]; known {
+			return s
 		}
+		s, object := &corev1.Service{}, now.Find(key)
+		if object == nil || kinds.IntoGo(object.Value(), s) != nil {
+			s = nil
+		}
+		decoded[key] = s
 		return s
 	}
 }
