@@ -53,7 +53,11 @@ func Serve(packets net.PacketConn, streams net.Listener, at netip.Addr, hostConf
 func serve(packets net.PacketConn, streams net.Listener, outside *forwarder, log *slog.Logger) *Server {
 	s := &Server{outside: outside, log: log}
 	s.table.Store(&names.Table{})
-	s.servers = []*dns.Server{{PacketConn: packets, Handler: s, UDPSize: packetMax}, {Listener: shareListener(streams), Handler: s}}
+	datagrams := &dns.Server{PacketConn: packets, Handler: s, UDPSize: packetMax}
+	if _, plain := packets.(*net.UDPConn); plain {
+		datagrams.DecorateReader = func(r dns.Reader) dns.Reader { return &reader{Reader: r, server: s} }
+	}
+	s.servers = []*dns.Server{datagrams, {Listener: shareListener(streams), Handler: s}}
 	for _, one := range s.servers {
 		begun := make(chan struct{}) // the library cannot stop a server before that
 		one.NotifyStartedFunc = sync.OnceFunc(func() { close(begun) })
@@ -87,21 +91,26 @@ func (s *Server) Close() {
 
 // ServeDNS implements dns.Handler.
 func (s *Server) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
-	m, size, options := s.reply(q, clientOf(w.RemoteAddr())), dns.MinMsgSize, q.IsEdns0()
-	if options != nil {
-		m.SetEdns0(packetMax, options.Do())
-		size = int(options.UDPSize())
-	}
-	if w.RemoteAddr().Network() != "udp" {
-		size = dns.MaxMsgSize
-	}
-	m.Truncate(size)
-	if err := w.WriteMsg(m); err != nil {
+	if err := w.WriteMsg(s.respond(s.table.Load(), q, w.RemoteAddr())); err != nil {
 		s.log.Debug("an answer was not sent", "to", w.RemoteAddr(), "error", err)
 	}
 }
 
-func (s *Server) reply(q *dns.Msg, client netip.Addr) *dns.Msg {
+// respond gives as much of the reply as the client can take.
+func (s *Server) respond(t *names.Table, q *dns.Msg, from net.Addr) *dns.Msg {
+	m, size, options := s.reply(t, q, clientOf(from)), dns.MinMsgSize, q.IsEdns0()
+	if options != nil {
+		m.SetEdns0(packetMax, options.Do())
+		size = int(options.UDPSize())
+	}
+	if from.Network() != "udp" {
+		size = dns.MaxMsgSize
+	}
+	m.Truncate(size)
+	return m
+}
+
+func (s *Server) reply(t *names.Table, q *dns.Msg, client netip.Addr) *dns.Msg {
 	m, options := new(dns.Msg), q.IsEdns0()
 	switch {
 	case len(q.Question) != 1:
@@ -114,7 +123,7 @@ func (s *Server) reply(q *dns.Msg, client netip.Addr) *dns.Msg {
 		m.Rcode = dns.RcodeRefused
 	default:
 		ask := question{Question: q.Question[0], signed: options != nil && options.Do(), unchecked: q.CheckingDisabled}
-		m = s.answer(s.table.Load(), client, ask, 0)
+		m = s.answer(t, client, ask, 0)
 		m.AuthenticatedData = m.AuthenticatedData && (ask.signed || q.AuthenticatedData) // RFC 6840, 5.8
 	}
 	m.RecursionAvailable = true
