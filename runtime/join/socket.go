@@ -81,7 +81,7 @@ func Watch(c net.Conn, patience func() time.Duration) {
 	var look func()
 	var waits time.Duration
 	look = func() {
-		info := infoOf(socket)
+		info := infoOf(c) // c may have handed its socket on
 		if info == nil {
 			return
 		}

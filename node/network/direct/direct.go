@@ -1,7 +1,8 @@
-// Package direct connects the network processes of two hosts by TLS, one connection for each of a client. That is faster than the
+// Package direct connects the network processes of two hosts by TLS, with one client on a connection at a time. That is faster than the
 // way through both daemons, and outlives them. Peers know each other by their keys alone, so no clock has to be right.
 //
-// Multiplexing would save handshakes, but one lost packet, or TCP's back-off after a partition, would stall every stream.
+// A connection that has ended in good order is kept for the next client, which saves a handshake. Multiplexing would save all of
+// them, but one lost packet, or TCP's back-off after a partition, would stall every stream.
 package direct
 
 import (
@@ -17,6 +18,10 @@ import (
 	"holon/node/network"
 	"holon/node/network/listen"
 )
+
+// protocol is what is spoken inside: a request of package trunk, then the client's bytes. An older node closes the connection
+// after that, which the greeting of a spare one finds out at once.
+const protocol = "holon/service/1"
 
 // Bounds.
 const (
@@ -36,6 +41,8 @@ type Host struct {
 	running sync.WaitGroup
 	ctx     context.Context
 	stop    context.CancelFunc
+	taking  context.Context // ends when it takes no more clients
+	refuse  context.CancelFunc
 }
 
 // peer is a node with one key at one address.
@@ -46,6 +53,7 @@ type peer struct {
 	checking atomic.Bool
 	member   context.Context // ends when its key is no member's any more, and its connections with it
 	dismiss  context.CancelFunc
+	spares   spares
 }
 
 // Listen hands each connection of a peer to serve, in a goroutine of its own.
@@ -63,6 +71,7 @@ func Listen(port uint16, seed [32]byte, serve func(context.Context, net.Conn)) (
 	h := &Host{identity: identity, listener: l}
 	h.peers.Store(&map[string]*peer{})
 	h.ctx, h.stop = context.WithCancel(context.Background())
+	h.taking, h.refuse = context.WithCancel(h.ctx)
 	h.running.Go(func() { h.accept(serve) })
 	return h, nil
 }
@@ -111,34 +120,49 @@ func (h *Host) Dial(ctx context.Context, node string) (net.Conn, error) {
 	if p == nil {
 		return nil, fmt.Errorf("%s is not in the pod network", node)
 	}
-	return h.dial(ctx, p)
+	l, spare := p.spares.take()
+	if !spare {
+		var err error
+		if l, err = h.dial(ctx, p); err != nil {
+			return nil, err
+		}
+	}
+	return &turn{Conn: l.Conn, reuse: func() { p.spares.keep(p.member, l) }}, nil
 }
 
-func (h *Host) dial(ctx context.Context, p *peer) (net.Conn, error) {
+func (h *Host) dial(ctx context.Context, p *peer) (line, error) {
 	dialer := tls.Dialer{
 		NetDialer: &net.Dialer{Timeout: dialTimeout, KeepAliveConfig: alive},
 		Config:    pinned.Config(protocol, h.identity, func(key [32]byte) bool { return key == p.key }),
 	}
+	began := time.Now()
 	c, err := dialer.DialContext(ctx, "tcp", p.address)
 	if p.open.Store(err == nil); err != nil {
-		return nil, err
+		return line{}, err
 	}
-	return conn{c.(*tls.Conn)}, nil
+	return line{c.(*tls.Conn), time.Since(began)}, nil
 }
 
 func (h *Host) accept(serve func(context.Context, net.Conn)) {
 	pinned.Accept(h.listener, connsMax, &h.running, func(raw net.Conn, shaken func()) {
 		c, from, err := h.admit(raw)
-		if shaken(); err == nil {
-			defer context.AfterFunc(from.member, func() { _ = c.Reset() })()
-			serve(from.member, c)
+		if shaken(); err != nil {
+			return
+		}
+		defer context.AfterFunc(from.member, func() { _ = reset(c) })()
+		for err == nil {
+			t := &turn{Conn: c, reuse: func() {}}
+			if serve(from.member, t); t.end() {
+				return
+			}
+			err = awaitTurn(h.taking, c)
 		}
 	})
 }
 
 // admit finds out which peer calls.
-func (h *Host) admit(raw net.Conn) (c conn, from *peer, err error) {
-	c.Conn = tls.Server(raw, pinned.Config(protocol, h.identity, func(key [32]byte) bool {
+func (h *Host) admit(raw net.Conn) (c *tls.Conn, from *peer, err error) {
+	c = tls.Server(raw, pinned.Config(protocol, h.identity, func(key [32]byte) bool {
 		for _, p := range *h.peers.Load() {
 			if p.key == key {
 				from = p
@@ -155,6 +179,7 @@ func (h *Host) admit(raw net.Conn) (c conn, from *peer, err error) {
 // Drain takes no more connections, and waits for those of peers until ctx ends.
 func (h *Host) Drain(ctx context.Context) {
 	_ = h.listener.Close()
+	h.refuse()
 	defer h.stop()
 	defer context.AfterFunc(ctx, h.stop)()
 	h.running.Wait()

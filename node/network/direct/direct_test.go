@@ -15,8 +15,12 @@ import (
 
 // echoing is a host with a key, and what others are told of it.
 func echoing(t *testing.T, name string) (*Host, network.Peer) {
+	return serving(t, name, func(_ context.Context, c net.Conn) { io.Copy(c, c) })
+}
+
+func serving(t *testing.T, name string, serve func(context.Context, net.Conn)) (*Host, network.Peer) {
 	seed := [32]byte{name[0]}
-	h, err := Listen(0, seed, func(_ context.Context, c net.Conn) { io.Copy(c, c) })
+	h, err := Listen(0, seed, serve)
 	if err != nil {
 		t.Fatal(err)
 	}

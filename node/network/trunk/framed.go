@@ -31,10 +31,11 @@ type framed struct {
 	head  [headBytes]byte
 	has   int // of head
 	left  int // of the frame that is being read
-	ended bool
+	ended atomic.Bool
 
 	writing sync.Mutex
 	closed  bool // for writing
+	whole   bool // by an empty frame
 	reset   atomic.Bool
 }
 
@@ -44,15 +45,15 @@ func (f *framed) Read(b []byte) (n int, err error) {
 	if f.reset.Load() {
 		return 0, net.ErrClosed
 	}
-	if f.left == 0 && !f.ended {
+	if f.left == 0 && !f.ended.Load() {
 		n, err := io.ReadFull(f.Conn, f.head[f.has:])
 		if f.has += n; err != nil {
 			return 0, cutShort(err)
 		}
 		f.left, f.has = int(binary.BigEndian.Uint16(f.head[:])), 0
-		f.ended = f.left == 0
+		f.ended.Store(f.left == 0)
 	}
-	if f.ended {
+	if f.ended.Load() {
 		return 0, io.EOF
 	}
 	n, err = f.Conn.Read(b[:min(len(b), f.left)])
@@ -113,7 +114,8 @@ func (f *framed) send(frame []byte) error {
 	}
 	binary.BigEndian.PutUint16(frame, uint16(len(frame)-headBytes))
 	_, err := f.Conn.Write(frame)
-	f.closed = err != nil || len(frame) == headBytes // nothing can follow half a frame
+	f.whole = err == nil && len(frame) == headBytes
+	f.closed = f.whole || err != nil // nothing can follow half a frame
 	return err
 }
 
@@ -125,7 +127,26 @@ func (f *framed) Close() error {
 	}
 	_ = f.SetWriteDeadline(time.Now().Add(closeMax))
 	_ = f.CloseWrite()
+	if way, reusable := f.way().(interface{ Release() }); reusable && f.over() {
+		way.Release()
+		return nil
+	}
 	return f.Conn.Close()
+}
+
+// over reports whether both empty frames have passed, so that nothing of this connection is left on its way.
+func (f *framed) over() bool {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	return f.whole && f.ended.Load()
+}
+
+// way is what carries the frames.
+func (f *framed) way() net.Conn {
+	if c, ok := f.Conn.(clocked); ok {
+		return c.Conn
+	}
+	return f.Conn
 }
 
 // Reset ends the connection without its last frame. A stream of yamux ends in good order, so that the data before it arrives,
@@ -135,11 +156,7 @@ func (f *framed) Reset() error {
 		return nil
 	}
 	_ = f.SetDeadline(time.Now())
-	beneath := f.Conn
-	if c, ok := beneath.(clocked); ok {
-		beneath = c.Conn
-	}
-	switch way := beneath.(type) {
+	switch way := f.way().(type) {
 	case *yamux.Stream:
 		time.AfterFunc(closeMax, func() { _ = way.Reset() })
 		return way.CloseWrite()
