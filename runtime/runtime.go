@@ -184,6 +184,8 @@ type Spec struct {
 	// Guard, unless it is empty, is the path of a lease file (see runtime/guard). No program of the pod starts once its deadline
 	// has passed, and all of them are killed when it passes, without any help from the daemon.
 	Guard string `json:",omitempty"`
+	// Standby has EnsurePod look for the images and make the sandbox, but start no container. A later call without it does the rest.
+	Standby bool `json:",omitempty"`
 	// Protect, if not nil, is called by a Routable runtime with the pod's address before it starts containers. If it fails,
 	// none starts.
 	Protect func(ctx context.Context, ip string) error `json:"-"`

@@ -28,6 +28,7 @@ type Decision struct {
 	Slot    state.SlotID
 	Home    *state.Home    // exactly one of the two is set
 	StandIn *state.StandIn //
+	Standby bool           // the home serves, and the stand-in only prepares
 }
 
 // Reason explains the state of one slot in words.
@@ -46,7 +47,9 @@ func Place(v *View, w *state.Workload, slots []state.Slot) Plan {
 	for p.at = range slots {
 		p.place(&slots[p.at])
 	}
-	p.reconsider(slots)
+	if p.reconsider(slots); w.WarmStandby {
+		p.nameStandbys(slots)
+	}
 	return p.plan
 }
 

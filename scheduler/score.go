@@ -116,7 +116,10 @@ func (p *planner) booked(i int) {
 
 // best is the fitting node that is steady, then has the best mark, then the fewest slots of this
 // workload, then the most room, then the greatest rendezvous weight for this slot; or -1.
-func (p *planner) best(s *state.Slot) int {
+func (p *planner) best(s *state.Slot) int { return p.bestBut(s, "") }
+
+// bestBut is best without one node.
+func (p *planner) bestBut(s *state.Slot, but string) int {
 	nodes, seed, pin := p.candidates(), seedOf(s.ID.Workload, s.ID.Index+1), p.pin(s)
 	for i := range p.hard {
 		p.hard[i].renew()
@@ -131,7 +134,7 @@ func (p *planner) best(s *state.Slot) int {
 		if c.unsuitable != "" || c.short != "" || best >= 0 && !c.better(&nodes[best], seed) {
 			continue
 		}
-		if _, refused := p.v.refused(s.ID, c.node.Name); !refused && p.inTheWay(i) == "" {
+		if _, refused := p.v.refused(s.ID, c.node.Name); !refused && c.node.Name != but && p.inTheWay(i) == "" {
 			best = i
 		}
 	}

@@ -134,6 +134,10 @@ func (n *Node) auditSlot(key state.Key, before, after *crdt.Record) {
 // auditOrder judges an order to the runtime by what this node knows itself.
 func (n *Node) auditOrder(o core.Order) {
 	w := n.w
+	if o.Standby {
+		n.auditStandby(&o)
+		return
+	}
 	if o.Kind == core.Restart && o.Attempt > 1 {
 		w.Counts.BackOffs++
 	}

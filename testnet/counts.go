@@ -50,7 +50,7 @@ type Counts struct {
 	Conflicts                                                                   int // registers written on both sides
 	Takes, Drops, Compactions                                                   int // acknowledged
 	Pulls, Repairs                                                              int // chunks of records sent; those that brought news
-	StandIns, StandInStarts, HandBacks, HomeMoves                               int
+	StandIns, StandInStarts, HandBacks, HomeMoves, Standbys                     int
 	Surges, Rejections, Orphans                                                 int
 	Restarts, BackOffs                                                          int // of containers, at once and after a wait
 	RollbacksSeen, RollbacksUnseen                                              int // disks put back, noticed at boot or not

@@ -28,6 +28,8 @@ type Shape struct {
 	Blackouts bool
 	// Policies: workloads say how they want to be treated, and nodes have taints.
 	Policies bool
+	// Standbys: Deployments ask for warm standbys.
+	Standbys bool
 	// Sets: clients also make StatefulSets and DaemonSets, and label nodes.
 	Sets bool
 	// Jobs: some of what clients make has an end.
@@ -137,6 +139,9 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 	w.operators.judge()
 	if shape.Lives {
 		w.judgeLives()
+	}
+	if shape.Standbys {
+		w.judgeStandbys()
 	}
 	if shape.Scales {
 		w.judgeScales()
@@ -419,6 +424,7 @@ func (n *Node) putDeployment(name string) {
 	if n.w.shape.Policies {
 		value["metadata"] = map[string]any{"annotations": n.w.policy()}
 	}
+	n.w.askForStandbys(value)
 	n.put(n.w.replicated(name), value)
 }
 

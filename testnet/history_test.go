@@ -33,6 +33,7 @@ var kinds = map[string]func(*Config, *Shape){
 		c.DelayMax, c.SyncMax, s.Every = 150*time.Millisecond, 200*time.Millisecond, 300*time.Millisecond
 	},
 	"policies":          func(_ *Config, s *Shape) { s.Policies, s.Every = true, 250*time.Millisecond }, // rebalancing moves what has lasted
+	"standbys":          func(_ *Config, s *Shape) { s.Standbys = true },
 	"sets":              func(_ *Config, s *Shape) { s.Sets = true },
 	"sets-and-policies": func(_ *Config, s *Shape) { s.Sets, s.Policies = true, true },
 	"sets-split":        func(_ *Config, s *Shape) { s.Sets, s.Odds = true, 2 },
@@ -204,6 +205,11 @@ func TestWorkloadsWithPolicies(t *testing.T) {
 	playKinds(t, policiesPlayed, func(c Counts) bool {
 		return c.Taints > 0 && c.Halts > 0 && c.Evictions > 0 && c.Rebalanced > 0
 	}, "policies")
+}
+
+// TestStandbysInHistories plays histories in which Deployments ask for warm standbys, and stop asking.
+func TestStandbysInHistories(t *testing.T) {
+	playKinds(t, 30, func(c Counts) bool { return c.Standbys > 0 && c.StandInStarts > 0 && c.HandBacks > 0 }, "standbys")
 }
 
 // TestCustomKindsInHistories plays histories in which both sides of splits edit custom objects, change their definition and delete it.

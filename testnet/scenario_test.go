@@ -347,6 +347,10 @@ func (p *player) showPods() {
 			_, index, _ := strings.Cut(pod.Slot[len(pod.Slot)-4:], "-")
 			rows = append(rows, row{index + " " + pod.Name, n.name, state})
 		}
+		for _, id := range n.host.Standbys() {
+			slot := n.specs[id].Slot
+			rows = append(rows, row{slot[strings.LastIndexByte(slot, '-')+1:] + " " + n.specs[id].Name, n.name, " standby"})
+		}
 	}
 	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.node, b.node)) })
 	for _, r := range rows {

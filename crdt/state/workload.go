@@ -70,6 +70,8 @@ type Workload struct {
 	ClaimTemplates []ClaimTemplate
 	// Roams says that only its claims keep it from getting stand-ins. Those on NFS may allow them.
 	Roams bool
+	// WarmStandby has the stand-ins of a Deployment named and prepared before they are needed.
+	WarmStandby bool
 }
 
 // Bare reports whether w is a Pod that nobody else owns.
@@ -213,6 +215,7 @@ func (w *Workload) fromDeployment(value map[string]any) error {
 	w.Replicas = replicasOf(d.Spec.Replicas)
 	w.Template, w.Generation, w.Paused = &d.Spec.Template, d.Generation, d.Spec.Paused
 	w.readPolicy(d.Annotations)
+	w.WarmStandby = valid.WarmStandby(d.Annotations, &w.Template.Spec)
 	w.readRollout(d.Annotations, d.Spec.MinReadySeconds, d.Spec.RevisionHistoryLimit)
 	if limit := d.Spec.ProgressDeadlineSeconds; limit != nil && *limit < math.MaxInt32 { // which stands for none
 		w.Deadline = time.Duration(*limit) * time.Second

@@ -42,7 +42,7 @@ func (r *Runtime) EnsurePod(ctx context.Context, spec runtime.Spec) error {
 		}
 	}
 	box, err := r.startSandbox(ctx, spec, v)
-	if err != nil {
+	if err != nil || spec.Standby {
 		return err
 	}
 	// One container that cannot start does not hold up the others.

@@ -47,7 +47,7 @@ func (r *Runtime) EnsurePod(ctx context.Context, spec runtime.Spec) error {
 	}
 	for _, c := range p.containers {
 		wanted := containerOf(spec, c.spec)
-		if c.newest != nil || wanted.Waits {
+		if c.newest != nil || wanted.Waits || spec.Standby {
 			continue
 		}
 		if err := r.start(ctx, p, c, wanted, 0); err != nil {

@@ -74,3 +74,21 @@ func testGrow(h *harness, between func()) {
 		h.t.Errorf("containers are listed as %v", names)
 	}
 }
+
+// testStandby makes a pod without starting anything, and then starts it where it stands.
+func testStandby(h *harness) {
+	spec := h.pod(h.container("app", forever))
+	spec.Standby = true
+	h.ensure(spec)
+	h.ensure(spec)
+	waiting, listed := h.status(spec.ID)
+	if c := find(waiting, "app"); !listed || c.State != "" && c.State != runtime.Created {
+		h.t.Fatalf("the standby is %+v", waiting)
+	}
+	spec.Standby = false
+	h.ensure(spec)
+	h.awaitState(spec.ID, "app", 0, runtime.Running)
+	if started, _ := h.status(spec.ID); started.IP != waiting.IP {
+		h.t.Fatalf("the pod has the address %q, and its standby had %q", started.IP, waiting.IP)
+	}
+}

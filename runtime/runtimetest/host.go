@@ -111,6 +111,7 @@ type simPod struct {
 	ip         string
 	hostIPs    []string
 	containers []*simContainer
+	standby    bool // nothing of it has been asked to start
 	stopping   bool
 	stopAt     time.Duration
 	written    map[string]int64 // bytes in its volumes
@@ -183,13 +184,14 @@ func (h *Host) Apply(now time.Duration, spec runtime.Spec) error {
 	} else {
 		h.counts.Adopted++
 	}
+	pod.standby = spec.Standby && !slices.ContainsFunc(pod.containers, func(c *simContainer) bool { return c.id != "" })
 	for _, wanted := range spec.Containers {
 		_, c := h.find(spec.ID, wanted.Name)
 		if c == nil { // added since, to look at the others
 			c = newContainer(wanted)
 			pod.containers = append(pod.containers, c)
 		}
-		if c.id != "" || wanted.Waits {
+		if c.id != "" || wanted.Waits || spec.Standby {
 			continue
 		}
 		if c.spec = wanted; h.missing[wanted.Image] {
@@ -442,23 +444,32 @@ func (h *Host) terminate(c *simContainer, now, grace time.Duration, first bool) 
 	c.killAt = min(c.killAt, now+grace)
 }
 
-// Statuses returns the truth about every pod in the order of their IDs, also
+// Statuses returns the truth about every pod but the standbys in the order of their IDs, also
 // while the runtime is down.
-func (h *Host) Statuses(now time.Duration) []runtime.Status {
+func (h *Host) Statuses(now time.Duration) []runtime.Status { return h.statuses(now, false) }
+
+// Standbys lists the pods that have only been prepared.
+func (h *Host) Standbys() []runtime.RunID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(h.pods)), func(id runtime.RunID) bool { return !h.pods[id].standby })
+}
+
+func (h *Host) statuses(now time.Duration, withStandbys bool) []runtime.Status {
 	h.advance(now)
 	out := make([]runtime.Status, 0, len(h.pods))
 	for _, id := range slices.Sorted(maps.Keys(h.pods)) {
-		out = append(out, h.pods[id].status())
+		if withStandbys || !h.pods[id].standby {
+			out = append(out, h.pods[id].status())
+		}
 	}
 	return out
 }
 
-// Pods is what the runtime answers: Statuses, or Unavailable while down.
+// Pods is what the runtime answers: Statuses and the standbys, or Unavailable while down.
 func (h *Host) Pods(now time.Duration) ([]runtime.Status, error) {
 	if h.down {
 		return nil, h.refused(runtime.Unavailable, "list pods", "the runtime does not answer")
 	}
-	return h.Statuses(now), nil
+	return h.statuses(now, true), nil
 }
 
 // Usage is what the containers that run use, in the order of Statuses.

@@ -20,6 +20,7 @@ func Deployment(d *appsv1.Deployment) field.ErrorList {
 	errs := validateMetadata(&d.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
 	errs = append(errs, validatePolicies(d.Annotations)...)
 	errs = append(errs, validateAtMostOnce(d.Annotations, &d.Spec.Template.Spec)...)
+	errs = append(errs, validateStandby(d.Annotations, &d.Spec.Template.Spec)...)
 	spec, at := &d.Spec, field.NewPath("spec")
 	errs = append(errs, nonNegative(int64(Deref(spec.Replicas)), at.Child("replicas"))...)
 	errs = append(errs, nonNegative(int64(spec.MinReadySeconds), at.Child("minReadySeconds"))...)

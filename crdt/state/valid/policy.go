@@ -198,7 +198,7 @@ func AdviseAnnotations(kind string, annotations map[string]string) (advice []str
 		known = known || name == LeaseAnnotation && (kind == "Lease" || kind == "Namespace")
 		known = known || name == KeepDeleted && (kind == "PersistentVolumeClaim" || kind == "Namespace")
 		known = known || kind == "PersistentVolumeClaim" && (slices.Contains(ReplicaAnnotations, name) || name == ScrubAnnotation || name == ConvertedFrom)
-		known = known || name == BalancerPorts && kind == "Namespace"
+		known = known || name == BalancerPorts && kind == "Namespace" || name == WarmStandbyAnnotation && kind == "Deployment"
 		if strings.HasPrefix(name, ownPrefix) && !known {
 			advice = append(advice, fmt.Sprintf("metadata.annotations[%s]: this version of holon does not know this annotation for a %s, so it has no effect", name, kind))
 		}
@@ -211,7 +211,7 @@ func AdviseTemplate(annotations map[string]string) (advice []string) {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
 		switch {
 		case isExtra(name):
-		case policyAnnotations[name] != nil, name == AtMostOnceAnnotation:
+		case policyAnnotations[name] != nil, name == AtMostOnceAnnotation, name == WarmStandbyAnnotation:
 			advice = append(advice, fmt.Sprintf("spec.template.metadata.annotations[%s]: has no effect on a pod template; set it in the metadata of the workload", name))
 		case strings.HasPrefix(name, ownPrefix):
 			advice = append(advice, fmt.Sprintf("spec.template.metadata.annotations[%s]: this version of holon does not know this annotation, so it has no effect", name))

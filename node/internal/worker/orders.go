@@ -103,7 +103,9 @@ func (w *Worker) unmount(ctx context.Context, run runtime.RunID) {
 }
 
 func (w *Worker) start(ctx context.Context, o core.Order, spec runtime.Spec) error {
-	spec.Protect = func(ctx context.Context, ip string) error { return w.cfg.Traffic.Protect(ctx, &spec, ip) }
+	if !spec.Standby { // nothing listens in that, and its start comes by here again
+		spec.Protect = func(ctx context.Context, ip string) error { return w.cfg.Traffic.Protect(ctx, &spec, ip) }
+	}
 	if o.Kind == core.Restart {
 		return w.cfg.Runtime.StartContainer(ctx, spec, o.Container, o.Attempt)
 	}

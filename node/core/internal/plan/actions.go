@@ -44,6 +44,7 @@ type setStandIn struct {
 	slot     state.SlotID
 	uid      crdt.UID
 	standIn  state.StandIn
+	standby  bool
 }
 
 func (a setStandIn) String() string {
@@ -51,7 +52,11 @@ func (a setStandIn) String() string {
 }
 
 func (a setStandIn) Apply(env *step.Env) error {
-	env.Info(a.workload.Key, "StandIn", "%s stands in for slot %d while its home node is unreachable", a.standIn.Node, a.slot.Index)
+	if a.standby {
+		env.Info(a.workload.Key, "Standby", "assigned the warm standby of slot %d to %s", a.slot.Index, a.standIn.Node)
+	} else {
+		env.Info(a.workload.Key, "StandIn", "%s stands in for slot %d while its home node is unreachable", a.standIn.Node, a.slot.Index)
+	}
 	return env.Set(state.SlotKey(a.workload.Namespace, a.slot), a.uid, map[string][]byte{state.SlotStandIn: state.EncodeRegister(a.standIn)})
 }
 

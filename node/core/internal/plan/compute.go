@@ -85,7 +85,7 @@ func (pl *Planner) planClaims(w *state.Workload, slots []state.Slot) (actions []
 func (pl *Planner) placement(w *state.Workload, d scheduler.Decision) step.Action {
 	slot, exists := pl.catalog.Slots(w.UID)[d.Slot.Index]
 	if d.StandIn != nil {
-		return setStandIn{w, d.Slot, slot.UID, *d.StandIn}
+		return setStandIn{w, d.Slot, slot.UID, *d.StandIn, d.Standby}
 	}
 	a := setHome{workload: w, slot: d.Slot, uid: slot.UID, home: *d.Home, create: !exists}
 	if a.create {

@@ -152,7 +152,7 @@ func (pl *Planner) fate(view *scheduler.View, w *state.Workload, s *state.Slot, 
 	for _, d := range placed.Decisions {
 		if d.Slot == s.ID && d.Home != nil {
 			f.To, f.Home = d.Home.Node, true
-		} else if d.Slot == s.ID {
+		} else if d.Slot == s.ID && !d.Standby {
 			f.To = d.StandIn.Node
 		}
 	}

@@ -14,7 +14,7 @@ func (rn *Runner) Audit(say step.Say) {
 	}
 	for id, r := range rn.runs {
 		_, here := rn.seen[id]
-		waits := rn.dirty[id] || rn.blocked[id] || r.busy || r.pauses()
+		waits := rn.dirty[id] || rn.blocked[id] || r.busy || r.pauses() || rn.standbys.busy == id
 		switch {
 		case rn.of[r.slot.ID.Workload][id] != r:
 			say("run %s is not listed with its workload", id)

@@ -36,7 +36,7 @@ func (rn *Runner) drive(r *record) {
 		}
 	}()
 	switch {
-	case r.busy || r.retryAt > rn.env.Now:
+	case r.busy || rn.standbys.busy == r.id || r.retryAt > rn.env.Now:
 	case rn.isPaused(r):
 		rn.blocked[r.id] = true
 	case r.kept:

@@ -12,7 +12,7 @@ import (
 // Observe takes what the runtime sees. It is the whole truth about containers:
 // what is not in it does not run.
 func (rn *Runner) Observe(pods []runtime.Status) {
-	before := rn.seen
+	before, pods := rn.seen, rn.standbys.sift(pods, rn.mayStandBy)
 	rn.seen, rn.strangers = make(map[state.RunID]runtime.Status, len(pods)), map[state.RunID]bool{}
 	for i := range pods {
 		id := state.RunID(pods[i].ID)

@@ -57,6 +57,8 @@ type Order struct {
 	Fence   uint64
 	NewName string
 	Volume  string
+	// Standby marks an Ensure or a Stop that is for a warm standby, and for no run.
+	Standby bool
 	// Fill, unless it is zero, is what Provision puts into the volume first. Until that is complete, the answer is Pulling.
 	Fill storage.Fill
 
@@ -78,6 +80,13 @@ func (rn *Runner) discard(volume string) {
 
 // Ordered takes the outcome of an order; err is nil if it was carried out.
 func (rn *Runner) Ordered(o Order, err *runtime.Error) {
+	if id := state.RunID(o.Run); o.Standby {
+		if rn.standbys.ordered(&o, err); rn.runs[id] != nil {
+			rn.dirty[id] = true
+		}
+		rn.podsChanged()
+		return
+	}
 	if o.Kind == Discard {
 		rn.storage.Discarded(o.Volume, err)
 		return

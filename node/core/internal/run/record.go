@@ -95,6 +95,7 @@ func (rn *Runner) has(slot state.SlotID) bool {
 
 func (rn *Runner) drop(r *record) {
 	delete(rn.runs, r.id)
+	rn.standbys.changed = true // it may be one again
 	step.DeleteIn(rn.of, r.slot.ID.Workload, r.id)
 	for _, set := range []map[state.RunID]bool{rn.outside, rn.dirty, rn.blocked, rn.pausing, rn.probing} {
 		delete(set, r.id)

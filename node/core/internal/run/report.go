@@ -22,7 +22,7 @@ type Summary struct {
 
 // Summary computes them.
 func (rn *Runner) Summary() Summary {
-	s := Summary{Draining: rn.gate.draining, Drained: rn.gate.drained(), ShuttingDown: rn.shutdown != staysUp, Runs: len(rn.runs) + len(rn.strangers)}
+	s := Summary{Draining: rn.gate.draining, Drained: rn.gate.drained(), ShuttingDown: rn.shutdown != staysUp, Runs: len(rn.runs) + len(rn.strangers) + len(rn.standbys.seen)}
 	if !s.Draining {
 		return s
 	}

@@ -68,6 +68,7 @@ type Runner struct {
 	pressure pressure.Pressure
 	resumed  resumed
 	moves    moves
+	standbys standbys
 	paused   *state.Claim // whose writers are left as they are; see Pause
 
 	pending    bool                 // the next Step has something to look at
@@ -105,7 +106,7 @@ func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, fs *fences.
 	return &Runner{
 		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, cluster: c, plan: pl, fences: fs, services: services, cfg: cfg,
 		runs: map[state.RunID]*record{}, of: map[crdt.UID]map[state.RunID]*record{}, seen: map[state.RunID]runtime.Status{},
-		gate: gate{env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, plan: pl}, moves: moves{},
+		gate: gate{env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, plan: pl}, moves: moves{}, standbys: newStandbys(c.Env),
 		pending: true, rejudgeAll: true, rejudge: map[crdt.UID]bool{}, held: map[crdt.UID]bool{},
 		strangers: map[state.RunID]bool{}, outside: map[state.RunID]bool{}, dirty: map[state.RunID]bool{},
 		blocked: map[state.RunID]bool{}, pausing: map[state.RunID]bool{}, probing: map[state.RunID]bool{},
@@ -160,7 +161,7 @@ func (rn *Runner) Follow() {
 
 // workloadChanged has a workload looked at if it has something here, or a stranger may be its pod.
 func (rn *Runner) workloadChanged(uid crdt.UID, rejudge bool) {
-	here := len(rn.catalog.Here(uid))+len(rn.of[uid]) > 0
+	here := len(rn.catalog.Here(uid))+len(rn.of[uid])+len(rn.standbys.wanted[uid]) > 0
 	if rn.pending = rn.pending || here || len(rn.strangers) > 0; here && rejudge {
 		rn.rejudge[uid] = true
 	}
@@ -189,6 +190,7 @@ func (rn *Runner) Step() {
 		rn.pending = false
 		rn.reconcile()
 	}
+	rn.tendStandbys()
 	if rn.probeAt != 0 && now >= rn.probeAt {
 		rn.probe()
 	}

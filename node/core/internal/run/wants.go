@@ -33,11 +33,15 @@ func (rn *Runner) judged() map[crdt.UID]bool {
 	for uid := range rn.of {
 		all[uid] = true
 	}
+	for uid := range rn.standbys.wanted {
+		all[uid] = true
+	}
 	return all
 }
 
 // wantWorkload asks the gate about every run that a workload has here, or may get.
 func (rn *Runner) wantWorkload(uid crdt.UID) {
+	rn.standbys.want(uid, rn.standbysOf(rn.catalog.Workload(uid)))
 	var before []*record
 	for _, r := range rn.of[uid] {
 		if r.wanted {

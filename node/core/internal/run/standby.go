@@ -1,0 +1,181 @@
+package run
+
+import (
+	"slices"
+
+	"holon/crdt"
+	"holon/crdt/state"
+	"holon/node/core/internal/step"
+	"holon/runtime"
+)
+
+// standbys are the pods that this node keeps ready to start: images and a sandbox, and no container. Each has the ID of the run
+// that it would become, so the order that starts a stand-in finds it. Until then it is no run: it is not admitted or reported.
+type standbys struct {
+	env    *step.Env
+	wanted map[crdt.UID]map[state.RunID]*record // records that are only there to make a spec from
+	seen   map[state.RunID]bool                 // the runtime has them
+	made   map[state.RunID]bool                 // by this daemon; after a reboot a sandbox is there, but does not run
+	failed map[state.RunID]setback
+	// busy is the one whose order is under way. There is no hurry, so one at a time is enough.
+	busy    state.RunID
+	changed bool
+	retryAt step.Instant // 0: nothing has failed
+}
+
+type setback struct {
+	message string
+	retryAt step.Instant
+}
+
+func newStandbys(env *step.Env) standbys {
+	return standbys{
+		env: env, wanted: map[crdt.UID]map[state.RunID]*record{},
+		seen: map[state.RunID]bool{}, made: map[state.RunID]bool{}, failed: map[state.RunID]setback{},
+	}
+}
+
+// want replaces the standbys of one workload.
+func (sb *standbys) want(uid crdt.UID, all map[state.RunID]*record) {
+	if len(all)+len(sb.wanted[uid]) == 0 {
+		return
+	}
+	if sb.wanted[uid], sb.changed = all, true; len(all) == 0 {
+		delete(sb.wanted, uid)
+	}
+}
+
+// sift takes the standbys out of what the runtime sees. may says which of the pods that have started nothing can be one.
+func (sb *standbys) sift(pods []runtime.Status, may func(pod *runtime.Status, was bool) bool) []runtime.Status {
+	before := sb.seen
+	sb.seen = map[state.RunID]bool{}
+	for i := range pods {
+		id := state.RunID(pods[i].ID)
+		begun := slices.ContainsFunc(pods[i].Containers, func(c runtime.ContainerStatus) bool { return c.State != runtime.Created || c.Attempt > 0 })
+		if !begun && may(&pods[i], before[id] || sb.busy == id) {
+			sb.seen[id] = true
+		}
+	}
+	if len(before)+len(sb.seen) == 0 {
+		return pods
+	}
+	sb.changed = true
+	return slices.DeleteFunc(slices.Clone(pods), func(pod runtime.Status) bool { return sb.seen[state.RunID(pod.ID)] })
+}
+
+// next is a standby to prepare, or else one to remove; neither: nothing is to be done now. It leaves those alone that have a run.
+func (sb *standbys) next(runs map[state.RunID]*record) (prepare *record, remove state.RunID) {
+	now := sb.env.Now
+	if sb.busy != "" || !sb.changed && (sb.retryAt == 0 || sb.retryAt > now) {
+		return nil, ""
+	}
+	wanted := map[state.RunID]*record{}
+	for _, some := range sb.wanted {
+		for id, r := range some {
+			wanted[id] = r
+		}
+	}
+	sb.retryAt = 0
+	for id, f := range sb.failed {
+		if wanted[id] == nil && !sb.seen[id] {
+			delete(sb.failed, id)
+		} else if f.retryAt > now {
+			sb.retryAt = step.Sooner(sb.retryAt, f.retryAt)
+		}
+	}
+	for id := range sb.made {
+		if !sb.seen[id] {
+			delete(sb.made, id)
+		}
+	}
+	free := func(id state.RunID) bool { return runs[id] == nil && sb.failed[id].retryAt <= now }
+	for _, id := range step.SortedKeys(sb.seen) {
+		if wanted[id] == nil && free(id) {
+			return nil, id
+		}
+	}
+	for _, id := range step.SortedKeys(wanted) {
+		if !sb.made[id] && free(id) {
+			return wanted[id], ""
+		}
+	}
+	sb.changed = false
+	return nil, ""
+}
+
+// ordered takes the outcome of an order.
+func (sb *standbys) ordered(o *Order, err *runtime.Error) {
+	id := state.RunID(o.Run)
+	sb.busy, sb.changed = "", true
+	switch {
+	case err != nil && err.Kind == runtime.Pulling:
+		sb.failed[id] = setback{retryAt: sb.env.Now + pullingMax}
+	case err != nil:
+		sb.fail(id, err)
+	case o.Kind == Stop:
+		delete(sb.seen, id)
+	case sb.seen[id]:
+		sb.made[id] = true
+		delete(sb.failed, id)
+	default: // the list after the order has failed
+		sb.failed[id] = setback{retryAt: sb.env.Now + pullingMax}
+	}
+}
+
+func (sb *standbys) fail(id state.RunID, err error) {
+	for _, some := range sb.wanted {
+		if r := some[id]; r != nil && sb.failed[id].message != err.Error() {
+			sb.env.Warn(r.workload.Key, "StandbyFailed", "%s has no warm standby of slot %d: %v", sb.env.Node, r.slot.ID.Index, err)
+		}
+	}
+	sb.failed[id], sb.changed = setback{err.Error(), sb.env.Now + orderRetryMax}, true
+}
+
+// standbysOf lists what this node is to keep ready of a workload, which may be nil.
+func (rn *Runner) standbysOf(w *state.Workload) map[state.RunID]*record {
+	if w == nil || !w.WarmStandby || !rn.gate.open(w) || rn.gate.drained() {
+		return nil
+	}
+	all := map[state.RunID]*record{}
+	for index := range rn.catalog.Here(w.UID) {
+		s := rn.catalog.Slots(w.UID)[index]
+		id := s.RunID(s.Run.Revision, rn.env.Node)
+		if template, _ := rn.cluster.PodTemplate(w, &s, s.Run.Revision, id); template != nil && s.Home.Node != rn.env.Node && rn.plan.Wants(w, index) {
+			all[id] = &record{id: id, slot: s, workload: w, revision: s.Run.Revision, template: template}
+		}
+	}
+	return all
+}
+
+// mayStandBy holds until a pod has been ordered as a run. Before that, admission must not take it for one that has its room.
+func (rn *Runner) mayStandBy(pod *runtime.Status, was bool) bool {
+	if r := rn.runs[state.RunID(pod.ID)]; r != nil && r.ensured != 0 {
+		return false
+	}
+	slot, _ := state.ParseSlotID(pod.Slot)
+	w := rn.catalog.Workload(slot.Workload)
+	return was || w != nil && w.WarmStandby
+}
+
+// tendStandbys orders nothing while real pods start.
+func (rn *Runner) tendStandbys() {
+	if rn.starting > 0 || !rn.Observed() || rn.roster.Subnets.Awaited() {
+		return
+	}
+	sb := &rn.standbys
+	for r, remove := sb.next(rn.runs); r != nil || remove != ""; r, remove = sb.next(rn.runs) {
+		o := Order{Kind: Stop, Run: runtime.RunID(remove), Standby: true}
+		if r != nil {
+			o.Kind, o.Run, r.created = Ensure, runtime.RunID(r.id), rn.env.Timestamp()
+			if err := rn.specify(r, &o); err != nil {
+				sb.fail(r.id, err)
+				continue
+			}
+			o.Spec.Standby = true
+		}
+		sb.busy, rn.out.Orders = state.RunID(o.Run), append(rn.out.Orders, o)
+	}
+	if sb.busy == "" && sb.retryAt != 0 {
+		rn.env.Wake(sb.retryAt)
+	}
+}

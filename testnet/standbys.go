@@ -1,0 +1,62 @@
+package testnet
+
+import (
+	"maps"
+	"slices"
+
+	"holon/crdt/state"
+	"holon/crdt/state/valid"
+	"holon/node/core"
+	"holon/runtime"
+)
+
+// askForStandbys annotates most of the Deployments that clients write, so that the wish also comes and goes.
+func (w *World) askForStandbys(deployment map[string]any) {
+	if w.shape.Standbys && w.rng.IntN(5) > 0 {
+		deployment["metadata"] = map[string]any{"annotations": map[string]any{valid.WarmStandbyAnnotation: "true"}}
+	}
+}
+
+// auditStandby checks that the order for a standby is never one for a pod that has begun.
+func (n *Node) auditStandby(o *core.Order) {
+	n.w.Counts.Standbys++
+	for _, p := range n.host.Statuses(n.w.now) {
+		if p.ID == o.Run && slices.ContainsFunc(p.Containers, func(c runtime.ContainerStatus) bool { return !c.StartedAt.IsZero() }) {
+			n.w.violate("anytime: %s orders %v for the standby %s, which has begun", n.name, o.Kind, o.Run)
+		}
+	}
+}
+
+// judgeStandbys checks that each node of a calm cluster has the standbys that the slots name it for, and no others.
+func (w *World) judgeStandbys() {
+	for _, n := range w.nodes {
+		if !n.up {
+			continue
+		}
+		want := map[runtime.RunID]bool{}
+		for key, record := range n.seen {
+			if key.Resource() != state.Slots {
+				continue
+			}
+			s, ok, _ := state.DecodeSlot(key, record)
+			if !ok || !s.HasStandIn() || s.StandIn.Node != n.name {
+				continue
+			}
+			if wl, _ := state.DecodeWorkload(s.Owner, n.seen[s.Owner]); wl != nil && wl.UID == s.ID.Workload && wl.WarmStandby && wl.Counts(s.ID.Index) {
+				want[runtime.RunID(s.RunID(s.Run.Revision, n.name))] = true
+			}
+		}
+		for _, p := range n.host.Statuses(w.now) {
+			delete(want, p.ID)
+		}
+		for _, id := range n.host.Standbys() {
+			if !want[id] {
+				w.violate("finally: %s keeps the standby %s, which no slot names", n.name, id)
+			}
+			delete(want, id)
+		}
+		if len(want) > 0 && !n.knowsDrained() {
+			w.violate("finally: %s lacks the standbys %v", n.name, slices.Sorted(maps.Keys(want)))
+		}
+	}
+}
