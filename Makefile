@@ -32,7 +32,7 @@ LIVE       := ./testnet/live/...
 MOUNTING   := ./node/disk/agent ./node/internal/disks
 LIVE_FLAGS := -count=1 -p 1 -timeout 60m $(if $(SUDO),-exec "$(SUDO) --preserve-env env PATH=$(PATH)")
 
-# What `make bench` measures: BENCH_FLAGS="-rows P1,P3 -quick" for a part of it.
+# What `make bench` measures: BENCH_FLAGS="-rows visible,idle" for other rows.
 BENCH_FLAGS :=
 
 # What holon is only compared with or driven by has modules of its own.
@@ -281,7 +281,7 @@ lint: lint-console ## golangci-lint on every module, tests included; types and e
 demo: deps build web ## five nodes, a power cut, a partition, a heal; UI=1 waits for you to watch it in the console
 	$(SUDO) env UI=$(UI) ./testnet/demo.sh
 
-# Debian has no kube-apiserver. Without micromamba, the row that needs it says that it is missing.
+# Debian has no kube-apiserver.
 bin/_kubernetes:
 	micromamba create --yes --quiet --prefix $(abspath $@) --override-channels --channel conda-forge kubernetes-server=1.34 etcd
 
@@ -289,13 +289,18 @@ bin/_kubernetes:
 test-differential: build bin/_kubernetes ## the same requests to holon and to kube-apiserver; RECORD=1 records its answers; needs micromamba
 	cd testnet/differential && go test -count=1 . -kubernetes $(abspath bin/_kubernetes/bin) $(if $(RECORD),-record)
 
-.PHONY: bench
-bench: $(if $(shell command -v micromamba),bin/_kubernetes)
-bench: DEBIAN := etcd-server dnsmasq-base keepalived restic rsync python3 chromium $(if $(shell command -v npm),,npm)
-bench: COMMANDS := etcd dnsmasq keepalived restic rsync python3 nginx chromium npm
-bench: deps build web bin/_real bin/backup-measure bin/nginx $(CONSOLE_TESTS)/dist ## benchmarks of the parts, then of the whole beside etcd and others: docs/benchmarks.md
-	go test $(GOTAGS) -run '^$$' -bench . -benchmem -p 1 $$(go list $(GOTAGS) ./... | grep -v /testnet/live)
-	cd testnet/bench && go test . && go run . -bin ../../bin -manifest ../../examples/web.yaml -out ../../docs/benchmarks.md $(BENCH_FLAGS)
+RUN_BENCH = cd testnet/bench && go test . && go run . -bin ../../bin -manifest ../../examples/web.yaml -out ../../docs/benchmarks.md
+
+.PHONY: bench bench-long
+bench: DEBIAN += etcd-server dnsmasq-base
+bench: COMMANDS += etcd dnsmasq nginx
+bench: deps build web bin/nginx bin/_kubernetes ## the headline rows of docs/benchmarks.md, beside Kubernetes; needs micromamba and a quiet machine
+	$(RUN_BENCH) -rows headline $(BENCH_FLAGS)
+
+bench-long: DEBIAN += etcd-server keepalived rsync python3 chromium $(if $(shell command -v npm),,npm)
+bench-long: COMMANDS += etcd keepalived rsync python3 chromium npm
+bench-long: deps build web bin/_real bin/backup-measure $(CONSOLE_TESTS)/dist ## its other rows, at the same commit; takes hours
+	$(RUN_BENCH) -rows long $(BENCH_FLAGS)
 
 .PHONY: clean
 clean: ## remove what the other targets made

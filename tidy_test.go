@@ -454,7 +454,7 @@ var owners = []struct {
 }{
 	{
 		[]string{"github.com/libp2p", "github.com/multiformats", "github.com/ipfs", "github.com/marcopolo/simnet"},
-		[]string{"p2p/libp2p", "testnet/bench", "node/network/trunk"}, "everybody else speaks p2p.Mesh, but for what holon is compared with, and a multiplexer",
+		[]string{"p2p/libp2p", "node/network/trunk"}, "everybody else speaks p2p.Mesh, but for a multiplexer",
 	},
 	{
 		[]string{"github.com/minio", "github.com/pkg/sftp"},
@@ -462,7 +462,7 @@ var owners = []struct {
 	},
 	{
 		[]string{"github.com/dgraph-io"},
-		[]string{"crdt/badger", "testnet/bench"}, "everybody else speaks node.Store, but for what holon is compared with",
+		[]string{"crdt/badger"}, "everybody else speaks node.Store",
 	},
 	{
 		[]string{"github.com/containers", "go.podman.io", "github.com/opencontainers"},

@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-func TestReportKeepsNotesAndOtherRows(t *testing.T) {
+func TestReportKeepsNotesAndOtherRowsOfTheSameCommit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "report.md")
 	size, start := rowNamed(t, "size"), rowNamed(t, "start")
-	first := &bench{options: options{out: path}}
+	first := &bench{options: options{out: path}, source: "At one commit."}
 	first.figure("start", "three", "s", "", atMost("<= 5 s", 5)).add(7, 0)
 	first.figure("size", "program", "MB", "", goal{}).add(48, 0)
-	if err := first.writeReport([]row{start, size}); err != nil {
+	if err := first.writeReport(); err != nil {
 		t.Fatal(err)
 	}
 	text := read(t, path)
@@ -23,9 +23,9 @@ func TestReportKeepsNotesAndOtherRows(t *testing.T) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	second := &bench{options: options{out: path}}
+	second := &bench{options: options{out: path}, source: "At one commit."}
 	second.figure("size", "program", "MB", "", goal{}).add(61, 0)
-	if err := second.writeReport([]row{size}); err != nil {
+	if err := second.writeReport(); err != nil {
 		t.Fatal(err)
 	}
 	text = read(t, path)
@@ -36,6 +36,13 @@ func TestReportKeepsNotesAndOtherRows(t *testing.T) {
 		if n := strings.Count(text, want); n != times {
 			t.Errorf("%q is there %d times, want %d:\n%s", want, n, times, text)
 		}
+	}
+	second.source = "At another."
+	if err := second.writeReport(); err != nil {
+		t.Fatal(err)
+	}
+	if text = read(t, path); strings.Contains(text, sectionBegin(start)) || !strings.Contains(text, "dns, start, overhead") || !strings.Contains(text, "A profile.") {
+		t.Errorf("the row start is of another commit, and should only be named as missing:\n%s", text)
 	}
 }
 
@@ -78,10 +85,6 @@ func TestMarkerIsFoundInAnyEncoding(t *testing.T) {
 	if got, ok := findMarker([]byte("\x0a\x07" + value)); !ok || got != w {
 		t.Errorf("found %v, %v", got, ok)
 	}
-	other := write{1, 2}
-	if got, ok := findMarker(withMarker([]byte("\x0a"+value), other)); !ok || got != other {
-		t.Errorf("found %v, %v after the marker was replaced", got, ok)
-	}
 	if _, ok := findMarker([]byte(value[:markerLen-1])); ok {
 		t.Error("half a marker was found")
 	}
@@ -93,11 +96,11 @@ func TestTrackerWaitsForEveryMember(t *testing.T) {
 	tr.expect(write{1, 6}, time.Now())
 	tr.seen(0, write{1, 6})
 	tr.seen(1, write{1, 5})
-	if n := tr.lost(); n != 1 {
+	if n := tr.open; n != 1 {
 		t.Errorf("%d writes open after one member has shown both and the other the first, want 1", n)
 	}
 	tr.seen(1, write{1, 6})
-	if n := tr.lost(); n != 0 {
+	if n := tr.open; n != 0 {
 		t.Errorf("%d writes open at the end", n)
 	}
 	if n := len(tr.latencies()); n != 2 {

@@ -27,6 +27,18 @@ func (t *testnet) pids(ctx context.Context) ([]int, error) {
 	return pids, nil
 }
 
+// allPIDs lists the daemons and their network processes, which are all of a node without pods and volumes.
+func (t *testnet) allPIDs(ctx context.Context) (pids []int, err error) {
+	err = await(ctx, func() (err error) {
+		if pids, err = t.networkPIDs(); err == nil && len(pids) < len(t.nodes) {
+			return fmt.Errorf("%d of %d nodes have a network process", len(pids), len(t.nodes))
+		}
+		return err
+	})
+	daemons, daemonsErr := t.pids(ctx)
+	return append(daemons, pids...), errors.Join(err, daemonsErr)
+}
+
 // networkPIDs lists the network processes of the nodes that have one.
 func (t *testnet) networkPIDs() ([]int, error) {
 	var pids []int
@@ -44,12 +56,21 @@ func (t *testnet) networkPIDs() ([]int, error) {
 	return pids, nil
 }
 
-func (e *etcd) pids() []int {
-	var pids []int
-	for _, n := range e.nodes {
-		pids = append(pids, n.pid())
+func (e *etcd) pids() []int { return pidsOf(e.nodes) }
+
+func pidsOf(children []*child) (pids []int) {
+	for _, c := range children {
+		pids = append(pids, c.pid())
 	}
 	return pids
+}
+
+// mebibytes adds up one line of the processes' /proc/PID/status.
+func mebibytes(pids []int, field string) (sum float64) {
+	for _, pid := range pids {
+		sum += float64(procNumber(fmt.Sprintf("/proc/%d/status", pid), field)) / 1024
+	}
+	return sum
 }
 
 // family is a process and its children.

@@ -32,7 +32,7 @@ const configMapsPath = "/api/v1/namespaces/default/configmaps"
 
 // configMap is what a client sends, and what an API server would store in etcd.
 func configMap(w write, size int) []byte {
-	return fmt.Appendf(nil, `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"%s","namespace":"default"},"data":{"value":"%s"}}`,
+	return fmt.Appendf(nil, `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"%s"},"data":{"value":"%s"}}`,
 		keyName(w.key), valueOf(w, size))
 }
 
@@ -100,6 +100,30 @@ func (a *httpAPI) put(ctx context.Context, member int, w write) error {
 
 func (a *httpAPI) create(ctx context.Context, member int, w write) error {
 	return a.send(ctx, http.MethodPost, member, configMapsPath, configMap(w, a.size))
+}
+
+// creator is a client of one namespace whose every write creates an object.
+type creator struct {
+	*httpAPI
+	path string
+}
+
+// creatorIn makes a namespace, and waits until every member knows it.
+func (a *httpAPI) creatorIn(ctx context.Context, namespace string) (cluster, error) {
+	const namespaces = "/api/v1/namespaces"
+	err := a.send(ctx, http.MethodPost, 0, namespaces, fmt.Appendf(nil, `{"metadata":{"name":%q}}`, namespace))
+	for m := 0; err == nil && m < a.members(); m++ {
+		err = await(ctx, func() error { return a.send(ctx, http.MethodGet, m, namespaces+"/"+namespace, nil) })
+	}
+	return creator{a, namespaces + "/" + namespace + "/configmaps"}, err
+}
+
+func (c creator) put(ctx context.Context, member int, w write) error {
+	return c.send(ctx, http.MethodPost, member, c.path, configMap(w, c.size))
+}
+
+func (c creator) follow(ctx context.Context, member int, began func(), seen func(write)) error {
+	return c.watch(ctx, member, c.path, began, seen)
 }
 
 // createAll makes keys from to to, with writes of number 0, and waits until
@@ -215,40 +239,50 @@ type refusal struct {
 
 func (r *refusal) Error() string { return r.text }
 
-// follow watches a member. A watch that the server ends, because this client fell
-// behind, starts again with the whole state.
 func (a *httpAPI) follow(ctx context.Context, member int, began func(), seen func(write)) error {
-	for ctx.Err() == nil {
-		body, err := a.open(ctx, http.MethodGet, member, configMapsPath+"?watch=1&resourceVersion=0", nil)
-		if err != nil {
+	return a.watch(ctx, member, configMapsPath, began, seen)
+}
+
+// watch resumes as client-go does when the server ends a watch that has fallen behind.
+func (a *httpAPI) watch(ctx context.Context, member int, path string, began func(), seen func(write)) error {
+	for from := wholeState; ctx.Err() == nil; {
+		body, err := a.open(ctx, http.MethodGet, member, path+"?watch=1&resourceVersion="+from, nil)
+		if r, refused := errors.AsType[*refusal](err); refused && r.code == http.StatusGone && from != wholeState {
+			from = wholeState
+			continue
+		} else if err != nil {
 			return err
 		}
 		began()
-		err = readWatch(bufio.NewReaderSize(body, 256<<10), seen)
+		from, err = readWatch(bufio.NewReaderSize(body, 256<<10), from, seen)
 		body.Close()
-		if err != nil && ctx.Err() == nil && !errors.Is(err, errWatchEnded) {
+		if err != nil && ctx.Err() == nil {
 			return err
 		}
 	}
 	return ctx.Err()
 }
 
-var errWatchEnded = errors.New("the server ended the watch")
+// wholeState is the resourceVersion of a watch that begins with all objects.
+const wholeState = "0"
 
-func readWatch(lines *bufio.Reader, seen func(write)) error {
+// readWatch returns where the next watch has to begin.
+func readWatch(lines *bufio.Reader, from string, seen func(write)) (string, error) {
 	for {
 		line, err := lines.ReadSlice('\n')
-		if err != nil {
-			if errors.Is(err, io.EOF) {
-				return errWatchEnded
-			}
-			return err
+		switch {
+		case errors.Is(err, io.EOF):
+			return from, nil
+		case err != nil:
+			return from, err
+		case bytes.HasPrefix(line, []byte(`{"type":"ERROR"`)):
+			return wholeState, nil
 		}
-		w, ok := findMarker(line)
-		if ok {
+		if w, ok := findMarker(line); ok {
 			seen(w)
-		} else if bytes.HasPrefix(line, []byte(`{"type":"ERROR"`)) {
-			return errWatchEnded
+		}
+		if _, rest, found := bytes.Cut(line, []byte(`"resourceVersion":"`)); found {
+			from = string(rest[:bytes.IndexByte(rest, '"')])
 		}
 	}
 }

@@ -8,11 +8,9 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
-	"holon/crdt"
 	"holon/crdt/badger"
 	"holon/crdt/state"
 	"holon/node"
@@ -37,7 +35,6 @@ type part struct {
 	*node.Node
 	dir   string
 	cache *cache.Cache
-	store *tap
 	end   context.CancelFunc
 	done  chan struct{}
 	ended error
@@ -103,14 +100,14 @@ func (p *parts) add(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	n := &part{dir: dir, store: &tap{Store: store}, done: make(chan struct{}), uids: map[int]cache.Object{}}
+	n := &part{dir: dir, done: make(chan struct{}), uids: map[int]cache.Object{}}
 	start, reserve, err := node.RVBlock(store)
 	if err != nil {
 		return errors.Join(err, store.Close())
 	}
 	n.cache = cache.New(uint32(len(p.nodes)+1), start, reserve)
 	n.Node, err = node.New(node.Config{
-		Identity: id, Store: n.store, DataDir: dir, Runtime: newInstant(), Cache: n.cache, Logger: slog.New(slog.DiscardHandler), Introduce: true,
+		Identity: id, Store: store, DataDir: dir, Runtime: newInstant(), Cache: n.cache, Logger: slog.New(slog.DiscardHandler), Introduce: true,
 		Host: core.Host{HostIP: "127.0.0.1", Allocatable: state.Resources{CPU: 1 << 40, Memory: 1 << 50, Pods: 1 << 30}},
 		NewMesh: func(ctx context.Context, members []p2p.Member, _ func(p2p.PeerID) bool, events p2p.Events) (node.Mesh, error) {
 			chain, err := cert.DecodeChain(id.Chain)
@@ -233,34 +230,6 @@ func shown(c cache.Change, seen func(write)) {
 	if w, ok := findMarker([]byte(value)); ok {
 		seen(w)
 	}
-}
-
-// tap keeps the newest encoded record of a ConfigMap that went to disk: what raw
-// GossipSub and raw Badger are to carry.
-type tap struct {
-	*badger.Store
-	mu     sync.Mutex
-	record []byte
-}
-
-func (t *tap) Commit(batch []crdt.KV) error {
-	err := t.Store.Commit(batch)
-	for _, kv := range batch {
-		if strings.HasPrefix(kv.Key, "r/"+state.ConfigMaps+"/") {
-			t.mu.Lock()
-			t.record = append([]byte(nil), kv.Value...)
-			t.mu.Unlock()
-		}
-	}
-	return err
-}
-
-// recordOf gives a write in holon's encoding. Only the marker differs from the
-// record that was seen last, so the size is right and the fill is not.
-func (t *tap) recordOf(w write) []byte {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return withMarker(t.record, w)
 }
 
 // instant is a runtime whose containers run at once and do nothing.

@@ -162,13 +162,6 @@ func (t *tracker) wait(ctx context.Context, patience time.Duration) error {
 	}
 }
 
-// lost counts what is not visible yet.
-func (t *tracker) lost() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.open
-}
-
 func (t *tracker) latencies() series {
 	t.mu.Lock()
 	defer t.mu.Unlock()

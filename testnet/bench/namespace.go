@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,13 +31,12 @@ var jobs = map[string]func(ctx context.Context, b *bench, job string) (any, erro
 const jobResult = "result: "
 
 // inNamespace has a child of the bench do a job in a network namespace of its own.
-func (b *bench) inNamespace(ctx context.Context, job string, stdin io.Reader, result any) error {
+func (b *bench) inNamespace(ctx context.Context, job string, result any) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, self, "-bin", filepath.Dir(b.holon), "-child", job)
-	cmd.Stdin = stdin
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL, Cloneflags: syscall.CLONE_NEWNET}
 	if os.Getuid() != 0 {
 		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER

@@ -17,6 +17,7 @@ import (
 // values are the JSON that a Kubernetes API server would keep for the ConfigMap.
 type etcd struct {
 	dir       string
+	prefix    string // of the keys
 	size      int
 	sockets   bool
 	nodes     []*child
@@ -39,7 +40,7 @@ func startEtcd(ctx context.Context, dir string, size int, sockets bool) (*etcd, 
 
 // startEtcdFrom is startEtcd with another build of etcd.
 func startEtcdFrom(ctx context.Context, binary, dir string, size int, sockets bool) (_ *etcd, err error) {
-	e := &etcd{dir: dir, size: size, sockets: sockets}
+	e := &etcd{dir: dir, prefix: etcdPrefix, size: size, sockets: sockets}
 	defer func() {
 		if err != nil {
 			e.close()
@@ -128,8 +129,15 @@ func (e *etcd) members() int { return etcdMembers }
 
 const etcdPrefix = "/registry/configmaps/default/"
 
+// in gives a client for the keys of another namespace.
+func (e *etcd) in(_ context.Context, namespace string) (cluster, error) {
+	other := *e
+	other.prefix = "/registry/configmaps/" + namespace + "/"
+	return &other, nil
+}
+
 func (e *etcd) put(ctx context.Context, member int, w write) error {
-	return e.clients[member].put(ctx, etcdPrefix+keyName(w.key), configMap(w, e.size))
+	return e.clients[member].put(ctx, e.prefix+keyName(w.key), configMap(w, e.size))
 }
 
 func (e *etcd) follow(ctx context.Context, member int, began func(), seen func(write)) error {
@@ -139,11 +147,11 @@ func (e *etcd) follow(ctx context.Context, member int, began func(), seen func(w
 		}
 	}
 	c := e.clients[member]
-	revision, err := c.list(ctx, etcdPrefix, show)
+	revision, err := c.list(ctx, e.prefix, show)
 	if err != nil {
 		return err
 	}
-	return c.watch(ctx, etcdPrefix, revision+1, began, show)
+	return c.watch(ctx, e.prefix, revision+1, began, show)
 }
 
 // leader is the index of the member that leads.

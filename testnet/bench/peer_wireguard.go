@@ -12,7 +12,7 @@ import (
 
 const bareDevice = "bare-wg"
 
-// beWireGuard is wireguard-go as its own program sets it up, on host 1 or 2 of N1.
+// beWireGuard is wireguard-go as its own program sets it up, on host 1 or 2 of the row hosts.
 func beWireGuard(ctx context.Context, job string) error {
 	i, err := strconv.Atoi(job)
 	if err != nil {

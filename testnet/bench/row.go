@@ -9,50 +9,68 @@ import (
 	"time"
 )
 
-// row is one line of the goals, with all figures that belong to it.
+// row is one section of the report.
 type row struct {
 	id, about string
 	run       func(ctx context.Context, b *bench) error
 }
 
-// rows in the order in which they are measured and reported.
-var rows = []row{
-	{"overhead", "the bench's own clients against a server that does nothing", overhead},
-	{"P1", "a write is visible on all members, N=3, durable", visibility},
-	{"P2", "a write is visible on all members, N=10, in one process", spread},
-	{"P3", "converged writes per second, N=3, 64 clients, fsync", throughput},
-	{"P4", "converged batched keys per second, N=3, in one process", batches},
-	{"P5", "bytes on the wire per write", wireBytes},
-	{"P6", "disk after overwrites", diskGrowth},
-	{"P7", "catch-up after missed writes", catchUp},
-	{"P8", "from the death of a member until all others have declared it", detection},
-	{"P9", "from a power cut to the replacement's main()", replacementStarts},
-	{"P10", "longest gap between writes when a node is killed", writeGap},
-	{"P11", "placement core", placement},
-	{"P12", "submit to durable visible assignment: the store's half", assignments},
-	{"P13", "memory and disk with many ConfigMaps; restart", footprint},
-	{"conditional", "a write with a resourceVersion, N=3, beside one without and beside kube-apiserver on etcd", conditionalWrites},
-	{"N1", "a pod on another host, beside wireguard-go and a bare veth", betweenHosts},
-	{"mesh", "a Service through the daemons of two nodes, beside a connection to the pod", betweenNodes},
-	{"N2", "a Service on one node beside a connection to its pod", ofServices("N2")},
-	{"N3", "new connections through a Service", ofServices("N3")},
-	{"N4", "small pages through an Ingress beside nginx", ofServices("N4")},
-	{"N5", "1,000 Services of 10 endpoints each", ofServices("N5")},
-	{"N6", "names of Services by DNS beside dnsmasq", ofServices("N6")},
-	{"ready", "until a Service leads to a new pod", newPods},
-	{"API", "the Kubernetes API of one node that shows the objects of a hundred, over TLS and HTTP/2", kubernetesAPI},
+// headline are the rows that `make bench` measures: what most users feel.
+var headline = []row{
+	{"visible", "a new object is visible on all of three members", visibility},
+	{"creates", "new objects a second, 64 clients, three members", throughput},
+	{"conditional", "a write with a resourceVersion, three members", conditionalWrites},
+	{"gap", "the longest gap between writes when a member is killed", writeGap},
+	{"idle", "what one of three members uses without pods or clients", idleOfThree},
+	{"failover", "from a power cut until the replacement runs, on Podman", replacementStarts},
+	{"hosts", "a pod on another host, beside wireguard-go and a bare veth", betweenHosts},
+	{"pages", "small pages through an Ingress beside nginx", ofServices("pages")},
+	{"ingresses", "many Ingresses are applied", eachRound(manyIngresses)},
+	{"dns", "names of Services beside dnsmasq", ofServices("dns")},
 	{"start", "until a testnet is Ready", startTimes},
-	{"nodes", "until a large testnet is Ready", manyNodes},
-	{"replicas", "until a large Deployment is ready, process runtime", manyReplicas},
-	{"shim", "what the process runtime adds to a container", shimMemory},
-	{"idle", "what a node without pods or clients uses", idleCost},
+	{"size", "of the program", programSize},
+}
+
+// long are the rows of `make bench-long`.
+var long = []row{
+	{"overhead", "the bench's own clients against a server that does nothing", overhead},
+	{"wire", "bytes on the wire per write", wireBytes},
+	{"disk", "after overwrites", eachRound(diskGrowth)},
+	{"catch-up", "after missed writes", eachRound(catchUp)},
+	{"footprint", "memory and disk with many ConfigMaps; restart", eachRound(footprint)},
+	{"detection", "from the death of a member until all others have declared it", eachRound(detection)},
+	{"placement", "the scheduler alone", placement},
+	{"mesh", "a Service through the daemons of two nodes, beside a connection to the pod", betweenNodes},
+	{"service", "a Service on one node beside a connection to its pod", ofServices("service")},
+	{"connections", "new connections through a Service", ofServices("connections")},
+	{"many-services", "1,000 Services of 10 endpoints each", ofServices("many-services")},
+	{"ready", "until a Service leads to a new pod", newPods},
+	{"api", "the Kubernetes API of one node that shows the objects of a hundred, over TLS and HTTP/2", kubernetesAPI},
+	{"nodes", "until a large testnet is Ready", eachRound(manyNodes)},
+	{"replicas", "until a large Deployment is ready, process runtime", eachRound(manyReplicas)},
+	{"shim", "what the process runtime adds to a container", eachRound(shimMemory)},
+	{"idle-many", "what a node of a larger cluster uses without pods or clients", idleOfMany},
 	{"fenced", "what idle workloads that run at most once use, beside plain ones", fencedCost},
 	{"replace", "from a power cut or a dead container to the last served page", replacements},
 	{"address", "from a power cut of the holder of a floating address until a client on the LAN is served, beside keepalived", floatingAddresses},
 	{"console", "the page in headless Chromium, without a GPU", console},
-	{"backup", "a backup into a directory, beside restic", backups},
+	{"backup", "a backup into a directory, beside restic", eachRound(backups)},
 	{"replicated", "a replicated volume with one copy, beside a plain directory", replicatedVolumes},
-	{"size", "of the program", programSize},
+}
+
+// rows are in the order of the report.
+var rows = slices.Concat(headline, long)
+
+// eachRound repeats a measurement that begins anew each time.
+func eachRound(once func(context.Context, *bench) error) func(context.Context, *bench) error {
+	return func(ctx context.Context, b *bench) error {
+		for range b.rounds {
+			if err := once(ctx, b); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 }
 
 func rowNames() string {
@@ -67,14 +85,13 @@ func rowNames() string {
 type bench struct {
 	options
 	holon    string
-	began    time.Time
-	load     string
+	source   string // the commit and the machine, if there is a report
 	figures  []*figure
 	failures []string
 }
 
 func newBench(o options, holon string) *bench {
-	return &bench{options: o, holon: holon, began: time.Now(), load: load()}
+	return &bench{options: o, holon: holon}
 }
 
 // scaled is how much of something to do: n, or with -quick a part of it.
@@ -141,6 +158,11 @@ func (f *figure) add(holon, peer float64) {
 		return
 	}
 	say("%s %s: %s", f.row, f.what, show(holon, f.unit))
+}
+
+func (b *bench) addQuantiles(row, what, peer string, ours, theirs series, p50, p99 goal) {
+	b.figure(row, what+", p50", "ms", peer, p50).add(ours.quantile(0.5), theirs.quantile(0.5))
+	b.figure(row, what+", p99", "ms", peer, p99).add(ours.quantile(0.99), theirs.quantile(0.99))
 }
 
 // judged is the series that the goal speaks of.

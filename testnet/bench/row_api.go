@@ -67,7 +67,7 @@ func kubernetesAPI(ctx context.Context, b *bench) error {
 	})
 }
 
-func (b *bench) api(what, unit string) *figure { return b.figure("API", what, unit, "", goal{}) }
+func (b *bench) api(what, unit string) *figure { return b.figure("api", what, unit, "", goal{}) }
 
 const deploymentsPath = "/apis/apps/v1/namespaces/default/deployments"
 
@@ -216,7 +216,7 @@ func (b *bench) besideBare(ctx context.Context, n *apiNode, l apiLoad, clients [
 		of  [2]reads
 	}{{fmt.Sprintf("%d clients, %d/s", apiClients, apiRate), steady}, {fmt.Sprintf("one client, %d in turn", l.inTurn), inTurn}} {
 		beside := func(what string, holon, bare float64) {
-			b.figure("API", what+", "+r.how, "ms", "bare net/http", goal{}).add(holon, bare)
+			b.figure("api", what+", "+r.how, "ms", "bare net/http", goal{}).add(holon, bare)
 		}
 		holon, bare := r.of[0], r.of[1]
 		beside("GET of a ConfigMap, p50", holon.took.quantile(0.5), bare.took.quantile(0.5))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,9 +94,9 @@ func (n *apiNode) watching(ctx context.Context, count, users int, body func(*cro
 				}
 				all.Go(func() {
 					defer stream.Close()
-					err := readWatch(bufio.NewReaderSize(stream, watchLineMax), c.heard)
+					_, err := readWatch(bufio.NewReaderSize(stream, watchLineMax), wholeState, c.heard)
 					select {
-					case c.failed <- err:
+					case c.failed <- cmp.Or(err, errors.New("the server ended the watch")):
 					default:
 					}
 				})

@@ -18,10 +18,8 @@ import (
 // processes of their own, from the page cache into a directory.
 func backups(ctx context.Context, b *bench) error {
 	for _, v := range []volume{{"Go's own files", copyGo, editSome}, {"a SQLite database", b.fillSQLite, updateSQLite}} {
-		for range b.rounds {
-			if err := withDir(func(dir string) error { return b.twoBackups(ctx, dir, v) }); err != nil {
-				return err
-			}
+		if err := withDir(func(dir string) error { return b.twoBackups(ctx, dir, v) }); err != nil {
+			return err
 		}
 	}
 	for _, once := range []func(context.Context, string) error{b.largeBackup, b.tenfoldBackup} {

@@ -77,13 +77,13 @@ func (r *rewriter) times(ctx context.Context, n int) (all series, err error) {
 
 // conditionalWrites times a PUT until its answer, with both clusters running all the time.
 func conditionalWrites(ctx context.Context, b *bench) error {
-	return b.withKubernetes(ctx, func(kube *httpAPI) error {
+	return b.withKubernetes(ctx, smallValue, func(k *kubernetes) error {
 		return b.withHolon(ctx, 3, 0, smallValue, func(t *testnet, a *httpAPI) error {
 			if err := t.awaitVoters(ctx); err != nil {
 				return err
 			}
-			plain, ours, theirs := configMapWriter(a, false), configMapWriter(a, true), configMapWriter(kube, true)
-			ourLeases, theirLeases := leaseWriter(a), leaseWriter(kube)
+			plain, ours, theirs := configMapWriter(a, false), configMapWriter(a, true), configMapWriter(k.api, true)
+			ourLeases, theirLeases := leaseWriter(a), leaseWriter(k.api)
 			writers := []*rewriter{plain, ours, theirs, ourLeases, theirLeases}
 			for _, w := range writers {
 				if _, err := w.times(ctx, 2*conditionalKeys); err != nil {
@@ -100,8 +100,8 @@ func conditionalWrites(ctx context.Context, b *bench) error {
 				}
 				const what = "a ConfigMap with a resourceVersion"
 				b.addQuantiles("conditional", what, "holon without one", took[ours], took[plain], atMost("<= 2.0x", 2), goal{})
-				b.addQuantiles("conditional", what, "kube-apiserver", took[ours], took[theirs], atMost("<= 1.0x", 1), goal{})
-				b.addQuantiles("conditional", "a Lease, by majority", "kube-apiserver", took[ourLeases], took[theirLeases], goal{}, goal{})
+				b.addQuantiles("conditional", what, kubernetesName, took[ours], took[theirs], atMost("<= 1.0x", 1), goal{})
+				b.addQuantiles("conditional", "a Lease, by majority", kubernetesName, took[ourLeases], took[theirLeases], goal{}, goal{})
 			}
 			return nil
 		})

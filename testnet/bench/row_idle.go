@@ -7,135 +7,130 @@ import (
 	"time"
 )
 
-// idleUse is what one member of an idle cluster uses.
+// idleUse is what one member of an idle cluster uses, with all its processes.
 type idleUse struct {
-	Daemon, Network processUse // a peer has no network process
-	Bytes           float64    // per second, headers included
+	CPU            float64 // percent of a core
+	RSS, Anonymous float64 // MiB
+	Bytes          float64 // per second, headers included
 }
 
-// processUse is in percent of a core and in MiB, as a mean over the members.
-type processUse struct{ CPU, RSS, Anonymous float64 }
-
-func (u idleUse) cpu() float64 { return u.Daemon.CPU + u.Network.CPU }
-
-// idleSpec is one job: a cluster is left alone for calm seconds, and then measured for window seconds.
+// idleSpec is one job: a cluster is left alone for calm seconds, and then measured in windows of so many seconds.
 type idleSpec struct {
-	kind                  string
-	members, calm, window int
+	kind                           string
+	members, calm, windows, window int
 }
 
-// idleCost measures each cluster once, in a network namespace of its own, whose loopback carries nothing else.
-func idleCost(ctx context.Context, b *bench) error {
-	for _, c := range []struct {
-		members         int
-		peer            string
-		cpu, rss, bytes goal
-	}{
-		{members: 3, peer: "etcd", cpu: atMost("<= 0.3 %", 0.3)},
-		{members: b.scaled(10, 4), peer: "memberlist", rss: atMost("<= 45 MiB", 45), bytes: atMost("<= 1 kB/s", 1000)},
-		{members: b.scaled(30, 5), cpu: atMost("<= 0.5 %", 0.5)},
-	} {
-		// A daemon takes up to 25 s to give back the memory that its start needed, and repeats its first status after 30 s.
-		// The window then holds a whole number of heartbeats at each of these sizes.
-		ours, err := b.idle(ctx, idleSpec{"holon", c.members, b.scaled(40, 2), b.scaled(120, 3)})
+// A daemon takes up to 25 s to give back the memory that its start needed, and repeats its first status after 30 s.
+// Kubernetes' controllers take as long to fill their caches.
+const idleCalm = 40
+
+func idleOfThree(ctx context.Context, b *bench) error {
+	ours, err := b.idle(ctx, "holon", 3, idleCalm, 60)
+	if err != nil {
+		return err
+	}
+	for _, peer := range []struct {
+		name         string
+		calm, window int
+		goal         goal
+	}{{kubernetesName, idleCalm, 20, atMost("<= 0.1x", 0.1)}, {"etcd", 5, 5, goal{}}} {
+		theirs, err := b.idle(ctx, peer.name, 3, peer.calm, peer.window)
 		if err != nil {
 			return err
 		}
-		line := func(what, unit, peer string, g goal) *figure {
-			return b.figure("idle", fmt.Sprintf("%s, N=%d", what, c.members), unit, peer, b.atFullSize(g))
-		}
-		line("share of a core, daemon and network process", "%", "", c.cpu).add(ours.cpu(), 0)
-		line("- of which the network process", "%", "", goal{}).add(ours.Network.CPU, 0)
-		line("RSS of the daemon", "MiB", "", c.rss).add(ours.Daemon.RSS, 0)
-		line("- of which anonymous", "MiB", "", goal{}).add(ours.Daemon.Anonymous, 0)
-		line("anonymous memory of the network process", "MiB", "", goal{}).add(ours.Network.Anonymous, 0)
-		line("traffic per node", "B/s", "", c.bytes).add(ours.Bytes, 0)
-		if c.peer == "" {
-			continue
-		}
-		theirs, err := b.idle(ctx, idleSpec{c.peer, c.members, b.scaled(5, 1), b.scaled(15, 3)})
-		if err != nil {
-			return err
-		}
-		line("traffic per node", "B/s", c.peer, goal{}).add(ours.Bytes, theirs.Bytes)
-		line("share of a core", "%", c.peer, goal{}).add(ours.cpu(), theirs.cpu())
-		if c.peer == "etcd" { // memberlist's would be that of the bench's own program
-			line("RSS of the daemon", "MiB", c.peer, goal{}).add(ours.Daemon.RSS, theirs.Daemon.RSS)
+		for i := range ours {
+			b.figure("idle", "share of a core", "%", peer.name, b.atFullSize(peer.goal)).add(ours[i].CPU, theirs[i].CPU)
+			b.figure("idle", "RSS", "MiB", peer.name, b.atFullSize(peer.goal)).add(ours[i].RSS, theirs[i].RSS)
+			b.figure("idle", "- of which anonymous", "MiB", peer.name, goal{}).add(ours[i].Anonymous, theirs[i].Anonymous)
+			b.figure("idle", "traffic", "B/s", peer.name, goal{}).add(ours[i].Bytes, theirs[i].Bytes)
 		}
 	}
 	return nil
 }
 
-func (b *bench) idle(ctx context.Context, s idleSpec) (use idleUse, err error) {
-	say("%d members of %s idle for %d s", s.members, s.kind, s.calm+s.window)
-	err = b.inNamespace(ctx, fmt.Sprintf("idle %s %d %d %d", s.kind, s.members, s.calm, s.window), nil, &use)
-	return use, err
+// idleOfMany has windows that hold a whole number of heartbeats at both sizes.
+func idleOfMany(ctx context.Context, b *bench) error {
+	for _, members := range []int{b.scaled(10, 4), b.scaled(30, 5)} {
+		ours, err := b.idle(ctx, "holon", members, idleCalm, 120)
+		if err != nil {
+			return err
+		}
+		theirs, err := b.idle(ctx, "memberlist", members, 5, 15)
+		if err != nil {
+			return err
+		}
+		line := func(what, unit, peer string) *figure {
+			return b.figure("idle-many", fmt.Sprintf("%s, N=%d", what, members), unit, peer, goal{})
+		}
+		for i := range ours {
+			line("share of a core", "%", "memberlist").add(ours[i].CPU, theirs[i].CPU)
+			line("traffic", "B/s", "memberlist").add(ours[i].Bytes, theirs[i].Bytes)
+			line("RSS", "MiB", "").add(ours[i].RSS, 0) // memberlist's would be that of the bench's own program
+		}
+	}
+	return nil
+}
+
+// idle measures a cluster in a network namespace of its own, whose loopback carries nothing else. Each round is one window.
+func (b *bench) idle(ctx context.Context, kind string, members, calm, window int) (uses []idleUse, err error) {
+	calm, window = b.scaled(calm, 2), b.scaled(window, 3)
+	say("%d members of %s idle for %d s", members, kind, calm+b.rounds*window)
+	err = b.inNamespace(ctx, fmt.Sprintf("idle %s %d %d %d %d", kind, members, calm, b.rounds, window), &uses)
+	return uses, err
 }
 
 func idleJob(ctx context.Context, b *bench, text string) (any, error) {
 	var s idleSpec
-	if _, err := fmt.Sscan(text, &s.kind, &s.members, &s.calm, &s.window); err != nil {
+	if _, err := fmt.Sscan(text, &s.kind, &s.members, &s.calm, &s.windows, &s.window); err != nil {
 		return nil, err
 	}
-	use := new(idleUse)
+	uses := make([]idleUse, s.windows)
+	measure := func(pids []int) error {
+		if err := sleep(ctx, time.Duration(s.calm)*time.Second); err != nil {
+			return err
+		}
+		for i := range uses {
+			if err := uses[i].measure(ctx, s, pids); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 	switch s.kind {
 	case "holon":
-		return use, b.withProcessRuntime(ctx, s.members, func(t *testnet, _ time.Duration) error {
-			daemons, err := t.pids(ctx)
+		return uses, b.withProcessRuntime(ctx, s.members, func(t *testnet, _ time.Duration) error {
+			pids, err := t.allPIDs(ctx)
 			if err != nil {
 				return err
 			}
-			return use.measure(ctx, s, daemons, t.networkPIDs)
+			return measure(pids)
 		})
+	case kubernetesName:
+		return uses, b.withKubernetes(ctx, smallValue, func(k *kubernetes) error { return measure(k.pids()) })
 	case "etcd":
-		return use, b.withEtcd(ctx, 0, smallValue, func(e *etcd) error { return use.measure(ctx, s, e.pids(), noPIDs) })
+		return uses, b.withEtcd(ctx, 0, smallValue, func(e *etcd) error { return measure(e.pids()) })
 	case "memberlist":
 		o := newOpinions(s.members)
-		return use, withMemberProcesses(ctx, b, o, func(m mortals) error {
+		return uses, withMemberProcesses(ctx, b, o, func(m mortals) error {
 			if err := await(ctx, o.allAlive); err != nil {
 				return err
 			}
-			var pids []int
-			for _, c := range m.(*memberProcesses).all {
-				pids = append(pids, c.pid())
-			}
-			return use.measure(ctx, s, pids, noPIDs)
+			return measure(pidsOf(m.(*memberProcesses).all))
 		})
 	}
 	return nil, fmt.Errorf("there is no cluster %q", s.kind)
 }
 
-func noPIDs() ([]int, error) { return nil, nil }
-
-// measure asks only the kernel. It looks for network processes after the calm, when all have started.
-func (u *idleUse) measure(ctx context.Context, s idleSpec, daemons []int, networkPIDs func() ([]int, error)) error {
-	if err := sleep(ctx, time.Duration(s.calm)*time.Second); err != nil {
-		return err
-	}
-	networks, err := networkPIDs()
-	if err != nil {
-		return err
-	}
+// measure asks only the kernel. It reads the memory at the end of the window.
+func (u *idleUse) measure(ctx context.Context, s idleSpec, pids []int) error {
 	before, err := loopbackBytes()
 	if err != nil {
 		return err
 	}
-	err = u.Daemon.during(s, daemons, func() error {
-		return u.Network.during(s, networks, func() error { return sleep(ctx, time.Duration(s.window)*time.Second) })
-	})
+	memberSeconds := float64(s.window * s.members)
+	millisPerSecond, err := cpuOf(pids, memberSeconds, func() error { return sleep(ctx, time.Duration(s.window)*time.Second) })
 	after, readErr := loopbackBytes()
-	u.Bytes = (after - before) / float64(s.window*s.members)
+	u.CPU, u.Bytes = millisPerSecond/10, (after-before)/memberSeconds
+	u.RSS, u.Anonymous = mebibytes(pids, "VmRSS")/float64(s.members), mebibytes(pids, "RssAnon")/float64(s.members)
 	return errors.Join(err, readErr)
-}
-
-// during takes the processor time while window runs, and the memory at its end.
-func (p *processUse) during(s idleSpec, pids []int, window func() error) error {
-	millisPerSecond, err := cpuOf(pids, float64(s.window*s.members), window)
-	p.CPU = millisPerSecond / 10
-	for _, pid := range pids {
-		status := fmt.Sprintf("/proc/%d/status", pid)
-		p.RSS += float64(procNumber(status, "VmRSS")) / 1024 / float64(s.members)
-		p.Anonymous += float64(procNumber(status, "RssAnon")) / 1024 / float64(s.members)
-	}
-	return err
 }

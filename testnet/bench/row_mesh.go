@@ -19,7 +19,7 @@ import (
 func betweenNodes(ctx context.Context, b *bench) error {
 	for range b.rounds {
 		var found []beside
-		if err := b.inNamespace(ctx, fmt.Sprint("far ", b.scaled(5, 1)), nil, &found); err != nil {
+		if err := b.inNamespace(ctx, fmt.Sprint("far ", b.scaled(5, 1)), &found); err != nil {
 			return err
 		}
 		b.addBeside("mesh", found, nil)

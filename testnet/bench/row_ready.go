@@ -22,7 +22,7 @@ const (
 func newPods(ctx context.Context, b *bench) error {
 	for range b.rounds {
 		var took series
-		if err := b.inNamespace(ctx, fmt.Sprint("ready ", b.scaled(readyPods, 10)), nil, &took); err != nil {
+		if err := b.inNamespace(ctx, fmt.Sprint("ready ", b.scaled(readyPods, 10)), &took); err != nil {
 			return err
 		}
 		what := fmt.Sprintf("a pod is Ready until the Service leads to it on all of %d nodes", readyNodes)

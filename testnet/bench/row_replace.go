@@ -79,6 +79,9 @@ type powerCut struct {
 	served   time.Duration // all replicas answer from other nodes
 }
 
+// cutCalm is how long the stand-ins of the last cut may take to end, and standbys to be made.
+const cutCalm = 6 * time.Second
+
 // powerCuts kills, one after the other, nodes that schedule the deployment, or
 // that do not and run a part of it.
 func (b *bench) powerCuts(ctx context.Context, t *testnet, scheduler bool, add func(powerCut)) error {
@@ -95,6 +98,9 @@ func (b *bench) powerCuts(ctx context.Context, t *testnet, scheduler bool, add f
 				victim = rest[i%len(rest)]
 			}
 			if err := await(ctx, o.allAlive); err != nil {
+				return err
+			}
+			if err := sleep(ctx, cutCalm); err != nil {
 				return err
 			}
 			cut, err := t.cutPower(ctx, o, victim)

@@ -34,7 +34,7 @@ const (
 func manyReplicas(ctx context.Context, b *bench) error {
 	nodes, pods := b.scaled(10, 3), b.scaled(1000, 30)
 	return b.withProcessRuntime(ctx, nodes, func(t *testnet, _ time.Duration) error {
-		pids, err := t.pids(ctx)
+		pids, err := t.allPIDs(ctx)
 		if err != nil {
 			return err
 		}
@@ -45,7 +45,7 @@ func manyReplicas(ctx context.Context, b *bench) error {
 		}
 		what := fmt.Sprintf("%d replicas on %d nodes, until all see all ready", pods, nodes)
 		b.figure("replicas", what, "s", "", b.atFullSize(atMost("<= 60 s", 60))).add(time.Since(began).Seconds(), 0)
-		b.figure("replicas", "- processor time of the daemons, per pod and node", "ms", "", goal{}).add(used, 0)
+		b.figure("replicas", "- processor time of the nodes, per pod and node", "ms", "", goal{}).add(used, 0)
 		began = time.Now()
 		if err := t.deploySleepers(ctx, pods, 2); err != nil {
 			return err

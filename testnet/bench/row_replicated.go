@@ -52,7 +52,7 @@ func replicatedVolumes(ctx context.Context, b *bench) error {
 		return err
 	}
 	var sent series
-	if err := b.inNamespace(ctx, fmt.Sprint("mend ", b.scaled(b.rounds, 1)), nil, &sent); err != nil {
+	if err := b.inNamespace(ctx, fmt.Sprint("mend ", b.scaled(b.rounds, 1)), &sent); err != nil {
 		return err
 	}
 	for _, mib := range sent {
@@ -172,11 +172,6 @@ func (b *bench) diskCost(ctx context.Context, v *volumes, count int) error {
 	if err != nil {
 		return err
 	}
-	window := time.Duration(b.scaled(60, 10)) * time.Second
-	millisPerSecond, err := cpuOf(pids, window.Seconds(), func() error { return sleep(ctx, window) })
-	if err != nil {
-		return err
-	}
 	mib := func(field string) (sum float64) {
 		for _, pid := range pids {
 			sum += float64(procNumber(fmt.Sprintf("/proc/%d/smaps_rollup", pid), field)) / 1024
@@ -186,11 +181,17 @@ func (b *bench) diskCost(ctx context.Context, v *volumes, count int) error {
 	line := func(what, unit string, g goal) *figure {
 		return b.figure("replicated", fmt.Sprintf("%s, volumes: %d", what, count), unit, "", g)
 	}
-	most := 16 + 8*count
-	line("PSS of the disk process and its holder", "MiB", atMost(fmt.Sprintf("<= %d MiB", most), float64(most))).add(mib("Pss"), 0)
-	line("- of which anonymous", "MiB", goal{}).add(mib("Pss_Anon"), 0)
-	line("- of which shared buffers", "MiB", goal{}).add(mib("Pss_Shmem"), 0)
-	line("their share of a core when idle", "%", atMost("<= 0.1 %", 0.1)).add(millisPerSecond/10, 0)
+	most, window := 16+8*count, time.Duration(b.scaled(30, 10))*time.Second
+	for range b.rounds {
+		millisPerSecond, err := cpuOf(pids, window.Seconds(), func() error { return sleep(ctx, window) })
+		if err != nil {
+			return err
+		}
+		line("PSS of the disk process and its holder", "MiB", atMost(fmt.Sprintf("<= %d MiB", most), float64(most))).add(mib("Pss"), 0)
+		line("- of which anonymous", "MiB", goal{}).add(mib("Pss_Anon"), 0)
+		line("- of which shared buffers", "MiB", goal{}).add(mib("Pss_Shmem"), 0)
+		line("their share of a core when idle", "%", atMost("<= 0.1 %", 0.1)).add(millisPerSecond/10, 0)
+	}
 	return nil
 }
 

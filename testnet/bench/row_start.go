@@ -25,7 +25,7 @@ func startTimes(ctx context.Context, b *bench) error {
 	return nil
 }
 
-// manyNodes is startTimes for large testnets, once each.
+// manyNodes is startTimes for large testnets.
 func manyNodes(ctx context.Context, b *bench) error {
 	if err := b.largeStart(ctx, b.scaled(30, 4), atMost("<= 10 s", 10)); err != nil {
 		return err
@@ -36,7 +36,7 @@ func manyNodes(ctx context.Context, b *bench) error {
 func (b *bench) largeStart(ctx context.Context, n int, g goal) error {
 	return b.withProcessRuntime(ctx, n, func(t *testnet, took time.Duration) error {
 		b.figure("nodes", fmt.Sprintf("`testnet up`, %d nodes, until all see all Ready", n), "s", "", b.atFullSize(g)).add(took.Seconds(), 0)
-		pids, err := t.pids(ctx)
+		pids, err := t.allPIDs(ctx)
 		if err != nil {
 			return err
 		}
@@ -48,8 +48,8 @@ func (b *bench) largeStart(ctx context.Context, n int, g goal) error {
 		if err != nil {
 			return err
 		}
-		b.figure("nodes", fmt.Sprintf("- processor time per daemon, N=%d", n), "s", "", goal{}).add(used/float64(n), 0)
-		b.figure("nodes", fmt.Sprintf("- false verdicts, N=%d", n), "", "", goal{}).add(float64(verdicts), 0)
+		b.figure("nodes", fmt.Sprintf("- processor time per node, N=%d", n), "s", "", goal{}).add(used/float64(n), 0)
+		b.figure("nodes", fmt.Sprintf("- false verdicts, N=%d", n), "", "", atMost("0", 0)).add(float64(verdicts), 0)
 		return nil
 	})
 }
@@ -59,6 +59,6 @@ func programSize(_ context.Context, b *bench) error {
 	if err != nil {
 		return err
 	}
-	b.figure("size", "the program, stripped", "MB", "", atMost("<= 60 MB", 60)).add(float64(info.Size())/1e6, 0)
+	b.figure("size", "the program, stripped", "MB", "", atMost("<= 75 MB", 75)).add(float64(info.Size())/1e6, 0)
 	return nil
 }

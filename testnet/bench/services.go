@@ -14,7 +14,7 @@ import (
 	"holon/node/network/agent"
 )
 
-// Rows N1 to N6 are about Services. They run `holon network`, the process of a node
+// The rows about Services run `holon network`, the process of a node
 // that carries connections, in a network namespace of its own, so that neither other
 // nodes nor the rules of this host are in the way. What a daemon would tell it, the
 // bench does. Each round has a namespace of its own, with holon and the peer in turn.
@@ -35,13 +35,13 @@ type beside struct {
 }
 
 var serviceRows = map[string]serviceRow{
-	"N2": {5, map[string]goal{byKernel + carriedBytes: atLeast(">= 0.5x", 0.5)}, onBothPaths(carriedData)},
-	"N3": {4, nil, onBothPaths(newConnections)},
-	"N4": {6, map[string]goal{pagesPerSecond: atLeast(">= 0.5x", 0.5)}, smallPages},
-	"N5": {4, map[string]goal{
+	"service":     {5, map[string]goal{byKernel + carriedBytes: atLeast(">= 0.5x", 0.5)}, onBothPaths(carriedData)},
+	"connections": {4, nil, onBothPaths(newConnections)},
+	"pages":       {6, map[string]goal{pagesPerSecond: atLeast(">= 0.5x", 0.5)}, smallPages},
+	"many-services": {4, map[string]goal{
 		byKernel + changedService + ", p99": atMost("<= 10 ms", 10), byProxy + changedService + ", p99": atMost("<= 10 ms", 10),
 	}, onBothPaths(manyServices)},
-	"N6": {5, nil, answeredNames},
+	"dns": {5, map[string]goal{answersPerSecond: atLeast(">= 0.7x", 0.7)}, answeredNames},
 }
 
 // The names of figures begin with the data path.
@@ -81,7 +81,7 @@ func ofServices(id string) func(ctx context.Context, b *bench) error {
 		}
 		for range b.rounds {
 			var found []beside
-			if err := b.inNamespace(ctx, fmt.Sprintf("services %s %g", id, length), nil, &found); err != nil {
+			if err := b.inNamespace(ctx, fmt.Sprintf("services %s %g", id, length), &found); err != nil {
 				return err
 			}
 			b.addBeside(id, found, r.goals)

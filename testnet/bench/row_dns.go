@@ -14,7 +14,9 @@ import (
 	"holon/node/network"
 )
 
-// answeredNames is N6: A records of 1,000 Services, asked for by UDP.
+const answersPerSecond = "answers, 64 clients"
+
+// answeredNames is the row dns: A records of 1,000 Services, asked for by UDP.
 func answeredNames(ctx context.Context, n *serviceNode, length time.Duration) (found []beside, err error) {
 	services := make([]network.Service, servicesMany)
 	for i := range services {
@@ -43,7 +45,7 @@ func answeredNames(ctx context.Context, n *serviceNode, length time.Duration) (f
 			costs[i] = (after - before) * 1e6 / (rates[i] * length.Seconds())
 		}
 		found = []beside{
-			{"answers, 64 clients", "/s", "dnsmasq", rates[0], rates[1]},
+			{answersPerSecond, "/s", "dnsmasq", rates[0], rates[1]},
 			{"- processor time of the server for one", "us", "dnsmasq", costs[0], costs[1]},
 		}
 		return nil

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -9,7 +8,7 @@ import (
 	"time"
 )
 
-// detection is P8: how long after the death of a member all others have declared
+// detection is the row detection: how long after the death of a member all others have declared
 // it, as each of them shows it. Ten members are processes: whole holon daemons,
 // whose API shows the node as out of reach, and programs that hold a memberlist with
 // its LAN defaults and nothing else. A silent death is SIGSTOP: sockets stay
@@ -20,26 +19,18 @@ import (
 // socket without a word, which over UDP nobody hears, either.
 func detection(ctx context.Context, b *bench) error {
 	deaths := b.scaled(b.cuts, min(b.cuts, 2))
-	for round := range b.rounds {
-		job := deathsSpec{members: 10, silent: deaths, closed: deaths} // the row "idle" has their traffic
-		if round == 0 {
-			job.busy = b.busySeconds()
-		}
-		if err := b.compareDeaths(ctx, "N=10", "holon", "memberlist", job); err != nil {
-			return err
-		}
-		job = deathsSpec{members: 100, silent: deaths, idle: b.scaled(60, 5)}
-		if err := b.compareDeaths(ctx, "N=100, detectors alone", "swim", "memberlist-inproc", job); err != nil {
-			return err
-		}
+	job := deathsSpec{members: 10, silent: deaths, closed: deaths, busy: b.busySeconds()} // the row idle-many has their traffic
+	if err := b.compareDeaths(ctx, "N=10", "holon", "memberlist", job); err != nil {
+		return err
 	}
-	return nil
+	job = deathsSpec{members: 100, silent: deaths, idle: b.scaled(60, 5)}
+	return b.compareDeaths(ctx, "N=100, detectors alone", "swim", "memberlist-inproc", job)
 }
 
-// busySeconds is how long false verdicts are counted: half an hour is the goal's.
+// busySeconds is how long false verdicts are counted in one round. The goal is about half an hour in all.
 func (b *bench) busySeconds() int {
 	if os.Getenv("HOLON_TEST_LONG") != "" {
-		return 30 * 60
+		return 30 * 60 / b.rounds
 	}
 	return b.scaled(60, 8)
 }
@@ -62,22 +53,22 @@ func (b *bench) compareDeaths(ctx context.Context, size, holon, peer string, job
 		result *deaths
 	}{{holon, &ours}, {peer, &theirs}} {
 		text := fmt.Sprintf("deaths %s %d %d %d %d %d", side.kind, job.members, job.silent, job.closed, job.idle, job.busy)
-		if err := b.inNamespace(ctx, text, bytes.NewReader(nil), side.result); err != nil {
+		if err := b.inNamespace(ctx, text, side.result); err != nil {
 			return fmt.Errorf("%s: %w", side.kind, err)
 		}
 	}
 	const name = "memberlist"
-	b.addQuantiles("P8", fmt.Sprintf("silent death, %s, of %d", size, job.silent), name, ours.Silent, theirs.Silent, goal{}, atMost("<= 0.5x", 0.5))
+	b.addQuantiles("detection", fmt.Sprintf("silent death, %s, of %d", size, job.silent), name, ours.Silent, theirs.Silent, goal{}, atMost("<= 0.5x", 0.5))
 	if job.closed > 0 {
-		b.addQuantiles("P8", fmt.Sprintf("closed socket, %s, of %d", size, job.closed), name, ours.Closed, theirs.Closed, goal{}, atMost("<= 0.1x", 0.1))
+		b.addQuantiles("detection", fmt.Sprintf("closed socket, %s, of %d", size, job.closed), name, ours.Closed, theirs.Closed, goal{}, atMost("<= 0.1x", 0.1))
 	}
 	if job.idle > 0 {
-		b.figure("P8", "idle, per node, "+size, "B/s", name, goal{}).add(ours.Idle, theirs.Idle)
+		b.figure("detection", "idle, per node, "+size, "B/s", name, goal{}).add(ours.Idle, theirs.Idle)
 	}
 	if job.busy > 0 {
 		what := fmt.Sprintf("false verdicts in %d s of busy cores, %s", job.busy, size)
-		b.figure("P8", what, "", "", atMost("0", 0)).add(float64(ours.False), 0)
-		b.figure("P8", "- beside memberlist's", "", name, goal{}).add(float64(ours.False), float64(theirs.False))
+		b.figure("detection", what, "", "", atMost("0", 0)).add(float64(ours.False), 0)
+		b.figure("detection", "- beside memberlist's", "", name, goal{}).add(float64(ours.False), float64(theirs.False))
 	}
 	return nil
 }
@@ -109,7 +100,6 @@ func deathsJob(ctx context.Context, b *bench, text string) (any, error) {
 	return &result, with(ctx, b, o, func(m mortals) error { return measureDeaths(ctx, m, o, job, &result) })
 }
 
-// Times of P8.
 const (
 	// deathCalm is how long a cluster is left alone once everybody is alive, so that
 	// what is gossiped of a return is not gossiped into the next death.

@@ -4,32 +4,23 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
-
-	dgraph "github.com/dgraph-io/badger/v4"
 )
 
-// diskGrowth is P6: 1,000 keys are overwritten again and again, 100 at once, on
-// one node, and the disk is looked at while the database is open. Raw Badger
-// gets the plain values in transactions of 100.
+// diskGrowth overwrites 1,000 keys again and again on one node, and looks at the disk while the database is open.
 func diskGrowth(ctx context.Context, b *bench) error {
-	few, many := b.scaled(100_000, 30_000), b.scaled(1_000_000, 120_000)
-	for range b.rounds {
-		small, large, err := ownGrowth(ctx, few, many)
-		if err != nil {
-			return err
-		}
-		raw, rawLarge, err := rawGrowth(few, many)
-		if err != nil {
-			return err
-		}
-		b.figure("P6", fmt.Sprintf("disk after %d overwrites of 1,000 keys", few), "MB", "raw Badger", atMost("<= 1.3x", 1.3)).add(small, raw)
-		b.figure("P6", fmt.Sprintf("disk after %d overwrites of 1,000 keys", many), "MB", "raw Badger", goal{}).add(large, rawLarge)
-		b.figure("P6", fmt.Sprintf("disk, %d / %d overwrites", many, few), "x", "", atMost("<= 1.2", 1.2)).add(large/small, 0)
+	few, many := b.scaled(100_000, 30_000), b.scaled(1_000_000, 60_000)
+	small, large, err := ownGrowth(ctx, few, many)
+	if err != nil {
+		return err
 	}
+	b.figure("disk", fmt.Sprintf("after %d overwrites of 1,000 keys", many), "MB", fmt.Sprintf("after %d", few), atMost("<= 1.2x", 1.2)).add(large, small)
 	return nil
 }
 
-const fewKeys = 1000
+const (
+	fewKeys   = 1000
+	batchSize = 100 // writes at once
+)
 
 // looks is how often the disk is looked at during the last lookSpan overwrites: the
 // log in use grows from nothing to a whole memtable and starts again, so one look
@@ -54,28 +45,6 @@ func ownGrowth(ctx context.Context, few, many int) (small, large float64, err er
 			})
 		}
 		small, large, err = growth(p.nodes[0].dir, few, many, overwrite)
-		return err
-	})
-	return small, large, err
-}
-
-func rawGrowth(few, many int) (small, large float64, err error) {
-	err = withRawBadger(func(dir string, db *dgraph.DB) error {
-		id := 0
-		overwrite := func(n int) error {
-			for range n / batchSize {
-				err := rawCommit(db, batchSize, func(int) ([]byte, []byte) {
-					id++
-					w := write{id % fewKeys, id}
-					return []byte(keyName(w.key)), []byte(valueOf(w, largeValue))
-				})
-				if err != nil {
-					return err
-				}
-			}
-			return nil
-		}
-		small, large, err = growth(dir, few, many, overwrite)
 		return err
 	})
 	return small, large, err

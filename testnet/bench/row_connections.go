@@ -9,7 +9,9 @@ import (
 // connectionsMax bounds how many connections are made in turn: each leaves a port waiting for a while.
 const connectionsMax = 5000
 
-// newConnections is N3: a connection is new until the pod has answered with a byte.
+const newConnection = "connect, one byte there and back, one after the other"
+
+// newConnections counts a connection as new until the pod has answered with a byte.
 func newConnections(ctx context.Context, n *serviceNode, length time.Duration) ([]beside, error) {
 	service, err := n.toStream(ctx)
 	if err != nil {
@@ -29,10 +31,9 @@ func compareConnections(ctx context.Context, service, pod string, length time.Du
 			took[i] = append(took[i], micros(time.Since(began)))
 		}
 	}
-	const what = "connect, one byte there and back, one after the other"
 	return []beside{
-		{what + ", p50", "us", directly, took[0].quantile(0.5), took[1].quantile(0.5)},
-		{what + ", p99", "us", directly, took[0].quantile(0.99), took[1].quantile(0.99)},
+		{newConnection + ", p50", "us", directly, took[0].quantile(0.5), took[1].quantile(0.5)},
+		{newConnection + ", p99", "us", directly, took[0].quantile(0.99), took[1].quantile(0.99)},
 	}, nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// writeGap is P10: clients write one after the other, each through a member of
+// writeGap is the row gap: clients write one after the other, each through a member of
 // its own, while a member is killed; the figure is the longest time from one
 // acknowledgement to the next. Under etcd the leader is killed. The client of a
 // killed holon node goes on with the next node that its kubeconfig knows.
@@ -42,9 +42,9 @@ func writeGap(ctx context.Context, b *bench) error {
 		if err != nil {
 			return err
 		}
-		b.figure("P10", "longest write gap, clients of survivors", "ms", "etcd, leader killed", atMost("<= 0.05x", 0.05)).
+		b.figure("gap", "longest write gap, clients of survivors", "ms", "etcd, leader killed", atMost("<= 0.05x", 0.05)).
 			add(millis(max(gaps[1], gaps[2])), millis(theirs))
-		b.figure("P10", "longest write gap, client of the killed node", "ms", "", atMost("<= 1 s", 1000)).add(millis(gaps[0]), 0)
+		b.figure("gap", "longest write gap, client of the killed node", "ms", "", atMost("<= 1 s", 1000)).add(millis(gaps[0]), 0)
 	}
 	return nil
 }

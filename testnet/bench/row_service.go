@@ -22,7 +22,7 @@ func (n *serviceNode) toStream(ctx context.Context) (string, error) {
 	return entrance(&s), n.tell(ctx, network.Update{Services: []network.Service{s}})
 }
 
-// carriedData is N2: what a connection through a Service carries beside one to the pod itself.
+// carriedData is the row service: what a connection through a Service carries beside one to the pod itself.
 func carriedData(ctx context.Context, n *serviceNode, length time.Duration) ([]beside, error) {
 	service, err := n.toStream(ctx)
 	if err != nil {

@@ -17,7 +17,7 @@ const (
 	changesEvery   = 20 * time.Millisecond
 )
 
-// manyServices is N5: what 1,000 Services take in the network process, and how long the change of one takes there:
+// manyServices is the row many-services: what 1,000 Services take in the network process, and how long the change of one takes there:
 // the endpoints of a Service whose pods are elsewhere become podStream, which has to answer then.
 func manyServices(ctx context.Context, n *serviceNode, length time.Duration) ([]beside, error) {
 	var memory [2]float64
@@ -30,11 +30,11 @@ func manyServices(ctx context.Context, n *serviceNode, length time.Duration) ([]
 		if err := n.tell(ctx, u); err != nil {
 			return nil, err
 		}
-		settled, err := settledMemory(ctx, []int{n.pid()})
-		if err != nil {
+		if err := awaitSettled(ctx, []int{n.pid()}); err != nil {
 			return nil, err
 		}
-		memory[i] = settled["VmRSS"].median()
+		memory[i] = mebibytes([]int{n.pid()}, "VmRSS")
+		var err error
 		if took[i], err = n.changes(ctx, count, int(length/changesEvery)); err != nil {
 			return nil, err
 		}

@@ -19,7 +19,7 @@ const (
 	pagesPerSecond = "pages of 1,000 bytes, 64 connections"
 )
 
-// smallPages is N4: the same page of the same pod through an Ingress and through nginx.
+// smallPages is the row pages: the same page of the same pod through an Ingress and through nginx.
 func smallPages(ctx context.Context, n *serviceNode, length time.Duration) (found []beside, err error) {
 	s := serviceOf(1, 1, netip.MustParseAddrPort(podPage))
 	web := network.Ingress{

@@ -12,54 +12,43 @@ import (
 	"time"
 )
 
-// replacementStarts is P9: the power of a node is cut; until the last of its replicas
+// replacementStarts is the row failover: the power of a node is cut; until the last of its replicas
 // writes its first line on another node, beside what the same cuts took until every
 // other node had declared it and what a container's start takes here.
 func replacementStarts(ctx context.Context, b *bench) error {
-	start, err := b.podmanStart(ctx)
-	peer := "own detection p99 + 2x podman start"
-	if err != nil {
-		if ctx.Err() != nil {
-			return err
-		}
-		say("no podman start is allowed for, as it cannot be measured here: %v", err)
-		peer = "own detection p99"
-	}
+	onPodman := *b
+	onPodman.runtime, onPodman.cuts = "podman", b.scaled(cutsPerRound, 1)
 	for range b.rounds {
-		err := b.withReplicas(ctx, func(t *testnet) error {
-			for _, scheduler := range []bool{true, false} {
-				what := "power cut of another node, " + b.runtime + " runtime"
-				if scheduler {
-					what = "power cut of the scheduler, " + b.runtime + " runtime"
-				}
-				var declared, started series
-				err := b.powerCuts(ctx, t, scheduler, func(c powerCut) {
-					declared, started = append(declared, millis(c.declared)), append(started, millis(c.started))
-				})
-				if err != nil {
-					return err
-				}
-				b.figure("P9", what+fmt.Sprintf(", p99 of %d", len(started)), "ms", peer, atMost("<= 1.0x", 1)).
-					add(started.quantile(0.99), declared.quantile(0.99)+2*start)
-				for _, q := range []struct {
-					name  string
-					value float64
-				}{{"p50", started.median()}, {"max", started.max()}} {
-					b.figure("P9", "- "+what+", "+q.name, "ms", "", goal{}).add(q.value, 0)
-				}
-				b.figure("P9", "- "+what+", own detection p99", "ms", "", goal{}).add(declared.quantile(0.99), 0)
-			}
-			return nil
-		})
+		start, err := onPodman.podmanStart(ctx)
 		if err != nil {
 			return err
 		}
-	}
-	if start > 0 {
-		b.figure("P9", "- podman start", "ms", "", goal{}).add(start, 0)
+		b.figure("failover", "`podman run`, to compare", "ms", "", goal{}).add(start, 0)
+		for _, warm := range []bool{false, true} {
+			var declared, started, after series
+			if err := onPodman.withReplicas(ctx, func(t *testnet) error {
+				if _, err := t.run(ctx, "--kubeconfig", filepath.Join(t.dir, "kubeconfig"), "annotate", "deploy/web", fmt.Sprint("holon.dev/warm-standby=", warm)); err != nil {
+					return err
+				}
+				return onPodman.powerCuts(ctx, t, true, func(c powerCut) {
+					declared, started = append(declared, millis(c.declared)), append(started, millis(c.started))
+					after = append(after, millis(c.started-c.declared))
+				})
+			}); err != nil {
+				return err
+			}
+			what, g := "power cut of the workload's scheduler, p50", goal{}
+			if warm {
+				what, g = "the same with warm standbys", atMost("<= 300 ms", 300)
+			}
+			b.figure("failover", what, "ms", "own detection", goal{}).add(started.median(), declared.median())
+			b.figure("failover", fmt.Sprintf("- of which after the detection, standbys: %v", warm), "ms", "", g).add(after.median(), 0)
+		}
 	}
 	return nil
 }
+
+const cutsPerRound = 3
 
 // podmanStarts is how many starts the median is of.
 const podmanStarts = 7
@@ -68,9 +57,7 @@ const podmanStarts = 7
 // milliseconds: on the service that a testnet sets up here, with an image that is
 // there, from before the client.
 func (b *bench) podmanStart(ctx context.Context) (median float64, err error) {
-	one := *b
-	one.runtime = "podman"
-	t, _, err := one.start(ctx, 1)
+	t, _, err := b.start(ctx, 1)
 	if err != nil {
 		return 0, err
 	}

@@ -24,16 +24,16 @@ const (
 	bareWire     = "bare veth"
 )
 
-// betweenHosts is N1: two network namespaces and a veth, a network process in each, the client in the first and the pod in the
+// betweenHosts is the row hosts: two network namespaces and a veth, a network process in each, the client in the first and the pod in the
 // second. The same pod is reached by a Service, by its address in the pod network, by a tunnel without holon, and by the wire.
 func betweenHosts(ctx context.Context, b *bench) error {
-	goals := map[string]goal{serviceBytes: atLeast(">= 1.0x", 1), serviceTrip: atMost("<= 0.8x", 0.8)}
+	goals := map[string]goal{serviceBytes: atLeast(">= 1.0x", 1), serviceTrip: atMost("<= 0.8x", 0.8), "a Service: " + newConnection + ", p50": atMost("<= 3x", 3)}
 	for range b.rounds {
 		var found []beside
-		if err := b.inNamespace(ctx, fmt.Sprint("hosts ", b.scaled(2, 1), "s"), nil, &found); err != nil {
+		if err := b.inNamespace(ctx, fmt.Sprint("hosts ", b.scaled(2, 1), "s"), &found); err != nil {
 			return err
 		}
-		b.addBeside("N1", found, goals)
+		b.addBeside("hosts", found, goals)
 	}
 	return nil
 }

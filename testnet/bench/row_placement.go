@@ -8,7 +8,7 @@ import (
 	"holon/scheduler/schedulertest"
 )
 
-// placement is P11: the scheduler alone, in this process, on one core: 50 workloads
+// placement is the row placement: the scheduler alone, in this process, on one core: 50 workloads
 // of 100 pods onto empty nodes in three zones, a fresh view each time. What
 // kube-scheduler's own benchmarks publish stands beside it as it is published; it
 // runs elsewhere, and its pods go through an API server.
@@ -29,7 +29,7 @@ func placement(ctx context.Context, b *bench) error {
 					least = atLeast(">= 10,000/s", 10_000)
 				}
 				what := fmt.Sprintf("%s, %d nodes (kube-scheduler, published: %s /s)", c, nodes, published[c])
-				b.figure("P11", what, "/s", "", least).add(rate, 0)
+				b.figure("placement", what, "/s", "", least).add(rate, 0)
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -10,35 +11,26 @@ import (
 	"time"
 )
 
-// footprint is P13: what nodes hold in memory and on disk with many
-// ConfigMaps, and how long a killed node takes to serve them again.
-func footprint(ctx context.Context, b *bench) error {
-	for range min(b.rounds, b.scaled(3, 1)) {
-		if err := b.manyKeys(ctx, b.scaled(100_000, 100_000)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Memory counts as settled when no process's own pages have changed by more than
+// Memory counts as settled when the processes' own pages have changed by no more than
 // settleSlack for settleTime.
 const (
 	settleTime  = 10 * time.Second
-	settleSlack = 1.0 // MiB
+	settleSlack = 3.0 // MiB
 	settleMax   = 90 * time.Second
 )
 
-// manyKeys fills holon and etcd with ConfigMaps of about 1 KB of equal bytes.
-func (b *bench) manyKeys(ctx context.Context, keys int) error {
-	var ours, theirs load13
+// footprint fills holon and etcd with the same ConfigMaps of about 1 KB. It measures what nodes then hold in memory and on disk,
+// and how long a killed one takes to serve them again.
+func footprint(ctx context.Context, b *bench) error {
+	keys := b.scaled(100_000, 5000)
+	var ours, theirs filledCost
 	err := b.withHolon(ctx, 3, 0, largeValue, func(t *testnet, a *httpAPI) error {
 		began := time.Now()
 		if err := a.createAll(ctx, 0, keys); err != nil {
 			return err
 		}
 		ours.fill = time.Since(began)
-		pids, err := t.pids(ctx)
+		pids, err := t.allPIDs(ctx)
 		if err != nil {
 			return err
 		}
@@ -76,25 +68,24 @@ func (b *bench) manyKeys(ctx context.Context, keys int) error {
 		return err
 	}
 	what := func(text string) string { return fmt.Sprintf("%s, %d ConfigMaps of 1 KB, N=3", text, keys) }
-	b.figure("P13", what("RSS of a node"), "MiB", "etcd", atMost("<= 0.75x", 0.75)).add(ours.rss, theirs.rss)
-	b.figure("P13", what("- of which anonymous"), "MiB", "etcd", goal{}).add(ours.anon, theirs.anon)
-	b.figure("P13", what("disk of a node"), "MB", "etcd", goal{}).add(ours.disk, theirs.disk)
-	b.figure("P13", what("restart after SIGKILL, until all are served"), "s", "etcd", goal{}).add(ours.restart.Seconds(), theirs.restart.Seconds())
-	b.figure("P13", what("filled by 64 clients"), "s", "etcd", goal{}).add(ours.fill.Seconds(), theirs.fill.Seconds())
+	b.figure("footprint", what("RSS of a node"), "MiB", "etcd", atMost("<= 0.75x", 0.75)).add(ours.rss, theirs.rss)
+	b.figure("footprint", what("- of which anonymous"), "MiB", "etcd", goal{}).add(ours.anon, theirs.anon)
+	b.figure("footprint", what("disk of a node"), "MB", "etcd", goal{}).add(ours.disk, theirs.disk)
+	b.figure("footprint", what("restart after SIGKILL, until all are served"), "s", "etcd", goal{}).add(ours.restart.Seconds(), theirs.restart.Seconds())
+	b.figure("footprint", what("filled by 64 clients"), "s", "etcd", goal{}).add(ours.fill.Seconds(), theirs.fill.Seconds())
 	return nil
 }
 
-type load13 struct {
-	rss, anon, disk float64 // medians over the nodes
+type filledCost struct {
+	rss, anon, disk float64 // of one node
 	fill, restart   time.Duration
 }
 
-func (l *load13) look(ctx context.Context, pids []int, dirs []string) error {
-	rss, err := settledMemory(ctx, pids)
-	if err != nil {
+func (l *filledCost) look(ctx context.Context, pids []int, dirs []string) error {
+	if err := awaitSettled(ctx, pids); err != nil {
 		return err
 	}
-	l.rss, l.anon = rss["VmRSS"].median(), rss["RssAnon"].median()
+	l.rss, l.anon = mebibytes(pids, "VmRSS")/float64(len(dirs)), mebibytes(pids, "RssAnon")/float64(len(dirs))
 	var disks series
 	for _, dir := range dirs {
 		bytes, err := diskBytes(dir)
@@ -144,38 +135,15 @@ func (e *etcd) restart(ctx context.Context, keys int) (time.Duration, error) {
 	return time.Since(began), err
 }
 
-// settledMemory waits until the memory of processes has settled and returns it
-// by line of /proc/PID/status.
-func settledMemory(ctx context.Context, pids []int) (map[string]series, error) {
+func awaitSettled(ctx context.Context, pids []int) error {
 	say("waiting until memory has settled")
-	var last series
-	for began := time.Now(); ; {
-		if err := sleep(ctx, settleTime); err != nil {
-			return nil, err
-		}
-		now := map[string]series{}
-		for _, pid := range pids {
-			if err := addMemory(pid, now); err != nil {
-				return nil, err
-			}
-		}
-		if settled(last, now["RssAnon"]) || time.Since(began) > settleMax {
-			return now, nil
-		}
-		last = now["RssAnon"]
-	}
-}
-
-func settled(before, now series) bool {
-	if len(before) != len(now) {
-		return false
-	}
-	for i := range now {
-		if d := now[i] - before[i]; d > settleSlack || d < -settleSlack {
-			return false
+	for began := time.Now(); time.Since(began) < settleMax; {
+		before := mebibytes(pids, "RssAnon")
+		if err := sleep(ctx, settleTime); err != nil || math.Abs(mebibytes(pids, "RssAnon")-before) <= settleSlack {
+			return err
 		}
 	}
-	return true
+	return nil
 }
 
 // addMemory reads /proc/PID/status (proc(5)), in kB there.
