@@ -36,7 +36,9 @@ func (r *Runtime) EnsurePod(ctx context.Context, spec runtime.Spec) error {
 	if err := r.ensureImages(ctx, spec, v); err != nil {
 		return err
 	}
-	if v == nil {
+	// Podman makes a pod in several steps. One that a power cut has interrupted may look whole and refuse every container
+	// ("cgroup is not set"), so a sandbox that is empty and does not run is made anew.
+	if v == nil || len(v.attempts) == 0 && !v.alive() {
 		if v, err = r.createPod(ctx, spec); err != nil {
 			return err
 		}
@@ -81,7 +83,7 @@ func (v *podView) complete(spec runtime.Spec) bool {
 }
 
 // createPod makes the Podman pod with its infra container. It is called when
-// there is no container of the run, so a pod of that name is either the half
+// the run has no other container, so a pod of that name is either the half
 // of ours that a crash left, or somebody else's.
 func (r *Runtime) createPod(ctx context.Context, spec runtime.Spec) (*podView, error) {
 	op := "create pod " + podName(spec.ID)

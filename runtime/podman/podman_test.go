@@ -275,8 +275,8 @@ func TestHalfMadePods(t *testing.T) {
 	}
 	ensure(t, r, spec)
 	again, err := r.view(t.Context(), spec.ID)
-	if err != nil || again.pod != v.pod {
-		t.Fatalf("half a pod was not completed but replaced: %v", err)
+	if err != nil || again.pod == v.pod {
+		t.Fatalf("half a pod was trusted, and not replaced: %v", err)
 	}
 	podman(t, "rm", "-f", containerName(spec.ID, "main", 0))
 	if err := r.StopPod(t.Context(), spec.ID, 0); err != nil {
