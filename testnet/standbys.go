@@ -20,6 +20,11 @@ func (w *World) askForStandbys(deployment map[string]any) {
 // auditStandby checks that the order for a standby is never one for a pod that has begun.
 func (n *Node) auditStandby(o *core.Order) {
 	n.w.Counts.Standbys++
+	for _, use := range o.Sealed {
+		if !use.ForPull {
+			n.w.violate("anytime: %s wants a secret or token for the standby %s", n.name, o.Run)
+		}
+	}
 	for _, p := range n.host.Statuses(n.w.now) {
 		if p.ID == o.Run && slices.ContainsFunc(p.Containers, func(c runtime.ContainerStatus) bool { return !c.StartedAt.IsZero() }) {
 			n.w.violate("anytime: %s orders %v for the standby %s, which has begun", n.name, o.Kind, o.Run)

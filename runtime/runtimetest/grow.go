@@ -77,18 +77,26 @@ func testGrow(h *harness, between func()) {
 
 // testStandby makes a pod without starting anything, and then starts it where it stands.
 func testStandby(h *harness) {
-	spec := h.pod(h.container("app", forever))
-	spec.Standby = true
+	main := h.container("main", forever)
+	main.Mounts = []runtime.Mount{{Volume: "token", Path: "/holon-token"}}
+	token := func(text string) []runtime.Volume {
+		return []runtime.Volume{{Name: "token", Secret: true, Files: []runtime.File{{Path: "token", Data: []byte(text)}}}}
+	}
+	spec := h.pod(main)
+	spec.Standby, spec.Volumes = true, token("")
 	h.ensure(spec)
 	h.ensure(spec)
 	waiting, listed := h.status(spec.ID)
-	if c := find(waiting, "app"); !listed || c.State != "" && c.State != runtime.Created {
+	if c := find(waiting, "main"); !listed || c.State != "" && c.State != runtime.Created {
 		h.t.Fatalf("the standby is %+v", waiting)
 	}
-	spec.Standby = false
+	spec.Standby, spec.Volumes = false, token("issued")
 	h.ensure(spec)
-	h.awaitState(spec.ID, "app", 0, runtime.Running)
+	h.awaitState(spec.ID, "main", 0, runtime.Running)
 	if started, _ := h.status(spec.ID); started.IP != waiting.IP {
 		h.t.Fatalf("the pod has the address %q, and its standby had %q", started.IP, waiting.IP)
+	}
+	if got := h.reads(spec, "cat "+h.Path("/holon-token")+"/token"); got != "issued" {
+		h.t.Fatalf("the pod has the token %q of its standby", got)
 	}
 }

@@ -2,12 +2,18 @@ package run
 
 import (
 	"slices"
+	"time"
 
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
+	"holon/node/core/podspec"
 	"holon/runtime"
 )
+
+// standbyCalm is how long a new standby waits. It is usually named because a node has failed, and the stand-ins that start
+// at that moment may be fetching the same image from the same peer.
+const standbyCalm = 3 * time.Second
 
 // standbys are the pods that this node keeps ready to start: images and a sandbox, and no container. Each has the ID of the run
 // that it would become, so the order that starts a stand-in finds it. Until then it is no run: it is not admitted or reported.
@@ -16,22 +22,22 @@ type standbys struct {
 	wanted map[crdt.UID]map[state.RunID]*record // records that are only there to make a spec from
 	seen   map[state.RunID]bool                 // the runtime has them
 	made   map[state.RunID]bool                 // by this daemon; after a reboot a sandbox is there, but does not run
-	failed map[state.RunID]setback
+	later  map[state.RunID]putOff
 	// busy is the one whose order is under way. There is no hurry, so one at a time is enough.
 	busy    state.RunID
 	changed bool
-	retryAt step.Instant // 0: nothing has failed
+	retryAt step.Instant // 0: nothing is put off
 }
 
-type setback struct {
-	message string
-	retryAt step.Instant
+type putOff struct {
+	message string // of the last failure
+	until   step.Instant
 }
 
 func newStandbys(env *step.Env) standbys {
 	return standbys{
 		env: env, wanted: map[crdt.UID]map[state.RunID]*record{},
-		seen: map[state.RunID]bool{}, made: map[state.RunID]bool{}, failed: map[state.RunID]setback{},
+		seen: map[state.RunID]bool{}, made: map[state.RunID]bool{}, later: map[state.RunID]putOff{},
 	}
 }
 
@@ -39,6 +45,11 @@ func newStandbys(env *step.Env) standbys {
 func (sb *standbys) want(uid crdt.UID, all map[state.RunID]*record) {
 	if len(all)+len(sb.wanted[uid]) == 0 {
 		return
+	}
+	for id := range all {
+		if sb.wanted[uid][id] == nil {
+			sb.later[id] = putOff{until: sb.env.Now + standbyCalm}
+		}
 	}
 	if sb.wanted[uid], sb.changed = all, true; len(all) == 0 {
 		delete(sb.wanted, uid)
@@ -76,11 +87,11 @@ func (sb *standbys) next(runs map[state.RunID]*record) (prepare *record, remove 
 		}
 	}
 	sb.retryAt = 0
-	for id, f := range sb.failed {
+	for id, f := range sb.later {
 		if wanted[id] == nil && !sb.seen[id] {
-			delete(sb.failed, id)
-		} else if f.retryAt > now {
-			sb.retryAt = step.Sooner(sb.retryAt, f.retryAt)
+			delete(sb.later, id)
+		} else if f.until > now {
+			sb.retryAt = step.Sooner(sb.retryAt, f.until)
 		}
 	}
 	for id := range sb.made {
@@ -88,7 +99,7 @@ func (sb *standbys) next(runs map[state.RunID]*record) (prepare *record, remove 
 			delete(sb.made, id)
 		}
 	}
-	free := func(id state.RunID) bool { return runs[id] == nil && sb.failed[id].retryAt <= now }
+	free := func(id state.RunID) bool { return runs[id] == nil && sb.later[id].until <= now }
 	for _, id := range step.SortedKeys(sb.seen) {
 		if wanted[id] == nil && free(id) {
 			return nil, id
@@ -109,26 +120,26 @@ func (sb *standbys) ordered(o *Order, err *runtime.Error) {
 	sb.busy, sb.changed = "", true
 	switch {
 	case err != nil && err.Kind == runtime.Pulling:
-		sb.failed[id] = setback{retryAt: sb.env.Now + pullingMax}
+		sb.later[id] = putOff{until: sb.env.Now + pullingMax}
 	case err != nil:
 		sb.fail(id, err)
 	case o.Kind == Stop:
 		delete(sb.seen, id)
 	case sb.seen[id]:
 		sb.made[id] = true
-		delete(sb.failed, id)
+		delete(sb.later, id)
 	default: // the list after the order has failed
-		sb.failed[id] = setback{retryAt: sb.env.Now + pullingMax}
+		sb.later[id] = putOff{until: sb.env.Now + pullingMax}
 	}
 }
 
 func (sb *standbys) fail(id state.RunID, err error) {
 	for _, some := range sb.wanted {
-		if r := some[id]; r != nil && sb.failed[id].message != err.Error() {
+		if r := some[id]; r != nil && sb.later[id].message != err.Error() {
 			sb.env.Warn(r.workload.Key, "StandbyFailed", "%s has no warm standby of slot %d: %v", sb.env.Node, r.slot.ID.Index, err)
 		}
 	}
-	sb.failed[id], sb.changed = setback{err.Error(), sb.env.Now + orderRetryMax}, true
+	sb.later[id], sb.changed = putOff{err.Error(), sb.env.Now + orderRetryMax}, true
 }
 
 // standbysOf lists what this node is to keep ready of a workload, which may be nil.
@@ -171,7 +182,8 @@ func (rn *Runner) tendStandbys() {
 				sb.fail(r.id, err)
 				continue
 			}
-			o.Spec.Standby = true
+			// Secrets and tokens are for its containers, and a token can only be bound to a pod that is listed.
+			o.Spec.Standby, o.Sealed = true, slices.DeleteFunc(o.Sealed, func(use podspec.SealedUse) bool { return !use.ForPull })
 		}
 		sb.busy, rn.out.Orders = state.RunID(o.Run), append(rn.out.Orders, o)
 	}
