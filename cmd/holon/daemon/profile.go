@@ -1,10 +1,12 @@
 package daemon
 
 import (
+	"io"
 	"net/http"
 	"os"
 	goruntime "runtime"
 	"runtime/pprof"
+	"runtime/trace"
 	"strconv"
 	"time"
 )
@@ -26,21 +28,27 @@ func StopHeapSampling() {
 	}
 }
 
-// serveProfile writes a profile for `go tool pprof`: of the CPU during
-// ?seconds=N, or of the heap, goroutines and what else runtime/pprof knows.
+// recorders take ?seconds=N. A trace is for `go tool trace`, and shows what wakes an idle node.
+var recorders = map[string]struct {
+	start func(io.Writer) error
+	stop  func()
+}{"cpu": {pprof.StartCPUProfile, pprof.StopCPUProfile}, "trace": {trace.Start, trace.Stop}}
+
+// serveProfile writes what a recorder has, or a profile for `go tool pprof`
+// of the heap, goroutines and what else runtime/pprof knows.
 func serveProfile(w http.ResponseWriter, r *http.Request, name string) {
-	if name == "cpu" {
+	if record, timed := recorders[name]; timed {
 		seconds, err := strconv.Atoi(r.URL.Query().Get("seconds"))
 		length := time.Duration(seconds) * time.Second
 		if err != nil || length <= 0 || length > maxProfileDuration {
 			http.Error(w, "seconds must be between 1 and 60", http.StatusBadRequest)
 			return
 		}
-		if err := pprof.StartCPUProfile(w); err != nil {
+		if err := record.start(w); err != nil {
 			http.Error(w, err.Error(), http.StatusConflict)
 			return
 		}
-		defer pprof.StopCPUProfile()
+		defer record.stop()
 		select {
 		case <-r.Context().Done():
 		case <-time.After(length):
