@@ -148,7 +148,7 @@ var imports = map[string][]string{
 	"node/acme":                {},
 	"node/network/datagram":    {},
 	"node/network/trunk":       {"node/network", "runtime/share"},
-	"node/network/direct":      {"node/network", "node/network/listen", "node/internal/pinned"},
+	"node/network/direct":      {"node/network", "node/network/listen", "node/internal/pinned", "node/network/trunk"}, // its tests speak that
 	"node/network/wireguard":   {"node/network", "node/network/route"},
 	"node/network/agent": {
 		"node/ingress", "node/network/datagram", "node/network/listen",

@@ -129,6 +129,25 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 	} else {
 		w.Run(shape.Calm)
 	}
+	w.judgeCalm(&cfg, &shape)
+	if len(w.Violations()) > 0 {
+		return w, w.Violations()
+	}
+	w.deleteAll()
+	w.forgetClaims()
+	w.Run(15 * time.Second)
+	if shape.Trash {
+		w.Run(keepFor)
+	}
+	if shape.Lives {
+		w.letAllGo()
+	}
+	w.finally()
+	return w, w.Violations()
+}
+
+// judgeCalm checks what must hold once the faults are over.
+func (w *World) judgeCalm(cfg *Config, shape *Shape) {
 	if shape.Backups {
 		w.archive.judge()
 	}
@@ -163,20 +182,6 @@ func play(cfg Config, shape Shape, onStep func(string)) (*World, []string) {
 	if shape.Snapshots {
 		w.judgeSnapshots()
 	}
-	if len(w.Violations()) > 0 {
-		return w, w.Violations()
-	}
-	w.deleteAll()
-	w.forgetClaims()
-	w.Run(15 * time.Second)
-	if shape.Trash {
-		w.Run(keepFor)
-	}
-	if shape.Lives {
-		w.letAllGo()
-	}
-	w.finally()
-	return w, w.Violations()
 }
 
 // ---- clients

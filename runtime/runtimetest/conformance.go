@@ -47,7 +47,7 @@ var cases = []subtest{
 	{"EnsureTwiceStartsOnce", false, testEnsureTwice},
 	{"PodsListsAll", false, testPodsListsAll},
 	{"EnsureGrows", false, testEnsureGrows},
-	{"Standby", false, testStandby},
+	{"Standby", true, testStandby},
 	{"EnsureGrowsAfterCrash", false, testEnsureGrowsAfterCrash},
 	{"EnvOrderExpansionPodIP", false, testEnv},
 	{"HostName", false, testHostName},
