@@ -145,9 +145,6 @@ func sleep(ctx context.Context, d time.Duration) error {
 // withDir runs body in a directory that is removed afterwards.
 func withDir(body func(dir string) error) error { return withDirIn("", body) }
 
-// memoryDir is a file system in memory.
-const memoryDir = "/dev/shm"
-
 // withDirIn is withDir under a parent; empty: where temporary files go.
 func withDirIn(parent string, body func(dir string) error) error {
 	dir, err := os.MkdirTemp(parent, "holon-bench-")
