@@ -90,7 +90,7 @@ var rare = map[string]bool{
 	"FencedStarts": true, "Fenced": true, "Recoveries": true, "RacesWon": true, "RacesLost": true,
 	"Terms": true, "Flushes": true, "CatchUps": true, "Failovers": true, "HandedOver": true, "VolumesForked": true, "EngineKills": true,
 	"ChangedHands": true, "Defined": true, "CustomDeleted": true, "CustomTold": true,
-	"Undeleted": true, "WaitsEnded": true, "WaitsCut": true,
+	"Standbys": true, "Undeleted": true, "WaitsEnded": true, "WaitsCut": true,
 	"BackupsMade": true, "BackupsForgotten": true, "BackupHooks": true, "Freezes": true, "Thaws": true,
 	"Connections": true, "Unattended": true, "Found": true, "Collisions": true, "Regranted": true, "Shared": true, "SubnetsMoved": true, "AddressesTaken": true, "Handovers": true,
 	"Rescales": true, "ScaledDown": true, "ScalesJudged": true, "Readdressed": true, "MadeAnew": true, "Squeezes": true, "Pressed": true, "PressedPods": true, "Filled": true, "Released": true, "Collected": true, "ClaimStarts": true, "RunsAway": true, "Abandoned": true, "VolumesRemoved": true, "VolumesMoved": true, "VolumesRestored": true, "WrittenUsed": true, "VolumesContested": true, "VolumesFreed": true, "VolumesUnused": true, "DataLost": true, "Returned": true, "CopiesWritten": true, "CopiesRemoved": true, "CopiesRefused": true, "Orphaned": true, "ProbesFailed": true, "ProbeKills": true, "Hooks": true, "InitsRun": true, "JobsDone": true, "JobsFailed": true, "CronRuns": true, "CronsTimed": true, "ClocksSet": true, "Relabels": true, "OrderedStarts": true, "SetTwice": true, "Taints": true, "Halts": true, "Evictions": true, "Rebalanced": true, "Poisoned": true, "Limited": true, "Divergences": true, "Repaired": true, "SentBack": true,
