@@ -101,6 +101,10 @@ func (f *fleet) call(ctx context.Context, node, method, path string, read func(i
 	if err != nil {
 		return err
 	}
+	return f.send(node, request, read)
+}
+
+func (f *fleet) send(node string, request *http.Request, read func(io.Reader) error) error {
 	answer, err := f.apis[node].Do(request)
 	if err != nil {
 		return fmt.Errorf("%s: %w", node, err)
@@ -108,7 +112,7 @@ func (f *fleet) call(ctx context.Context, node, method, path string, read func(i
 	defer answer.Body.Close()
 	if answer.StatusCode/100 != 2 {
 		text, _ := io.ReadAll(answer.Body)
-		return fmt.Errorf("%s: %s %s: %s: %.300s", node, method, path, answer.Status, text)
+		return fmt.Errorf("%s: %s %s: %s: %.300s", node, request.Method, request.URL.RequestURI(), answer.Status, text)
 	}
 	return read(answer.Body)
 }
@@ -261,7 +265,7 @@ func (f *fleet) listsExactly(want int) error {
 	return nil
 }
 
-// runs counts a side's processes, whatever its nodes say about them.
+// runs counts the sleepers' processes on a side, whatever its nodes say about them.
 func (f *fleet) runs(s side) error {
 	total, outdated := 0, 0
 	for _, pid := range processes() {
@@ -270,7 +274,7 @@ func (f *fleet) runs(s side) error {
 		}
 		env, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
 		_, dir, _ := strings.Cut(string(env), "HOLON_POD_DIR="+f.at("net")+"/")
-		if node, _, _ := strings.Cut(dir, "/"); !slices.Contains(s.nodes, node) {
+		if node, _, _ := strings.Cut(dir, "/"); !slices.Contains(s.nodes, node) || !strings.Contains(string(env), "\x00VERSION=") {
 			continue
 		}
 		total++

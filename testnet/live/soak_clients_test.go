@@ -30,6 +30,7 @@ type soakClient struct {
 func (s *soak) clients() []soakClient {
 	return []soakClient{
 		{name: "ConfigMaps created, replaced and deleted", once: s.churnConfigMap},
+		{name: "custom objects created, patched and deleted", once: s.churnWidget},
 		{name: "lists", once: s.listAny},
 		{name: "watches of pods", once: s.watch(podsPath)},
 		{name: "watches of ConfigMaps", once: s.watch("/api/v1/configmaps")},
@@ -61,8 +62,58 @@ func (s *soak) churnConfigMap(ctx context.Context, node string) error {
 	return errors.Join(created, replaced, s.call(ctx, node, http.MethodDelete, "/api/v1/namespaces/default/configmaps/"+name, discard))
 }
 
+const (
+	widgets          = "/apis/example.com/v1/namespaces/default/widgets"
+	widgetDefinition = `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: widgets.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {plural: widgets, kind: Widget}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema:
+      openAPIV3Schema:
+        type: object
+        properties:
+          spec:
+            type: object
+            properties: {size: {type: integer, default: 1}}
+            x-kubernetes-validations: [{rule: self.size >= oldSelf.size}]
+`
+)
+
+func (s *soak) allServeWidgets() (err error) {
+	for _, node := range s.nodes {
+		err = errors.Join(err, s.call(s.ctx, node, http.MethodGet, widgets, discard))
+	}
+	return err
+}
+
+// churnWidget has a default applied and a CEL rule checked each time.
+func (s *soak) churnWidget(ctx context.Context, node string) error {
+	name := fmt.Sprintf("churn-%x", rand.Uint64())
+	write := func(method, path, contentType, body string) error {
+		request, err := http.NewRequestWithContext(ctx, method, "http://holon"+path, strings.NewReader(body))
+		if err != nil {
+			return err
+		}
+		request.Header.Set("Content-Type", contentType)
+		return s.send(node, request, discard)
+	}
+	return errors.Join(
+		write(http.MethodPost, widgets, "application/json", `{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"`+name+`"},"spec":{}}`),
+		write(http.MethodPatch, widgets+"/"+name, "application/merge-patch+json", `{"spec":{"size":2}}`),
+		s.call(ctx, node, http.MethodDelete, widgets+"/"+name, discard),
+	)
+}
+
 func (s *soak) listAny(ctx context.Context, node string) error {
-	paths := []string{podsPath, "/api/v1/nodes", "/api/v1/configmaps", "/apis/apps/v1/replicasets"}
+	paths := []string{podsPath, "/api/v1/nodes", "/api/v1/configmaps", "/apis/apps/v1/replicasets", widgets}
 	return s.call(ctx, node, http.MethodGet, paths[rand.IntN(len(paths))], discard)
 }
 

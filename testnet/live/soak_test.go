@@ -28,12 +28,14 @@ type soak struct {
 	*fleet
 	dice         *rand.Rand
 	want         sleepers
+	shop         *soakShop
 	settling     []time.Duration // from the end of each fault
 	right, wrong int             // verdicts
 }
 
 // TestSoak has a fault and a change of the workload in every round, while clients write and read. Exactly the wanted replicas must run
-// after each settling, no node may call another unreachable without cause, and memory must be flat in the second half.
+// after each settling, the shop must be whole, no node may call another unreachable without cause, and memory must be flat in the
+// second half.
 func TestSoak(t *testing.T) {
 	length := soakLength(t)
 	if !inOwnNetwork(t) {
@@ -42,6 +44,9 @@ func TestSoak(t *testing.T) {
 	s := &soak{fleet: upFleet(t, holonProgram, soakNodes), dice: rand.New(rand.NewPCG(1, 1)), want: sleepers{replicas: soakReplicasMin}}
 	s.deploy("n1", s.want)
 	s.settle("the first replicas", side{s.nodes, s.want})
+	s.shop = openShop(s.fleet)
+	s.apply("n1", widgetDefinition)
+	s.await("widgets on all nodes", s.allServeWidgets)
 
 	ctx, cancel := context.WithTimeout(s.ctx, length)
 	var background sync.WaitGroup
@@ -67,6 +72,7 @@ func TestSoak(t *testing.T) {
 	slices.Sort(s.settling)
 	t.Logf("%d rounds; settled after %.1f s (median), %.1f s at most; %d true and %d false verdicts",
 		len(s.settling), s.settling[len(s.settling)/2].Seconds(), slices.Max(s.settling).Seconds(), s.right, s.wrong)
+	t.Logf("the ledger has all of %d entries after %d failovers", s.shop.entries, s.shop.failovers)
 }
 
 func soakLength(t *testing.T) time.Duration {
@@ -145,6 +151,7 @@ func (s *soak) play(round int) {
 	s.do(o.end...)
 	after := s.settle("the wanted replicas after "+name, side{s.nodes, s.want}).Sub(ended)
 
+	s.shop.judge("after " + name)
 	s.settling = append(s.settling, after)
 	s.judgeVerdicts(o.away)
 	s.t.Logf("%s %s: settled in %.1f s, and %.1f s after its end", began.Format(time.TimeOnly), name, during.Seconds(), after.Seconds())
