@@ -156,6 +156,7 @@ func upWith(t testing.TB, program string, n int, runtime string) *network {
 	if r.code != 0 {
 		t.Fatalf("testnet up: %v", r)
 	}
+	net.claimAddresses()
 	t.Logf("%d nodes Ready after %.1f s", n, time.Since(began).Seconds())
 	return net
 }

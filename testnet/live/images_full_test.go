@@ -33,6 +33,7 @@ func smallPodman(t *testing.T) (n *network, url string) {
 		}
 	})
 	n.must("up", "--nodes", "1", "--runtime", "podman", "--timeout", upTime.String())
+	n.claimAddresses()
 	n.must("kill", "n1")
 	return n, "unix://" + n.at("net", "podman", "podman.sock")
 }

@@ -43,9 +43,8 @@ func (n *network) traces() traces {
 	if data, err := os.ReadFile(n.at("net", "podman", "service.json")); err == nil && json.Unmarshal(data, &service) == nil {
 		tr.bridge, tr.subnet = service.Bridge, service.Subnet
 	}
-	var state struct{ Octet int }
-	if data, err := os.ReadFile(n.at("net", "testnet.json")); err == nil && json.Unmarshal(data, &state) == nil {
-		tr.sockets = sockets(fmt.Sprintf("127.%d.", state.Octet))
+	if octet := n.octet(); octet != 0 {
+		tr.sockets = sockets(fmt.Sprintf("127.%d.", octet))
 	}
 	for _, pattern := range []string{"net/n*/podman/*/*", "net/n*/process/pods/*/volumes/*"} {
 		volumes, _ := filepath.Glob(n.at(pattern))
