@@ -29,12 +29,12 @@ func NewQuorumCommand(a *client.App) *cobra.Command {
 		Long: `Show the voters as one node sees them, whether its side of the cluster can
 agree, and which pods hold a lease or wait for one.
 
-Pods that run at most once (holon.dev/at-most-once) and Leases by majority need
-more than half of the voters; nothing else does. holon chooses and replaces the
-voters itself: one among up to two members, three among three or four, and five
-among more. A witness is a member that votes and runs no pods. A fence is the
-number of a lease, which grows with each new holder; containers find it in
-$HOLON_FENCE.`,
+Pods that run at most once (holon.dev/at-most-once), Leases by majority and the
+failover of a replicated volume need more than half of the voters. holon chooses
+and replaces the voters itself: one among up to two members, three among three
+or four, and five among more. A witness is a member that votes and runs no pods.
+A fence is the number of a lease, which grows with each new holder; containers
+find it in $HOLON_FENCE.`,
 		Example: `  holon quorum
   holon --context n3 quorum -o json   # as n3 sees it
   holon quorum recover --dry-run      # after most voters were lost for good`,
