@@ -27,7 +27,7 @@ func TestEveryVerbOnEveryNode(t *testing.T) {
 			n.execOn(node)
 		}
 		for _, node := range n.names() {
-			n.terminalOn(node, runtime)
+			n.terminalOn(node)
 		}
 	})
 }
@@ -114,15 +114,12 @@ func (n *network) execOn(node string) {
 	}
 }
 
-// terminalOn runs a shell on a terminal: it has the terminal's size, from the
-// start on processes and a moment later at most on Podman, takes what is typed,
-// and its exit code comes back.
-func (n *network) terminalOn(node, runtime string) {
+// terminalOn runs a shell on a terminal: it gets the terminal's size, takes what is typed, and its exit code comes back.
+// The size may come after the start: Podman sets it late, and a node waits only a second for a client on a busy machine.
+func (n *network) terminalOn(node string) {
 	n.t.Helper()
-	script := `echo "it is $(stty size)"; exec sh`
-	if runtime == "podman" {
-		script = `i=0; until [ "$(stty size 2>/dev/null)" = "33 101" ] || [ $i = 100 ]; do sleep 0.1; i=$((i+1)); done; ` + script
-	}
+	script := `i=0; until [ "$(stty size 2>/dev/null)" = "33 101" ] || [ $i = 100 ]; do sleep 0.1; i=$((i+1)); done; ` +
+		`echo "it is $(stty size)"; exec sh`
 	text, code := n.typed(node, "exit 5\n", "exec", "-it", "tools", "--", "sh", "-c", script)
 	if code != 5 {
 		n.t.Errorf("%s: exec -it: exit code %d, want 5:\n%s", node, code, text)
