@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"slices"
+	"time"
 
 	"holon/cmd/holon/local"
 	"holon/crdt/state"
@@ -53,11 +54,16 @@ func (d *daemon) writeKubeconfig() error {
 	return err
 }
 
+// restPerContext spaces the writes of the kubeconfig by its size. Otherwise every node of a large cluster would write
+// a long file again for nearly every node that joins.
+const restPerContext = 250 * time.Millisecond
+
 // follower keeps the kubeconfig and the API's certificate in step with the members and the floating addresses.
 type follower struct {
 	*daemon
 	pools   *cache.Watcher
-	hosts   bool // the certificate is up to date
+	hosts   bool      // the certificate is up to date
+	rested  time.Time // from when on the kubeconfig may be written again
 	failing bool
 }
 
@@ -85,8 +91,9 @@ func (f *follower) follow() {
 		err = f.api.SetHosts(f.certificateHosts(*f.addresses.Load()))
 		f.hosts = err == nil
 	}
-	if err == nil && !slices.Equal(f.currentContexts(), f.contexts) {
+	if now := time.Now(); err == nil && now.After(f.rested) && !slices.Equal(f.currentContexts(), f.contexts) {
 		err = f.writeKubeconfig()
+		f.rested = now.Add(time.Duration(len(f.contexts)) * restPerContext)
 	}
 	if err != nil && !f.failing {
 		f.log.Warn("cannot update the kubeconfig or the API's certificate for new members or floating addresses; will retry", "error", err)
