@@ -17,9 +17,20 @@ const (
 	// crowdedSlack is how late their timers may be. A Go program that is waiting for a core
 	// otherwise wakes its monitor thread every 20 µs.
 	crowdedSlack = 4 * time.Millisecond
+	// crowdedJoins is how many of them join through one member. A node that serves every join, with no more of the
+	// machine than the others, answers probes too late and is taken for dead.
+	crowdedJoins = 5
 )
 
 func (t *testnet) crowded() bool { return len(t.state.Nodes) >= crowdedMin }
+
+// joinsEach is how many nodes one member admits.
+func (t *testnet) joinsEach() int {
+	if t.crowded() {
+		return crowdedJoins
+	}
+	return len(t.state.Nodes)
+}
 
 // startDaemon starts a node's process.
 func (t *testnet) startDaemon(cmd *exec.Cmd) error {

@@ -229,13 +229,19 @@ func (t *testnet) launchAll(ctx context.Context, progress *term.Progress) error 
 	if len(rest) == 0 {
 		return nil
 	}
-	answer, err := t.client(first).CreateToken(ctx, len(rest), time.Hour)
-	if err != nil {
-		return nodeError{first, err}
-	}
-	for _, n := range rest {
-		if err := launch(n, answer.Token); err != nil {
+	for i, joining := range slices.Collect(slices.Chunk(rest, t.joinsEach())) {
+		member := t.state.Nodes[i]
+		if err := t.waitReady(ctx, member, 1); err != nil {
 			return err
+		}
+		answer, err := t.client(member).CreateToken(ctx, len(joining), time.Hour)
+		if err != nil {
+			return nodeError{member, err}
+		}
+		for _, n := range joining {
+			if err := launch(n, answer.Token); err != nil {
+				return err
+			}
 		}
 	}
 	progress.Update("waiting until all %d nodes are Ready", len(t.state.Nodes))
