@@ -83,13 +83,22 @@ func Init(argv []string) int {
 		ending.Lock()
 		// Exiting kills them too, and also those of other users, but that must wait for the log.
 		_ = unix.Kill(-1, unix.SIGKILL)
-		time.AfterFunc(lastWordsTimeout, func() { os.Exit(codeKilled) })
-		fmt.Fprintln(os.Stderr, Killed)
+		sayLast(unix.Stderr, Killed)
 		os.Exit(codeKilled)
 	}()
 	code = reap(pid)
 	ending.Lock()
 	return code
+}
+
+// sayLast writes a line to the log unless that stays full. The timeout applies only to the wait for room: a timer around the write
+// would also run while a busy host gives this process no turn, and drop a line that there was room for.
+func sayLast(log int, line string) {
+	if unix.SetNonblock(log, true) != nil {
+		return // a write that blocks would keep the container alive
+	}
+	_, _ = unix.Poll([]unix.PollFd{{Fd: int32(log), Events: unix.POLLOUT}}, int(lastWordsTimeout.Milliseconds()))
+	_, _ = unix.Write(log, []byte(line+"\n")) // there is nowhere else to report a failure
 }
 
 func complain(code int, err error) int {
