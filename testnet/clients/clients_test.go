@@ -50,6 +50,11 @@ func onTestnet(run func() int) (code int, err error) {
 			err = down
 		}
 	}()
+	claim, err := claimAddresses(netDir)
+	if err != nil {
+		return 0, err
+	}
+	defer claim.Close()
 	if err := os.Setenv("KUBECONFIG", filepath.Join(netDir, "kubeconfig")); err != nil {
 		return 0, err
 	}

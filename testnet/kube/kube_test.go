@@ -70,6 +70,11 @@ func startOn(t *testing.T, runtime string, more ...string) *testnet {
 		_ = os.RemoveAll(dir)
 	})
 	n.verb("up", "--nodes", fmt.Sprint(nodes), "--runtime", runtime)
+	claim, err := claimAddresses(n.dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = claim.Close() })
 	if runtime == "podman" {
 		n.loadImages()
 	}
