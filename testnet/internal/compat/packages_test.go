@@ -26,6 +26,7 @@ var public = map[string]string{
 	"runtime/guard":       "shared by runtime, node and cmd, which have no internal folder in common",
 	"runtime/join":        "shared by runtime and node, which have no internal folder in common",
 	"runtime/share":       "shared by runtime and node, which have no internal folder in common",
+	"testnet/testenv":     "the tests of every folder and module use it, and those have no internal folder in common",
 }
 
 // exporting returns the packages of the tree that offer a name to other modules.
