@@ -21,8 +21,8 @@ uninstall: ## remove them again
 install uninstall: build
 	@PREFIX="$(PREFIX:~/%=$(HOME)/%)" DESTDIR="$(DESTDIR)" packaging/pack.sh $@ bin/holon
 
-# The versions that updates are tested from, built from the history of this clone: 0.1.0, the first build with Services, and 0.2.0.
-RELEASED := 2738428 ca05d78 921c3eb
+# The versions that updates are tested from, built from the history of this clone: 0.1.0, the first build with Services, 0.2.0 and 0.3.0.
+RELEASED := 2738428 ca05d78 921c3eb de1bc2fc
 bin/released/%:
 	dir=$$(mktemp -d) && trap 'rm -r $$dir' EXIT && git archive $* | tar -x -C $$dir && cd $$dir && $(call link-holon,$(CURDIR)/$@,$*)
 

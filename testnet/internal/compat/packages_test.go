@@ -16,17 +16,7 @@ import (
 // public lists the packages that are newer than the last release and that outsiders need, with the reason. The next release promises
 // to keep their exported names.
 var public = map[string]string{
-	"crdt/state/defaults": "its types are in the options of convert and podspec",
-	"node/disk":           "its types are in core.Ready and its events",
-	"node/disk/agent":     "shared by node and cmd, which have no internal folder in common",
-	"node/disk/mirror":    "the simulator runs it, and testnet has no internal folder in common with node",
-	"node/network/float":  "the simulator runs it, and testnet has no internal folder in common with node",
-	"p2p/ports":           "shared by p2p, node and cmd, which have no internal folder in common",
-	"p2p/quorum":          "shared by node and the simulator, which have no internal folder in common with p2p",
-	"runtime/guard":       "shared by runtime, node and cmd, which have no internal folder in common",
-	"runtime/join":        "shared by runtime and node, which have no internal folder in common",
-	"runtime/share":       "shared by runtime and node, which have no internal folder in common",
-	"testnet/testenv":     "the tests of every folder and module use it, and those have no internal folder in common",
+	"testnet/testenv": "the tests of every folder and module use it, and those have no internal folder in common",
 }
 
 // exporting returns the packages of the tree that offer a name to other modules.
