@@ -29,7 +29,7 @@ LIVE       := ./testnet/live/...
 # The live tests make mounts, network namespaces and containers, so they run as
 # root; what runs as root is only the test binary, not the compiler.
 # Their tests that mount replicated volumes need the real root.
-MOUNTING   := ./node/disk/agent ./node/internal/disks
+MOUNTING   := ./node/disk/agent ./node/internal/volume/replicated
 LIVE_FLAGS := -count=1 -p 1 -timeout 60m $(if $(SUDO),-exec "$(SUDO) --preserve-env env PATH=$(PATH)")
 
 # What `make bench` measures: BENCH_FLAGS="-rows visible,idle" for other rows.

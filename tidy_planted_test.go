@@ -70,7 +70,7 @@ func TestTidyCatches(t *testing.T) {
 		{"code at the root", "a.go", "// Package holon is a heap.\npackage holon", "import table"},
 		{"part of the core reads a later one", "node/core/internal/plan/a.go", `package plan; import "holon/node/core/internal/run"`, "order of parts"},
 		{"test of a part reads a later one", "node/core/internal/roster/a_test.go", `package roster; import "holon/node/core/internal/catalog"`, "order of parts"},
-		{"part of the shell reads a later one", "node/internal/keys/a.go", `package keys; import "holon/node/internal/images"`, "order of parts"},
+		{"part of the shell reads a later one", "node/internal/security/keys/a.go", `package keys; import "holon/node/internal/images"`, "order of parts"},
 		{"part reads its whole", "node/core/internal/run/a.go", `package run; import "holon/node/core"`, "import table"},
 		{"goroutine in a part of the core", "node/core/internal/show/a.go", `package show; func f() { go f() }`, "purity"},
 		{"goroutine", "crdt/a.go", `package crdt; func f() { go f() }`, "purity"},

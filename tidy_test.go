@@ -72,19 +72,19 @@ var imports = map[string][]string{
 		"crdt", "crdt/state", "node/core/clock", "node/core/clone", "node/core/edits", "node/core/pod", "node/core/podspec",
 		"node/core/pressure", "node/core/replica", "node/core/steady", "node/disk", "node/network", "p2p", "p2p/cert", "p2p/swim", "runtime", "scheduler",
 	},
-	"node/core/internal/backups":     {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "runtime", "scheduler"},
-	"node/core/internal/balance":     {"crdt/state", "crdt/state/defaults", "crdt/state/valid", "p2p/ports"},
-	"node/core/internal/handover":    {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid"},
-	"node/core/internal/catalog":     {"crdt", "crdt/state", "crdt/state/defaults", "p2p/swim", "scheduler"},
-	"node/core/internal/frame":       {},
-	"node/core/internal/definitions": {"crdt", "crdt/state"},
-	"node/core/internal/gc":          {"crdt", "crdt/state"},
-	"node/core/internal/move":        {"crdt/state", "scheduler"},
+	"node/core/internal/backup":          {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "runtime", "scheduler"},
+	"node/core/internal/traffic/balance": {"crdt/state", "crdt/state/defaults", "crdt/state/valid", "p2p/ports"},
+	"node/core/internal/handover":        {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid"},
+	"node/core/internal/catalog":         {"crdt", "crdt/state", "crdt/state/defaults", "p2p/swim", "scheduler"},
+	"node/core/internal/frame":           {},
+	"node/core/internal/definitions":     {"crdt", "crdt/state"},
+	"node/core/internal/gc":              {"crdt", "crdt/state"},
+	"node/core/internal/evict":           {"crdt/state", "scheduler"},
 	"node/core/internal/parttest": {
 		"crdt", "crdt/state", "node/core/clock", "node/core/edits", "node/core/internal/catalog", "node/core/internal/roster",
-		"node/core/internal/step", "node/core/internal/votes", "node/core/internal/workload", "node/core/replica", "p2p/swim",
+		"node/core/internal/step", "node/core/internal/agreement/votes", "node/core/internal/workload", "node/core/replica", "p2p/swim",
 	},
-	"node/core/internal/plan":   {"crdt", "crdt/state", "crdt/state/defaults", "node/internal/quota", "node/core/rollout", "runtime", "scheduler"},
+	"node/core/internal/plan":   {"crdt", "crdt/state", "crdt/state/defaults", "node/internal/lib/quota", "node/core/rollout", "runtime", "scheduler"},
 	"node/core/internal/report": {"crdt/state", "node/core/clock", "node/core/replica", "p2p", "p2p/swim"},
 	"node/core/internal/roster": {
 		"crdt", "crdt/state", "node/core/clock", "node/core/clone", "node/core/replica", "node/core/steady", "node/core/subnets",
@@ -94,18 +94,18 @@ var imports = map[string][]string{
 		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/clock", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/network", "runtime",
 		"scheduler",
 	},
-	"node/core/internal/votes":     {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "p2p", "p2p/quorum"},
-	"node/core/internal/referee":   {"crdt", "crdt/state", "p2p", "scheduler"},
-	"node/core/internal/leases":    {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "p2p/quorum"},
-	"node/core/internal/fences":    {"crdt/state", "crdt/state/valid", "p2p", "p2p/quorum", "runtime"},
-	"node/core/internal/custody":   {"crdt/state", "crdt/state/valid", "node/core/replica", "node/disk", "node/disk/mirror", "p2p/quorum", "scheduler"},
-	"node/core/internal/relocate":  {"crdt/state"},
-	"node/core/internal/trash":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/pressure", "node/core/replica", "runtime"},
-	"node/core/internal/scale":     {"crdt", "crdt/state", "node/core/autoscale", "runtime", "scheduler"},
-	"node/core/internal/floats":    {"crdt/state", "node/network", "p2p/swim"},
-	"node/core/internal/services":  {"p2p/swim", "crdt", "crdt/state", "crdt/state/defaults", "node/core/allot", "node/core/carried", "node/network"},
-	"node/core/internal/show":      {"crdt", "crdt/state", "node/core/rollout", "p2p", "p2p/swim", "scheduler"},
-	"node/core/internal/snapshots": {"crdt", "crdt/state"},
+	"node/core/internal/agreement/votes":   {"crdt", "crdt/state", "crdt/state/valid", "node/core/replica", "p2p", "p2p/quorum"},
+	"node/core/internal/agreement/referee": {"crdt", "crdt/state", "p2p", "scheduler"},
+	"node/core/internal/agreement/leases":  {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "p2p/quorum"},
+	"node/core/internal/agreement/fences":  {"crdt/state", "crdt/state/valid", "p2p", "p2p/quorum", "runtime"},
+	"node/core/internal/volume/replicated": {"crdt/state", "crdt/state/valid", "node/core/replica", "node/disk", "node/disk/mirror", "p2p/quorum", "scheduler"},
+	"node/core/internal/volume/move":       {"crdt/state"},
+	"node/core/internal/volume/trash":      {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/core/pressure", "node/core/replica", "runtime"},
+	"node/core/internal/scale":             {"crdt", "crdt/state", "node/core/autoscale", "runtime", "scheduler"},
+	"node/core/internal/traffic/floats":    {"crdt/state", "node/network", "p2p/swim"},
+	"node/core/internal/traffic/services":  {"p2p/swim", "crdt", "crdt/state", "crdt/state/defaults", "node/core/allot", "node/core/carried", "node/network"},
+	"node/core/internal/show":              {"crdt", "crdt/state", "node/core/rollout", "p2p", "p2p/swim", "scheduler"},
+	"node/core/internal/snapshot":          {"crdt", "crdt/state"},
 	"node/core/internal/step": {
 		"crdt", "crdt/state", "node/core/clock", "node/core/edits", "node/core/pressure", "node/core/replica", "node/network", "p2p", "runtime",
 	},
@@ -126,7 +126,7 @@ var imports = map[string][]string{
 
 	"node/disk":        {},
 	"node/disk/mirror": {"node/disk"},
-	"node/disk/agent":  {"node/disk", "node/internal/pinned", "runtime"},
+	"node/disk/agent":  {"node/disk", "node/internal/lib/pinned", "runtime"},
 
 	"node/disk/agent/internal/shm":    {},
 	"node/disk/agent/internal/image":  {"node/disk", "node/disk/mirror"},
@@ -135,8 +135,8 @@ var imports = map[string][]string{
 	"node/disk/agent/internal/holder": {},
 	"node/disk/agent/internal/stream": {"node/disk", "node/disk/mirror"},
 	"node/disk/agent/internal/volume": {"node/disk", "node/disk/mirror"},
-	"node/internal/pinned":            {"runtime/share"},
-	"node/internal/disks":             {"crdt/state", "node/api/cache", "node/core", "node/disk", "node/disk/agent", "runtime"},
+	"node/internal/lib/pinned":        {"runtime/share"},
+	"node/internal/volume/replicated": {"crdt/state", "node/api/cache", "node/core", "node/disk", "node/disk/agent", "runtime"},
 
 	"node/network":             {},
 	"node/network/networktest": {"node/network"},
@@ -148,7 +148,7 @@ var imports = map[string][]string{
 	"node/acme":                {},
 	"node/network/datagram":    {},
 	"node/network/trunk":       {"node/network", "runtime/share"},
-	"node/network/direct":      {"node/network", "node/network/listen", "node/internal/pinned", "node/network/trunk"}, // its tests speak that
+	"node/network/direct":      {"node/network", "node/network/listen", "node/internal/lib/pinned", "node/network/trunk"}, // its tests speak that
 	"node/network/wireguard":   {"node/network", "node/network/route"},
 	"node/network/agent": {
 		"node/ingress", "node/network/datagram", "node/network/listen",
@@ -166,7 +166,7 @@ var imports = map[string][]string{
 	"node/names/dns": {"node/names", "node/network", "node/network/listen"},
 
 	"node/api/rbac":        {},
-	"node/api/access":      {"crdt/state", "crdt/state/defaults", "node/api/cache", "node/api/rbac", "node/internal/adoption"},
+	"node/api/access":      {"crdt/state", "crdt/state/defaults", "node/api/cache", "node/api/rbac", "node/internal/kube/defaults"},
 	"node/api/cache":       {"crdt/state", "crdt/state/valid"}, // what each namespace is given
 	"node/api/fields":      {"crdt/state/valid"},               // in its test: the defaults that need no word
 	"node/api/kinds":       {"crdt/state", "crdt/state/schema", "crdt/state/valid", "node/api/access", "node/api/cache", "node/api/fields", "node/api/rbac"},
@@ -177,7 +177,7 @@ var imports = map[string][]string{
 	"node/api/encoding":    {"node/api/kinds"},
 	"node/api/openapi/gen": {"node/api", "node/api/openapi"}, // writes its schemas
 	"node/api": {
-		"node/api/view", "crdt/state/defaults", "node/internal/admission", "node/internal/adoption", "node/internal/custom", "node/internal/limits", "node/internal/webhook",
+		"node/api/view", "crdt/state/defaults", "node/internal/kube/admission", "node/internal/kube/defaults", "node/internal/kube/custom", "node/internal/kube/limits", "node/internal/kube/webhook",
 		"crdt", "crdt/seal", // for a Backend of its tests
 		"crdt/state", "crdt/state/valid", "crdt/state/schema", "node/api/cache", "node/api/fields", "node/api/openapi", "node/api/rbac", "node/api/access", "node/api/kinds", "node/api/owners", "node/api/encoding",
 		"runtime",
@@ -189,7 +189,7 @@ var imports = map[string][]string{
 	"node/network/internal/steer":       {"node/network"},
 	"node/network/internal/firewall":    {"node/network", "node/network/nft", "node/network/route"},
 	"node/network/internal/source":      {"node/network", "node/network/listen", "node/network/networktest", "node/network/nft", "node/network/route"},
-	"node/network/internal/mdns":        {"node/internal/localnames", "node/network"},
+	"node/network/internal/mdns":        {"node/internal/lib/localnames", "node/network"},
 	"testnet/live/conformance":          {"testnet/live/hosts"},
 	"testnet/live/conformance/suite":    {},
 	"testnet/live/real":                 {"testnet/live/hosts"},
@@ -200,82 +200,82 @@ var imports = map[string][]string{
 	"runtime/share":                     {},
 	"runtime/join":                      {},
 	"cmd/holon/compose/internal/source": {},
-	"node/internal/adoption":            {"crdt/state", "crdt/state/defaults", "node/api/cache"},
-	"node/internal/backup":              {"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "node/api", "node/core", "node/image", "runtime"},
-	"node/internal/datadir":             {"crdt", "crdt/seal", "crdt/state", "node/core", "node/network", "p2p", "p2p/cert"},
-	"node/internal/events":              {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p"},
-	"node/internal/explain": {
+	"node/internal/kube/defaults":       {"crdt/state", "crdt/state/defaults", "node/api/cache"},
+	"node/internal/snapshot":            {"crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "node/api", "node/core", "node/image", "runtime"},
+	"node/internal/shell/datadir":       {"crdt", "crdt/seal", "crdt/state", "node/core", "node/network", "p2p", "p2p/cert"},
+	"node/internal/shell/events":        {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p"},
+	"node/internal/monitor/explain": {
 		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "node/network",
 		"node/network/policy", "p2p", "runtime",
 	},
-	"node/internal/problems": {
+	"node/internal/monitor/problems": {
 		"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/view", "node/core",
 	},
-	"node/internal/usage":   {"crdt/state", "node/api/cache", "node/api/view", "node/core", "runtime"},
-	"node/internal/metrics": {"crdt/state", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "runtime"},
-	"node/internal/host":    {"crdt/state", "node/api", "node/core", "node/names", "node/network", "runtime"},
+	"node/internal/monitor/usage":   {"crdt/state", "node/api/cache", "node/api/view", "node/core", "runtime"},
+	"node/internal/monitor/metrics": {"crdt/state", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core", "runtime"},
+	"node/internal/shell/host":      {"crdt/state", "node/api", "node/core", "node/names", "node/network", "runtime"},
 	"node/internal/images": {
 		"crdt", "crdt/state", "crdt/state/defaults", "node/api", "node/api/cache", "node/core", "node/image", "node/image/auth", "p2p", "runtime", "scheduler",
 	},
-	"node/internal/unused":  {"runtime"},
-	"node/internal/git":     {"crdt/state"},
-	"node/internal/gitplan": {"crdt/state"},
-	"node/internal/gitops":  {"crdt/state", "node/api", "node/api/cache", "node/api/kinds", "node/api/rbac", "node/core"},
-	"node/internal/ingresses": {
+	"node/internal/images/unused": {"runtime"},
+	"node/internal/gitops/git":    {"crdt/state"},
+	"node/internal/gitops/plan":   {"crdt/state"},
+	"node/internal/gitops":        {"crdt/state", "node/api", "node/api/cache", "node/api/kinds", "node/api/rbac", "node/core"},
+	"node/internal/traffic/ingresses": {
 		"crdt/state", "crdt/state/defaults", "node/acme", "node/api", "node/api/cache", "node/api/kinds", "node/core", "node/ingress",
 		"node/network", "runtime",
 	},
-	"node/internal/keys": {
+	"node/internal/security/keys": {
 		"crdt", "crdt/seal", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "p2p/cert", "runtime",
 		"scheduler",
 	},
-	"node/internal/object":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core"},
-	"node/internal/webhook":    {},
-	"node/internal/custom":     {"crdt/state", "crdt/state/schema", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/openapi", "node/core"},
-	"node/internal/admission":  {"crdt/state", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/rbac"},
-	"node/internal/quota":      {"crdt/state", "crdt/state/valid"},
-	"node/internal/limits":     {"crdt/state", "crdt/state/valid", "node/api/cache", "node/api/kinds"},
-	"node/internal/peers":      {"node/api", "node/core", "p2p"},
-	"node/internal/projection": {"crdt", "crdt/state", "node/api/cache", "node/api/kinds", "node/core"},
-	"node/internal/restore": {
+	"node/internal/shell/object":     {"crdt", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api", "node/api/cache", "node/api/kinds", "node/api/view", "node/core"},
+	"node/internal/kube/webhook":     {},
+	"node/internal/kube/custom":      {"crdt/state", "crdt/state/schema", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/openapi", "node/core"},
+	"node/internal/kube/admission":   {"crdt/state", "crdt/state/valid", "node/api/cache", "node/api/kinds", "node/api/rbac"},
+	"node/internal/lib/quota":        {"crdt/state", "crdt/state/valid"},
+	"node/internal/kube/limits":      {"crdt/state", "crdt/state/valid", "node/api/cache", "node/api/kinds"},
+	"node/internal/shell/peers":      {"node/api", "node/core", "p2p"},
+	"node/internal/shell/projection": {"crdt", "crdt/state", "node/api/cache", "node/api/kinds", "node/core"},
+	"node/internal/backup/restore": {
 		"crdt", "crdt/snapshot", "crdt/state", "crdt/state/defaults", "crdt/state/valid", "node/api", "node/api/cache", "node/core", "runtime",
 	},
-	"node/internal/session": {"crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
+	"node/internal/pods/session": {"crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
 	"node/internal/traffic": {
 		"crdt/state", "node/api/cache", "node/api/kinds", "node/core", "node/network", "node/network/agent", "node/network/policy",
 		"node/network/trunk", "p2p", "runtime", "crdt/state/defaults",
 	},
-	"node/internal/localnames":        {"node/network"},
-	"node/internal/alerts":            {"crdt/state"},
-	"node/internal/notify":            {"crdt/state", "node/api", "node/api/cache", "node/api/view", "node/core"},
-	"node/internal/transfer":          {"p2p"},
-	"node/internal/rebind":            {"crdt", "crdt/state", "node/core"},
-	"node/internal/backupcheck":       {"crdt/state", "node/api", "node/api/cache"},
-	"node/internal/rotation":          {"crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "p2p/cert"},
-	"node/internal/saver":             {"crdt/state", "node/api", "node/core", "runtime"},
-	"node/internal/vault":             {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p"},
-	"node/internal/relocation":        {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
-	"node/internal/conversion":        {"crdt/state", "crdt/state/valid", "node/api", "node/api/cache", "node/core", "runtime"},
-	"node/internal/archive":           {"crdt", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
-	"node/internal/volumes":           {"crdt", "crdt/state", "node/api", "node/api/cache", "node/core", "runtime"},
-	"node/internal/worker":            {"node/core", "runtime", "runtime/guard"},
-	"node/internal/target":            {},
-	"node/internal/target/targettest": {"node/internal/target"},
-	"node/internal/restic":            {"crdt/state"}, // in its tests: retention is compared with restic's
-	"node/internal/restic/measure":    {"node/internal/restic", "node/internal/target"},
-	"node/internal/devices":           {"crdt/state", "crdt/state/valid", "node/core", "runtime"},
-	"node/internal/nfs":               {"runtime"},
-	"node/internal/tree":              {},
-	"cmd/holon/internal/addresses":    {"cmd/holon/client", "cmd/holon/term", "crdt/state"},
-	"cmd/holon/internal/receivers":    {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
-	"cmd/holon/internal/follow":       {"cmd/holon/client", "cmd/holon/internal/manifests", "cmd/holon/term", "crdt/state", "node/api"},
-	"cmd/holon/internal/adopt":        {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
-	"cmd/holon/internal/backups":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/offsite", "cmd/holon/term", "crdt/state", "node/api"},
-	"cmd/holon/internal/offsite":      {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
-	"cmd/holon/internal/cli":          {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
-	"cmd/holon/internal/cluster":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/api/kinds", "node/api/view"},
-	"cmd/holon/internal/images":       {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/image", "runtime"},
-	"cmd/holon/internal/inspect":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "crdt/state"},
+	"node/internal/lib/localnames":           {"node/network"},
+	"node/internal/monitor/alerts":           {"crdt/state"},
+	"node/internal/monitor/notify":           {"crdt/state", "node/api", "node/api/cache", "node/api/view", "node/core"},
+	"node/image/internal/transfer":           {"p2p"},
+	"node/internal/volume":                   {"crdt", "crdt/state", "node/core"},
+	"node/internal/backup":                   {"crdt/state", "node/api", "node/api/cache"},
+	"node/internal/security/rotation":        {"crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "p2p/cert"},
+	"node/internal/backup":                   {"crdt/state", "node/api", "node/core", "runtime"},
+	"node/internal/backup/vault":             {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p"},
+	"node/internal/volume/move":              {"crdt/state", "node/api", "node/api/cache", "node/core", "p2p", "runtime"},
+	"node/internal/volume/convert":           {"crdt/state", "crdt/state/valid", "node/api", "node/api/cache", "node/core", "runtime"},
+	"node/internal/volume/archive":           {"crdt", "crdt/state", "node/api", "node/api/access", "node/api/cache", "node/core", "p2p", "runtime"},
+	"node/internal/volume":                   {"crdt", "crdt/state", "node/api", "node/api/cache", "node/core", "runtime"},
+	"node/internal/pods":                     {"node/core", "runtime", "runtime/guard"},
+	"node/internal/backup/target":            {},
+	"node/internal/backup/target/targettest": {"node/internal/backup/target"},
+	"node/internal/backup/restic":            {"crdt/state"}, // in its tests: retention is compared with restic's
+	"node/internal/backup/restic/measure":    {"node/internal/backup/restic", "node/internal/backup/target"},
+	"node/internal/pods/devices":             {"crdt/state", "crdt/state/valid", "node/core", "runtime"},
+	"node/internal/volume/nfs":               {"runtime"},
+	"node/internal/volume/tree":              {},
+	"cmd/holon/internal/addresses":           {"cmd/holon/client", "cmd/holon/term", "crdt/state"},
+	"cmd/holon/internal/receivers":           {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
+	"cmd/holon/internal/follow":              {"cmd/holon/client", "cmd/holon/internal/manifests", "cmd/holon/term", "crdt/state", "node/api"},
+	"cmd/holon/internal/adopt":               {"cmd/holon/client", "cmd/holon/term", "crdt/state/defaults"},
+	"cmd/holon/internal/backups":             {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/offsite", "cmd/holon/term", "crdt/state", "node/api"},
+	"cmd/holon/internal/offsite":             {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
+	"cmd/holon/internal/cli":                 {"cmd/holon/client", "cmd/holon/term", "crdt/state", "node/api"},
+	"cmd/holon/internal/cluster":             {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/api/kinds", "node/api/view"},
+	"cmd/holon/internal/images":              {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "node/api", "node/image", "runtime"},
+	"cmd/holon/internal/inspect":             {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/term", "crdt/state"},
 	"cmd/holon/internal/manifests": {
 		"crdt/state", "crdt/state/defaults", "node/api", // for a followed repository
 		"cmd/holon/client", "cmd/holon/compose", "cmd/holon/internal/cli", "cmd/holon/internal/images", "cmd/holon/term", "crdt/state/schema",
@@ -288,7 +288,7 @@ var imports = map[string][]string{
 	"cmd/holon/internal/pods":      {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/manifests", "cmd/holon/local", "cmd/holon/term"},
 	"cmd/holon/internal/workloads": {"cmd/holon/client", "cmd/holon/internal/cli", "cmd/holon/internal/manifests", "cmd/holon/term", "crdt/state"},
 
-	"node/image":      {"node/internal/transfer", "p2p", "runtime"},
+	"node/image":      {"node/image/internal/transfer", "p2p", "runtime"},
 	"node/image/auth": {"runtime"}, // of it a data type
 	"node": {
 		"runtime/guard", "node/disk",
@@ -377,14 +377,14 @@ func partOf(pkg string) (folder string, place int) {
 
 // testPackages hold property tests and conformance suites. Test files of any
 // package may import them; only they may import "testing" outside a test file.
-var testPackages = []string{"node/internal/target/targettest", "node/core/internal/parttest", "testnet/golden", "testnet/manual", "testnet/registry", "crdt/crdttest", "p2p/p2ptest", "runtime/runtimetest", "scheduler/schedulertest", "node/network/networktest"}
+var testPackages = []string{"node/internal/backup/target/targettest", "node/core/internal/parttest", "testnet/golden", "testnet/manual", "testnet/registry", "crdt/crdttest", "p2p/p2ptest", "runtime/runtimetest", "scheduler/schedulertest", "node/network/networktest"}
 
 // testLibraries are for test files and testPackages only.
 var testLibraries = []string{"testing", "pgregory.net/rapid", "github.com/rogpeppe/go-internal", "github.com/stretchr/testify", "github.com/google/go-containerregistry"}
 
 // pure packages compute; they never wait, spawn, read a clock or roll dice of
 // their own. What they need of the world comes in as an argument. The parts of a pure package are pure.
-var pure = []string{"node/internal/quota", "node/disk", "node/disk/mirror", "node/internal/gitplan", "node/internal/unused", "node/internal/alerts", "node/internal/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "p2p/quorum", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
+var pure = []string{"node/internal/lib/quota", "node/disk", "node/disk/mirror", "node/internal/gitops/plan", "node/internal/images/unused", "node/internal/monitor/alerts", "node/internal/lib/localnames", "cmd/holon/compose/convert", "crdt", "crdt/seal", "crdt/state", "crdt/state/defaults", "crdt/snapshot", "crdt/state/schema", "crdt/state/valid", "p2p/cert", "p2p/pairing", "p2p/swim", "p2p/quorum", "scheduler", "node/core", "node/core/allot", "node/core/autoscale", "node/core/carried", "node/core/rollout", "node/core/steady", "node/core/subnets", "node/core/clone", "node/core/clock", "node/core/edits", "node/core/replica", "node/core/pod", "node/core/podspec", "node/core/pressure", "node/api/fields", "node/api/rbac", "node/names", "node/network/policy", "node/network/float"}
 
 // impureImports are banned from pure packages with everything below them,
 // except what pureExceptions names.
@@ -458,7 +458,7 @@ var owners = []struct {
 	},
 	{
 		[]string{"github.com/minio", "github.com/pkg/sftp"},
-		[]string{"node/internal/target"}, "everybody else speaks target.Target",
+		[]string{"node/internal/backup/target"}, "everybody else speaks target.Target",
 	},
 	{
 		[]string{"github.com/dgraph-io"},
@@ -471,7 +471,7 @@ var owners = []struct {
 	{[]string{"github.com/miekg/dns"}, []string{"node/names/dns", "node/network/internal/mdns", "testnet/clients"}, "everybody else asks node/names, but for mDNS and a name server of tests"},
 	{[]string{"golang.org/x/crypto/acme", "github.com/mholt/acmez"}, []string{"node/acme"}, "everybody else asks node/acme"},
 	{[]string{"github.com/google/nftables"}, []string{"node/network/nft", "runtime/podman"}, "one package programs the host's packet filter, the other one rule inside a pod"},
-	{[]string{"github.com/prometheus"}, []string{"node/internal/metrics"}, "one package has the pages for Prometheus"},
+	{[]string{"github.com/prometheus"}, []string{"node/internal/monitor/metrics"}, "one package has the pages for Prometheus"},
 	{[]string{"github.com/cilium/ebpf"}, []string{"node/network/internal/steer"}, "one package has a program in the kernel"},
 	{[]string{"golang.zx2c4.com"}, []string{"node/network/wireguard", "testnet/bench"}, "one package has the tunnel, but for its yardstick"},
 	{[]string{"github.com/vishvananda"}, []string{"node/network/route", "node/network/internal/lan", "runtime/podman"},

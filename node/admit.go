@@ -16,8 +16,8 @@ import (
 	"holon/crdt"
 	"holon/node/api"
 	"holon/node/core"
-	"holon/node/internal/datadir"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/datadir"
+	"holon/node/internal/shell/object"
 	"holon/p2p"
 	"holon/p2p/cert"
 )

@@ -11,8 +11,8 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
-	"holon/node/internal/host"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/host"
+	"holon/node/internal/shell/object"
 )
 
 // What a client is told of a write that has had less agreement than it may expect.

@@ -4,13 +4,13 @@ import (
 	"context"
 	"io"
 
-	"holon/node/internal/backup"
-	"holon/node/internal/keys"
+	"holon/node/internal/security/keys"
+	"holon/node/internal/snapshot"
 )
 
 type (
 	// Restorer fills an empty store with the objects of a snapshot, as the first state of a new cluster.
-	Restorer = backup.Restorer
+	Restorer = snapshot.Restorer
 	// SecretKeys opens the Secrets of a snapshot. The zero value opens none.
 	SecretKeys = keys.SecretKeys
 )
@@ -26,11 +26,11 @@ func ReadSecretKeys(file string) (SecretKeys, error) { return keys.ReadSecretKey
 
 // NewRestorer begins to fill store for the node id, whose data directory is dir. opens has the old cluster's keys.
 func NewRestorer(store Store, dir string, id Identity, opens SecretKeys) (*Restorer, error) {
-	return backup.NewRestorer(store, dir, id, opens)
+	return snapshot.NewRestorer(store, dir, id, opens)
 }
 
 // SnapshotStore writes a snapshot of a store that no node runs from; id may be zero. It returns the keys of damaged
 // pairs, which it leaves out.
 func SnapshotStore(ctx context.Context, store Store, id Identity, version string, w io.Writer) (damaged []string, err error) {
-	return backup.SnapshotStore(ctx, store, id, version, w)
+	return snapshot.SnapshotStore(ctx, store, id, version, w)
 }

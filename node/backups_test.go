@@ -14,7 +14,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
-	"holon/node/internal/vault"
+	"holon/node/internal/backup/vault"
 )
 
 func TestABackupOfTheObjectsHasTheDataKeysAndNoOthers(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/disk"
-	"holon/node/internal/datadir"
+	"holon/node/internal/shell/datadir"
 	"holon/node/internal/traffic"
 	"holon/node/network"
 	"holon/p2p"

@@ -14,7 +14,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/object"
 )
 
 const roomForCopies = 1 << 30

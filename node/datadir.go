@@ -4,7 +4,7 @@ import (
 	"crypto/ed25519"
 	"io/fs"
 
-	"holon/node/internal/datadir"
+	"holon/node/internal/shell/datadir"
 )
 
 // The data directory, as programs that make, back up and remove nodes see it. Package internal/datadir has the details.

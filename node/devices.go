@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"holon/node/core"
-	"holon/node/internal/datadir"
-	"holon/node/internal/devices"
-	"holon/node/internal/nfs"
+	"holon/node/internal/pods/devices"
+	"holon/node/internal/shell/datadir"
+	"holon/node/internal/volume/nfs"
 	"holon/runtime"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"holon/node/api"
 	"holon/node/core"
-	"holon/node/internal/host"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/host"
+	"holon/node/internal/shell/object"
 )
 
 // EvictMember ends the membership of another node for good.

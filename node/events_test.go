@@ -12,8 +12,8 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
-	"holon/node/internal/object"
-	"holon/node/internal/peers"
+	"holon/node/internal/shell/object"
+	"holon/node/internal/shell/peers"
 )
 
 func noteOf(name, by string) (cache.Key, map[string]any) {

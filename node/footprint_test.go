@@ -17,9 +17,9 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/core"
-	"holon/node/internal/explain"
-	"holon/node/internal/peers"
-	"holon/node/internal/projection"
+	"holon/node/internal/monitor/explain"
+	"holon/node/internal/shell/peers"
+	"holon/node/internal/shell/projection"
 	"holon/p2p"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 
 	"holon/node/core"
-	"holon/node/internal/host"
+	"holon/node/internal/shell/host"
 )
 
 // HostUsage is what all programs of a machine use.

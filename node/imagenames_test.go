@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/object"
 	"holon/runtime/runtimetest"
 )
 

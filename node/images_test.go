@@ -17,7 +17,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/image"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/object"
 	"holon/p2p"
 	"holon/runtime"
 	"holon/runtime/runtimetest"

@@ -14,7 +14,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/object"
 	"holon/p2p"
 )
 

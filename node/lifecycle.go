@@ -9,8 +9,8 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/core"
-	"holon/node/internal/host"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/host"
+	"holon/node/internal/shell/object"
 	"holon/p2p"
 )
 

@@ -14,35 +14,33 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/image"
-	"holon/node/internal/archive"
 	"holon/node/internal/backup"
-	"holon/node/internal/backupcheck"
-	"holon/node/internal/conversion"
-	"holon/node/internal/custom"
-	"holon/node/internal/datadir"
-	"holon/node/internal/disks"
-	"holon/node/internal/events"
-	"holon/node/internal/explain"
+	"holon/node/internal/backup/restore"
+	"holon/node/internal/backup/vault"
 	"holon/node/internal/gitops"
-	"holon/node/internal/host"
 	"holon/node/internal/images"
-	"holon/node/internal/ingresses"
-	"holon/node/internal/keys"
-	"holon/node/internal/metrics"
-	"holon/node/internal/notify"
-	"holon/node/internal/peers"
-	"holon/node/internal/projection"
-	"holon/node/internal/rebind"
-	"holon/node/internal/relocation"
-	"holon/node/internal/restore"
-	"holon/node/internal/rotation"
-	"holon/node/internal/saver"
-	"holon/node/internal/session"
+	"holon/node/internal/kube/custom"
+	"holon/node/internal/monitor/explain"
+	"holon/node/internal/monitor/metrics"
+	"holon/node/internal/monitor/notify"
+	"holon/node/internal/monitor/usage"
+	"holon/node/internal/pods"
+	"holon/node/internal/pods/session"
+	"holon/node/internal/security/keys"
+	"holon/node/internal/security/rotation"
+	"holon/node/internal/shell/datadir"
+	"holon/node/internal/shell/events"
+	"holon/node/internal/shell/host"
+	"holon/node/internal/shell/peers"
+	"holon/node/internal/shell/projection"
+	"holon/node/internal/snapshot"
 	"holon/node/internal/traffic"
-	"holon/node/internal/usage"
-	"holon/node/internal/vault"
-	"holon/node/internal/volumes"
-	"holon/node/internal/worker"
+	"holon/node/internal/traffic/ingresses"
+	"holon/node/internal/volume"
+	"holon/node/internal/volume/archive"
+	"holon/node/internal/volume/convert"
+	"holon/node/internal/volume/move"
+	"holon/node/internal/volume/replicated"
 	"holon/node/network"
 	"holon/p2p"
 	"holon/p2p/cert"
@@ -72,7 +70,7 @@ type Mesh interface {
 }
 
 // DiskEngine says how a node runs its disk process.
-type DiskEngine = disks.Engine
+type DiskEngine = replicated.Engine
 
 // Config is what a node is made of. All fields are required unless said.
 type Config struct {
@@ -150,31 +148,31 @@ type Node struct {
 	// The parts, see makeParts.
 	peers      *peers.Peers
 	events     *events.Journal
-	disks      *disks.Disks
+	disks      *replicated.Disks
 	host       *host.Monitor
 	meter      *host.Meter
 	usage      *usage.Recorder
 	metrics    *metrics.Exporter
-	rebind     *rebind.Binder
-	volumes    *volumes.Service
+	rebind     *volume.Binder
+	volumes    *volume.Service
 	archives   *archive.Porter
-	converter  *conversion.Converter
-	reserve    *volumes.Reserve
+	converter  *convert.Converter
+	reserve    *volume.Reserve
 	keys       *keys.Keeper
 	rotator    *rotation.Rotator
 	vault      *vault.Opener
-	checker    *backupcheck.Checker
+	checker    *backup.Checker
 	notify     *notify.Notifier
-	backup     *backup.Archive
+	backup     *snapshot.Archive
 	restorer   *restore.Restorer
 	filler     *restore.Filler
 	sessions   *session.Broker
 	images     *images.Fetcher
 	traffic    *traffic.Carrier
 	ingresses  *ingresses.Controller
-	worker     *worker.Worker
-	mover      *relocation.Mover
-	saver      *saver.Saver
+	worker     *pods.Worker
+	mover      *move.Mover
+	saver      *backup.Saver
 	explain    *explain.Explainer
 	gitops     *gitops.Controller
 	merged     *custom.Merged

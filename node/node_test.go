@@ -14,7 +14,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
-	"holon/node/internal/worker"
+	"holon/node/internal/pods"
 )
 
 // Bounds of sessions that clients notice.
@@ -76,10 +76,10 @@ func TestStartsDoNotWaitForStops(t *testing.T) {
 		c := newCluster(t, 1)
 		defer c.close()
 		n := c.nodes[0]
-		if err := n.create(state.Deployments, "old", deploymentOf("stubborn", 2*worker.OrdersMax)); err != nil {
+		if err := n.create(state.Deployments, "old", deploymentOf("stubborn", 2*pods.OrdersMax)); err != nil {
 			t.Fatal(err)
 		}
-		c.await("all of the old ones", func() bool { return len(n.readyPods()) == 2*worker.OrdersMax })
+		c.await("all of the old ones", func() bool { return len(n.readyPods()) == 2*pods.OrdersMax })
 		object, _ := n.cfg.Cache.Get(cache.Key{Resource: state.Deployments, Namespace: "default", Name: "old"})
 		uid := object.Value()["metadata"].(map[string]any)["uid"].(string)
 		if _, err := n.Mutate(t.Context(), api.Mutation{Key: object.Key, UID: uid, Old: object.Value()}); err != nil {

@@ -10,35 +10,33 @@ import (
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/core"
-	"holon/node/internal/archive"
 	"holon/node/internal/backup"
-	"holon/node/internal/backupcheck"
-	"holon/node/internal/conversion"
-	"holon/node/internal/custom"
-	"holon/node/internal/datadir"
-	"holon/node/internal/disks"
-	"holon/node/internal/events"
-	"holon/node/internal/explain"
+	"holon/node/internal/backup/restore"
+	"holon/node/internal/backup/vault"
 	"holon/node/internal/gitops"
-	"holon/node/internal/host"
 	"holon/node/internal/images"
-	"holon/node/internal/ingresses"
-	"holon/node/internal/keys"
-	"holon/node/internal/metrics"
-	"holon/node/internal/notify"
-	"holon/node/internal/peers"
-	"holon/node/internal/projection"
-	"holon/node/internal/rebind"
-	"holon/node/internal/relocation"
-	"holon/node/internal/restore"
-	"holon/node/internal/rotation"
-	"holon/node/internal/saver"
-	"holon/node/internal/session"
+	"holon/node/internal/kube/custom"
+	"holon/node/internal/monitor/explain"
+	"holon/node/internal/monitor/metrics"
+	"holon/node/internal/monitor/notify"
+	"holon/node/internal/monitor/usage"
+	"holon/node/internal/pods"
+	"holon/node/internal/pods/session"
+	"holon/node/internal/security/keys"
+	"holon/node/internal/security/rotation"
+	"holon/node/internal/shell/datadir"
+	"holon/node/internal/shell/events"
+	"holon/node/internal/shell/host"
+	"holon/node/internal/shell/peers"
+	"holon/node/internal/shell/projection"
+	"holon/node/internal/snapshot"
 	"holon/node/internal/traffic"
-	"holon/node/internal/usage"
-	"holon/node/internal/vault"
-	"holon/node/internal/volumes"
-	"holon/node/internal/worker"
+	"holon/node/internal/traffic/ingresses"
+	"holon/node/internal/volume"
+	"holon/node/internal/volume/archive"
+	"holon/node/internal/volume/convert"
+	"holon/node/internal/volume/move"
+	"holon/node/internal/volume/replicated"
 	"holon/runtime"
 	"holon/runtime/guard"
 )
@@ -49,7 +47,7 @@ func (n *Node) makeParts() (err error) {
 	cfg, name, view := &n.cfg, n.cfg.Identity.Name, n.view.Load
 	n.peers = peers.New(peers.Config{Node: name, Now: cfg.Clock, View: view})
 	n.events = events.New(events.Config{Node: name, Log: n.log, Now: cfg.Clock, Cache: cfg.Cache, Peers: n.peers})
-	n.disks = disks.New(disks.Config{
+	n.disks = replicated.New(replicated.Config{
 		Engine: cfg.Disks, Seed: datadir.DiskSecret(&cfg.Identity), Blocked: cfg.Blocked, Local: cfg.Volumes, Cache: cfg.Cache,
 		Host: func() core.Host { return n.host.Current() }, Log: n.log, Tell: n.tell,
 	})
@@ -63,16 +61,16 @@ func (n *Node) makeParts() (err error) {
 		Node: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, Log: n.log, Now: cfg.Clock, ClusterTime: n.ClusterTime, Machine: cfg.HostUsage,
 		Spare: func() core.Spare { return n.host.Current().Spare }, Pods: n.meter.Observed, Runtime: cfg.Runtime, Cache: cfg.Cache, Peers: n.peers,
 	})
-	n.rebind = rebind.New(rebind.Config{Ask: n.ask, Observe: func(ctx context.Context) { n.worker.Observe(ctx) }})
-	n.volumes = volumes.New(volumes.Config{Node: name, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache, View: view, Ask: n.ask})
+	n.rebind = volume.NewBinder(volume.BinderConfig{Ask: n.ask, Observe: func(ctx context.Context) { n.worker.Observe(ctx) }})
+	n.volumes = volume.New(volume.Config{Node: name, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache, View: view, Ask: n.ask})
 	n.archives = archive.New(archive.Config{
 		Node: name, Log: n.log, Cache: cfg.Cache, Access: access.New(cfg.Cache, n.ClusterTime), Store: cfg.Volumes, Peers: n.peers,
 		Binder: n.rebind, Ask: n.ask, Record: n.events.Record,
 	})
-	n.converter = conversion.New(conversion.Config{
+	n.converter = convert.New(convert.Config{
 		Node: name, Scratch: cfg.DataDir, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache, Binder: n.rebind, Ask: n.ask, Record: n.events.Record,
 	})
-	n.reserve = &volumes.Reserve{Node: name, Store: cfg.Volumes, Record: n.events.Record}
+	n.reserve = &volume.Reserve{Node: name, Store: cfg.Volumes, Record: n.events.Record}
 	n.keys, err = keys.New(keys.Config{Identity: cfg.Identity, Save: cfg.SaveDataKeys, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache, Ask: n.ask})
 	if err != nil {
 		return err
@@ -82,7 +80,7 @@ func (n *Node) makeParts() (err error) {
 		Peers: n.peers, Ask: n.ask, Mutate: n.Mutate, Tokens: n.Tokens, Restart: cfg.Restart,
 	})
 	n.vault = vault.New(vault.Config{Node: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, Cache: cfg.Cache, Peers: n.peers, OpenSecret: n.keys.Open})
-	n.backup = backup.New(backup.Config{
+	n.backup = snapshot.New(snapshot.Config{
 		Node: name, Cluster: cfg.Identity.Cluster, Version: cfg.Host.HolonVersion, DataDir: cfg.DataDir, DiskFree: cfg.DiskFree, Log: n.log, Ask: n.ask, Tell: n.tell,
 	})
 	n.sessions = session.New(session.Config{
@@ -108,20 +106,20 @@ func (n *Node) makeParts() (err error) {
 		Ask: n.ask, Offer: (*meshEvents)(n).offer,
 	}
 	n.restorer, n.filler = restore.New(restoring), restore.NewFiller(restoring)
-	n.worker = worker.New(worker.Config{
+	n.worker = pods.New(pods.Config{
 		Shares: sharesIn(cfg.DataDir), Leases: guard.Dir(cfg.LeaseDir),
 		Runtime: cfg.Runtime, Volumes: cfg.Volumes, Log: n.log, Host: n.host, Meter: n.meter, Keys: n.keys, Images: n.images,
 		Traffic: n.traffic, Ingresses: n.ingresses, Fill: n.filler.Fill, Tell: n.tell, Record: n.events.Record, Go: n.group.Go,
 	})
-	n.mover = relocation.New(relocation.Config{
+	n.mover = move.New(move.Config{
 		Node: name, Epoch: cfg.Core.Epoch, Scratch: cfg.DataDir, Log: n.log, Store: cfg.Volumes, Peers: n.peers, Cache: cfg.Cache,
 		View: view, Ask: n.ask, Tell: n.tell, Observe: n.worker.Observe, Go: n.group.Go,
 	})
-	n.saver = saver.New(saver.Config{
+	n.saver = backup.NewSaver(backup.SaverConfig{
 		Node: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, DiskFree: cfg.DiskFree, Runtime: cfg.Runtime, Volumes: cfg.Volumes,
 		Open: n.vault.OpenSpec, Objects: n.backup.Snapshot, DataKeys: n.keys.Held, Tell: n.tell,
 	})
-	n.checker = backupcheck.New(backupcheck.Config{
+	n.checker = backup.NewChecker(backup.CheckerConfig{
 		Node: name, Cluster: cfg.Identity.Cluster, Cache: cfg.Cache, Vaults: n.vault, Peers: n.peers, Progress: n.saver.Progress,
 	})
 	n.explain = explain.New(explain.Config{
@@ -140,7 +138,9 @@ func (n *Node) makeParts() (err error) {
 		Node: name, DataDir: cfg.DataDir, Socket: cfg.Socket, Log: n.log, Now: cfg.Clock, View: view, Cache: cfg.Cache,
 		Open: n.keys.Open, Mutate: n.Mutate, Conflicts: n.explain.ConflictsOf, Settle: n.Settle, Record: n.events.Record,
 	})
-	n.merged = custom.NewMerged(cfg.Cache, n.events.Record)
+	n.merged = custom.NewMerged(cfg.Cache, func(about state.Key, reason, message string) {
+		n.events.Record(core.Fact{Warning: true, About: about, Reason: reason, Message: message})
+	})
 	n.projection = projection.New(cfg.Cache, n.log, n.follow)
 	return nil
 }
@@ -185,17 +185,17 @@ type backend struct {
 	*host.Meter
 	*usage.Recorder
 	*metrics.Exporter
-	*volumes.Service
+	*volume.Service
 	*archive.Porter
-	*conversion.Converter
+	*convert.Converter
 	*keys.Keeper
 	*rotation.Rotator
-	*backupcheck.Checker
-	*backup.Archive
+	*backup.Checker
+	*snapshot.Archive
 	*session.Broker
 	*restore.Restorer
 	*images.Fetcher
-	*relocation.Mover
+	*move.Mover
 	*explain.Explainer
 }
 

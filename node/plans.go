@@ -6,7 +6,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/core"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/object"
 )
 
 // Evict has the slot behind a pod run elsewhere.

@@ -5,7 +5,7 @@ import (
 
 	"holon/node/api"
 	"holon/node/core"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/object"
 )
 
 var _ api.QuorumKeeper = backend{} // the server asks for it at run time

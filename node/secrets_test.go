@@ -19,7 +19,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/object"
 	"holon/p2p"
 	"holon/runtime"
 	"holon/runtime/runtimetest"

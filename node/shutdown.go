@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"holon/node/core"
-	"holon/node/internal/host"
-	"holon/node/internal/worker"
+	"holon/node/internal/pods"
+	"holon/node/internal/shell/host"
 )
 
 // standInsNamed is how long the others get to hear that this node shuts down, and to name stand-ins.
@@ -40,7 +40,7 @@ func (n *Node) ShutDown(ctx context.Context, progress func(string)) error {
 	return nil
 }
 
-// stopTime is how long so many pods may take to end. Only worker.OrdersMax of them are stopped at once.
-func stopTime(pods int, grace time.Duration) time.Duration {
-	return stopPatience + time.Duration((pods+worker.OrdersMax-1)/worker.OrdersMax)*grace
+// stopTime is how long so many pods may take to end. Only pods.OrdersMax of them are stopped at once.
+func stopTime(running int, grace time.Duration) time.Duration {
+	return stopPatience + time.Duration((running+pods.OrdersMax-1)/pods.OrdersMax)*grace
 }

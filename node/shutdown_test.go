@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/internal/worker"
+	"holon/node/internal/pods"
 	"holon/runtime"
 	"holon/runtime/runtimetest"
 )
@@ -172,9 +172,9 @@ func TestADrainWaitsForLongGracePeriods(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		defer c.close()
-		app := deploymentOf("stubborn", worker.OrdersMax+1)
+		app := deploymentOf("stubborn", pods.OrdersMax+1)
 		podSpecOf(app)["terminationGracePeriodSeconds"] = int64(120)
-		c.runAll(state.Deployments, app, worker.OrdersMax+1)
+		c.runAll(state.Deployments, app, pods.OrdersMax+1)
 		if err := c.nodes[0].Drain(t.Context(), func(string) {}); err != nil {
 			t.Error(err)
 		}

@@ -24,8 +24,8 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
-	"holon/node/internal/datadir"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/datadir"
+	"holon/node/internal/shell/object"
 	"holon/runtime/runtimetest"
 )
 

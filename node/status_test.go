@@ -8,7 +8,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/object"
 )
 
 // conditions are the types in the status of an object as a node shows it.

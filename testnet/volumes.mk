@@ -11,8 +11,8 @@ test-long: $(RCLONE)
 
 .PHONY: test-volumes
 test-volumes: needs deps $(RCLONE) ## the long proofs of moves and backups: PostgreSQL, S3, 100 kills, a million files, 20 GB; needs micromamba
-	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h -v ./node/internal/target ./node/internal/restic
-	go test $(GOTAGS) $(LIVE_FLAGS) ./node/internal/tree -rapid.checks 5000
+	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h -v ./node/internal/backup/target ./node/internal/backup/restic
+	go test $(GOTAGS) $(LIVE_FLAGS) ./node/internal/volume/tree -rapid.checks 5000
 	@$(MAKE) --no-print-directory build web bin/_real
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run 'Backup|DuringAFreeze' ./testnet/live
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run Moves ./testnet/live/real
@@ -20,7 +20,7 @@ test-volumes: needs deps $(RCLONE) ## the long proofs of moves and backups: Post
 # What `make bench` runs beside restic.
 .PHONY: bin/backup-measure
 bin/backup-measure:
-	go build -ldflags "-s -w" -o $@ ./node/internal/restic/measure
+	go build -ldflags "-s -w" -o $@ ./node/internal/backup/restic/measure
 
 CUTS := 100
 SEED := 1

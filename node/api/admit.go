@@ -18,8 +18,8 @@ import (
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
-	"holon/node/internal/admission"
-	"holon/node/internal/webhook"
+	"holon/node/internal/kube/admission"
+	"holon/node/internal/kube/webhook"
 )
 
 // admitter is the admission of one request. It is nil if no webhook and no policy is about that, and then admits all.

@@ -20,8 +20,8 @@ import (
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
-	"holon/node/internal/adoption"
-	"holon/node/internal/custom"
+	"holon/node/internal/kube/custom"
+	adoption "holon/node/internal/kube/defaults"
 )
 
 // coerce prunes and defaults a custom object that a client has sent, and says what was unknown as a strict decoder does.

@@ -19,7 +19,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/api/rbac"
-	"holon/node/internal/limits"
+	"holon/node/internal/kube/limits"
 )
 
 // facet is a subresource that speaks the whole object, and changes a piece of it that an ordinary update may not.

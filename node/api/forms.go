@@ -12,8 +12,8 @@ import (
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
-	"holon/node/internal/custom"
-	"holon/node/internal/webhook"
+	"holon/node/internal/kube/custom"
+	"holon/node/internal/kube/webhook"
 )
 
 // forms translates between objects as the cache holds them and as clients see them. A Secret is sealed, a definition packed, a custom

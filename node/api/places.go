@@ -10,7 +10,7 @@ import (
 
 	"holon/node/api/kinds"
 	"holon/node/api/openapi"
-	"holon/node/internal/custom"
+	"holon/node/internal/kube/custom"
 )
 
 // Parameters of the queries of requests, as OpenAPI names them.

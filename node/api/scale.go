@@ -17,7 +17,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
-	"holon/node/internal/custom"
+	"holon/node/internal/kube/custom"
 )
 
 // scale serves the scale subresource of what has replicas: their number, and nothing else.

@@ -22,9 +22,9 @@ import (
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
-	"holon/node/internal/admission"
-	"holon/node/internal/limits"
-	"holon/node/internal/webhook"
+	"holon/node/internal/kube/admission"
+	"holon/node/internal/kube/limits"
+	"holon/node/internal/kube/webhook"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 	"holon/node/api/fields"
 	"holon/node/api/kinds"
 	"holon/node/api/owners"
-	"holon/node/internal/custom"
+	"holon/node/internal/kube/custom"
 )
 
 // servePart answers a subresource that speaks the whole object: the status, or one of the facets.

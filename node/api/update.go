@@ -18,7 +18,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/api/owners"
-	"holon/node/internal/custom"
+	"holon/node/internal/kube/custom"
 )
 
 // overwrite writes what a PUT or a PATCH has made over current: all of obj, or its status if that is the target.

@@ -24,7 +24,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/api/owners"
-	"holon/node/internal/admission"
+	"holon/node/internal/kube/admission"
 )
 
 const (

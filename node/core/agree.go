@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/core/internal/leases"
+	"holon/node/core/internal/agreement/leases"
 	"holon/node/core/replica"
 	"holon/p2p"
 )

@@ -8,29 +8,29 @@ import (
 	"holon/crdt/state"
 	"holon/node/core/clock"
 	"holon/node/core/edits"
-	"holon/node/core/internal/backups"
+	"holon/node/core/internal/agreement/fences"
+	"holon/node/core/internal/agreement/leases"
+	"holon/node/core/internal/agreement/referee"
+	"holon/node/core/internal/agreement/votes"
+	"holon/node/core/internal/backup"
 	"holon/node/core/internal/catalog"
-	"holon/node/core/internal/custody"
 	"holon/node/core/internal/definitions"
-	"holon/node/core/internal/fences"
-	"holon/node/core/internal/floats"
+	"holon/node/core/internal/evict"
 	"holon/node/core/internal/gc"
-	"holon/node/core/internal/leases"
-	"holon/node/core/internal/move"
 	"holon/node/core/internal/plan"
-	"holon/node/core/internal/referee"
-	"holon/node/core/internal/relocate"
 	"holon/node/core/internal/report"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/run"
 	"holon/node/core/internal/scale"
-	"holon/node/core/internal/services"
 	"holon/node/core/internal/show"
-	"holon/node/core/internal/snapshots"
+	"holon/node/core/internal/snapshot"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
-	"holon/node/core/internal/trash"
-	"holon/node/core/internal/votes"
+	"holon/node/core/internal/traffic/floats"
+	"holon/node/core/internal/traffic/services"
+	"holon/node/core/internal/volume/move"
+	"holon/node/core/internal/volume/replicated"
+	"holon/node/core/internal/volume/trash"
 	"holon/node/core/internal/workload"
 	"holon/node/core/replica"
 	"holon/p2p"
@@ -42,7 +42,7 @@ type Core struct {
 	replica *replica.Replica
 	readers map[string]reader // by resource
 	cluster *workload.Cluster
-	mover   *move.Mover
+	mover   *evict.Mover
 
 	roster      *roster.Roster
 	definitions *definitions.Table
@@ -55,15 +55,15 @@ type Core struct {
 	plan        *plan.Planner
 	fences      *fences.Fences
 	run         *run.Runner
-	custody     *custody.Keeper
-	relocate    *relocate.Relocator
+	custody     *replicated.Keeper
+	relocate    *move.Relocator
 	trash       *trash.Trash
 	show        *show.Presenter
 	services    *services.Controller
 	floats      *floats.Adviser
 	scale       *scale.Controller
-	snapshots   *snapshots.Controller
-	backups     *backups.Controller
+	snapshots   *snapshot.Controller
+	backups     *backup.Controller
 	report      *report.Reporter
 
 	// The core's own share of the next Ready.
@@ -115,21 +115,21 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	c.fences = fences.New(c.env, c.roster, c.votes, cfg.Guarded)
 	c.storage = storage.New(c.env, c.roster, c.catalog, cfg.FormerNames)
 	c.plan = plan.New(c.cluster, c.gc, c.storage, plan.Config{RankDelay: cfg.RankDelay, LostAfter: cfg.LostAfter})
-	c.mover = move.New(c.cluster, c.plan)
+	c.mover = evict.New(c.cluster, c.plan)
 	c.show = show.New(c.cluster, c.gc, c.storage, c.plan)
 	c.services = services.New(c.cluster, c.plan, c.show, services.Config{ServiceRange: cfg.ServiceRange, RankDelay: cfg.RankDelay})
 	c.run = run.New(c.cluster, c.storage, c.plan, c.fences, c.services, run.Config{RootCA: cfg.RootCA, OrphanGrace: cfg.OrphanGrace})
-	if c.custody, err = custody.New(c.cluster, c.storage, c.plan, c.run, cfg.Seed, load); err != nil {
+	if c.custody, err = replicated.New(c.cluster, c.storage, c.plan, c.run, cfg.Seed, load); err != nil {
 		return err
 	}
-	c.relocate = relocate.New(c.cluster, c.storage, c.plan, c.run, c.custody)
+	c.relocate = move.New(c.cluster, c.storage, c.plan, c.run, c.custody)
 	if c.trash, err = trash.New(c.env, c.roster, c.storage, c.run, load); err != nil {
 		return err
 	}
 	c.floats = floats.New(c.cluster, c.services, c.show.Board())
 	c.scale = scale.New(c.cluster, c.plan, c.show.Board())
-	c.snapshots = snapshots.New(c.env, c.roster, c.show.Board())
-	if c.backups, err = backups.New(c.env, c.roster, c.storage, c.run, c.relocate.Moving, c.show.Board(), load); err != nil {
+	c.snapshots = snapshot.New(c.env, c.roster, c.show.Board())
+	if c.backups, err = backup.New(c.env, c.roster, c.storage, c.run, c.relocate.Moving, c.show.Board(), load); err != nil {
 		return err
 	}
 	c.report = report.New(c.cluster, c.storage, c.plan, c.run, c.custody, c.scale, c.snapshots, report.Config{

@@ -11,7 +11,7 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
-	"holon/node/core/internal/move"
+	"holon/node/core/internal/evict"
 	"holon/node/core/internal/report"
 	"holon/runtime"
 )
@@ -142,7 +142,7 @@ func TestEvictionOfEachKind(t *testing.T) {
 				return
 			}
 			slot := x.catalog.Slots(crdt.UID{1})[0]
-			if err := x.mover.Evict(move.Eviction{Slot: slot.ID, Node: x.cfg.Node}); err != nil || len(x.catalog.Workloads()) != 0 {
+			if err := x.mover.Evict(evict.Eviction{Slot: slot.ID, Node: x.cfg.Node}); err != nil || len(x.catalog.Workloads()) != 0 {
 				t.Errorf("a drain of what was evicted leaves %d, error %v", len(x.catalog.Workloads()), err)
 			}
 		})

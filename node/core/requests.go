@@ -9,12 +9,12 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/edits"
-	"holon/node/core/internal/leases"
-	"holon/node/core/internal/move"
-	"holon/node/core/internal/relocate"
+	"holon/node/core/internal/agreement/leases"
+	"holon/node/core/internal/evict"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
-	"holon/node/core/internal/trash"
+	"holon/node/core/internal/volume/move"
+	"holon/node/core/internal/volume/trash"
 	"holon/node/core/replica"
 	"holon/p2p"
 )
@@ -141,7 +141,7 @@ type (
 		Force, DryRun bool
 	}
 	// ConvertVolume prepares giving a claim on this node the other kind of volume. If it has stopped the pods, EndConversion must follow.
-	ConvertVolume relocate.Conversion
+	ConvertVolume move.Conversion
 	EndConversion struct{ Claim state.Key }
 	// CheckRebind, BeginRebind and EndRebind give a claim other data; see storage.BeginRebind.
 	CheckRebind Rebinding
@@ -293,7 +293,7 @@ func (c *Core) answer(id uint64, op Op) Ack {
 	case DeletePod:
 		ack.Err = c.mover.DeletePod(op.Slot)
 	case Evict:
-		ack.Err = c.mover.Evict(move.Eviction(op))
+		ack.Err = c.mover.Evict(evict.Eviction(op))
 	case Rebalance:
 		ack.Moves, ack.Err = c.mover.Rebalance(op.Max, op.DryRun)
 	case Drain:
@@ -340,7 +340,7 @@ func (c *Core) answerVolumes(op Op, ack *Ack) {
 	case PromoteVolume:
 		ack.Promotion, ack.Err = c.custody.Promote(op.Claim, op.Force, op.DryRun)
 	case ConvertVolume:
-		ack.Converting, ack.Err = c.relocate.Convert(relocate.Conversion(op))
+		ack.Converting, ack.Err = c.relocate.Convert(move.Conversion(op))
 	case EndConversion:
 		c.relocate.EndConversion(op.Claim)
 	case LookAtMove:

@@ -3,23 +3,23 @@ package core
 import (
 	"time"
 
-	"holon/node/core/internal/backups"
-	"holon/node/core/internal/custody"
-	"holon/node/core/internal/fences"
-	"holon/node/core/internal/leases"
-	"holon/node/core/internal/move"
+	"holon/node/core/internal/agreement/fences"
+	"holon/node/core/internal/agreement/leases"
+	"holon/node/core/internal/agreement/votes"
+	"holon/node/core/internal/backup"
+	"holon/node/core/internal/evict"
 	"holon/node/core/internal/plan"
-	"holon/node/core/internal/relocate"
 	"holon/node/core/internal/report"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/run"
 	"holon/node/core/internal/scale"
 	"holon/node/core/internal/show"
-	"holon/node/core/internal/snapshots"
+	"holon/node/core/internal/snapshot"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
-	"holon/node/core/internal/trash"
-	"holon/node/core/internal/votes"
+	"holon/node/core/internal/volume/move"
+	"holon/node/core/internal/volume/replicated"
+	"holon/node/core/internal/volume/trash"
 	"holon/node/core/podspec"
 	"holon/node/core/pressure"
 )
@@ -55,7 +55,7 @@ type (
 	Awaiting   = roster.Awaiting
 	Double     = roster.Double
 	Lacked     = storage.Lacked
-	StrayCopy  = snapshots.StrayCopy
+	StrayCopy  = snapshot.StrayCopy
 
 	Order        = run.Order
 	OrderKind    = run.OrderKind
@@ -68,12 +68,12 @@ type (
 	Hook         = run.Hook
 	Measure      = run.Measure
 	Dirs         = run.Dirs
-	BackupOrder  = backups.Order
-	BackupHook   = backups.Hook
-	BackupAnswer = backups.Answer
-	CopyOrder    = snapshots.Order
-	Relocation   = relocate.Order
-	MovedVolume  = relocate.Volume
+	BackupOrder  = backup.Order
+	BackupHook   = backup.Hook
+	BackupAnswer = backup.Answer
+	CopyOrder    = snapshot.Order
+	Relocation   = move.Order
+	MovedVolume  = move.Volume
 )
 
 // What requests and their answers carry.
@@ -83,14 +83,14 @@ type (
 	KeptVolume  = storage.KeptVolume
 	Fates       = plan.Fates
 	Fate        = plan.Fate
-	Move        = move.Move
-	BudgetError = move.BudgetError
+	Move        = evict.Move
+	BudgetError = evict.BudgetError
 	Rebinding   = storage.Rebinding
 	Remaining   = run.Remaining
 	Undeleted   = trash.Undeleted
-	VolumeMove  = relocate.Status
-	Promotion   = custody.Promotion
-	Converting  = relocate.Converting
+	VolumeMove  = move.Status
+	Promotion   = replicated.Promotion
+	Converting  = move.Converting
 )
 
 // The kinds of order.
@@ -107,40 +107,40 @@ const (
 )
 
 // StagedPrefix begins the name under which the target of a move stages a volume.
-const StagedPrefix = relocate.StagedPrefix
+const StagedPrefix = move.StagedPrefix
 
 // The phases of a VolumeMove.
 const (
-	MoveCopying   = relocate.Copying
-	MoveStopping  = relocate.Stopping
-	MoveFinishing = relocate.Finishing
-	MoveDone      = relocate.Done
-	MoveFailed    = relocate.Failed
+	MoveCopying   = move.Copying
+	MoveStopping  = move.Stopping
+	MoveFinishing = move.Finishing
+	MoveDone      = move.Done
+	MoveFailed    = move.Failed
 )
 
 // The kinds of Relocation.
 const (
-	SendVolumes   = relocate.Send
-	ForgetMove    = relocate.Forget
-	CommitVolume  = relocate.Commit
-	UnstageVolume = relocate.Unstage
-	RetireVolume  = relocate.Retire
-	RemoveRetired = relocate.Remove
+	SendVolumes   = move.Send
+	ForgetMove    = move.Forget
+	CommitVolume  = move.Commit
+	UnstageVolume = move.Unstage
+	RetireVolume  = move.Retire
+	RemoveRetired = move.Remove
 )
 
 // A replicated volume in the View.
 type (
-	ReplicatedVolume = custody.Volume
-	VolumeImage      = custody.Image
-	VolumeHealth     = custody.Health
+	ReplicatedVolume = replicated.Volume
+	VolumeImage      = replicated.Image
+	VolumeHealth     = replicated.Health
 )
 
 // The values of VolumeHealth.
 const (
-	VolumeHealthy        = custody.Healthy
-	VolumeDegraded       = custody.Degraded
-	VolumeWaiting        = custody.Waiting
-	VolumeNeedsPromotion = custody.NeedsPromotion
+	VolumeHealthy        = replicated.Healthy
+	VolumeDegraded       = replicated.Degraded
+	VolumeWaiting        = replicated.Waiting
+	VolumeNeedsPromotion = replicated.NeedsPromotion
 )
 
 // The states of a KeptVolume.
@@ -154,28 +154,28 @@ const (
 	VolumeAway     = storage.VolumeAway
 	VolumeLost     = storage.VolumeLost
 	VolumeGone     = storage.VolumeGone
-	VolumeIncoming = relocate.Incoming
+	VolumeIncoming = move.Incoming
 )
 
 // The kinds of BackupOrder.
 const (
-	UploadBackup  = backups.Upload
-	HooksBefore   = backups.RunBefore
-	HooksAfter    = backups.RunAfter
-	CaptureBackup = backups.Capture
-	ThawPods      = backups.Thaw
-	CommitBackup  = backups.Commit
-	SaveObjects   = backups.SaveObjects
-	ListBackups   = backups.List
-	ForgetBackups = backups.Forget
-	CloseBackup   = backups.Close
+	UploadBackup  = backup.Upload
+	HooksBefore   = backup.RunBefore
+	HooksAfter    = backup.RunAfter
+	CaptureBackup = backup.Capture
+	ThawPods      = backup.Thaw
+	CommitBackup  = backup.Commit
+	SaveObjects   = backup.SaveObjects
+	ListBackups   = backup.List
+	ForgetBackups = backup.Forget
+	CloseBackup   = backup.Close
 )
 
 // The causes in a BackupAnswer.
 const (
-	FreezeTooSlow = backups.TooSlow
-	CannotFreeze  = backups.CannotFreeze
-	TargetFull    = backups.TargetFull
+	FreezeTooSlow = backup.TooSlow
+	CannotFreeze  = backup.CannotFreeze
+	TargetFull    = backup.TargetFull
 )
 
 // The states of a Fate.
@@ -191,7 +191,7 @@ const (
 	AddressGone       = run.AddressGone
 	NodeShutdown      = report.NodeShutdown
 	TokensMax         = roster.TokensMax
-	RebalanceMovesMax = move.RebalanceMovesMax
+	RebalanceMovesMax = evict.RebalanceMovesMax
 )
 
 // Rule names a rule that a test can switch off.

@@ -19,7 +19,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"holon/node/internal/transfer"
+	"holon/node/image/internal/transfer"
 	"holon/p2p"
 	"holon/runtime/runtimetest"
 )

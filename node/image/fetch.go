@@ -8,7 +8,7 @@ import (
 	"os"
 	"slices"
 
-	"holon/node/internal/transfer"
+	"holon/node/image/internal/transfer"
 	"holon/runtime"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"holon/node/internal/transfer"
+	"holon/node/image/internal/transfer"
 	"holon/runtime"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"holon/node/internal/transfer"
+	"holon/node/image/internal/transfer"
 	"holon/runtime"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"holon/node/internal/transfer"
+	"holon/node/image/internal/transfer"
 	"holon/p2p"
 	"holon/testnet/golden"
 )

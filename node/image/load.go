@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"holon/node/internal/transfer"
+	"holon/node/image/internal/transfer"
 	"holon/runtime"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"holon/node/internal/transfer"
+	"holon/node/image/internal/transfer"
 	"holon/p2p"
 	"holon/runtime/runtimetest"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"holon/node/internal/transfer"
+	"holon/node/image/internal/transfer"
 	"holon/p2p"
 	"holon/runtime"
 )

@@ -2,7 +2,7 @@
 // missing here needs no registry if a live node has it.
 //
 // An image is one archive, saved by the runtime of the node that has it and received
-// into a file here by node/internal/transfer, which resumes after a broken stream. In
+// into a file here by node/image/internal/transfer, which resumes after a broken stream. In
 // the end the ID of what was loaded is compared with the one that was wanted.
 package image
 

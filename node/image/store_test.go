@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"holon/node/internal/transfer"
+	"holon/node/image/internal/transfer"
 	"holon/p2p"
 	"holon/p2p/p2ptest"
 	"holon/runtime/runtimetest"

@@ -13,7 +13,7 @@ import (
 // Protocol of the streams between nodes:
 //
 //	client -> server   request, one JSON line
-//	server -> client   ask, list, vouch, remove: JSON. read, get, pull: the frames of node/internal/transfer
+//	server -> client   ask, list, vouch, remove: JSON. read, get, pull: the frames of node/image/internal/transfer
 const Protocol = "/holon/image/1"
 
 const (

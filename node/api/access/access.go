@@ -18,7 +18,7 @@ import (
 	"holon/crdt/state/defaults"
 	"holon/node/api/cache"
 	"holon/node/api/rbac"
-	"holon/node/internal/adoption"
+	adoption "holon/node/internal/kube/defaults"
 )
 
 // granting are the kinds that say who may do what. A Namespace has the record of the adopted defaults.

@@ -26,7 +26,7 @@ type Custom interface {
 	Memo(name string, derive func(*schema.Type) (any, error)) (any, error)
 }
 
-// definitionKind is checked as a whole by node/internal/custom.
+// definitionKind is checked as a whole by node/internal/kube/custom.
 var definitionKind = func() *Kind {
 	k := served(state.Definitions, Kind{
 		Verbs: allVerbs, Categories: extending, Fields: fields.Definition,

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"holon/node/disk"
-	"holon/node/internal/pinned"
+	"holon/node/internal/lib/pinned"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"holon/node/disk"
 	"holon/node/disk/agent/internal/stream"
-	"holon/node/internal/pinned"
+	"holon/node/internal/lib/pinned"
 )
 
 const (

@@ -10,7 +10,7 @@
 // Nothing but the images and their labels is stored, so nothing else has to be synced. The price is that a catch-up reads
 // both images after the primary has restarted.
 //
-// Two of the rules for promotion are kept here, and the others by node/core/internal/custody:
+// Two of the rules for promotion are kept here, and the others by node/core/internal/volume/replicated:
 //
 //	P1  A flush is acknowledged only when every pinned copy has it on disk.
 //	P5  An image stores a term before it is mounted or written in it, and refuses earlier ones.

@@ -20,10 +20,10 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/core"
-	"holon/node/internal/datadir"
-	"holon/node/internal/gitplan"
-	"holon/node/internal/host"
-	"holon/node/internal/object"
+	"holon/node/internal/gitops/plan"
+	"holon/node/internal/shell/datadir"
+	"holon/node/internal/shell/host"
+	"holon/node/internal/shell/object"
 )
 
 const (
@@ -64,7 +64,7 @@ type Controller struct {
 
 // source is one GitSource.
 type source struct {
-	gitplan.Follower
+	plan.Follower
 	object *state.GitSource // nil: it was deleted
 	shelf  shelf
 	cancel context.CancelFunc // nil: no task is under way
@@ -153,9 +153,9 @@ func (c *Controller) round(ctx context.Context) {
 	}
 }
 
-func (c *Controller) moment(s *source) *gitplan.Moment {
+func (c *Controller) moment(s *source) *plan.Moment {
 	view := c.cfg.View()
-	m := &gitplan.Moment{
+	m := &plan.Moment{
 		Now: c.cfg.Now(), Time: time.Now().UTC().Format(time.RFC3339), Self: c.cfg.Node, Reached: []string{c.cfg.Node},
 		Whole: true, Majority: view.Majority, Source: s.object, Held: slices.Collect(maps.Keys(s.shelf)),
 	}
@@ -188,7 +188,7 @@ func (c *Controller) step(ctx context.Context, s *source) bool {
 	if step.Report != nil {
 		if err := c.store(ctx, g, step.Report); err != nil {
 			if step.Apply != nil {
-				s.Applied(gitplan.Outcome{Error: err.Error()})
+				s.Applied(plan.Outcome{Error: err.Error()})
 			}
 			c.cfg.Log.Warn("cannot store the status of a GitSource", "namespace", g.Namespace, "name", g.Name, "error", err)
 			return false

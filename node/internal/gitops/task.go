@@ -14,9 +14,9 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/core"
-	"holon/node/internal/git"
-	"holon/node/internal/gitplan"
-	"holon/node/internal/object"
+	"holon/node/internal/gitops/git"
+	"holon/node/internal/gitops/plan"
+	"holon/node/internal/shell/object"
 )
 
 // shelf has the checkouts of a source by their commits: that of the newest run, and that of the branch's head.
@@ -36,15 +36,15 @@ func (t *task) root() string { return path.Join("/srv/holon", t.source.Namespace
 // jail is the directory that the child sees as /.
 func (t *task) jail(commit string) string { return filepath.Join(t.dir, commit) }
 
-func (t *task) look(ctx context.Context, look *gitplan.Look) gitplan.Sight {
+func (t *task) look(ctx context.Context, look *plan.Look) plan.Sight {
 	checkout, err := t.find(ctx, look)
 	switch {
 	case errors.Is(err, git.ErrMissing):
-		return gitplan.Sight{Reason: state.GitMissing, Message: err.Error()}
+		return plan.Sight{Reason: state.GitMissing, Message: err.Error()}
 	case err != nil:
-		return gitplan.Sight{Reason: state.GitFetchFailed, Message: err.Error()}
+		return plan.Sight{Reason: state.GitFetchFailed, Message: err.Error()}
 	}
-	sight := gitplan.Sight{Head: checkout.Commit}
+	sight := plan.Sight{Head: checkout.Commit}
 	// The commit of a run with this spec has been read before.
 	if _, run := t.source.Status.Newest(t.source.Spec.Line()); sight.Head.ID == run.Commit.ID && run.Spec == t.source.Spec.Digest() {
 		return sight
@@ -56,7 +56,7 @@ func (t *task) look(ctx context.Context, look *gitplan.Look) gitplan.Sight {
 }
 
 // find returns the branch's head, and fetches it unless it is known or on the shelf.
-func (t *task) find(ctx context.Context, look *gitplan.Look) (git.Checkout, error) {
+func (t *task) find(ctx context.Context, look *plan.Look) (git.Checkout, error) {
 	secret, err := t.secret()
 	if err != nil {
 		return git.Checkout{}, err
@@ -129,13 +129,13 @@ func (t *task) check(ctx context.Context, checkout *git.Checkout) error {
 	return err
 }
 
-func (t *task) apply(ctx context.Context, a *gitplan.Apply) gitplan.Outcome {
+func (t *task) apply(ctx context.Context, a *plan.Apply) plan.Outcome {
 	order := t.order()
 	applied, rivals := t.applied()
 	order.Applied, order.Prune = applied, a.Prune
 	done, warnings, err := t.child(ctx, a.Commit.ID, order)
 	if err != nil {
-		return gitplan.Outcome{Error: abridged(err.Error()), Warnings: warnings}
+		return plan.Outcome{Error: abridged(err.Error()), Warnings: warnings}
 	}
 	if len(done.Pruned) > 0 {
 		t.cfg.Record(core.Fact{
@@ -143,5 +143,5 @@ func (t *task) apply(ctx context.Context, a *gitplan.Apply) gitplan.Outcome {
 		})
 	}
 	t.settle(ctx, append(rivals, t.rivalSyncs()...))
-	return gitplan.Outcome{Objects: done.Objects, Unpruned: done.Unpruned, Warnings: warnings}
+	return plan.Outcome{Objects: done.Objects, Unpruned: done.Unpruned, Warnings: warnings}
 }

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"holon/node/internal/datadir"
-	"holon/node/internal/unused"
+	"holon/node/internal/images/unused"
+	"holon/node/internal/shell/datadir"
 	"holon/runtime"
 )
 

@@ -15,8 +15,8 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/image"
-	"holon/node/internal/adoption"
-	"holon/node/internal/unused"
+	"holon/node/internal/images/unused"
+	adoption "holon/node/internal/kube/defaults"
 	"holon/runtime"
 )
 

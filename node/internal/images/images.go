@@ -15,8 +15,8 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/image"
-	"holon/node/internal/datadir"
-	"holon/node/internal/peers"
+	"holon/node/internal/shell/datadir"
+	"holon/node/internal/shell/peers"
 	"holon/p2p"
 	"holon/runtime"
 )

@@ -10,8 +10,8 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/image"
-	"holon/node/internal/object"
-	"holon/node/internal/unused"
+	"holon/node/internal/images/unused"
+	"holon/node/internal/shell/object"
 	"holon/scheduler"
 )
 

@@ -12,7 +12,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/core"
 	"holon/node/image"
-	"holon/node/internal/unused"
+	"holon/node/internal/images/unused"
 	"holon/runtime"
 )
 

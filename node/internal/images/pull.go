@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holon/node/core"
-	"holon/node/internal/unused"
+	"holon/node/internal/images/unused"
 	"holon/runtime"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"holon/node/api"
 	"holon/node/image"
-	"holon/node/internal/unused"
+	"holon/node/internal/images/unused"
 	"holon/runtime"
 )
 

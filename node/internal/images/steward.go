@@ -9,7 +9,7 @@ import (
 
 	"holon/node/core"
 	"holon/node/image"
-	"holon/node/internal/unused"
+	"holon/node/internal/images/unused"
 	"holon/runtime"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
-	"holon/node/internal/object"
-	"holon/node/internal/unused"
+	"holon/node/internal/images/unused"
+	"holon/node/internal/shell/object"
 )
 
 // podSpecPaths say where each kind has the spec of its pods.

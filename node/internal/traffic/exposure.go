@@ -15,8 +15,8 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
-	"holon/node/internal/host"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/host"
+	"holon/node/internal/shell/object"
 	"holon/node/network"
 )
 

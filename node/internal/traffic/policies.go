@@ -14,7 +14,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
-	"holon/node/internal/host"
+	"holon/node/internal/shell/host"
 	"holon/node/network"
 	"holon/node/network/policy"
 	"holon/runtime"

@@ -13,7 +13,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/core"
-	"holon/node/internal/object"
+	"holon/node/internal/shell/object"
 	"holon/node/network"
 	"holon/node/network/policy"
 	"holon/runtime"

@@ -11,8 +11,8 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/core"
-	"holon/node/internal/host"
-	"holon/node/internal/peers"
+	"holon/node/internal/shell/host"
+	"holon/node/internal/shell/peers"
 	"holon/node/network"
 )
 

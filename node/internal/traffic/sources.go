@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holon/crdt/state/defaults"
-	"holon/node/internal/adoption"
+	adoption "holon/node/internal/kube/defaults"
 	"holon/node/network"
 	"holon/node/network/agent"
 )

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"holon/node/internal/pinned"
+	"holon/node/internal/lib/pinned"
 	"holon/node/network"
 	"holon/node/network/listen"
 )

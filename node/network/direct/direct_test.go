@@ -9,7 +9,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"holon/node/internal/pinned"
+	"holon/node/internal/lib/pinned"
 	"holon/node/network"
 )
 

@@ -10,7 +10,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/workload"
-	"holon/node/internal/quota"
+	"holon/node/internal/lib/quota"
 	"holon/scheduler"
 )
 

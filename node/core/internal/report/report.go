@@ -6,15 +6,15 @@ import (
 	"net/netip"
 	"reflect"
 
-	"holon/node/core/internal/custody"
+	"holon/node/core/internal/agreement/votes"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/run"
 	"holon/node/core/internal/scale"
-	"holon/node/core/internal/snapshots"
+	"holon/node/core/internal/snapshot"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
-	"holon/node/core/internal/votes"
+	"holon/node/core/internal/volume/replicated"
 	"holon/node/core/internal/workload"
 )
 
@@ -35,9 +35,9 @@ type Reporter struct {
 	storage   *storage.Storage
 	plan      *plan.Planner
 	run       *run.Runner
-	custody   *custody.Keeper
+	custody   *replicated.Keeper
 	scale     *scale.Controller
-	snapshots *snapshots.Controller
+	snapshots *snapshot.Controller
 	cfg       Config
 	changes   step.Cursor
 
@@ -53,7 +53,7 @@ type Reporter struct {
 }
 
 // New makes a reporter that has reported nothing.
-func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, rn *run.Runner, cu *custody.Keeper, sc *scale.Controller, sn *snapshots.Controller, cfg Config) *Reporter {
+func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, rn *run.Runner, cu *replicated.Keeper, sc *scale.Controller, sn *snapshot.Controller, cfg Config) *Reporter {
 	return &Reporter{
 		env: c.Env, roster: c.Roster, statuses: c.Statuses, votes: c.Votes, storage: st, plan: pl, run: rn, custody: cu, scale: sc, snapshots: sn, cfg: cfg,
 		viewDue: true, membersDue: true, heard: map[string]bool{},

@@ -6,17 +6,17 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/core/internal/custody"
-	"holon/node/core/internal/fences"
+	"holon/node/core/internal/agreement/fences"
 	"holon/node/core/internal/gc"
 	"holon/node/core/internal/parttest"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/run"
 	"holon/node/core/internal/scale"
 	"holon/node/core/internal/show"
-	"holon/node/core/internal/snapshots"
+	"holon/node/core/internal/snapshot"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
+	"holon/node/core/internal/volume/replicated"
 )
 
 // newReporter is n0 of three, and has sent its first status.
@@ -27,8 +27,8 @@ func newReporter(t *testing.T) (*parttest.Node, *Reporter) {
 	collector, st := gc.New(n.Env, n.Roster, n.Catalog), storage.New(n.Env, n.Roster, n.Catalog, nil)
 	pl := plan.New(n.Cluster, collector, st, plan.Config{LostAfter: time.Hour})
 	rn, board := run.New(n.Cluster, st, pl, fences.New(n.Env, n.Roster, n.Cluster.Votes, nil), nil, run.Config{}), show.New(n.Cluster, collector, st, pl).Board()
-	cu, _ := custody.New(n.Cluster, st, pl, rn, 1, func(string, func(string, []byte) error) error { return nil })
-	rp := New(n.Cluster, st, pl, rn, cu, scale.New(n.Cluster, pl, board), snapshots.New(n.Env, n.Roster, board), Config{Epoch: 1, Level: state.Level})
+	cu, _ := replicated.New(n.Cluster, st, pl, rn, 1, func(string, func(string, []byte) error) error { return nil })
+	rp := New(n.Cluster, st, pl, rn, cu, scale.New(n.Cluster, pl, board), snapshot.New(n.Env, n.Roster, board), Config{Epoch: 1, Level: state.Level})
 	n.Parts = []parttest.Part{st, pl, rn, rp}
 	n.Settle(0)
 	return n, rp
@@ -101,7 +101,7 @@ func TestStrayCopiesInReachAreListedHoweverTheViewIsMade(t *testing.T) {
 	}
 	for range 2 { // a node's first status makes the view from nothing, the next only updates it
 		n.Say("n1", state.NodeStatus{Copies: []state.SnapshotCopy{{UID: unknown, State: state.CopyKept}}})
-		expect(snapshots.StrayCopy{Node: "n1", UID: unknown})
+		expect(snapshot.StrayCopy{Node: "n1", UID: unknown})
 	}
 	n.Loses("n1")
 	expect()

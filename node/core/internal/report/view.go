@@ -7,12 +7,12 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/core/clock"
-	"holon/node/core/internal/custody"
+	"holon/node/core/internal/agreement/votes"
 	"holon/node/core/internal/roster"
-	"holon/node/core/internal/snapshots"
+	"holon/node/core/internal/snapshot"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
-	"holon/node/core/internal/votes"
+	"holon/node/core/internal/volume/replicated"
 	"holon/node/core/replica"
 	"holon/p2p"
 	"holon/p2p/swim"
@@ -49,7 +49,7 @@ type View struct {
 	Aside []replica.QuarantineView
 	Held  *replica.HeldView
 	// Strays are copies in reach that are kept for Snapshots of which nothing is known here.
-	Strays []snapshots.StrayCopy
+	Strays []snapshot.StrayCopy
 	// Doubles are machines in reach whose name is another's: they stop their pods and end.
 	Doubles []roster.Double
 	// Lacked are claims in reach whose data is not there any more.
@@ -57,7 +57,7 @@ type View struct {
 	// Quorum is who votes.
 	Quorum votes.View
 	// Replicated are the replicated volumes of the cluster, and Mounted counts those that this node has not unmounted.
-	Replicated []custody.Volume
+	Replicated []replicated.Volume
 	Mounted    int
 	// BeforeReplicas are the members whose version has no replicated volumes.
 	BeforeReplicas []string

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/core/internal/fences"
+	"holon/node/core/internal/agreement/fences"
 	"holon/node/core/internal/step"
 	"holon/runtime"
 )

@@ -11,8 +11,8 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/internal/agreement/fences"
 	"holon/node/core/internal/catalog"
-	"holon/node/core/internal/fences"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/core/internal/fences"
+	"holon/node/core/internal/agreement/fences"
 	"holon/node/core/internal/gc"
 	"holon/node/core/internal/parttest"
 	"holon/node/core/internal/plan"

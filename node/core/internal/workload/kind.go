@@ -4,10 +4,10 @@ package workload
 
 import (
 	"holon/crdt/state"
+	"holon/node/core/internal/agreement/votes"
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
-	"holon/node/core/internal/votes"
 	"holon/scheduler"
 )
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"holon/node/internal/localnames"
+	"holon/node/internal/lib/localnames"
 	"holon/node/network"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"holon/node/internal/localnames"
+	"holon/node/internal/lib/localnames"
 )
 
 const (

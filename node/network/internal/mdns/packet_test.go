@@ -8,7 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"holon/node/internal/localnames"
+	"holon/node/internal/lib/localnames"
 )
 
 // owner has probed for web.local and announced it.

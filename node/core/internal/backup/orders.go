@@ -1,0 +1,95 @@
+package backup
+
+import (
+	"time"
+
+	"holon/crdt/state"
+	"holon/runtime"
+)
+
+// OrderKind is what the shell is told to do for a backup. Each has one order under way at a time, which the shell
+// answers with core.BackupStepped.
+type OrderKind uint8
+
+const (
+	// Upload opens the claim's repository and uploads the volume while its pods run.
+	Upload OrderKind = iota + 1
+	// RunBefore and RunAfter run Hooks, one after the other. RunBefore ends at the first that fails.
+	RunBefore
+	RunAfter
+	// Capture freezes the pods in Freeze, reads what has changed, and thaws them, after Limit at the latest.
+	Capture
+	// Thaw thaws every frozen pod of this node.
+	Thaw
+	// Commit completes the backup at the target.
+	Commit
+	// SaveObjects makes a whole backup of the cluster's objects.
+	SaveObjects
+	// List lists the backups that this cluster has made in the repository.
+	List
+	// Forget removes the backups in IDs, and frees the room that no backup needs.
+	Forget
+	// Close frees what a backup holds. It is not answered, and cuts short any order but Thaw and RunAfter.
+	Close
+)
+
+func (k OrderKind) String() string {
+	return [...]string{"none", "upload", "run before", "run after", "capture", "thaw", "commit", "save objects", "list", "forget", "close"}[k]
+}
+
+// Order is one step of a backup.
+type Order struct {
+	Kind OrderKind
+	Job  uint64 // counts the backups of this boot
+
+	Target string // its name
+	Spec   state.BackupTargetSpec
+	Claim  *state.Claim // nil for the cluster's objects; shared: read only
+	Dir    string       // of a volume that a user has defined; empty for one of holon's
+
+	Hooks  []Hook
+	Freeze []runtime.RunID
+	Limit  time.Duration
+	Time   time.Time // of the backup, by cluster time
+	Mode   string
+	IDs    []string
+}
+
+// Hook is a command that runs in a container.
+type Hook struct {
+	Run       runtime.RunID
+	Pod       state.Key
+	Container string
+	Command   []string
+}
+
+// Answer is the outcome of an Order.
+type Answer struct {
+	Failure string // empty if it was carried out
+	Cause   Cause
+	Frozen  time.Duration  // by Capture
+	Backup  *state.Backup  // that Commit or SaveObjects has made
+	Listed  []state.Backup // by List, the oldest first
+}
+
+// Cause is a reason for a failure that makes a difference to what happens next.
+type Cause uint8
+
+const (
+	TooSlow      Cause = iota + 1 // Capture has reached its limit
+	CannotFreeze                  // the host lacks the means
+	TargetFull
+)
+
+func (c *Controller) order(j *job, o Order) {
+	if o.Job = j.id; j.target != nil {
+		o.Target, o.Spec, o.Time, o.Mode = j.target.Name(), j.target.Typed.Spec, j.time, string(j.mode)
+	}
+	if j.claim != nil {
+		o.Claim = j.claim.Claim
+	}
+	if o.Kind != Close {
+		j.ordered = o.Kind
+	}
+	c.out = append(c.out, o)
+}

@@ -1,0 +1,128 @@
+package backup
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"holon/crdt/state"
+	"holon/crdt/state/valid"
+	"holon/node/core/internal/gc"
+	"holon/node/core/internal/step"
+)
+
+// shownMax bounds the VolumeSnapshots that expire, for one claim at one target. The backups of older ones stay at the target.
+const shownMax = 100
+
+// snapshotsOf lists the VolumeSnapshots of the backups in a job's repository, the newest first.
+func (c *Controller) snapshotsOf(j *job) (list []*snapshot) {
+	if j.claim == nil {
+		return nil
+	}
+	uid := j.claim.UID.String()
+	for _, key := range step.SortedKeys(c.snapshots) {
+		if s := c.snapshots[key]; s.Outcome.Good != nil && s.Outcome.Good.ClaimUID == uid && s.Outcome.URL == j.target.Typed.Spec.URL {
+			list = append(list, s)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b *snapshot) int { return b.Outcome.Good.Time.Compare(a.Outcome.Good.Time.Time) })
+	return list
+}
+
+// retained takes the outcome of List or Forget. The VolumeSnapshots go before their backups do, so that none that
+// is shown as ready has lost its backup, whenever this node crashes.
+func (c *Controller) retained(j *job, a Answer) {
+	t := c.targets[j.target.Key]
+	if a.Failure != "" && !j.interrupted && !j.full {
+		about := j.subject()
+		c.env.Warn(cmp.Or(about.claim, about.target), "BackupsNotRemoved", "%s cannot remove old backups from %s, and tries again after the next backup: %s",
+			c.env.Node, j.target.Name(), short(a.Failure))
+	}
+	if a.Failure != "" || j.phase == forgetting || t == nil || t.Object.UID != j.target.Object.UID || j.interrupted {
+		c.end(j)
+		return
+	}
+	snapshots, pinned := c.snapshotsOf(j), c.pinned(j)
+	expired := slices.DeleteFunc(c.expired(t, a.Listed), func(id string) bool { return pinned[id] })
+	listed, shown := map[string]bool{}, 0
+	for i := range a.Listed {
+		listed[a.Listed[i].ID] = true
+	}
+	for _, s := range snapshots {
+		id := s.Outcome.Good.ID
+		// A VolumeSnapshot from the other side of a split may have arrived after the list was made.
+		missing := !listed[id] && slices.ContainsFunc(j.known, func(k *snapshot) bool { return k.Outcome.Good.ID == id })
+		switch {
+		case missing && !expires(s):
+			c.recordIn(s, state.BackupOutcome{Target: s.Outcome.Target, URL: s.Outcome.URL, Error: "its backup " + id + " is no longer at the target"})
+		case !missing && pinned[id]:
+		case missing || slices.Contains(expired, id) || shown >= shownMax:
+			c.written(s.Key, gc.Delete(c.env, s.Key, state.Background))
+		default:
+			shown++
+		}
+	}
+	if len(expired) == 0 && !j.full {
+		c.end(j)
+		return
+	}
+	c.enter(j, forgetting)
+	c.order(j, Order{Kind: Forget, IDs: expired})
+}
+
+func expires(s *snapshot) bool {
+	return s.Typed.Labels[state.BackupExpires] == "true" && len(s.Typed.Finalizers) == 0
+}
+
+// pinned are the backups in a job's repository that stay whatever the target's retention says.
+func (c *Controller) pinned(j *job) map[string]bool {
+	last := c.targets[j.target.Key].Outcome
+	if j.claim != nil {
+		last = state.BackupOutcomeOf(c.env.Records.Record(j.claim.Key).Live(), state.ClaimBackupRegister(j.target.Name()))
+	}
+	pinned := map[string]bool{}
+	if last.Good != nil {
+		pinned[last.Good.ID] = true
+	}
+	for _, s := range c.snapshotsOf(j) {
+		if !expires(s) {
+			pinned[s.Outcome.Good.ID] = true
+		}
+	}
+	for key := range c.storage.Claims() { // a claim may be being filled from the oldest one
+		cl := c.storage.Locate(key).Claim
+		origin := cl.Origin()
+		if ref, err := valid.ParseBackupRef(origin.Backup); err == nil {
+			pinned[ref.ID] = true
+		} else if s := c.snapshots[state.MakeKey(state.VolumeSnapshots, cl.Namespace, origin.Snapshot)]; s != nil && s.Outcome.Good != nil {
+			pinned[s.Outcome.Good.ID] = true
+		}
+	}
+	return pinned
+}
+
+// expired applies a target's retention to a list of backups, with two precautions.
+//
+// Those of a member that is out of reach are left to it. It may be backing up the same claim on the other side
+// of a split, and have VolumeSnapshots that are unknown here.
+//
+// Those that are dated in the future stay, and do not count. Either their clock was wrong or this one is, and
+// in both cases the ones that merely look newer would push the good ones out.
+func (c *Controller) expired(t *target, listed []state.Backup) (ids []string) {
+	var judged []string
+	var times []time.Time
+	for _, b := range listed {
+		switch {
+		case b.Node != c.env.Node && c.roster.Belongs(b.Node) && (!c.roster.Statuses.Believed(b.Node) || c.env.Records.Pulling()):
+		case b.Time.Sub(c.clock.now) > time.Minute && c.env.Ablate != step.FutureRule:
+		default:
+			judged, times = append(judged, b.ID), append(times, b.Time.Time)
+		}
+	}
+	for i, expired := range t.Typed.Spec.Keep.Expired(times, t.times.In(c.clock.now).Location()) {
+		if expired {
+			ids = append(ids, judged[i])
+		}
+	}
+	return ids
+}

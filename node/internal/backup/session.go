@@ -1,0 +1,191 @@
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"holon/crdt/state"
+	"holon/node/core"
+	"holon/node/internal/backup/restic"
+	"holon/node/internal/backup/target"
+	"holon/node/internal/backup/vault"
+)
+
+const (
+	// A pass that took long has left much for the freeze, so it is repeated while the pods still run.
+	passesMax = 3
+	quickPass = 2 * time.Second
+	// What a capture keeps on this node takes at most half of the free space, and at most this.
+	spoolMax = 2 << 30
+)
+
+// A session is what is open for one backup.
+type session struct {
+	cfg    *SaverConfig
+	meter  *meter
+	vault  *vault.Vault
+	place  vault.Place
+	repo   *restic.Repository
+	backup *restic.Backup
+	volume string // that is read; empty for a directory of the user's
+}
+
+func (s *session) close() {
+	s.endBackup()
+	if s.vault != nil {
+		s.vault.Close()
+	}
+	*s = session{cfg: s.cfg, meter: s.meter}
+}
+
+// endBackup gives up the lock that keeps a prune away.
+func (s *session) endBackup() {
+	if s.backup != nil {
+		s.backup.Close()
+		s.backup = nil
+		s.meter.Store(nil)
+	}
+}
+
+// open opens the repository of an order, unless an earlier one has.
+func (s *session) open(ctx context.Context, o *core.BackupOrder) (err error) {
+	if s.vault == nil {
+		if s.vault, err = s.cfg.Open(o.Target, &o.Spec); err != nil {
+			return err
+		}
+	}
+	if s.place = (vault.Place{Cluster: s.cfg.Cluster}); o.Claim != nil {
+		s.place.Namespace, s.place.Name, s.place.UID = o.Claim.Namespace, o.Claim.Name, o.Claim.UID.String()
+	}
+	if s.repo == nil {
+		repo, err := s.vault.Own(ctx, s.place)
+		if err != nil {
+			return err
+		}
+		s.repo = repo
+	}
+	return nil
+}
+
+// source finds the directory of a claim.
+func (s *session) source(ctx context.Context, o *core.BackupOrder) (dir string, err error) {
+	if dir, s.volume = o.Dir, ""; dir == "" {
+		s.volume = o.Claim.Volume
+		if dir, err = s.cfg.Volumes.Locate(ctx, o.Claim.Volume); err != nil {
+			return "", err
+		}
+	}
+	const remedy = "; leave the claim out with the annotation holon.dev/backup-mode: none"
+	if vault.Contains(dir, s.cfg.DataDir) {
+		return "", fmt.Errorf("its volume %s contains the node's data directory, whose keys must not be in a backup%s", dir, remedy)
+	}
+	if u, err := target.Parse(o.Spec.URL); err == nil && u.Node == s.cfg.Node && vault.Contains(dir, u.Path) {
+		return "", fmt.Errorf("its volume %s contains the target%s", dir, remedy)
+	}
+	return dir, nil
+}
+
+func (s *session) upload(ctx context.Context, o *core.BackupOrder) error {
+	dir, err := s.source(ctx, o)
+	if err != nil {
+		return err
+	}
+	if err := s.open(ctx, o); err != nil {
+		return err
+	}
+	options := restic.BackupOptions{SpoolDir: s.cfg.DataDir, MaxSpool: spoolMax, Progress: s.meter.follow(o.Claim)}
+	if free, err := s.cfg.DiskFree(s.cfg.DataDir); err == nil {
+		options.MaxSpool = int64(min(spoolMax, free/2+1))
+	}
+	if s.backup, err = s.repo.Begin(ctx, dir, options); err != nil {
+		return err
+	}
+	for range passesMax {
+		began := time.Now()
+		if done, err := s.backup.Pass(ctx); err != nil || done.New == 0 || time.Since(began) < quickPass {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *session) capture(ctx context.Context) error {
+	_, err := s.backup.Capture(ctx)
+	return s.checkThere(ctx, err)
+}
+
+// checkThere fails a read whose volume has gone meanwhile, since files that vanish are taken for ones that the pod has deleted.
+func (s *session) checkThere(ctx context.Context, err error) error {
+	if err == nil && s.volume != "" {
+		_, err = s.cfg.Volumes.Locate(ctx, s.volume)
+	}
+	return err
+}
+
+// captureAtRest is the last read where no pod is frozen, so that it may wait for the target if it has to.
+func (s *session) captureAtRest(ctx context.Context) error {
+	err := s.capture(ctx)
+	if errors.Is(err, restic.ErrSpoolFull) {
+		_, err = s.backup.Pass(ctx)
+		return s.checkThere(ctx, err)
+	}
+	return err
+}
+
+func (s *session) commit(ctx context.Context, o *core.BackupOrder) (*state.Backup, error) {
+	return s.describe(s.backup.Commit(ctx, restic.Meta{Time: o.Time, Tags: s.place.Tags(o.Mode), Manifest: o.Claim.Manifest()}))
+}
+
+func (s *session) describe(made restic.Snapshot, err error) (*state.Backup, error) {
+	if err != nil {
+		return nil, err
+	}
+	return new(s.vault.Describe(s.place, &made)), nil
+}
+
+func (s *session) saveObjects(ctx context.Context, o *core.BackupOrder) (*state.Backup, error) {
+	if err := s.open(ctx, o); err != nil {
+		return nil, err
+	}
+	pipe, w := io.Pipe()
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer pipe.Close()
+	writing.Go(func() { w.CloseWithError(s.cfg.Objects(ctx, w)) })
+	// The keys are taken once the state has been copied, so that none is missing if one has just been made.
+	objects := bufio.NewReader(pipe)
+	if _, err := objects.Peek(1); err != nil {
+		return nil, err
+	}
+	files := map[string]io.Reader{vault.ObjectsFile: objects, vault.KeysFile: bytes.NewReader(vault.EncodeKeys(s.cfg.DataKeys()))}
+	return s.describe(s.repo.SaveFiles(ctx, restic.Meta{Time: o.Time, Tags: s.place.Tags("")}, files))
+}
+
+// list leaves out what others have put into the repository, since that is not holon's to remove.
+func (s *session) list(ctx context.Context, o *core.BackupOrder) (list []state.Backup, err error) {
+	s.endBackup()
+	if err := s.open(ctx, o); err != nil {
+		return nil, err
+	}
+	snapshots, err := s.repo.Snapshots(ctx)
+	for i := range snapshots {
+		if snapshots[i].Writer == s.cfg.Cluster {
+			list = append(list, s.vault.Describe(s.place, &snapshots[i]))
+		}
+	}
+	return list, err
+}
+
+func (s *session) forget(ctx context.Context, ids []string) error {
+	if err := s.repo.Forget(ctx, ids...); err != nil {
+		return err
+	}
+	_, err := s.repo.Prune(ctx)
+	return err
+}

@@ -1,0 +1,135 @@
+// Package metrics has a node's pages for Prometheus: holon's own, and those of a kubelet. Their values are read at each
+// scrape, and nothing is built or counted before the first.
+package metrics
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/common/expfmt"
+
+	"holon/node/api"
+	"holon/node/api/cache"
+	"holon/node/api/view"
+	"holon/node/core"
+	"holon/node/internal/monitor/usage"
+	"holon/node/internal/shell/peers"
+	"holon/runtime"
+)
+
+const metricsProtocol = "/holon/metrics/1"
+
+const (
+	scrapeTimeout = 8 * time.Second // less than Prometheus waits by default, so that it learns the cause
+	scrapesMax    = 2               // pages that are made at once
+)
+
+// Config is what an Exporter needs of its node.
+type Config struct {
+	Node      string
+	Log       *slog.Logger
+	View      func() *core.View
+	Host      func() core.Host
+	Pods      func() []runtime.Status
+	Problems  func() []view.Problem
+	DiskError func() string
+	Cache     *cache.Cache
+	Peers     *peers.Peers
+	Usage     *usage.Recorder
+}
+
+// Exporter makes the pages of this node, and fetches those of others. It implements api.Exporter.
+type Exporter struct {
+	cfg      Config
+	scrapes  chan struct{}
+	begin    sync.Once
+	counters atomic.Pointer[counters] // nil before the first scrape
+}
+
+type (
+	question struct {
+		Page string `json:"page"`
+	}
+	answer struct {
+		Text string `json:"text"`
+	}
+)
+
+// New returns an Exporter that answers other nodes.
+func New(cfg Config) *Exporter {
+	e := &Exporter{cfg: cfg, scrapes: make(chan struct{}, scrapesMax)}
+	peers.Answer(cfg.Peers, metricsProtocol, func(ctx context.Context, q question) (answer, error) {
+		text, err := e.Metrics(ctx, cfg.Node, q.Page)
+		return answer{string(text)}, err
+	})
+	return e
+}
+
+// NodeName implements api.Exporter.
+func (e *Exporter) NodeName() string { return e.cfg.Node }
+
+// Metrics implements api.Exporter.
+func (e *Exporter) Metrics(ctx context.Context, node, page string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, scrapeTimeout)
+	defer cancel()
+	if node == e.cfg.Node {
+		return e.scrape(ctx, page)
+	}
+	member, err := e.cfg.Peers.Reach(node)
+	if err != nil {
+		return nil, err
+	}
+	a, err := peers.Ask[answer](ctx, e.cfg.Peers, member.Peer, metricsProtocol, question{page})
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s did not send its metrics (%v); update it if it is older than 0.3.0", api.ErrUnreachable, node, err)
+	}
+	return []byte(a.Text), nil
+}
+
+func (e *Exporter) scrape(ctx context.Context, page string) ([]byte, error) {
+	select {
+	case e.scrapes <- struct{}{}:
+		defer func() { <-e.scrapes }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	values := &sheet{descs: map[string]*prometheus.Desc{}}
+	registry := prometheus.NewRegistry()
+	sources := prometheus.Gatherers{registry}
+	switch page {
+	case api.OwnMetrics:
+		e.begin.Do(func() { e.counters.Store(newCounters()) })
+		sources = append(sources, e.counters.Load().registry)
+		e.own(values)
+	case api.ResourceMetrics, api.CAdvisorMetrics:
+		sample, err := e.cfg.Usage.Sample(ctx, page == api.CAdvisorMetrics)
+		if err != nil {
+			return nil, err
+		}
+		if page == api.ResourceMetrics {
+			resource(values, sample)
+		} else {
+			cadvisor(values, sample, e.cfg.Cache.Now())
+		}
+	default:
+		return nil, api.ErrNotFound
+	}
+	registry.MustRegister(values)
+	families, err := sources.Gather()
+	if err != nil { // such as two runs of one pod for a moment: only the second is left out
+		e.cfg.Log.Debug("some metrics are left out", "error", err)
+	}
+	var text bytes.Buffer
+	for _, f := range families {
+		if _, err := expfmt.MetricFamilyToText(&text, f); err != nil {
+			return nil, err
+		}
+	}
+	return text.Bytes(), nil
+}

@@ -1,0 +1,127 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"mime"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"holon/crdt/state"
+	"holon/node/internal/monitor/alerts"
+)
+
+const (
+	deliveryTimeout = 15 * time.Second
+	// secretBytesMax keeps a delivery small enough to be a question to another node.
+	secretBytesMax = 16 << 10
+	errorBytesMax  = 300
+)
+
+// A delivery is all that a node needs for one attempt.
+type delivery struct {
+	Spec     state.ReceiverSpec  `json:"spec"`
+	Secret   map[string][]byte   `json:"secret"`
+	Receiver string              `json:"receiver,omitempty"` // its UID
+	Message  *state.Notification `json:"message,omitempty"`  // nil: a heartbeat
+}
+
+// id is the same for every attempt at one message, so that a receiver can drop repeats.
+func (d *delivery) id() string {
+	return fmt.Sprintf("%s.%s.%d", d.Receiver, d.Message.By.Node, d.Message.By.Seq)
+}
+
+// An attempt is a delivery whose Secret has been read.
+type attempt struct {
+	*delivery
+	cluster        string
+	now            time.Time
+	url            *url.URL // without user and password
+	user, password string
+	tls            *tls.Config
+}
+
+// deliver makes one attempt. now is cluster time, or zero. The error is one line without secrets.
+func (d *delivery) deliver(ctx context.Context, cluster string, now time.Time) error {
+	if now.IsZero() {
+		now = time.Now()
+	}
+	a := &attempt{delivery: d, cluster: cluster, now: now}
+	if err := a.readSecret(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	defer cancel()
+	var err error
+	switch {
+	case !slices.Contains(state.ReceiverTypes(), d.Spec.Type):
+		return fmt.Errorf("this version of holon has no receivers of the type %.40q", d.Spec.Type)
+	case d.Message == nil && d.Spec.Type != state.ReceiverHeartbeat:
+		return errors.New("there is no message")
+	case d.Spec.Type == state.ReceiverEmail:
+		err = a.mail(ctx)
+	default:
+		err = a.request(ctx)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return fmt.Errorf("%s did not answer in time", a.url.Host)
+	}
+	return errors.New(alerts.Plain(a.redact(err.Error()), errorBytesMax))
+}
+
+func (a *attempt) readSecret() (err error) {
+	for _, key := range []string{state.ReceiverURL, state.ReceiverPassword, state.ReceiverCACert} {
+		if len(a.Secret[key]) > secretBytesMax {
+			return fmt.Errorf("the Secret's %s has more than %d bytes", key, secretBytesMax)
+		}
+	}
+	schemes := []string{"https", "http"}
+	if a.Spec.Type == state.ReceiverEmail {
+		schemes = []string{"smtps", "smtp"}
+	}
+	// The parser's error would quote the URL.
+	if a.url, err = url.Parse(strings.TrimSpace(string(a.Secret[state.ReceiverURL]))); err != nil || !slices.Contains(schemes, a.url.Scheme) || a.url.Hostname() == "" {
+		return fmt.Errorf("the URL must be %s://HOST... or %s://HOST...; give a password with special characters apart from it", schemes[0], schemes[1])
+	}
+	inURL, _ := a.url.User.Password()
+	a.user, a.password = a.url.User.Username(), cmp.Or(strings.TrimRight(string(a.Secret[state.ReceiverPassword]), "\r\n"), inURL)
+	a.url.User = nil
+	// A node whose own clock was never set would take every certificate for one from the future.
+	a.tls = &tls.Config{MinVersion: tls.VersionTLS12, Time: func() time.Time { return a.now }}
+	if ca := a.Secret[state.ReceiverCACert]; len(ca) > 0 {
+		if a.tls.RootCAs = x509.NewCertPool(); !a.tls.RootCAs.AppendCertsFromPEM(ca) {
+			return fmt.Errorf("the Secret's %s has no certificate in PEM format", state.ReceiverCACert)
+		}
+	}
+	return nil
+}
+
+// redact removes what a server may have echoed of the password and the URL.
+func (a *attempt) redact(text string) string {
+	encode := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
+	var secrets []string
+	if a.password != "" {
+		secrets = append(secrets, encode("\x00"+a.user+"\x00"+a.password), encode(a.user+":"+a.password), encode(a.password), a.password)
+	}
+	for _, secret := range append(secrets, a.url.RawQuery, a.url.EscapedPath()) {
+		if secret != "" && secret != "/" {
+			text = strings.ReplaceAll(text, secret, "[hidden]")
+		}
+	}
+	return text
+}
+
+// header encodes text for a header of HTTP or e-mail (RFC 2047). What only looks like such an encoding must not be decoded.
+func header(text string) string {
+	return mime.BEncoding.Encode("utf-8", strings.ReplaceAll(alerts.Plain(text, 250), "=?", "= ?"))
+}

@@ -1,0 +1,126 @@
+package notify
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"holon/crdt/state"
+	"holon/node/internal/monitor/alerts"
+)
+
+const (
+	ntfyBytesMax        = 4000 // ntfy turns more than 4,096 bytes into an attachment
+	slackBytesMax       = 2000 // Discord's limit for webhooks in Slack's style
+	textBytesMax        = 16 << 10
+	answerHeadsBytesMax = 64 << 10
+)
+
+// webhookBody is what a webhook gets. docs/monitoring.md describes it.
+type webhookBody struct {
+	Version   int                 `json:"version"`
+	ID        string              `json:"id"`
+	State     string              `json:"state"`
+	Severity  string              `json:"severity"`
+	Title     string              `json:"title"`
+	Text      string              `json:"text"`
+	Cluster   string              `json:"cluster"`
+	Node      string              `json:"node"`
+	Time      string              `json:"time,omitempty"`
+	Unreached []string            `json:"unreached"`
+	Open      int32               `json:"open"`
+	Problems  []state.ProblemNews `json:"problems"`
+	More      int32               `json:"more"`
+}
+
+// content is the request for the receiver's type.
+func (a *attempt) content() (method string, h http.Header, body []byte) {
+	h = http.Header{"Content-Type": {"application/json"}}
+	switch n := a.Message; a.Spec.Type {
+	case state.ReceiverHeartbeat:
+		return http.MethodGet, http.Header{}, nil
+	case state.ReceiverNtfy:
+		l := alerts.Write(*n, a.cluster, a.now, ntfyBytesMax)
+		priority, tag := "default", "warning"
+		switch {
+		case l.State != alerts.Firing:
+			tag = "white_check_mark"
+		case l.Severity == "critical":
+			priority, tag = "high", "rotating_light"
+		}
+		return http.MethodPost, http.Header{
+			"Content-Type": {"text/plain; charset=utf-8"}, "Title": {header(l.Title)}, "Priority": {priority}, "Tags": {tag},
+		}, []byte(l.Text)
+	case state.ReceiverSlack:
+		body, _ = json.Marshal(map[string]any{"text": a.slackText(), "unfurl_links": false, "unfurl_media": false}) // plain data
+	default:
+		l := alerts.Write(*n, a.cluster, a.now, textBytesMax)
+		body, _ = json.Marshal(webhookBody{ // plain data
+			Version: 1, ID: a.id(), State: l.State, Severity: l.Severity, Title: l.Title, Text: l.Text, Cluster: a.cluster, Node: n.By.Node, Time: n.Time,
+			Unreached: append([]string{}, n.Unreached...), Open: n.Open, Problems: append([]state.ProblemNews{}, n.Items...), More: n.MoreBegan + n.MoreEnded,
+		})
+	}
+	return http.MethodPost, h, body
+}
+
+// slackText is a block of code, which Slack, Mattermost and Discord all show as it is. Nothing in it can end the block, make
+// a link with another text, or mention anybody.
+func (a *attempt) slackText() string {
+	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "`", "'", "@", "@\u200b")
+	for most := slackBytesMax; ; most = most * 3 / 4 {
+		l := alerts.Write(*a.Message, a.cluster, a.now, most)
+		if text := "```\n" + escape.Replace(l.Title+"\n\n"+l.Text) + "\n```"; len(text) <= slackBytesMax || most == 0 {
+			return text
+		}
+	}
+}
+
+func (a *attempt) request(ctx context.Context) error {
+	if a.Spec.Type == state.ReceiverNtfy && strings.Trim(a.url.Path, "/") == "" {
+		return errors.New("the URL must end in a topic, as in https://ntfy.sh/TOPIC")
+	}
+	method, h, body := a.content()
+	r, err := http.NewRequestWithContext(ctx, method, a.url.String(), bytes.NewReader(body))
+	if err != nil {
+		return withoutURL(err)
+	}
+	r.Header = h
+	h.Set("User-Agent", "holon")
+	if a.user != "" {
+		r.SetBasicAuth(a.user, a.password)
+	} else if a.password != "" {
+		h.Set("Authorization", "Bearer "+a.password)
+	}
+	// A transport alone follows no redirect, which could take the message and its credentials elsewhere.
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: a.tls, DisableKeepAlives: true, MaxResponseHeaderBytes: answerHeadsBytesMax}
+	defer transport.CloseIdleConnections()
+	answer, err := transport.RoundTrip(r)
+	if err != nil {
+		return withoutURL(err)
+	}
+	_ = answer.Body.Close() // unread, since it may quote the URL
+	advice := ""
+	switch code := answer.StatusCode; {
+	case code/100 == 2:
+		return nil
+	case code/100 == 3:
+		advice = "; holon follows no redirects, so give it the final URL"
+	case code == http.StatusUnauthorized || code == http.StatusForbidden:
+		advice = "; check the password or token"
+	case code == http.StatusNotFound:
+		advice = "; check the URL"
+	}
+	return fmt.Errorf("%s answered %d %s%s", a.url.Host, answer.StatusCode, http.StatusText(answer.StatusCode), advice)
+}
+
+func withoutURL(err error) error {
+	if quoting, ok := errors.AsType[*url.Error](err); ok {
+		return quoting.Err
+	}
+	return err
+}

@@ -1,0 +1,173 @@
+package problems
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"holon/crdt/state"
+	"holon/node/api/view"
+	"holon/node/core"
+	"holon/node/internal/shell/object"
+)
+
+// troubleKind has the words for a reason of state.Trouble. NODE stands for the name of the node.
+type troubleKind struct {
+	topic    string // of the ID; empty: the reason
+	severity view.Severity
+	summary  string
+	next     string
+	command  string
+}
+
+const (
+	warnings  = "holon events -A --types Warning"
+	diskShort = "DiskShort" // and no image can be removed
+)
+
+var troubleKinds = map[string]troubleKind{
+	"FirewallBlocks":           {"", view.Warning, "The firewall on NODE blocks what the cluster needs", "", ""},
+	"PodNetworkDegraded":       {"", view.Warning, "The pod network on NODE does not fully work", "", warnings},
+	"ServiceNotCarried":        {"", view.Warning, "Services do not fully work on NODE", "", warnings},
+	"IngressNotServed":         {"", view.Warning, "Ingresses are not served on NODE", "", warnings},
+	"AddressNotHeld":           {"", view.Warning, "NODE cannot hold floating addresses", "", "holon address ls"},
+	"NetworkPolicyNotEnforced": {"", view.Critical, "NetworkPolicies are not in force on NODE", "", warnings},
+	"ClientAddressHidden":      {"", view.Notice, "Pods on NODE do not see their clients' addresses", "", warnings},
+	"MoreNetworkTroubles":      {"", view.Warning, "The network on NODE has more problems than are listed", "", warnings},
+	"DiskNearlyFull":           {"disk", view.Warning, "Node NODE has a nearly full disk", freeSpace("NODE"), "holon volume ls"},
+	diskShort:                  {"disk", view.Warning, "Node NODE has a nearly full disk", "", "holon image ls --node NODE"},
+	"ClockWrong": {
+		"", view.Warning, "The clock of NODE is wrong", "Set the clock on NODE, or run 'timedatectl set-ntp true' there.", "",
+	},
+	"SyncHeld": {
+		"", view.Warning, "Node NODE waits for you before it catches up", "If those objects were deleted on purpose, run this on NODE.", "holon sync confirm",
+	},
+}
+
+// rootCommands precedes the commands at the end of what a firewall's probes have found.
+const rootCommands = ", run as root: "
+
+// troubles lists what nodes say about themselves. What several say about one object is one problem.
+func troubles(in *Input) (list []view.Problem) {
+	type report struct {
+		trouble      state.Trouble
+		nodes, texts []string
+	}
+	var reports []*report
+	byID := map[string]*report{}
+	for i := range in.View.Members {
+		m := &in.View.Members[i]
+		if m.Status == nil || !m.InReach() {
+			continue
+		}
+		for _, t := range m.Status.Troubles {
+			if saidElsewhere(m, &t) {
+				continue
+			}
+			id := troubleID(m.Name, &t)
+			if byID[id] == nil {
+				byID[id] = &report{trouble: t}
+				reports = append(reports, byID[id])
+			}
+			r := byID[id]
+			if !slices.Contains(r.nodes, m.Name) {
+				r.nodes = append(r.nodes, m.Name)
+			}
+			if m.Name == r.nodes[0] {
+				r.texts = append(r.texts, in.wholeText(m.Name, t))
+			}
+		}
+	}
+	for _, r := range reports {
+		list = append(list, ofTrouble(&r.trouble, r.nodes, r.texts))
+	}
+	return list
+}
+
+// saidElsewhere reports whether another source has better words for the same.
+func saidElsewhere(m *core.MemberView, t *state.Trouble) bool {
+	if t.Reason == "DiskNearlyFull" {
+		return troubleText(m.Status, diskShort) != ""
+	}
+	if t.Reason == "IngressNotServed" && strings.HasSuffix(t.Text, "the certificate has expired") {
+		return true
+	}
+	return t.Reason == "ServiceNotCarried" && t.About == "" && slices.ContainsFunc(m.Status.Conditions, func(c state.Condition) bool {
+		return c.True && strings.Contains(c.Message, strings.TrimSuffix(t.Text, "..."))
+	})
+}
+
+func troubleText(s *state.NodeStatus, reason string) string {
+	if i := slices.IndexFunc(s.Troubles, func(t state.Trouble) bool { return t.Reason == reason }); i >= 0 {
+		return s.Troubles[i].Text
+	}
+	return ""
+}
+
+func troubleID(node string, t *state.Trouble) string {
+	if t.About != "" {
+		return idOf(object.APIKey(t.About)) + "/" + t.Reason
+	}
+	if topic := troubleKinds[t.Reason].topic; topic != "" {
+		return "node/" + node + "/" + topic
+	}
+	return "node/" + node + "/" + t.Reason
+}
+
+// wholeText undoes the abridging of this node's troubles. Of another node's it keeps no command that was cut in half.
+func (in *Input) wholeText(node string, t state.Trouble) string {
+	head, cut := strings.CutSuffix(t.Text, "...")
+	if !cut {
+		return t.Text
+	}
+	for _, own := range in.Unabridged {
+		if own.Since = t.Since; node == in.Node && own.Abridged() == t {
+			return own.Text
+		}
+	}
+	if what, _, found := strings.Cut(head, rootCommands); found {
+		return what + ", see 'holon status' on " + node
+	}
+	return t.Text
+}
+
+func ofTrouble(t *state.Trouble, nodes, texts []string) view.Problem {
+	kind, known := troubleKinds[t.Reason]
+	if !known {
+		kind = troubleKind{severity: view.Warning, summary: "Node NODE reports " + t.Reason, command: warnings}
+	}
+	named := strings.NewReplacer("NODE", some(nodes)).Replace
+	p := view.Problem{
+		ID: troubleID(nodes[0], t), Severity: kind.severity, Reason: t.Reason, Object: NodeRef(nodes[0]), Summary: named(kind.summary),
+		Next: named(kind.next), Command: named(kind.command),
+	}
+	if t.Since != 0 && t.Reason != "ClockWrong" {
+		p.Since = time.Unix(t.Since, 0)
+	}
+	if key := object.APIKey(t.About); t.About != "" {
+		p.Object = view.Ref{Resource: key.Resource, Namespace: key.Namespace, Name: key.Name}
+		if of := state.Builtin().Look(key.Resource); of != nil {
+			p.Object.Kind = of.Kind
+		}
+		if key.Resource == state.Services || key.Resource == state.Ingresses {
+			p.Summary = p.Object.Kind + " " + key.Namespace + "/" + key.Name + " does not fully work on " + some(nodes)
+			p.Command = command(key.Namespace, "why", strings.ToLower(p.Object.Kind)+"/"+key.Name)
+		}
+	}
+	var causes, commands []string
+	for _, text := range texts {
+		if what, line, found := strings.Cut(text, rootCommands); found && t.Reason == "FirewallBlocks" {
+			// The last sentence only leads up to the commands, but may say how long they last.
+			end := max(strings.LastIndex(what, ". "), 0)
+			text, commands = what[:end], append(commands, line)
+			p.Next = strings.TrimPrefix(what[end:], ". ") + ", run as root on " + nodes[0] + ":"
+		}
+		causes = append(causes, sentence(text))
+	}
+	if p.Cause = strings.Join(causes, " "); len(commands) > 0 {
+		p.Command = strings.Join(commands, "; ")
+	} else if t.Reason == "FirewallBlocks" {
+		p.Summary = "The firewall on " + nodes[0] + " may block what the cluster needs"
+	}
+	return p
+}

@@ -1,0 +1,106 @@
+package object
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"time"
+
+	"holon/crdt"
+	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/node/core"
+	adoption "holon/node/internal/kube/defaults"
+)
+
+// Registers strips an object of what is not stored: what its key and record say,
+// and what is derived.
+func Registers(kind *state.Kind, object map[string]any) (map[string][]byte, error) {
+	if object == nil {
+		return nil, nil
+	}
+	stored := Copy(object)
+	delete(stored, "apiVersion")
+	delete(stored, "kind")
+	delete(stored, "status")
+	if meta, ok := object["metadata"].(map[string]any); ok {
+		meta = Copy(meta)
+		for _, field := range []string{"name", "namespace", "uid", "resourceVersion", "generation", "selfLink"} {
+			delete(meta, field)
+		}
+		stored["metadata"] = meta
+		if len(meta) == 0 {
+			delete(stored, "metadata")
+		}
+	}
+	if len(stored) == 0 {
+		return map[string][]byte{}, nil
+	}
+	return kind.Flatten(stored)
+}
+
+// RegistersWithStatus is Registers with what is kept of the status.
+func RegistersWithStatus(kind *state.Kind, object map[string]any) (map[string][]byte, error) {
+	registers, err := Registers(kind, object)
+	if registers == nil {
+		return nil, err
+	}
+	status, err := kind.KeptStatus(object)
+	maps.Copy(registers, status)
+	return registers, err
+}
+
+// WithCreation stamps a new object with this node's wall clock, for display.
+func WithCreation(object map[string]any) map[string]any {
+	out := Copy(object)
+	meta, _ := out["metadata"].(map[string]any)
+	meta = Copy(meta)
+	meta["creationTimestamp"] = time.Now().UTC().Format(time.RFC3339)
+	out["metadata"] = meta
+	return out
+}
+
+// NewUID makes a random UID.
+func NewUID() (crdt.UID, error) {
+	var u crdt.UID
+	if _, err := rand.Read(u[:]); err != nil {
+		return u, err
+	}
+	u[6], u[8] = u[6]&0x0f|0x40, u[8]&0x3f|0x80 // version 4, RFC 9562
+	return u, nil
+}
+
+// Foundation is what every cluster has.
+func Foundation(cluster string) []core.Mutate {
+	var objects []core.Mutate
+	for _, name := range []string{"default", defaults.ClusterRecord} {
+		registers := Created(nil)
+		if name == defaults.ClusterRecord {
+			maps.Copy(registers, adoption.Founding())
+		}
+		objects = append(objects, core.Mutate{
+			Key: state.MakeKey(state.Namespaces, "", name), Create: true,
+			NewUID: state.DerivedUID("namespace", cluster, name), New: registers,
+		})
+	}
+	return objects
+}
+
+// Created is the metadata of an object that holon makes by itself.
+func Created(labels map[string]string) map[string][]byte {
+	text, err := json.Marshal(time.Now().UTC().Format(time.RFC3339))
+	if err != nil {
+		panic(fmt.Sprintf("node: a time does not encode: %v", err))
+	}
+	registers := map[string][]byte{"/metadata/creationTimestamp": text}
+	for key, value := range labels {
+		flat, err := state.Builtin().Look(state.Nodes).Flatten(map[string]any{"metadata": map[string]any{"labels": map[string]any{key: value}}})
+		if err == nil {
+			for path, v := range flat {
+				registers[path] = v
+			}
+		}
+	}
+	return registers
+}

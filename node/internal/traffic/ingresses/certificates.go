@@ -1,0 +1,238 @@
+package ingresses
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	apiruntime "k8s.io/apimachinery/pkg/runtime"
+
+	"holon/crdt/state"
+	"holon/node/acme"
+	"holon/node/api"
+	"holon/node/api/cache"
+	"holon/node/core"
+	"holon/node/internal/shell/host"
+	"holon/node/internal/shell/object"
+	"holon/node/network"
+)
+
+// An Ingress that asks for certificates gets them into the Secrets that it names, where all nodes find them. An
+// acme.Planner says when it is this node's turn; on both sides of a split there may be two orders, of which one is kept.
+const (
+	accountSecret = "acme-account" // in the namespace of the Ingress
+	accountKey    = "key.pem"
+
+	certifyEvery   = time.Second // the planner is asked, while there are wishes
+	certifyTimeout = 3 * time.Minute
+	adviceTimeout  = 15 * time.Second
+)
+
+// orderCertificates does the planner's tasks, one at a time.
+func (ic *Controller) orderCertificates(ctx context.Context) {
+	var planner acme.Planner
+	var wishes []acme.Wish
+	var seen ingressMarks
+	for ctx.Err() == nil {
+		changed, now := ic.cfg.Cache.Changed(), ic.cfg.Cache.Now()
+		if marks := ingressMarksOf(now); marks != seen {
+			all, _, err := ic.ingressesIn(now)
+			if err != nil { // followIngresses says so
+				host.Sleep(ctx, lookEvery)
+				continue
+			}
+			seen, wishes = marks, certificateWishes(now, all, ic.cfg.Open)
+		}
+		switch task, ok := planner.Next(ic.certifyMoment(), wishes); {
+		case ok && task.Order != "":
+			ic.order(ctx, &task)
+		case ok:
+			limited, cancel := context.WithTimeout(ctx, adviceTimeout)
+			if advice, err := acme.Advise(limited, task.Server, task.Leaf); err == nil { // many servers give none
+				planner.Advised(ic.certifyMoment(), &task.Wish, advice)
+			}
+			cancel()
+		case host.Sleep(ctx, certifyEvery) && len(wishes) == 0:
+			select {
+			case <-ctx.Done():
+			case <-changed:
+			}
+		}
+	}
+}
+
+func (ic *Controller) certifyMoment() acme.Moment {
+	m := acme.Moment{Uptime: ic.cfg.Now(), Nodes: 1}
+	if t, ok := ic.cfg.View().ClusterTime(ic.cfg.Now()); ok {
+		m.Time = t
+	}
+	for _, member := range ic.cfg.View().Members {
+		if self := ic.cfg.Node; member.InReach() && member.Name != self {
+			if m.Nodes++; member.Name < self {
+				m.Rank++
+			}
+		}
+	}
+	return m
+}
+
+// certificateWishes has one wish for each Secret, with the hosts of all who name it. What a user has put into a Secret stays.
+func certificateWishes(now *cache.State, all []network.Ingress, open func(cache.Object) (cache.Object, error)) (list []acme.Wish) {
+	for i := range all {
+		for _, c := range all[i].Certificates {
+			hosts := slices.DeleteFunc(slices.Clone(c.Hosts), func(host string) bool { return !acme.Provable(host) })
+			if all[i].Issuer == "" || c.Secret == "" || len(hosts) == 0 {
+				continue
+			}
+			issuer := ""
+			if sealed := now.Find(cache.Key{Resource: state.Secrets, Namespace: all[i].Namespace, Name: c.Secret}); sealed != nil {
+				opened, err := open(*sealed)
+				if issuer = issuerOf(opened); err != nil || issuer == "" {
+					continue
+				}
+			}
+			at := slices.IndexFunc(list, func(w acme.Wish) bool { return w.Namespace == all[i].Namespace && w.Secret == c.Secret })
+			if at < 0 {
+				at, list = len(list), append(list, acme.Wish{
+					Namespace: all[i].Namespace, Secret: c.Secret, Ingress: all[i].Name, Server: all[i].Issuer,
+					Issuer: issuer, Leaf: acme.Leaf(c.Chain, c.Key),
+				})
+			}
+			list[at].Hosts = slices.Compact(slices.Sorted(slices.Values(append(list[at].Hosts, hosts...))))
+		}
+	}
+	return list
+}
+
+// issuerOf is the ACME server that a Secret is from; empty: it is a user's. Annotations are sealed along with the data.
+func issuerOf(opened cache.Object) string {
+	server, _ := cache.MetaMap(opened.Value(), "annotations")[acme.ServerAnnotation].(string)
+	return server
+}
+
+// order tells in an Event what became of it.
+func (ic *Controller) order(ctx context.Context, task *acme.Task) {
+	limited, cancel := context.WithTimeout(ctx, certifyTimeout)
+	defer cancel()
+	began, fact := ic.cfg.Now(), core.Fact{Reason: "CertificateIssued", About: state.MakeKey(state.Ingresses, task.Namespace, task.Ingress)}
+	switch err := ic.obtain(limited, task); {
+	case ctx.Err() != nil || errors.Is(err, errOvertaken):
+		return
+	case err != nil:
+		fact.Warning, fact.Reason = true, "CertificateFailed"
+		fact.Message = fmt.Sprintf("%s got no certificate for %v: %.600v; next try in %v",
+			ic.cfg.Node, task.Hosts, err, max(0, task.Next-(ic.cfg.Now()-began)).Round(time.Second))
+	default:
+		fact.Message = fmt.Sprintf("Secret %s has a certificate for %v (ordered because %s)", task.Secret, task.Hosts, task.Order)
+	}
+	ic.cfg.Record(fact)
+}
+
+var errOvertaken = errors.New("somebody else has written the Secret meanwhile")
+
+// obtain orders a certificate and stores it.
+func (ic *Controller) obtain(ctx context.Context, task *acme.Task) error {
+	account, err := ic.accountOf(ctx, task.Namespace)
+	if err != nil {
+		return err
+	}
+	var replaced *x509.Certificate
+	if task.Renewal {
+		replaced = task.Leaf
+	}
+	chain, key, err := acme.Renew(ctx, task.Server, account, task.Hosts, replaced)
+	if err != nil {
+		return err
+	}
+	at := cache.Key{Resource: state.Secrets, Namespace: task.Namespace, Name: task.Secret}
+	data := map[string][]byte{corev1.TLSCertKey: chain, corev1.TLSPrivateKeyKey: key}
+	m := api.Mutation{Key: at, New: secretWith(at, corev1.SecretTypeTLS)}
+	if old := ic.cfg.Cache.Now().Find(at); old != nil {
+		held, err := ic.dataOf(old)
+		if err != nil {
+			return err
+		}
+		opened, err := ic.cfg.Open(*old)
+		if err != nil {
+			return err
+		}
+		if issuerOf(opened) == "" || !acme.Leaf(held[corev1.TLSCertKey], held[corev1.TLSPrivateKeyKey]).Equal(task.Leaf) {
+			return errOvertaken
+		}
+		m.UID, m.Old, m.New = cache.UIDOf(old.Value()), opened.Value(), apiruntime.DeepCopyJSON(opened.Value()) // with what users have added
+	}
+	err = errors.Join(putData(m.New, data), unstructured.SetNestedField(m.New, task.Server, "metadata", "annotations", acme.ServerAnnotation))
+	if err == nil {
+		_, err = ic.cfg.Mutate(ctx, m)
+	}
+	return err
+}
+
+// heardIn is how soon all nodes in reach answer for a new account.
+const heardIn = 5 * time.Second
+
+// accountOf is the key by which servers know the Ingresses of a namespace.
+func (ic *Controller) accountOf(ctx context.Context, namespace string) ([]byte, error) {
+	at := cache.Key{Resource: state.Secrets, Namespace: namespace, Name: accountSecret}
+	if _, there := ic.cfg.Cache.Get(at); !there {
+		key, err := acme.NewKey()
+		if err != nil {
+			return nil, err
+		}
+		made := secretWith(at, corev1.SecretTypeOpaque)
+		if err := putData(made, map[string][]byte{accountKey: key}); err != nil {
+			return nil, err
+		}
+		if _, err := ic.cfg.Mutate(ctx, api.Mutation{Key: at, New: made}); err != nil && !errors.Is(err, api.ErrExists) {
+			return nil, err
+		}
+		if !host.Sleep(ctx, heardIn) {
+			return nil, ctx.Err()
+		}
+	}
+	account, err := ic.accountIn(ic.cfg.Cache.Now(), namespace)
+	if _, unread := acme.Thumbprint(account); err == nil && unread != nil {
+		err = fmt.Errorf("%s of the Secret %s: %w; delete the Secret to get a new account", accountKey, accountSecret, unread)
+	}
+	return account, err
+}
+
+// accountIn is the key of an account in one state; nil: there is none.
+func (ic *Controller) accountIn(now *cache.State, namespace string) ([]byte, error) {
+	sealed := now.Find(cache.Key{Resource: state.Secrets, Namespace: namespace, Name: accountSecret})
+	if sealed == nil {
+		return nil, nil
+	}
+	data, err := ic.dataOf(sealed)
+	return data[accountKey], err
+}
+
+// dataOf opens a Secret.
+func (ic *Controller) dataOf(sealed *cache.Object) (map[string][]byte, error) {
+	opened, err := ic.cfg.Open(*sealed)
+	if err != nil {
+		return nil, err
+	}
+	secrets, err := object.Typed[corev1.Secret]([]cache.Object{opened})
+	if err != nil {
+		return nil, err
+	}
+	return secrets[0].Data, nil
+}
+
+func secretWith(k cache.Key, kind corev1.SecretType) map[string]any {
+	return map[string]any{"apiVersion": "v1", "kind": "Secret", "metadata": map[string]any{"name": k.Name, "namespace": k.Namespace}, "type": string(kind)}
+}
+
+func putData(secret map[string]any, data map[string][]byte) (err error) {
+	for name, value := range data {
+		err = errors.Join(err, unstructured.SetNestedField(secret, base64.StdEncoding.EncodeToString(value), "data", name))
+	}
+	return err
+}

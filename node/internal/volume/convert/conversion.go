@@ -1,0 +1,220 @@
+// Package convert serves `holon volume convert`: it copies the files of a claim into the other kind of volume on the same
+// node, and binds the claim to that. A node converts one claim at a time, and goes on if the client goes away.
+package convert
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"holon/crdt/state"
+	"holon/crdt/state/valid"
+	"holon/node/api"
+	"holon/node/api/cache"
+	"holon/node/core"
+	"holon/node/internal/shell/object"
+	"holon/node/internal/shell/peers"
+	"holon/node/internal/volume"
+	"holon/runtime"
+)
+
+const (
+	// protocol passes a user's request on to the node that has the data.
+	protocol   = "/holon/conversions/1"
+	askTimeout = time.Minute // the node measures the files before it answers
+	endedMax   = 32          // conversions that are remembered for clients to ask about
+)
+
+// Config is what a Converter needs of its node.
+type Config struct {
+	Node    string
+	Scratch string // a directory on disk
+	Log     *slog.Logger
+	Store   runtime.VolumeStore
+	Peers   *peers.Peers
+	Cache   *cache.Cache
+	Binder  *volume.Binder
+	Ask     func(context.Context, core.Op) (core.Ack, error)
+	Record  func(core.Fact)
+}
+
+// Converter implements api.VolumeConverter.
+type Converter struct {
+	cfg  Config
+	next chan *job // has room for the one that is not over
+
+	mu   sync.Mutex // also for their statuses
+	jobs []*job     // the oldest first
+}
+
+type job struct {
+	op        core.ConvertVolume
+	status    api.VolumeConversion
+	cancelled context.Context
+	cancel    context.CancelFunc
+}
+
+// New returns a Converter that answers other nodes.
+func New(cfg Config) *Converter {
+	c := &Converter{cfg: cfg, next: make(chan *job, 1)}
+	peers.Answer(cfg.Peers, protocol, c.answer)
+	return c
+}
+
+// question begins a conversion if it has a Class, and else asks about one.
+type question struct {
+	Claim  state.Key `json:"claim"`
+	Class  string    `json:"class,omitempty"`
+	DryRun bool      `json:"dryRun,omitempty"`
+	Cancel bool      `json:"cancel,omitempty"`
+}
+
+// reply carries a refusal in words, since a stream only tells that there is no answer.
+type reply struct {
+	Conversion api.VolumeConversion `json:"conversion"`
+	Absent     bool                 `json:"absent,omitempty"`
+	Stays      string               `json:"stays,omitempty"`
+}
+
+// ConvertVolume asks the node that has the data of a claim to convert it.
+func (c *Converter) ConvertVolume(ctx context.Context, namespace, name string, r api.VolumeConversionRequest) (api.VolumeConversion, error) {
+	claim, ok := c.cfg.Cache.Get(cache.Key{Resource: state.Claims, Namespace: namespace, Name: name})
+	if !ok {
+		return api.VolumeConversion{}, api.ErrNotFound
+	}
+	node, _, _ := unstructured.NestedString(claim.Value(), "metadata", "annotations", "volume.kubernetes.io/selected-node")
+	return c.ask(ctx, cmp.Or(node, c.cfg.Node), question{Claim: state.MakeKey(state.Claims, namespace, name), Class: r.Class, DryRun: r.DryRun})
+}
+
+// VolumeConversion asks a node how its latest conversion of a claim is, and cancels that if asked to.
+func (c *Converter) VolumeConversion(ctx context.Context, node, namespace, name string, cancel bool) (api.VolumeConversion, error) {
+	return c.ask(ctx, node, question{Claim: state.MakeKey(state.Claims, namespace, name), Cancel: cancel})
+}
+
+func (c *Converter) ask(ctx context.Context, node string, q question) (api.VolumeConversion, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	r, err := c.askNode(ctx, node, q)
+	switch {
+	case err != nil:
+	case r.Absent:
+		err = api.ErrNotFound
+	case r.Stays != "":
+		err = fmt.Errorf("%w: %s", api.ErrStays, r.Stays)
+	}
+	return r.Conversion, err
+}
+
+func (c *Converter) askNode(ctx context.Context, node string, q question) (reply, error) {
+	if node == c.cfg.Node {
+		return c.answer(ctx, q)
+	}
+	member, err := c.cfg.Peers.Reach(node)
+	switch {
+	case err != nil:
+		return reply{}, fmt.Errorf("%w, and the data is there", err)
+	case member.Status != nil && member.Status.Level < state.ReplicasLevel:
+		return reply{Stays: "replicated volumes are not supported by the version of holon on " + node + "; update it there first"}, nil
+	}
+	r, err := peers.Ask[reply](ctx, c.cfg.Peers, member.Peer, protocol, q)
+	if err != nil {
+		return r, fmt.Errorf("%w: %s: %v", api.ErrUnreachable, node, err)
+	}
+	return r, nil
+}
+
+// answer answers for the claims whose data is on this node.
+func (c *Converter) answer(ctx context.Context, q question) (reply, error) {
+	r := c.look(q)
+	if q.Class == "" || r.Conversion.Class == q.Class && !r.Conversion.Over() {
+		return r, nil
+	}
+	status, err := c.begin(ctx, q)
+	switch {
+	case errors.Is(err, api.ErrNotFound):
+		return reply{Absent: true}, nil
+	case err != nil:
+		return reply{Stays: words(err)}, nil
+	}
+	return reply{Conversion: status}, nil
+}
+
+func words(err error) string { return strings.TrimPrefix(err.Error(), api.ErrStays.Error()+": ") }
+
+func (c *Converter) look(q question) reply {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, j := range slices.Backward(c.jobs) {
+		if j.op.Claim == q.Claim {
+			if q.Cancel {
+				j.cancel()
+			}
+			return reply{Conversion: j.status}
+		}
+	}
+	return reply{Absent: true}
+}
+
+// begin checks all that can be known before a pod stops, and hands the conversion to Run.
+func (c *Converter) begin(ctx context.Context, q question) (status api.VolumeConversion, err error) {
+	op := core.ConvertVolume{Rebinding: core.Rebinding{Claim: q.Claim}, Replicated: q.Class == valid.ReplicatedClass}
+	ack, err := c.cfg.Ask(ctx, op)
+	if err != nil {
+		return status, object.EvictionError(err)
+	}
+	op.Rebinding = ack.Converting.Rebinding
+	_, namespace, name := q.Claim.Split()
+	status = api.VolumeConversion{Claim: namespace + "/" + name, Node: c.cfg.Node, Class: q.Class, Phase: api.ConversionCopying, From: op.Converts.Volume}
+	if status.TotalBytes, err = c.measure(ctx, op, ack.Converting.Size); err != nil {
+		return status, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if last := len(c.jobs) - 1; last >= 0 && !c.jobs[last].status.Over() {
+		return status, fmt.Errorf("%s is converting a volume already; try again when that has ended", c.cfg.Node)
+	}
+	if !q.DryRun {
+		j := &job{op: op, status: status}
+		j.cancelled, j.cancel = context.WithCancel(context.Background())
+		c.jobs = append(c.jobs[max(len(c.jobs)-endedMax, 0):], j)
+		c.next <- j
+	}
+	return status, nil
+}
+
+// measure returns the size of the files, and fails if they do not fit into the new volume, or that not on the disk.
+func (c *Converter) measure(ctx context.Context, op core.ConvertVolume, image int64) (int64, error) {
+	files, err := c.cfg.Store.Size(ctx, op.Converts.Volume)
+	if err != nil {
+		return 0, fmt.Errorf("cannot measure its files: %w", err)
+	}
+	space, err := c.cfg.Store.Space(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("cannot measure the disk of %s: %w", c.cfg.Node, err)
+	}
+	needed := files
+	if op.Replicated {
+		if least := imageFor(files); least > image {
+			return 0, fmt.Errorf("its files take %dMi, and its request of %dMi becomes a limit; raise the request to at least %dMi, as with --size",
+				mebi(files), mebi(image), mebi(least))
+		}
+		needed += image // the files are staged before they go into it
+	}
+	if space.Free < needed {
+		return 0, fmt.Errorf("the conversion needs %dMi on the disk of %s, which has %dMi free", mebi(needed), c.cfg.Node, mebi(space.Free))
+	}
+	return files, nil
+}
+
+// imageFor estimates the least size of an image for some files: ext4 takes a share for its tables, and room for its journal.
+func imageFor(files int64) int64 { return files + files/8 + 8<<20 }
+
+func mebi(bytes int64) int64 { return (bytes + 1<<20 - 1) >> 20 }
