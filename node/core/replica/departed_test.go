@@ -34,20 +34,21 @@ func TestThePurgedAreRemembered(t *testing.T) {
 }
 
 // An object that was deleted and purged here, and comes back under a birth that no
-// context knows, is deleted again.
+// context knows, is deleted again. That is a sign of a rollback, except for a Lease:
+// each node that mirrors one may give it a birth.
 func TestWhatComesBackIsDeletedAgain(t *testing.T) {
-	r := memory{}.boot(t, 1)
-	key, id := state.MakeKey(state.ConfigMaps, "default", "c"), crdt.UID{7}
-	r.departed.add(id)
-	theirs := crdt.ReplicaID{9}
-	rec, err := (*crdt.Record)(nil).Set(id, crdt.Write{Dot: crdt.Dot{Replica: theirs, Counter: 1}, Stamp: crdt.Stamp{Time: 1, Replica: theirs}}, map[string][]byte{"/data/a": []byte(`"b"`)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := r.join(packedRecord{Key: key, Record: rec.Encode()}); err != nil {
-		t.Fatal(err)
-	}
-	if o := r.store.record(key).Objects[id]; o == nil || o.Dead == nil {
-		t.Errorf("it lives again: %+v", o)
+	for resource, warnings := range map[string]int{state.ConfigMaps: 1, state.Leases: 0} {
+		r := memory{}.boot(t, 1)
+		key, id := state.MakeKey(resource, "default", "c"), crdt.UID{7}
+		r.departed.add(id)
+		if err := r.join(bornAt(t, key, id, crdt.Dot{Replica: crdt.ReplicaID{9}, Counter: 1})); err != nil {
+			t.Fatal(err)
+		}
+		if o := r.store.record(key).Objects[id]; o == nil || o.Dead == nil {
+			t.Errorf("%s lives again: %+v", key, o)
+		}
+		if facts := r.end().Facts; len(facts) != warnings || r.count.SentBack != warnings {
+			t.Errorf("%s: %d are counted and it says %+v, want %d warnings", key, r.count.SentBack, facts, warnings)
+		}
 	}
 }

@@ -121,6 +121,27 @@ func TestADeletedWorkloadLeavesNothingBehind(t *testing.T) {
 	n.carryOut(w.UID, "")
 }
 
+// The slots of a workload that has lost its name cannot be made again, so it must not get the name back.
+func TestTheLoserOfANameDoesNotComeBack(t *testing.T) {
+	n := newNode(t)
+	w, loser := n.Workload(state.Deployments, "web", 1), crdt.UID{2}
+	values, err := n.Env.Kinds.Of(w.Key).Flatten(w.Object)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := n.Env.Set(w.Key, loser, values); err != nil {
+		t.Fatal(err)
+	}
+	n.Do(n.Plan(loser))
+	if n.Catalog.UID(w.Key) != w.UID {
+		t.Fatal("the older workload has lost the name")
+	}
+	if err := n.Env.Remove(w.Key, w.UID); err != nil { // by a node that has not heard of the loser
+		t.Fatal(err)
+	}
+	n.expect(w.Key, false)
+}
+
 func TestAudit(t *testing.T) {
 	for want, fault := range map[string]func(node){
 		"dependants are":  func(n node) { n.Life(configMap("child")).Owners[0].UID = "another" },

@@ -67,6 +67,39 @@ func TestOnlyDataWithoutCopiesIsWaitedFor(t *testing.T) {
 	}
 }
 
+// A slot that was evicted from its data has no home. If the data is given up, each side of a split could
+// give it one, with an empty volume. That another slot of the claim has a home, or is getting one, changes nothing.
+func TestOnlyAMajorityPlacesASlotWhoseDataWasGivenUp(t *testing.T) {
+	for _, test := range []struct {
+		name     string
+		replicas int    // the last one was evicted
+		first    string // the home of slot 0
+	}{{"alone", 1, ""}, {"another slot has a home", 2, "n0"}, {"another slot is new", 2, ""}} {
+		t.Run(test.name, func(t *testing.T) {
+			n, pl, _ := withClaims(t, "local", "data")
+			w, evicted := n.Workload(state.Deployments, "db", test.replicas), state.SlotIndex(test.replicas-1)
+			if test.first != "" {
+				n.Home(w, 0, test.first)
+			}
+			n.Home(w, evicted, "n1")
+			n.Home(w, evicted, "")
+			n.Loses("n1")
+			n.Loses("n2")
+			n.Settle(lostAfter)
+			if home := n.Catalog.Slot(w, evicted).Home; home.Node != "" || !strings.Contains(pl.Reason(w, evicted), "given up") {
+				t.Fatalf("in a minority its home is %+v: %s", home, pl.Reason(w, evicted))
+			}
+			n.Regains("n2")
+			n.Runs("n2")
+			n.Settle(lostAfter)
+			n.Settle(lostAfter)
+			if n.Catalog.Slot(w, evicted).Home.Node == "" {
+				t.Errorf("in a majority it has no home: %s", pl.Reason(w, evicted))
+			}
+		})
+	}
+}
+
 func TestAPodFollowsItsVolumeInAWhatIf(t *testing.T) {
 	n, pl, w := withClaims(t, "replicated", "data")
 	bind(t, n, pl, data, "n2")

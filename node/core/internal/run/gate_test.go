@@ -44,6 +44,17 @@ func patch(text string) cue {
 	}
 }
 
+// goesDown has a node say that it is draining, and still has these slots.
+func goesDown(node string, slots ...state.SlotIndex) cue {
+	return func(s *scene) {
+		status := state.NodeStatus{Draining: true}
+		for _, index := range slots {
+			status.Runs = append(status.Runs, s.Ready(s.w, index, node))
+		}
+		s.Say(node, status)
+	}
+}
+
 func draining(s *scene) { s.rn.Drain(true) }
 func stopping(s *scene) { s.rn.StopAll() }
 func namesake(s *scene) { s.MeetsNamesake() }
@@ -117,6 +128,8 @@ func TestGate(t *testing.T) {
 		{"exclusive, and running out of reach", db, []cue{home("n0"), serves("n1"), away("n1")}, assigned},
 		{"exclusive, and begun here", db, []cue{home("n0"), runsHere, serves("n1")}, assigned},
 		{"exclusive, and its new home is away", db, []cue{home("n0"), runsHere, away("n1"), home("n1")}, handover},
+		{"exclusive, and its new home goes down", db, []cue{home("n0"), runsHere, homesStay, home("n1"), goesDown("n1")}, handover},
+		{"exclusive, and its new home goes down but has it", db, []cue{home("n0"), runsHere, homesStay, home("n1"), goesDown("n1", 0)}, no},
 		{"exclusive at its former home", db, []cue{home("n0"), runsHere, home("n1")}, no},
 
 		{"its data is here", web, []cue{homesStay, dataOn("n0"), home("n0")}, assigned},

@@ -25,6 +25,14 @@ func (noServices) LeadTo(*state.Workload, string) bool  { return false }
 
 // newRunner makes n0 among idle nodes, with a runtime that has no pods.
 func newRunner(t *testing.T, members int) (*parttest.Node, *Runner) {
+	n, rn := bootRunner(t, members)
+	rn.Observe(nil)
+	n.Settle(0)
+	return n, rn
+}
+
+// bootRunner is newRunner before the runtime has listed its pods.
+func bootRunner(t *testing.T, members int) (*parttest.Node, *Runner) {
 	n := parttest.New(t, members)
 	n.Env.Host.Runtime.Name, n.Env.Host.Allocatable = "fake", parttest.Room
 	st := storage.New(n.Env, n.Roster, n.Catalog, nil)
@@ -32,8 +40,6 @@ func newRunner(t *testing.T, members int) (*parttest.Node, *Runner) {
 	rn := New(n.Cluster, st, pl, fences.New(n.Env, n.Roster, n.Cluster.Votes, nil), noServices{}, Config{OrphanGrace: orphanGrace})
 	n.Readers[state.Claims], n.Parts = st.ReadClaim, []parttest.Part{st, pl, rn}
 	n.Idle()
-	rn.Observe(nil)
-	n.Settle(0)
 	return n, rn
 }
 

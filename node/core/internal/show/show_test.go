@@ -93,6 +93,28 @@ func TestAPodOutlivesItsWorkloadUntilItEndsOrIsDismissed(t *testing.T) {
 	}
 }
 
+// While a bare pod moves, two nodes report a run under its one name.
+func TestAMovingBarePodIsShownOnceAndAtItsHome(t *testing.T) {
+	for _, move := range []struct{ from, to string }{{"n0", "n1"}, {"n1", "n0"}} {
+		n := newNode(t)
+		w := n.Workload(state.Pods, "bare", 1)
+		n.Home(w, 0, move.to)
+		old, next := n.Ready(w, 0, move.from), n.Ready(w, 0, move.to)
+		next.Phase, next.Ready = state.Pending, false
+		n.Runs(move.from, old)
+		n.Runs(move.to, next)
+		if got, at := n.watch(0)[state.Pods], n.field(w.Key, "spec", "nodeName"); got != 1 || at != move.to {
+			t.Errorf("%v: published %d pods, the last on %s", move, got, at)
+		}
+		n.Home(w, 0, move.from)
+		n.Runs(move.to)
+		n.watch(0)
+		if phase := n.field(w.Key, "status", "phase"); phase != "Running" {
+			t.Errorf("%v: after the move is called off the pod is %s", move, phase)
+		}
+	}
+}
+
 func TestAStalledRolloutIsShownByTimeAlone(t *testing.T) {
 	n := newNode(t)
 	if got := n.watch(n.w.Deadline - 1); len(got) != 0 {
