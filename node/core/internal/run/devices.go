@@ -38,8 +38,8 @@ func (s seats) count(d *state.Device) (n int) {
 	return n
 }
 
-func (rn *Runner) seatsOf(r *record) seats {
-	if pod, here := rn.seen[r.id]; here {
+func (tb *table) seatsOf(r *record) seats {
+	if pod, here := tb.seen[r.id]; here {
 		return seats(pod.Devices)
 	}
 	return r.seats
@@ -52,15 +52,15 @@ type holder struct {
 	seats seats
 }
 
-func (rn *Runner) holders() (all []holder) {
-	for id := range rn.strangers {
-		if pod := rn.seen[id]; pod.Devices != "" {
+func (ad *admission) holders() (all []holder) {
+	for id := range ad.table.strangers {
+		if pod := ad.table.seen[id]; pod.Devices != "" {
 			all = append(all, holder{name: pod.Namespace + "/" + pod.Name, seats: seats(pod.Devices)})
 		}
 	}
-	for id, r := range rn.runs {
-		pod, here := rn.seen[id]
-		switch s := rn.seatsOf(r); {
+	for id, r := range ad.table.runs {
+		pod, here := ad.table.seen[id]
+		switch s := ad.table.seatsOf(r); {
 		case s == "" || r.kept || !r.admitted && !here:
 		case here:
 			all = append(all, holder{pod.Namespace + "/" + pod.Name, r.slot.ID, s})
@@ -72,8 +72,8 @@ func (rn *Runner) holders() (all []holder) {
 }
 
 // vacant is this node's devices with the seats that some holders leave.
-func (rn *Runner) vacant(holders []holder) []state.Device {
-	devices := rn.env.Host.Offered()
+func (ad *admission) vacant(holders []holder) []state.Device {
+	devices := ad.env.Host.Offered()
 	for i := range devices {
 		for _, h := range holders {
 			devices[i].Seats -= h.seats.count(&devices[i])
@@ -84,8 +84,8 @@ func (rn *Runner) vacant(holders []holder) []state.Device {
 
 // seat finds the devices of a run, or else the reason to refuse it and a sentence. It leaves the runs that wait behind it
 // the devices that they name, if others will do.
-func (rn *Runner) seat(r *record, behind []*record) (found seats, reason, why string) {
-	needs, all := rn.needsOf(r).Devices, rn.env.Host.Offered()
+func (ad *admission) seat(r *record, behind []*record) (found seats, reason, why string) {
+	needs, all := r.needsOn(&ad.env.Host).Devices, ad.env.Host.Offered()
 	for _, name := range needs {
 		if state.Seats(all, name) == 0 {
 			return "", state.DeviceMissing, "it does not have the device " + name
@@ -93,17 +93,17 @@ func (rn *Runner) seat(r *record, behind []*record) (found seats, reason, why st
 	}
 	var others, list []string
 	for _, o := range behind {
-		others = append(others, rn.needsOf(o).Devices...)
+		others = append(others, o.needsOn(&ad.env.Host).Devices...)
 	}
-	holders := rn.holders()
-	free := rn.vacant(holders)
+	holders := ad.holders()
+	free := ad.vacant(holders)
 	at, lacks := state.Seat(free, others, needs)
 	if lacks != "" {
 		at, lacks = state.Seat(free, nil, needs)
 	}
 	if lacks == "" {
 		for _, i := range at {
-			list = append(list, seatOf(&rn.env.Host.Devices[i]))
+			list = append(list, seatOf(&ad.env.Host.Devices[i]))
 		}
 		return seats(strings.Join(list, ",")), "", ""
 	}
@@ -112,7 +112,7 @@ func (rn *Runner) seat(r *record, behind []*record) (found seats, reason, why st
 		why = fmt.Sprintf("the device %s is in use by pod %s", lacks, user)
 	}
 	strangers := slices.DeleteFunc(holders, func(h holder) bool { return h.slot == r.slot.ID })
-	if _, still := state.Seat(rn.vacant(strangers), nil, needs); still == "" {
+	if _, still := state.Seat(ad.vacant(strangers), nil, needs); still == "" {
 		reason = state.DeviceHandover
 	}
 	return "", reason, why
@@ -131,28 +131,28 @@ func userOf(name string, devices []state.Device, holders []holder) (first string
 
 // admitDevices takes the reason for which admission refuses a run so far, and gives the one that counts. A port in use
 // gives way to a device, because a rollout stops the old pod for a device, and that frees its ports too.
-func (rn *Runner) admitDevices(r *record, behind []*record, reason string) string {
-	if len(rn.needsOf(r).Devices) == 0 {
+func (ad *admission) admitDevices(r *record, behind []*record, reason string) string {
+	if len(r.needsOn(&ad.env.Host).Devices) == 0 {
 		return reason
 	}
 	why := ""
 	if reason == "" || reason == string(runtime.PortTaken) {
 		var refusal string
-		r.seats, refusal, why = rn.seat(r, behind)
+		r.seats, refusal, why = ad.seat(r, behind)
 		reason = cmp.Or(refusal, reason)
 	}
 	if why != r.message && (why != "" || strings.HasPrefix(r.refused, "Device")) {
 		r.message = why
-		rn.env.Journal.Note(step.ReportChanged)
+		ad.env.Journal.Note(step.ReportChanged)
 	}
 	return reason
 }
 
 // granted finds the devices that a run has, by the names that it needs them under; lost names one that is no longer so.
-func (rn *Runner) granted(r *record) (byName map[string][]*step.Device, lost string) {
-	has, devices := rn.seatsOf(r).list(), rn.env.Host.Devices
+func (tb *table) granted(r *record) (byName map[string][]*step.Device, lost string) {
+	has, devices := tb.seatsOf(r).list(), tb.env.Host.Devices
 	byName = map[string][]*step.Device{}
-	for i, name := range rn.needsOf(r).Devices {
+	for i, name := range r.needsOn(&tb.env.Host).Devices {
 		at := slices.IndexFunc(devices, func(d step.Device) bool { return i < len(has) && seatOf(&d) == has[i] && d.Answers(name) })
 		if at < 0 {
 			return nil, name
@@ -162,54 +162,16 @@ func (rn *Runner) granted(r *record) (byName map[string][]*step.Device, lost str
 	return byName, ""
 }
 
-// reseat sends a run that has lost a device through admission again. It reports whether nothing else is to be done with it.
-func (rn *Runner) reseat(r *record, here bool) bool {
-	if len(rn.needsOf(r).Devices) == 0 {
-		return false
-	}
-	if rn.env.Host.Runtime.Name == "" { // nothing is known of the host yet
-		return true
-	}
-	_, lost := rn.granted(r)
-	switch {
-	case lost == "":
-		return false
-	case here:
-		what := "is gone; stopping the pod until some node has it"
-		if state.Seats(rn.env.Host.Offered(), lost) > 0 {
-			what = "is another one now; recreating the pod with it"
-		}
-		r.stopped = true
-		rn.env.Warn(r.about(), DeviceChanged, "the device %s of %s %s", lost, rn.env.Node, what)
-		rn.order(r, rn.stopOf(r))
-	default:
-		r.admitted, rn.outside[r.id] = false, true
-		rn.env.Wake(rn.env.Now)
-	}
-	rn.podsChanged()
-	return true
-}
-
-// DevicesChanged has the runs looked at that need devices.
-func (rn *Runner) DevicesChanged() {
-	for id, r := range rn.runs {
-		if r.template != nil && len(rn.needsOf(r).Devices) > 0 {
-			rn.dirty[id], r.retryAt = true, 0
-			rn.pending = true
-		}
-	}
-}
-
 // giveDevices adds to the order for a pod what is set aside for it.
-func (rn *Runner) giveDevices(r *record, spec *runtime.Spec) error {
-	if len(rn.needsOf(r).Devices) == 0 {
+func (tb *table) giveDevices(r *record, spec *runtime.Spec) error {
+	if len(r.needsOn(&tb.env.Host).Devices) == 0 {
 		return nil
 	}
-	byName, lost := rn.granted(r)
+	byName, lost := tb.granted(r)
 	if lost != "" {
 		return errors.New("the device " + lost + " is gone")
 	}
-	spec.Devices = string(rn.seatsOf(r))
+	spec.Devices = string(tb.seatsOf(r))
 	kept := map[string]int{} // by the containers so far that go on running
 	for i, c := range state.Containers(&r.template.Spec) {
 		var files []runtime.Device

@@ -1,22 +1,9 @@
 package run
 
 import (
-	"slices"
-	"time"
-
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
-	"holon/node/core/pod"
 	"holon/runtime"
-)
-
-const (
-	orderRetryMax = pod.RetryMax
-	configError   = pod.ConfigError
-	// A run that waits for its image is ordered again after a while, which doubles, and
-	// at once when the image has Arrived. It holds up nothing else meanwhile.
-	pullingFirst = 500 * time.Millisecond
-	pullingMax   = 5 * time.Second
 )
 
 // startsMax bounds the starts under way at once, so that a storm of stand-ins
@@ -27,158 +14,160 @@ const startsMax = 8
 
 // drive gives the next order for one run, if there is one.
 func (rn *Runner) drive(r *record) {
-	_, here := rn.seen[r.id]
-	rn.watchContainers(r)
-	rn.expire(r)
+	_, here := rn.table.seen[r.id]
+	rn.prober.watch(r, rn.stopper.halting())
+	rn.evictor.expire(r)
 	defer func() {
-		if r.pauses() && rn.runs[r.id] == r {
-			rn.pausing[r.id] = true
+		if r.pauses() && rn.table.runs[r.id] == r {
+			rn.agenda.pausing[r.id] = true
 		}
 	}()
 	switch {
 	case r.busy || rn.standbys.busy == r.id || r.retryAt > rn.env.Now:
-	case rn.isPaused(r):
-		rn.blocked[r.id] = true
+	case rn.freeze.holds(r):
+		rn.agenda.blocked[r.id] = true
 	case r.kept:
 		if !here {
 			rn.drop(r)
 			rn.env.Journal.Note(step.ReportChanged)
 		} else {
-			rn.endLast(r) // what a Job's verdict does not wait for
+			rn.stopper.endLast(r) // what a Job's verdict does not wait for
 		}
 	case !r.wanted && !here && !r.stopped && !r.admitted:
 		rn.drop(r)
 		rn.env.Journal.Note(step.ReportChanged)
-	case here && rn.awaitsHeir(r):
+	case here && rn.gate.awaitsHeir(r):
 		r.retryAt = rn.env.Now + arrivalPause
 	case !r.wanted || r.evicted:
-		r.stopped = true
 		rn.env.Journal.Note(step.ReportChanged)
 		rn.env.Info(r.about(), "Killing", "stopping slot %d of %s on %s", r.slot.ID.Index, r.workload.Key, rn.env.Node)
-		rn.order(r, rn.stopOf(r))
-	case rn.shutdown == halting:
-		rn.halt(r)
+		rn.stopper.stop(r)
+	case rn.stopper.halting():
+		rn.stopper.halt(r)
 	case !r.admitted:
-	case here && rn.lapsed(r), !here && rn.awaitsLease(r):
-	case rn.killCondemned(r):
-	case rn.pod(r).Over():
-		if !rn.endLast(r) {
-			rn.ended(r)
+	case here && rn.leases.lapsed(r), !here && rn.leases.awaits(r):
+	case rn.stopper.killCondemned(r):
+	case rn.table.pod(r).Over():
+		if !rn.stopper.endLast(r) {
+			rn.reporter.ended(r)
 		}
 	case rn.reseat(r, here):
-	case here && (rn.renumber(r) || rn.makeAnew(r)):
-	case rn.starting >= startsMax:
-		rn.blocked[r.id] = true
-	case here && rn.pod(r).OnlyDebugs() && rn.restartExited(r): // which a slow image of a debugger must not hold up
-	case !here || rn.incomplete(r):
-		rn.ensure(r)
-	case rn.ended(r):
+	case here && (rn.moves.renumber(r) || !rn.gate.draining && rn.moves.makeAnew(r)): // nothing starts on a node that goes down
+	case rn.outbox.starting >= startsMax:
+		rn.agenda.blocked[r.id] = true
+	case here && rn.table.pod(r).OnlyDebugs() && rn.starter.restartExited(r): // which a slow image of a debugger must not hold up
+	case !here || rn.starter.incomplete(r):
+		rn.starter.ensure(r)
+	case rn.reporter.ended(r):
 	case rn.resize(r):
 	case r.stale:
-		rn.updateFiles(r)
+		rn.files.update(r)
 	default:
-		rn.restartExited(r)
+		rn.starter.restartExited(r)
 	}
 }
 
-// arrivalPause is how often a pod looks whether its moved volume has got its name, which takes one rename.
-const arrivalPause = 20 * time.Millisecond
-
-// ensureAgain is how long an ordered container may take to start before the pod
-// is ordered again: a crash may have come between.
-const ensureAgain = 2 * time.Second
-
-// incomplete reports whether a container whose turn it is is missing or has never
-// started although it was ordered a while ago.
-func (rn *Runner) incomplete(r *record) bool {
-	if r.patient = 0; len(rn.pod(r).Missing()) == 0 {
-		return false
-	}
-	if due := r.ensured + ensureAgain; r.ensured != 0 && rn.env.Now < due && slices.Equal(r.asked, rn.pod(r).Begun()) {
-		rn.env.Wake(due)
-		r.patient = due
-		return false
-	}
-	return true
-}
-
-func (rn *Runner) ensure(r *record) {
-	if rn.roster.Subnets.Awaited() {
-		r.retryAt = rn.env.Now + turnPause
-		return
-	}
-	mounts := rn.mounts(r)
-	if rn.storage.Arriving(mounts) {
-		r.retryAt = rn.env.Now + arrivalPause
-		return
-	}
-	if until := rn.storage.PairingEnds(mounts); until > rn.env.Now {
-		r.retryAt = until
-		return
-	}
-	if volume := rn.storage.Unmade(mounts); volume != "" {
-		rn.order(r, Order{Kind: Provision, Volume: volume, Fill: rn.storage.FillOf(volume)})
-		return
-	}
-	err := rn.storage.Check(mounts)
-	if err == nil {
-		err = rn.storage.Bind(mounts, func(volume string) string { return rn.otherUser(r, volume) })
-	}
-	if err == nil && rn.awaitsMount(r) {
-		return
-	}
-	o := Order{Kind: Ensure}
-	if err == nil {
-		err = rn.specify(r, &o)
-	}
-	if err != nil && rn.pod(r).OnlyDebugs() {
-		rn.giveUpDebugging(r, configError, err.Error())
-		return
-	}
-	if err != nil {
-		if r.message != err.Error() {
-			rn.env.Warn(r.about(), configError, "%v", err)
+// Ordered takes the outcome of an order; err is nil if it was carried out.
+func (rn *Runner) Ordered(o Order, err *runtime.Error) {
+	if id := state.RunID(o.Run); o.Standby {
+		if rn.standbys.ordered(&o, err); rn.table.runs[id] != nil {
+			rn.agenda.dirty[id] = true
 		}
-		r.reason, r.message, r.retryAt = configError, err.Error(), rn.env.Now+orderRetryMax
-		rn.env.Journal.Note(step.ReportChanged)
+		rn.agenda.podsChanged()
 		return
 	}
-	p := rn.pod(r)
-	r.ensured, r.asked, r.stale, r.claims = rn.env.Now, p.Begun(), false, runtime.ClaimsOf(o.Spec.Volumes)
-	r.due = p.Missing()
-	rn.renewIn(r, rn.tokenAge(r))
-	rn.order(r, o)
+	if o.Kind == Discard {
+		rn.storage.Discarded(o.Volume, err)
+		return
+	}
+	if o.Kind == Rename {
+		rn.storage.Renamed(o.Volume, err)
+		return
+	}
+	if !o.Kind.Ends() {
+		rn.outbox.starting = max(rn.outbox.starting-1, 0)
+		rn.agenda.unblock()
+	}
+	rn.agenda.podsChanged()
+	r := rn.table.runs[state.RunID(o.Run)]
+	if r == nil {
+		return
+	}
+	arrived := r.arrived
+	r.busy, r.arrived = false, false
+	rn.agenda.dirty[r.id], rn.agenda.rejudge[r.slot.ID.Workload] = true, true
+	if o.Kind == Resize {
+		rn.resized(r, o.sized, err)
+		return
+	}
+	if o.Kind == Update {
+		if err != nil {
+			rn.files.failed(r, err)
+		}
+		return
+	}
+	if err == nil {
+		r.failed, r.pulling, r.reason, r.message, r.retryAt = 0, 0, "", "", 0
+		if o.Kind == Stop {
+			rn.reporter.podEnded(r, rn.stopper.halting())
+			rn.fences.Release(r.id)
+			if pod := rn.table.seen[r.id]; pod.Claims != nil {
+				rn.agenda.rejudgeSlotOf(&pod)
+			}
+			delete(rn.table.seen, r.id)
+			rn.drop(r)
+		}
+		return
+	}
+	rn.starter.failed(r, &o, err, arrived)
 }
 
-// restartExited starts a container that has exited and whose policy wants it back, once
-// its back-off is over. It reports whether there was one.
-func (rn *Runner) restartExited(r *record) bool {
-	seen, waits := rn.pod(r).NextRestart(rn.env.Now)
-	if waits {
-		rn.env.Journal.Note(step.ReportChanged)
+// Arrived ends the wait of a run for its image. An order under way may still say that it waits.
+func (rn *Runner) Arrived(id runtime.RunID) {
+	r := rn.table.runs[state.RunID(id)]
+	switch {
+	case r == nil:
+	case r.busy:
+		r.arrived = true
+	case r.pulling != 0:
+		r.pulling, r.retryAt = 0, 0
+		rn.agenda.dirty[r.id] = true
+		rn.agenda.pending = true
 	}
-	if seen == nil || rn.awaitsMount(r) {
-		return seen != nil
+}
+
+// drop makes every part forget a run.
+func (rn *Runner) drop(r *record) {
+	rn.table.remove(r)
+	rn.agenda.forget(r.id)
+	delete(rn.admission.outside, r.id)
+	delete(rn.prober.watched, r.id)
+	rn.standbys.changed = true // it may be one again
+}
+
+// reseat sends a run that has lost a device through admission again. It reports whether nothing else is to be done with it.
+func (rn *Runner) reseat(r *record, here bool) bool {
+	if len(r.needsOn(&rn.env.Host).Devices) == 0 {
+		return false
 	}
-	o := Order{Kind: Restart, Container: seen.Name, Attempt: seen.Attempt + 1}
-	err := rn.storage.Check(rn.mounts(r))
-	if err == nil {
-		err = rn.specify(r, &o)
-	}
-	if err != nil {
-		r.reason, r.message, r.retryAt = configError, err.Error(), rn.env.Now+orderRetryMax
+	if rn.env.Host.Runtime.Name == "" { // nothing is known of the host yet
 		return true
 	}
-	rn.env.Warn(r.about(), "Restarting", "container %s exited with code %d; starting it again (attempt %d)", seen.Name, seen.ExitCode, seen.Attempt+1)
-	rn.order(r, o) // one at a time; the next outcome comes back here
-	return true
-}
-
-// retryUnconfigured tries those of some runs again at once that wait for an object or a volume.
-func (rn *Runner) retryUnconfigured(runs map[state.RunID]*record) {
-	for id, r := range runs {
-		if r.reason == configError || r.reason == state.AwaitsMount {
-			r.retryAt, rn.dirty[id] = 0, true
+	_, lost := rn.table.granted(r)
+	switch {
+	case lost == "":
+		return false
+	case here:
+		what := "is gone; stopping the pod until some node has it"
+		if state.Seats(rn.env.Host.Offered(), lost) > 0 {
+			what = "is another one now; recreating the pod with it"
 		}
+		rn.env.Warn(r.about(), DeviceChanged, "the device %s of %s %s", lost, rn.env.Node, what)
+		rn.stopper.stop(r)
+	default:
+		rn.admission.turnOut(r)
+		rn.env.Wake(rn.env.Now)
 	}
+	rn.agenda.podsChanged()
+	return true
 }

@@ -2,6 +2,7 @@ package run
 
 import (
 	"cmp"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -13,6 +14,7 @@ import (
 	"holon/node/core/internal/storage"
 	"holon/node/core/internal/workload"
 	"holon/runtime"
+	"holon/scheduler"
 )
 
 // gate answers whether a run may be on this node, and until when. Every rule that starts or ends a run
@@ -193,4 +195,33 @@ func (g *gate) lingers(c *candidate) bool {
 		}
 	}
 	return false
+}
+
+// heirPatience is how long the end of a deleted pod may be put off.
+const heirPatience = 3 * time.Second
+
+// awaitsHeir reports whether a pod that seems deleted may have been handed to another slot instead. That is written first,
+// but to other records, which may still be on their way.
+func (g *gate) awaitsHeir(r *record) bool {
+	w := g.catalog.Workload(r.slot.ID.Workload)
+	taken := g.catalog.Lost(r.slot.ID, r.id)
+	s, stored := g.catalog.Slots(r.slot.ID.Workload)[r.slot.ID.Index]
+	deleted := taken || w == nil || w.Stops || !stored || s.Run.Nonce != r.slot.Run.Nonce
+	if r.wanted || r.stopped || !deleted || r.workload.Term > 0 || g.stopping {
+		r.disowned = 0
+		return false
+	}
+	r.disowned = cmp.Or(r.disowned, g.env.Now)
+	return g.env.Now < r.disowned+heirPatience && (taken || g.env.Records.Overtaken() || g.env.Records.Pulling())
+}
+
+// awaitsStandIn reports whether it is worth keeping a run until another node has taken over. It is not for a
+// StatefulSet, whose stand-in waits for this run to end, or for a Job, which serves nobody.
+func (g *gate) awaitsStandIn(r *record) bool {
+	w := g.catalog.Workload(r.slot.ID.Workload)
+	if w == nil || workload.TraitsOf(w).Exclusive || workload.TraitsOf(w).Finite || !g.statuses.Ready(g.env.Node, r.id) {
+		return false
+	}
+	s, ok := g.catalog.Slots(w.UID)[r.slot.ID.Index]
+	return ok && s.HasStandIn() && g.catalog.Health(s.StandIn.Node) == scheduler.Serving && !g.statuses.EitherAvailableOn(&s, s.StandIn.Node)
 }

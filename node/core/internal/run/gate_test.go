@@ -151,7 +151,7 @@ func TestGate(t *testing.T) {
 			s := newScene(t, test.kind, test.cues)
 			s.rn.plan.Step() // the gate goes by the planner's view
 			run := s.Ready(s.w, 0, "n0")
-			got := s.rn.permit(s.w, run.Slot, run.Run, run.Revision, 0)
+			got := s.rn.wants.permit(s.w, run.Slot, run.Run, run.Revision, 0)
 			if got.until != 0 {
 				got.until -= s.Env.Now
 			}

@@ -1,14 +1,11 @@
 package run
 
 import (
-	"maps"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
-	"holon/crdt/state"
 	"holon/node/core/internal/storage"
-	"holon/node/core/pod"
 	"holon/node/core/podspec"
 	"holon/runtime"
 )
@@ -65,113 +62,21 @@ type Order struct {
 	sized *corev1.PodTemplateSpec // that a Resize is for
 }
 
-func (rn *Runner) order(r *record, o Order) {
+// outbox collects the orders for the next Ready.
+type outbox struct {
+	orders   []Order
+	starting int // orders for runs that are under way and end nothing
+}
+
+// give orders something for a run, which is busy until the answer comes.
+func (ob *outbox) give(r *record, o Order) {
 	o.Run = runtime.RunID(r.id)
 	r.busy = true
 	if !o.Kind.Ends() {
-		rn.starting++
+		ob.starting++
 	}
-	rn.out.Orders = append(rn.out.Orders, o)
+	ob.add(o)
 }
 
-func (rn *Runner) discard(volume string) {
-	rn.out.Orders = append(rn.out.Orders, Order{Kind: Discard, Volume: volume})
-}
-
-// Ordered takes the outcome of an order; err is nil if it was carried out.
-func (rn *Runner) Ordered(o Order, err *runtime.Error) {
-	if id := state.RunID(o.Run); o.Standby {
-		if rn.standbys.ordered(&o, err); rn.runs[id] != nil {
-			rn.dirty[id] = true
-		}
-		rn.podsChanged()
-		return
-	}
-	if o.Kind == Discard {
-		rn.storage.Discarded(o.Volume, err)
-		return
-	}
-	if o.Kind == Rename {
-		rn.storage.Renamed(o.Volume, err)
-		return
-	}
-	if !o.Kind.Ends() {
-		rn.starting = max(rn.starting-1, 0)
-		maps.Copy(rn.dirty, rn.blocked)
-		rn.blocked = map[state.RunID]bool{}
-	}
-	rn.podsChanged()
-	r := rn.runs[state.RunID(o.Run)]
-	if r == nil {
-		return
-	}
-	arrived := r.arrived
-	r.busy, r.arrived = false, false
-	rn.dirty[r.id], rn.rejudge[r.slot.ID.Workload] = true, true
-	if o.Kind == Resize {
-		rn.resized(r, o.sized, err)
-		return
-	}
-	if o.Kind == Update {
-		if err != nil {
-			rn.filesFailed(r, err)
-		}
-		return
-	}
-	if err == nil {
-		r.failed, r.pulling, r.reason, r.message, r.retryAt = 0, 0, "", "", 0
-		if o.Kind == Stop {
-			rn.podEnded(r)
-			rn.fences.Release(r.id)
-			if pod := rn.seen[r.id]; pod.Claims != nil {
-				rn.rejudgeSlotOf(&pod)
-			}
-			delete(rn.seen, r.id)
-			rn.drop(r)
-		}
-		return
-	}
-	if err.Kind == runtime.Pulling { // no failure
-		r.reason, r.message = string(err.Kind), err.Err.Error()
-		if o.Kind == Provision {
-			r.reason = state.Restoring
-		}
-		if !arrived {
-			r.pulling = min(max(2*r.pulling, pullingFirst), pullingMax)
-			r.retryAt = rn.env.Now + r.pulling
-		}
-		return
-	}
-	if o.Kind == Ensure && rn.pod(r).OnlyDebugs() {
-		rn.giveUpDebugging(r, string(err.Kind), err.Error())
-		return
-	}
-	r.pulling = 0
-	r.failed++
-	r.retryAt = rn.env.Now + pod.RetryAfter(err.Kind, r.failed)
-	r.reason, r.message = string(err.Kind), err.Error()
-	if o.Fill.Claim != "" {
-		r.reason = state.RestoreFailed
-	}
-	if kind := err.Kind; (o.Kind == Ensure || o.Kind == Provision) && elsewhere(kind, r) {
-		r.refused, r.admitted, rn.outside[r.id] = string(kind), false, true
-	}
-	if o.Kind == Stop {
-		r.stopped = false
-	}
-	rn.env.Warn(r.about(), pod.FailureEvent(err.Kind, r.failed), "%s", r.message)
-}
-
-// Arrived ends the wait of a run for its image. An order under way may still say that it waits.
-func (rn *Runner) Arrived(id runtime.RunID) {
-	r := rn.runs[state.RunID(id)]
-	switch {
-	case r == nil:
-	case r.busy:
-		r.arrived = true
-	case r.pulling != 0:
-		r.pulling, r.retryAt = 0, 0
-		rn.dirty[r.id] = true
-		rn.pending = true
-	}
-}
+// add orders something that no run waits for.
+func (ob *outbox) add(o Order) { ob.orders = append(ob.orders, o) }

@@ -19,16 +19,16 @@ func lacksRoom(reason string) bool {
 
 // makeRoom ends runs of lower priority for one that does not fit. It reports whether that one will fit once what is ending
 // has ended, and so is not to be refused. A second pod of a rollout takes nobody's room.
-func (rn *Runner) makeRoom(r *record, ahead []*record) bool {
-	if r.slot.Run.Prev != "" || !rn.catalog.Preempts(&r.template.Spec) || !rn.catalog.Follows(defaults.Preemption) {
+func (ad *admission) makeRoom(r *record, ahead []*record) bool {
+	if r.slot.Run.Prev != "" || !ad.catalog.Preempts(&r.template.Spec) || !ad.catalog.Follows(defaults.Preemption) {
 		return false
 	}
 	tenant := func(o *record) scheduler.Tenant {
-		return scheduler.Tenant{Template: o.template, Priority: rn.catalog.Priority(&o.template.Spec)}
+		return scheduler.Tenant{Template: o.template, Priority: ad.catalog.Priority(&o.template.Spec)}
 	}
 	var runs []*record
-	for _, id := range step.SortedKeys(rn.runs) {
-		if o := rn.runs[id]; o.admitted && !o.kept && o.template != nil || slices.Contains(ahead, o) {
+	for _, id := range step.SortedKeys(ad.table.runs) {
+		if o := ad.table.runs[id]; o.admitted && !o.kept && o.template != nil || slices.Contains(ahead, o) {
 			runs = append(runs, o)
 		}
 	}
@@ -38,17 +38,17 @@ func (rn *Runner) makeRoom(r *record, ahead []*record) bool {
 			tenants[i].Priority = -1 << 31 // so that nobody else goes in its place
 		}
 	}
-	h := &rn.env.Host
+	h := &ad.env.Host
 	victims := scheduler.Victims(&scheduler.Node{Allocatable: h.Allocatable, Devices: h.Offered(), HostPortsOnly: h.Runtime.HostPortsOnly}, tenants, pod)
 	for _, i := range victims {
 		if o := runs[i]; o.goesOn() && !o.preempted {
-			why := fmt.Sprintf("preempted on %s by the pod %s/%s, which has a higher priority", rn.env.Node, r.workload.Namespace, r.name())
-			if err := rn.cluster.Disrupt(o.workload, &o.slot, o.id, state.Preempted, why); err != nil {
-				rn.env.Warn(o.about(), "ResultNotWritten", "%v", err)
+			why := fmt.Sprintf("preempted on %s by the pod %s/%s, which has a higher priority", ad.env.Node, r.workload.Namespace, r.name())
+			if err := ad.cluster.Disrupt(o.workload, &o.slot, o.id, state.Preempted, why); err != nil {
+				ad.env.Warn(o.about(), "ResultNotWritten", "%v", err)
 				return false
 			}
 			o.preempted = true
-			rn.env.Warn(o.about(), "Preempted", "%s", why)
+			ad.env.Warn(o.about(), "Preempted", "%s", why)
 		}
 	}
 	return len(victims) > 0

@@ -18,11 +18,12 @@ func TestTheUrgentAreAdmittedFirst(t *testing.T) {
 	rn := New(n.Cluster, nil, nil, nil, nil, Config{})
 	for i, class := range []string{"", "high", "unknown", "high", ""} {
 		born := crdt.Stamp{Time: uint64(10 - i)}
-		rn.put(&record{id: state.RunID(fmt.Sprint(i)), wanted: true, template: &corev1.PodTemplateSpec{Spec: corev1.PodSpec{PriorityClassName: class}}},
-			state.Slot{ID: state.SlotID{Workload: crdt.UID{byte(i)}}, Born: born})
+		r := &record{id: state.RunID(fmt.Sprint(i)), wanted: true, template: &corev1.PodTemplateSpec{Spec: corev1.PodSpec{PriorityClassName: class}}}
+		rn.admission.turnOut(r)
+		rn.table.put(r, state.Slot{ID: state.SlotID{Workload: crdt.UID{byte(i)}}, Born: born})
 	}
 	order := ""
-	for _, r := range rn.waiting() {
+	for _, r := range rn.admission.waiting() {
 		order += string(r.id)
 	}
 	if order != "31420" {

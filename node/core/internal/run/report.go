@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/core/internal/agreement/fences"
+	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/workload"
 	"holon/node/core/pod"
@@ -22,12 +24,12 @@ type Summary struct {
 
 // Summary computes them.
 func (rn *Runner) Summary() Summary {
-	s := Summary{Draining: rn.gate.draining, Drained: rn.gate.drained(), ShuttingDown: rn.shutdown != staysUp, Runs: len(rn.runs) + len(rn.strangers) + len(rn.standbys.seen)}
+	s := Summary{Draining: rn.gate.draining, Drained: rn.gate.drained(), ShuttingDown: rn.stopper.shutdown != staysUp, Runs: len(rn.table.runs) + len(rn.table.strangers) + len(rn.standbys.seen)}
 	if !s.Draining {
 		return s
 	}
-	s.Grace = rn.longestGrace()
-	for _, r := range rn.runs {
+	s.Grace = rn.table.longestGrace()
+	for _, r := range rn.table.runs {
 		s.Staying += step.Count(rn.stays(r))
 	}
 	return s
@@ -38,31 +40,41 @@ func (rn *Runner) stays(r *record) bool {
 	if r.kept || r.workload == nil || r.template == nil {
 		return r.kept
 	}
-	return workload.TraitsOf(r.workload).PerNode || slices.ContainsFunc(rn.mounts(r).Uses, func(use state.ClaimUse) bool {
+	return workload.TraitsOf(r.workload).PerNode || slices.ContainsFunc(rn.table.mounts(r).Uses, func(use state.ClaimUse) bool {
 		return rn.storage.Locate(use.Claim).Node == rn.env.Node
 	})
 }
 
 // Conditions are the runner's share of the conditions in this node's status.
-func (rn *Runner) Conditions() []state.Condition { return rn.pressure.Conditions() }
+func (rn *Runner) Conditions() []state.Condition { return rn.evictor.pressure.Conditions() }
 
 // Report is what this node says of its runs, sorted by run.
 func (rn *Runner) Report() (runs []state.RunStatus) {
-	for _, id := range step.SortedKeys(rn.runs) {
-		if r := rn.runs[id]; r.workload != nil && r.slot.Namespace != "" { // or it is an orphan on its way out
-			runs = append(runs, rn.reportRun(r))
+	for _, id := range step.SortedKeys(rn.table.runs) {
+		if r := rn.table.runs[id]; r.workload != nil && r.slot.Namespace != "" { // or it is an orphan on its way out
+			runs = append(runs, rn.reporter.status(r, rn.stopper.halting()))
 		}
 	}
 	return runs
 }
 
-func (rn *Runner) reportRun(r *record) state.RunStatus {
-	p := rn.pod(r)
-	s, alive := p.Report(rn.env.Now, r.wanted && !r.evicted && rn.shutdown != halting, &pod.Trouble{Refused: r.refused, Reason: r.reason, Message: r.message, Failed: r.failed})
+// reporter says how a run stands, and writes down how it has ended.
+type reporter struct {
+	env     *step.Env
+	catalog *catalog.Catalog
+	fences  *fences.Fences
+	table   *table
+
+	warmAt step.Instant // when a run will have been ready for long enough to be available; 0: none waits for that
+}
+
+func (rp *reporter) status(r *record, halting bool) state.RunStatus {
+	p := rp.table.pod(r)
+	s, alive := p.Report(rp.env.Now, r.wanted && !r.evicted && !halting, &pod.Trouble{Refused: r.refused, Reason: r.reason, Message: r.message, Failed: r.failed})
 	s.Slot, s.Run, s.Revision, s.Refused, s.Message = r.slot.ID, r.id, r.revision, r.refused, r.message
-	s.IP, s.Stopping, s.Fence = rn.addressOf(r), !r.wanted, rn.fences.Of(r.id).Fence
+	s.IP, s.Stopping, s.Fence = rp.table.addressOf(r), !r.wanted, rp.fences.Of(r.id).Fence
 	if s.Ready != r.ready {
-		r.ready, r.since = s.Ready, rn.env.Timestamp()
+		r.ready, r.since = s.Ready, rp.env.Timestamp()
 	}
 	if s.Since, s.Resize = r.since, r.size.why; r.generation > 1 {
 		s.Generation = r.generation
@@ -76,26 +88,17 @@ func (rn *Runner) reportRun(r *record) state.RunStatus {
 		}
 	}
 	s.Namespace, s.Name = r.workload.Namespace, r.name()
-	want := pod.Reliance{MinReady: r.workload.MinReady, Adopted: r.ensured == 0, Hasty: rn.env.Ablate == step.LastRule}
-	if r.revision != r.workload.Revision && rn.catalog.Revisions(r.workload.UID)[r.revision].Adopted != "" {
+	want := pod.Reliance{MinReady: r.workload.MinReady, Adopted: r.ensured == 0, Hasty: rp.env.Ablate == step.LastRule}
+	if r.revision != r.workload.Revision && rp.catalog.Revisions(r.workload.UID)[r.revision].Adopted != "" {
 		want.MinReady = 0 // it was serving for its ReplicaSet before the Deployment came
 	}
-	due := p.WarmUntil(rn.env.Now, s.Ready, alive, want)
-	if s.Warming = rn.env.Now < due; s.Warming {
-		rn.warmAt = step.Sooner(rn.warmAt, due)
-		rn.env.Wake(due)
+	due := p.WarmUntil(rp.env.Now, s.Ready, alive, want)
+	if s.Warming = rp.env.Now < due; s.Warming {
+		rp.warmAt = step.Sooner(rp.warmAt, due)
+		rp.env.Wake(due)
 	}
-	if rn.lastSeen != 0 { // before that, nobody knows what a former daemon has made
+	if rp.table.lastSeen != 0 { // before that, nobody knows what a former daemon has made
 		s.Created = r.created
 	}
 	return s
-}
-
-// addressOf is where the pod of a run is reached; empty if nobody knows.
-func (rn *Runner) addressOf(r *record) string {
-	seen, here := rn.seen[r.id]
-	if seen.IP == "" && here && rn.env.Host.Runtime.HostPortsOnly {
-		return rn.env.Host.HostIP
-	}
-	return seen.IP
 }

@@ -25,42 +25,48 @@ type resumed struct {
 	listed step.Instant       // when the runtime first listed the pods; 0: it has not
 }
 
-// Resume takes what the data path knew when this daemon started. stored finds a Service by its key.
-func (rn *Runner) Resume(carried []network.Service, stored func(state.Key) *state.Service) {
-	rn.resumed.ready = map[state.Key]bool{}
+func (pb *prober) resume(carried []network.Service, stored func(state.Key) *state.Service) {
+	pb.resumed.ready = map[state.Key]bool{}
 	for i := range carried {
 		s := &carried[i]
 		spec := stored(state.MakeKey(state.Services, s.Namespace, s.Name))
 		for _, e := range s.Endpoints {
-			if spec == nil || !spec.Selecting() || e.Node != rn.env.Node || !e.Ready {
+			if spec == nil || !spec.Selecting() || e.Node != pb.env.Node || !e.Ready {
 				continue
 			}
-			if rn.resumed.pods = true; !spec.Spec.PublishNotReadyAddresses { // which calls every pod ready
-				rn.resumed.ready[state.MakeKey(state.Pods, s.Namespace, e.Pod)] = true
+			if pb.resumed.pods = true; !spec.Spec.PublishNotReadyAddresses { // which calls every pod ready
+				pb.resumed.ready[state.MakeKey(state.Pods, s.Namespace, e.Pod)] = true
 			}
 		}
 	}
 }
 
-// SettlesAt is until when this node keeps its first status back, so that pods that it has not looked at yet do not seem
-// unready; 0: it knows enough.
-func (rn *Runner) SettlesAt() step.Instant {
-	if rn.env.Host.RuntimeError != "" || len(rn.runs) == 0 {
+func (pb *prober) settlesAt() step.Instant {
+	if pb.env.Host.RuntimeError != "" || len(pb.table.runs) == 0 {
 		return 0
 	}
-	if rn.lastSeen == 0 || rn.env.Host.Runtime.Name == "" {
-		if rn.resumed.pods {
-			return rn.env.Booted + blindMax
+	if pb.table.lastSeen == 0 || pb.env.Host.Runtime.Name == "" {
+		if pb.resumed.pods {
+			return pb.env.Booted + blindMax
 		}
-		return rn.env.Booted + adoptedMax
+		return pb.env.Booted + adoptedMax
 	}
-	if rn.resumed.listed == 0 {
-		rn.resumed.listed = rn.env.Now
+	if pb.resumed.listed == 0 {
+		pb.resumed.listed = pb.env.Now
 	}
-	for _, r := range rn.runs {
+	for _, r := range pb.table.runs {
 		if r.memory.Unasked() {
-			return rn.resumed.listed + adoptedMax
+			return pb.resumed.listed + adoptedMax
 		}
 	}
 	return 0
 }
+
+// Resume takes what the data path knew when this daemon started. stored finds a Service by its key.
+func (rn *Runner) Resume(carried []network.Service, stored func(state.Key) *state.Service) {
+	rn.prober.resume(carried, stored)
+}
+
+// SettlesAt is until when this node keeps its first status back, so that pods that it has not looked at yet do not seem
+// unready; 0: it knows enough.
+func (rn *Runner) SettlesAt() step.Instant { return rn.prober.settlesAt() }

@@ -14,13 +14,10 @@ import (
 	"holon/node/core/internal/agreement/fences"
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/plan"
-	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
 	"holon/node/core/internal/workload"
-	"holon/node/core/pressure"
 	"holon/node/network"
-	"holon/runtime"
 )
 
 // Config is what the runner needs of core.Config, which explains the fields.
@@ -40,59 +37,6 @@ type Services interface {
 	LeadTo(w *state.Workload, pod string) bool
 }
 
-// Runner holds the runs of this node.
-//
-// A node may have a thousand runs, and each of them changes a dozen times while it starts. So apart
-// from the sums of admission, the cost of one change does not depend on how many there are: each set
-// below names the runs that one stage has to look at, and Audit checks that none is missing.
-type Runner struct {
-	env      *step.Env
-	roster   *roster.Roster
-	statuses *roster.Statuses
-	catalog  *catalog.Catalog
-	storage  *storage.Storage
-	cluster  *workload.Cluster
-	plan     *plan.Planner
-	fences   *fences.Fences
-	services Services
-	cfg      Config
-	changes  step.Cursor
-	out      Output
-
-	runs     map[state.RunID]*record
-	of       map[crdt.UID]map[state.RunID]*record // the same, by workload; orphans under none
-	seen     map[state.RunID]runtime.Status       // the pods that the runtime has listed
-	lastSeen step.Instant                         // when it did; 0: never since boot
-	gate     gate
-	shutdown shutdownPhase // of the machine
-	pressure pressure.Pressure
-	resumed  resumed
-	moves    moves
-	standbys standbys
-	paused   *state.Claim // whose writers are left as they are; see Pause
-
-	pending    bool                 // the next Step has something to look at
-	rejudgeAll bool                 // the gate is to be asked about every workload
-	rejudge    map[crdt.UID]bool    // or about these
-	held       map[crdt.UID]bool    // and about these once another node has been heard
-	permits    step.Alarms          // and about these when a permit ends
-	strangers  map[state.RunID]bool // seen, without a run
-	outside    map[state.RunID]bool // not admitted
-	dirty      map[state.RunID]bool // there may be something to order
-	blocked    map[state.RunID]bool // waiting until fewer starts are under way, or until Unpause
-	pausing    map[state.RunID]bool // waiting for a time, or was
-	probing    map[state.RunID]bool // with a container to be probed
-
-	starting int // Ensure and Restart orders under way
-	probes   int // probe attempts under way
-
-	// When something is due; 0: it is not.
-	next    step.Instant // the end of the next pause; up to date unless pending
-	sweepAt step.Instant // another look at strangers
-	probeAt step.Instant // the next probe attempt
-	warmAt  step.Instant // a run has been ready for long enough to be available
-}
-
 // Output is what the runner adds to a Ready.
 type Output struct {
 	Orders  []Order
@@ -101,21 +45,73 @@ type Output struct {
 	Measure *Measure
 }
 
+// Runner holds the runs of this node. It hands each event to the part that it concerns, and drive decides which part has its
+// turn with a run. A part knows only parts that are listed above it, and never the Runner.
+type Runner struct {
+	env     *step.Env
+	catalog *catalog.Catalog
+	storage *storage.Storage
+	plan    *plan.Planner
+	fences  *fences.Fences
+	changes step.Cursor
+
+	agenda    *agenda    // what the next Step looks at
+	table     *table     // the runs, and the pods that the runtime has listed
+	outbox    *outbox    // the orders
+	gate      *gate      // whether a run may be here
+	freeze    *freeze    // the runs that a backup holds still
+	specs     *specs     // what a pod is made from
+	reporter  *reporter  // how a run stands, and how it ended
+	prober    *prober    // probes, and hooks after a start
+	evictor   *evictor   // pressure and deadlines
+	admission *admission // room, ports and devices
+	files     *files     // ConfigMaps, Secrets and tokens in running pods
+	starter   *starter   // makes pods, restarts containers
+	stopper   *stopper   // ends them
+	leases    *leases    // runs that must not run twice
+	moves     *moves     // pods whose address is gone
+	orphans   *orphans   // pods without a run
+	standbys  *standbys  // pods that are ready to start
+	wants     *wants     // turns slots into runs
+}
+
 // New makes a runner without runs.
 func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, fs *fences.Fences, services Services, cfg Config) *Runner {
-	return &Runner{
-		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, cluster: c, plan: pl, fences: fs, services: services, cfg: cfg,
-		runs: map[state.RunID]*record{}, of: map[crdt.UID]map[state.RunID]*record{}, seen: map[state.RunID]runtime.Status{},
-		gate: gate{env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, plan: pl}, moves: moves{}, standbys: newStandbys(c.Env),
-		pending: true, rejudgeAll: true, rejudge: map[crdt.UID]bool{}, held: map[crdt.UID]bool{},
-		strangers: map[state.RunID]bool{}, outside: map[state.RunID]bool{}, dirty: map[state.RunID]bool{},
-		blocked: map[state.RunID]bool{}, pausing: map[state.RunID]bool{}, probing: map[state.RunID]bool{},
+	env := c.Env
+	ag := newAgenda(env)
+	tb, ob := newTable(env, ag), &outbox{}
+	rn := &Runner{env: env, catalog: c.Catalog, storage: st, plan: pl, fences: fs, agenda: ag, table: tb, outbox: ob}
+	rn.gate = &gate{env: env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, plan: pl}
+	rn.freeze = &freeze{env: env, agenda: ag, table: tb}
+	rn.specs = &specs{env: env, roster: c.Roster, statuses: c.Statuses, cluster: c, storage: st, fences: fs, services: services, table: tb, rootCA: cfg.RootCA}
+	rn.reporter = &reporter{env: env, catalog: c.Catalog, fences: fs, table: tb}
+	rn.prober = &prober{env: env, agenda: ag, table: tb, freeze: rn.freeze, watched: map[state.RunID]bool{}}
+	rn.evictor = &evictor{env: env, statuses: c.Statuses, catalog: c.Catalog, cluster: c, agenda: ag, table: tb}
+	rn.admission = &admission{
+		env: env, statuses: c.Statuses, catalog: c.Catalog, cluster: c, agenda: ag, table: tb,
+		shuns: rn.evictor.pressure.Shuns, outside: map[state.RunID]bool{},
 	}
+	rn.files = &files{env: env, agenda: ag, table: tb, outbox: ob, specs: rn.specs}
+	rn.starter = &starter{env: env, roster: c.Roster, storage: st, agenda: ag, table: tb, outbox: ob, specs: rn.specs, admission: rn.admission, files: rn.files}
+	rn.stopper = &stopper{env: env, storage: st, services: services, table: tb, outbox: ob}
+	rn.leases = &leases{env: env, fences: fs, agenda: ag, table: tb, stopper: rn.stopper}
+	rn.moves = &moves{env: env, roster: c.Roster, agenda: ag, table: tb, stopper: rn.stopper, current: map[crdt.UID]move{}}
+	rn.orphans = &orphans{env: env, roster: c.Roster, catalog: c.Catalog, plan: pl, agenda: ag, table: tb, outbox: ob, admission: rn.admission, grace: cfg.OrphanGrace}
+	rn.standbys = &standbys{
+		env: env, roster: c.Roster, catalog: c.Catalog, table: tb, outbox: ob, specs: rn.specs,
+		wanted: map[crdt.UID]map[state.RunID]*record{}, seen: map[state.RunID]bool{}, made: map[state.RunID]bool{}, later: map[state.RunID]putOff{},
+	}
+	rn.wants = &wants{
+		env: env, catalog: c.Catalog, cluster: c, storage: st, plan: pl, agenda: ag, table: tb,
+		gate: rn.gate, specs: rn.specs, admission: rn.admission, standbys: rn.standbys, held: map[crdt.UID]bool{},
+	}
+	return rn
 }
 
 // Take returns the output since the last call.
-func (rn *Runner) Take() (out Output) {
-	out, rn.out = rn.out, Output{}
+func (rn *Runner) Take() Output {
+	out := Output{Orders: rn.outbox.orders, Probes: rn.prober.probes, Hooks: rn.prober.hooks, Measure: rn.evictor.measure}
+	rn.outbox.orders, rn.prober.probes, rn.prober.hooks, rn.evictor.measure = nil, nil, nil, nil
 	return out
 }
 
@@ -124,53 +120,39 @@ func (rn *Runner) Follow() {
 	for ch := range rn.env.Journal.Read(&rn.changes) {
 		switch uid := ch.Slot.Workload; ch.Kind {
 		case step.HostChanged, step.MemberChanged, step.PolicyChanged, step.StorageChanged:
-			rn.pending = true
+			rn.agenda.pending = true
 		case step.AllPlanned, step.NameContested:
-			rn.pending, rn.rejudgeAll = true, true
+			rn.agenda.pending, rn.agenda.rejudgeAll = true, true
 		case step.WorkloadChanged, step.SlotChanged, step.WorkloadPlanned, step.RunTaken:
-			rn.workloadChanged(uid, true)
+			rn.wants.workloadChanged(uid, true)
 		case step.PlanKept:
-			rn.workloadChanged(uid, false)
+			rn.wants.workloadChanged(uid, false)
 		case step.RunChanged:
-			if !rn.plan.Batching(uid) && (rn.catalog.Here(uid)[ch.Slot.Index] || rn.has(ch.Slot)) {
-				rn.rejudge[uid] = true
+			if !rn.plan.Batching(uid) && (rn.catalog.Here(uid)[ch.Slot.Index] || rn.table.has(ch.Slot)) {
+				rn.agenda.rejudge[uid] = true
 			}
 		case step.StatusHeard:
 			if ch.Node != rn.env.Node {
-				rn.releaseHeld()
+				rn.wants.releaseHeld()
 			}
 		case step.PlainRecordChanged:
-			rn.pending = true
-			rn.filesChanged(ch.Key)
+			rn.agenda.pending = true
+			rn.files.changed(ch.Key)
 		case step.PodMetaChanged:
-			rn.marksChanged()
+			rn.files.marksChanged()
 		case step.ClaimChanged:
-			rn.workloadChanged(uid, true)
-			rn.retryUnconfigured(rn.of[uid])
+			rn.wants.workloadChanged(uid, true)
+			rn.agenda.retryUnconfigured(rn.table.of[uid])
 		case step.VolumesListed:
-			rn.retryUnconfigured(rn.runs)
+			rn.agenda.retryUnconfigured(rn.table.runs)
 		case step.VolumeChanged:
-			rn.volumeChanged(ch.Key)
+			rn.wants.volumeChanged(ch.Key)
 		case step.OwnSubnetChanged:
-			rn.readdressed()
+			rn.moves.readdressed()
 		case step.Evicted:
 			rn.StopAll()
 		}
 	}
-}
-
-// workloadChanged has a workload looked at if it has something here, or a stranger may be its pod.
-func (rn *Runner) workloadChanged(uid crdt.UID, rejudge bool) {
-	here := len(rn.catalog.Here(uid))+len(rn.of[uid])+len(rn.standbys.wanted[uid]) > 0
-	if rn.pending = rn.pending || here || len(rn.strangers) > 0; here && rejudge {
-		rn.rejudge[uid] = true
-	}
-}
-
-// podsChanged has the runs looked at, and reported again.
-func (rn *Runner) podsChanged() {
-	rn.pending = true
-	rn.env.Journal.Note(step.ReportChanged)
 }
 
 // Step compares what shall run here with what does, and orders the difference.
@@ -178,27 +160,27 @@ func (rn *Runner) Step() {
 	if rn.Follow(); rn.env.Passive {
 		return
 	}
-	rn.followLeases()
+	rn.leases.follow()
 	now := rn.env.Now
-	for _, uid := range rn.permits.Ring(now) {
-		rn.workloadChanged(uid, true)
+	for _, uid := range rn.wants.permits.Ring(now) {
+		rn.wants.workloadChanged(uid, true)
 	}
-	if rn.next != 0 && now >= rn.next {
-		rn.endPauses()
+	if rn.agenda.next != 0 && now >= rn.agenda.next {
+		rn.agenda.endPauses(rn.table.runs)
 	}
-	if rn.pending {
-		rn.pending = false
+	if rn.agenda.pending {
+		rn.agenda.pending = false
 		rn.reconcile()
 	}
-	rn.tendStandbys()
-	if rn.probeAt != 0 && now >= rn.probeAt {
-		rn.probe()
+	rn.standbys.tend()
+	if rn.prober.dueAt != 0 && now >= rn.prober.dueAt {
+		rn.prober.probe()
 	}
-	if rn.warmAt != 0 && now >= rn.warmAt {
-		rn.warmAt = 0
+	if rn.reporter.warmAt != 0 && now >= rn.reporter.warmAt {
+		rn.reporter.warmAt = 0
 		rn.env.Journal.Note(step.ReportChanged)
 	}
-	for _, at := range [...]step.Instant{rn.next, rn.probeAt, rn.warmAt, rn.permits.Next()} {
+	for _, at := range [...]step.Instant{rn.agenda.next, rn.prober.dueAt, rn.reporter.warmAt, rn.wants.permits.Next()} {
 		if at != 0 {
 			rn.env.Wake(at)
 		}
@@ -206,50 +188,15 @@ func (rn *Runner) Step() {
 }
 
 func (rn *Runner) reconcile() {
-	rn.wantRuns()
-	rn.admit()
-	dirty := rn.dirty
-	rn.dirty = map[state.RunID]bool{}
+	rn.wants.judge()
+	rn.admission.admit()
+	dirty := rn.agenda.dirty
+	rn.agenda.dirty = map[state.RunID]bool{}
 	for _, id := range step.SortedKeys(dirty) {
-		rn.drive(rn.runs[id])
+		rn.drive(rn.table.runs[id])
 	}
-	rn.sweepOrphans()
-	rn.dropLeases()
+	rn.orphans.sweep(rn.gate.stopping)
+	rn.leases.dropUnused()
 	rn.storage.BringBack()
-	rn.endPauses()
-}
-
-// endPauses ends the pauses that are over, and finds when the next one will be.
-func (rn *Runner) endPauses() {
-	rn.next = 0
-	pause := func(until *step.Instant) (over bool) {
-		next := *until
-		if next != 0 && next <= rn.env.Now {
-			*until, next, over = 0, rn.env.Now, true
-		}
-		if rn.next = step.Sooner(rn.next, next); over {
-			rn.pending = true
-		}
-		return over
-	}
-	pause(&rn.sweepAt)
-	for id := range rn.pausing {
-		r := rn.runs[id]
-		over := pause(&r.retryAt)
-		for _, until := range []*step.Instant{&r.patient, &r.endsAt, &r.resizeAt} {
-			over = pause(until) || over
-		}
-		if pause(&r.renewAt) {
-			r.stale, over = true, true
-		}
-		for _, until := range r.memory.Pauses() {
-			over = pause(until) || over
-		}
-		if over {
-			rn.dirty[id] = true
-		}
-		if !r.pauses() {
-			delete(rn.pausing, id)
-		}
-	}
+	rn.agenda.endPauses(rn.table.runs)
 }

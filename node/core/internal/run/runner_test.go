@@ -104,8 +104,8 @@ func TestAPodOfAnUnknownWorkloadIsLeftAloneForAWhile(t *testing.T) {
 
 func TestAudit(t *testing.T) {
 	for want, fault := range map[string]func(*parttest.Node, *Runner){
-		"is not listed":       func(_ *parttest.Node, rn *Runner) { clear(rn.of) },
-		"is a stranger":       func(_ *parttest.Node, rn *Runner) { rn.seen["unknown"] = runtime.Status{} },
+		"is not listed":       func(_ *parttest.Node, rn *Runner) { clear(rn.table.of) },
+		"is a stranger":       func(_ *parttest.Node, rn *Runner) { rn.table.seen["unknown"] = runtime.Status{} },
 		"wanted: false, kept": func(n *parttest.Node, _ *Runner) { n.Unnoted(func() { n.Workload(state.Deployments, "web", 0) }) },
 	} {
 		n, rn := newRunner(t, 1)

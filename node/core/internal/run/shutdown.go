@@ -2,9 +2,6 @@ package run
 
 import (
 	"time"
-
-	"holon/node/core/internal/workload"
-	"holon/scheduler"
 )
 
 // A machine that shuts down is expected back, so its pods are treated as for a power cut that was announced:
@@ -41,8 +38,8 @@ func (rn *Runner) StopAll() {
 }
 
 func (rn *Runner) drainChanged() {
-	rn.rejudgeAll = true
-	rn.podsChanged()
+	rn.agenda.rejudgeAll = true
+	rn.agenda.podsChanged()
 }
 
 // ShutDown says that the machine shuts down; with halt, its containers end now.
@@ -51,55 +48,21 @@ func (rn *Runner) ShutDown(halt bool) Remaining {
 	if halt {
 		next = halting
 	}
-	if next > rn.shutdown {
-		rn.shutdown = next
+	if next > rn.stopper.shutdown {
+		rn.stopper.shutdown = next
 		rn.drainChanged()
 	}
-	left := Remaining{Grace: rn.longestGrace(), Blind: rn.lastSeen == 0}
-	for _, r := range rn.runs {
-		if r.busy || rn.pod(r).LastRunning() >= 0 {
+	left := Remaining{Grace: rn.table.longestGrace(), Blind: rn.table.lastSeen == 0}
+	for _, r := range rn.table.runs {
+		if r.busy || rn.table.pod(r).LastRunning() >= 0 {
 			left.Running++
 		}
-		if rn.awaitsStandIn(r) {
+		if rn.gate.awaitsStandIn(r) {
 			left.Awaited++
 		}
 	}
 	return left
 }
 
-// awaitsStandIn reports whether it is worth keeping a run until another node has taken over. It is not for a
-// StatefulSet, whose stand-in waits for this run to end, or for a Job, which serves nobody.
-func (rn *Runner) awaitsStandIn(r *record) bool {
-	w := rn.catalog.Workload(r.slot.ID.Workload)
-	if w == nil || workload.TraitsOf(w).Exclusive || workload.TraitsOf(w).Finite || !rn.statuses.Ready(rn.env.Node, r.id) {
-		return false
-	}
-	s, ok := rn.catalog.Slots(w.UID)[r.slot.ID.Index]
-	return ok && s.HasStandIn() && rn.catalog.Health(s.StandIn.Node) == scheduler.Serving && !rn.statuses.EitherAvailableOn(&s, s.StandIn.Node)
-}
-
-// halt ends the containers of a pod, with their hooks and its grace period, and keeps the pod. A Job's pod is
-// removed instead: it would count as failed, or as done if its program answers SIGTERM with code 0. So is a pod
-// with a lease, which is then given back.
-func (rn *Runner) halt(r *record) {
-	at := rn.pod(r).LastRunning()
-	if at < 0 {
-		return
-	}
-	o := rn.stopOf(r)
-	if workload.TraitsOf(r.workload).Finite || r.workload.Term > 0 {
-		r.stopped = true
-	} else {
-		last := rn.ending(r, at)
-		o.Kind, o.Container, o.Attempt = Kill, last.Container, last.Attempt
-	}
-	rn.env.Info(r.about(), "Killing", "stopping the pod, because %s is shutting down", rn.env.Node)
-	rn.order(r, o)
-}
-
-func (rn *Runner) longestGrace() (longest time.Duration) {
-	for _, r := range rn.runs {
-		longest = max(longest, r.grace())
-	}
-	return longest
-}
+// Ending reports whether all pods of this node are about to stop.
+func (rn *Runner) Ending() bool { return rn.stopper.shutdown != staysUp || rn.gate.stopping }

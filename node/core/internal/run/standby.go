@@ -6,6 +6,8 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/internal/catalog"
+	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
 	"holon/node/core/podspec"
 	"holon/runtime"
@@ -18,7 +20,13 @@ const standbyCalm = 3 * time.Second
 // standbys are the pods that this node keeps ready to start: images and a sandbox, and no container. Each has the ID of the run
 // that it would become, so the order that starts a stand-in finds it. Until then it is no run: it is not admitted or reported.
 type standbys struct {
-	env    *step.Env
+	env     *step.Env
+	roster  *roster.Roster
+	catalog *catalog.Catalog
+	table   *table
+	outbox  *outbox
+	specs   *specs
+
 	wanted map[crdt.UID]map[state.RunID]*record // records that are only there to make a spec from
 	seen   map[state.RunID]bool                 // the runtime has them
 	made   map[state.RunID]bool                 // by this daemon; after a reboot a sandbox is there, but does not run
@@ -32,13 +40,6 @@ type standbys struct {
 type putOff struct {
 	message string // of the last failure
 	until   step.Instant
-}
-
-func newStandbys(env *step.Env) standbys {
-	return standbys{
-		env: env, wanted: map[crdt.UID]map[state.RunID]*record{},
-		seen: map[state.RunID]bool{}, made: map[state.RunID]bool{}, later: map[state.RunID]putOff{},
-	}
 }
 
 // want replaces the standbys of one workload.
@@ -56,14 +57,14 @@ func (sb *standbys) want(uid crdt.UID, all map[state.RunID]*record) {
 	}
 }
 
-// sift takes the standbys out of what the runtime sees. may says which of the pods that have started nothing can be one.
-func (sb *standbys) sift(pods []runtime.Status, may func(pod *runtime.Status, was bool) bool) []runtime.Status {
+// sift takes the standbys out of what the runtime sees.
+func (sb *standbys) sift(pods []runtime.Status) []runtime.Status {
 	before := sb.seen
 	sb.seen = map[state.RunID]bool{}
 	for i := range pods {
 		id := state.RunID(pods[i].ID)
 		begun := slices.ContainsFunc(pods[i].Containers, func(c runtime.ContainerStatus) bool { return c.State != runtime.Created || c.Attempt > 0 })
-		if !begun && may(&pods[i], before[id] || sb.busy == id) {
+		if !begun && sb.mayStandBy(&pods[i], before[id] || sb.busy == id) {
 			sb.seen[id] = true
 		}
 	}
@@ -75,7 +76,7 @@ func (sb *standbys) sift(pods []runtime.Status, may func(pod *runtime.Status, wa
 }
 
 // next is a standby to prepare, or else one to remove; neither: nothing is to be done now. It leaves those alone that have a run.
-func (sb *standbys) next(runs map[state.RunID]*record) (prepare *record, remove state.RunID) {
+func (sb *standbys) next() (prepare *record, remove state.RunID) {
 	now := sb.env.Now
 	if sb.busy != "" || !sb.changed && (sb.retryAt == 0 || sb.retryAt > now) {
 		return nil, ""
@@ -99,7 +100,7 @@ func (sb *standbys) next(runs map[state.RunID]*record) (prepare *record, remove 
 			delete(sb.made, id)
 		}
 	}
-	free := func(id state.RunID) bool { return runs[id] == nil && sb.later[id].until <= now }
+	free := func(id state.RunID) bool { return sb.table.runs[id] == nil && sb.later[id].until <= now }
 	for _, id := range step.SortedKeys(sb.seen) {
 		if wanted[id] == nil && free(id) {
 			return nil, id
@@ -142,52 +143,36 @@ func (sb *standbys) fail(id state.RunID, err error) {
 	sb.later[id], sb.changed = putOff{err.Error(), sb.env.Now + orderRetryMax}, true
 }
 
-// standbysOf lists what this node is to keep ready of a workload, which may be nil.
-func (rn *Runner) standbysOf(w *state.Workload) map[state.RunID]*record {
-	if w == nil || !w.WarmStandby || !rn.gate.open(w) || rn.gate.drained() {
-		return nil
-	}
-	all := map[state.RunID]*record{}
-	for index := range rn.catalog.Here(w.UID) {
-		s := rn.catalog.Slots(w.UID)[index]
-		id := s.RunID(s.Run.Revision, rn.env.Node)
-		if template, _ := rn.cluster.PodTemplate(w, &s, s.Run.Revision, id); template != nil && s.Home.Node != rn.env.Node && rn.plan.Wants(w, index) {
-			all[id] = &record{id: id, slot: s, workload: w, revision: s.Run.Revision, template: template}
-		}
-	}
-	return all
-}
-
 // mayStandBy holds until a pod has been ordered as a run. Before that, admission must not take it for one that has its room.
-func (rn *Runner) mayStandBy(pod *runtime.Status, was bool) bool {
-	if r := rn.runs[state.RunID(pod.ID)]; r != nil && r.ensured != 0 {
+func (sb *standbys) mayStandBy(pod *runtime.Status, was bool) bool {
+	if r := sb.table.runs[state.RunID(pod.ID)]; r != nil && r.ensured != 0 {
 		return false
 	}
 	slot, _ := state.ParseSlotID(pod.Slot)
-	w := rn.catalog.Workload(slot.Workload)
+	w := sb.catalog.Workload(slot.Workload)
 	return was || w != nil && w.WarmStandby
 }
 
-// tendStandbys orders nothing while real pods start.
-func (rn *Runner) tendStandbys() {
-	if rn.starting > 0 || !rn.Observed() || rn.roster.Subnets.Awaited() {
+// tend orders nothing while real pods start.
+func (sb *standbys) tend() {
+	if sb.outbox.starting > 0 || sb.table.lastSeen == 0 || sb.roster.Subnets.Awaited() {
 		return
 	}
-	sb := &rn.standbys
-	for r, remove := sb.next(rn.runs); r != nil || remove != ""; r, remove = sb.next(rn.runs) {
+	for r, remove := sb.next(); r != nil || remove != ""; r, remove = sb.next() {
 		o := Order{Kind: Stop, Run: runtime.RunID(remove), Standby: true}
 		if r != nil {
-			o.Kind, o.Run, r.created = Ensure, runtime.RunID(r.id), rn.env.Timestamp()
-			if err := rn.specify(r, &o); err != nil {
+			o.Kind, o.Run, r.created = Ensure, runtime.RunID(r.id), sb.env.Timestamp()
+			if err := sb.specs.specify(r, &o); err != nil {
 				sb.fail(r.id, err)
 				continue
 			}
 			// Secrets and tokens are for its containers, and a token can only be bound to a pod that is listed.
 			o.Spec.Standby, o.Sealed = true, slices.DeleteFunc(o.Sealed, func(use podspec.SealedUse) bool { return !use.ForPull })
 		}
-		sb.busy, rn.out.Orders = state.RunID(o.Run), append(rn.out.Orders, o)
+		sb.busy = state.RunID(o.Run)
+		sb.outbox.add(o)
 	}
 	if sb.busy == "" && sb.retryAt != 0 {
-		rn.env.Wake(sb.retryAt)
+		sb.env.Wake(sb.retryAt)
 	}
 }

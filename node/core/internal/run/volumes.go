@@ -1,36 +1,24 @@
 package run
 
 import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
-	"holon/node/core/internal/storage"
 	"holon/runtime"
 )
 
-// mounts are the claims of a run, for the storage.
-func (rn *Runner) mounts(r *record) storage.Mounts {
-	return storage.Mounts{Uses: r.workload.Claims(r.template, r.slot.ID.Index), Has: rn.seen[r.id].Claims}
-}
-
-// awaitsMount reports whether a run has to wait until a replicated volume is mounted, and has it say why.
-func (rn *Runner) awaitsMount(r *record) bool {
-	why := rn.storage.Unmounted(rn.mounts(r))
-	if why != "" {
-		r.reason, r.message, r.retryAt = state.AwaitsMount, why, rn.env.Now+orderRetryMax
-		r.claims = nil // of an attempt that has failed; they would keep the volume from being renamed
-		rn.env.Journal.Note(step.ReportChanged)
-	}
-	return why != ""
-}
-
 // InUse reports whether a pod here has a volume, or is being made with it.
 func (rn *Runner) InUse(name string) bool {
-	for id := range rn.seen {
-		if pod := rn.seen[id]; runtime.InUse(name, []runtime.Status{pod}) {
+	for id := range rn.table.seen {
+		if pod := rn.table.seen[id]; runtime.InUse(name, []runtime.Status{pod}) {
 			return true
 		}
 	}
-	for _, r := range rn.runs {
+	for _, r := range rn.table.runs {
 		if runtime.InUse(name, []runtime.Status{{Claims: r.claims}}) {
 			return true
 		}
@@ -39,47 +27,88 @@ func (rn *Runner) InUse(name string) bool {
 }
 
 // otherUser names a pod here, other than that of a run, that has a volume; empty if there is none.
-func (rn *Runner) otherUser(r *record, volume string) string {
-	for id := range rn.seen {
-		if pod := rn.seen[id]; id != r.id && runtime.InUse(volume, []runtime.Status{pod}) {
+func (tb *table) otherUser(r *record, volume string) string {
+	for id := range tb.seen {
+		if pod := tb.seen[id]; id != r.id && runtime.InUse(volume, []runtime.Status{pod}) {
 			return pod.Namespace + "/" + pod.Name
 		}
 	}
 	return ""
 }
 
-// volumeChanged asks the gate again about the pods that have a volume that a user wrote: they may have to end.
-func (rn *Runner) volumeChanged(volume state.Key) {
-	_, _, name := volume.Split()
-	for id, r := range rn.runs {
-		if runtime.InUse(name, []runtime.Status{rn.seen[id]}) {
-			rn.workloadChanged(r.slot.ID.Workload, true)
-		}
-	}
-}
-
 // RenameVolume gives a volume that no pod has another name.
 func (rn *Runner) RenameVolume(from, to string) {
 	rn.storage.BeginRename(from)
-	rn.out.Orders = append(rn.out.Orders, Order{Kind: Rename, Volume: from, NewName: to})
+	rn.outbox.add(Order{Kind: Rename, Volume: from, NewName: to})
 }
 
 // RemoveVolume deletes a volume that no claim is bound to.
 func (rn *Runner) RemoveVolume(name string) error {
 	discard, err := rn.storage.Remove(name, rn.InUse)
 	if discard {
-		rn.discard(name)
+		rn.outbox.add(Order{Kind: Discard, Volume: name})
 	}
 	return err
 }
 
 // FinishedPod finds a bare Pod here that has finished and has a volume; empty if there is none.
 func (rn *Runner) FinishedPod(volume string) state.Key {
-	for _, id := range step.SortedKeys(rn.runs) {
-		r, seen := rn.runs[id], rn.seen[id]
+	for _, id := range step.SortedKeys(rn.table.runs) {
+		r, seen := rn.table.runs[id], rn.table.seen[id]
 		if r.finished(seen) && r.slot.Owner.Resource() == state.Pods && runtime.InUse(volume, []runtime.Status{seen}) {
 			return r.slot.Owner
 		}
 	}
 	return ""
+}
+
+func (tb *table) mountsClaim(r *record, claim *state.Claim) bool {
+	if pod, here := tb.seen[r.id]; here {
+		return runtime.InUse(claim.Volume, []runtime.Status{pod})
+	}
+	return r.template != nil && slices.ContainsFunc(tb.mounts(r).Uses, func(use state.ClaimUse) bool { return use.Claim == claim.Key })
+}
+
+// borrows finds what Compose does with a volume of another project.
+func borrows(r *record, claim *state.Claim) bool {
+	return r.template != nil && !claim.Written() && slices.ContainsFunc(r.template.Spec.Volumes, func(v corev1.Volume) bool {
+		return v.HostPath != nil && slices.Contains(strings.Split(v.HostPath.Path, "/"), claim.Volume)
+	})
+}
+
+// Writer is a pod on this node that can write to the data of a claim, or soon will.
+type Writer struct {
+	Run      runtime.RunID
+	Pod      state.Key
+	Template *corev1.PodTemplateSpec // nil if no run of this node is known for it
+	Running  []string                // its containers that run
+	Alive    bool                    // one of them runs, or is about to
+	Stays    bool                    // it is wanted and has not ended, so its containers are to run
+	Busy     bool                    // the runtime is working on it
+	Borrows  bool                    // it mounts the volume's directory as a hostPath, and does not name the claim
+}
+
+// Writers lists those of a claim, by their runs.
+func (rn *Runner) Writers(claim *state.Claim) (list []Writer) {
+	add := func(id state.RunID, w Writer) {
+		w.Run = runtime.RunID(id)
+		for _, c := range rn.table.seen[id].Containers {
+			if w.Alive = w.Alive || c.State != runtime.Exited; c.State == runtime.Running {
+				w.Running = append(w.Running, c.Name)
+			}
+		}
+		list = append(list, w)
+	}
+	for id, r := range rn.table.runs {
+		if has := rn.table.mountsClaim(r, claim); has || borrows(r, claim) {
+			add(id, Writer{Pod: r.about(), Template: r.template, Stays: r.goesOn() && !rn.table.pod(r).Over(), Busy: r.busy, Borrows: !has})
+		}
+	}
+	for id := range rn.table.strangers {
+		if pod := rn.table.seen[id]; runtime.InUse(claim.Volume, []runtime.Status{pod}) {
+			add(id, Writer{Pod: state.MakeKey(state.Pods, pod.Namespace, pod.Name)})
+		}
+	}
+	slices.SortFunc(list, func(a, b Writer) int { return strings.Compare(string(a.Run), string(b.Run)) })
+	return list
 }

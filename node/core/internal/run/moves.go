@@ -8,6 +8,7 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/workload"
 	"holon/runtime"
@@ -31,37 +32,40 @@ type move struct {
 	until step.Instant
 }
 
-// moves are at most one for each workload, and end with its runs here.
-type moves map[crdt.UID]move
+// moves makes pods anew whose address is gone.
+type moves struct {
+	env     *step.Env
+	roster  *roster.Roster
+	agenda  *agenda
+	table   *table
+	stopper *stopper
+
+	current map[crdt.UID]move // at most one for each workload; it ends with its runs here
+}
 
 // readdressed has all runs judged again, those at once that wait after a failure: it may have
 // been for want of an address.
-func (rn *Runner) readdressed() {
-	for id, r := range rn.runs {
-		rn.dirty[id] = true
+func (mv *moves) readdressed() {
+	for id, r := range mv.table.runs {
+		mv.agenda.dirty[id] = true
 		if r.failed > 0 {
 			r.retryAt = 0
 		}
 	}
-	rn.moves.end(rn.of)
-}
-
-// end forgets the moves of workloads that have nothing here any more.
-func (m moves) end(of map[crdt.UID]map[state.RunID]*record) {
-	for uid := range m {
-		if len(of[uid]) == 0 {
-			delete(m, uid)
+	for uid := range mv.current {
+		if len(mv.table.of[uid]) == 0 {
+			delete(mv.current, uid)
 		}
 	}
 }
 
 // astray names an address that a pod was made for and this host has lost to another one.
-func (rn *Runner) astray(r *record) string {
-	h := &rn.env.Host
-	if !slices.Contains(h.Addresses, h.HostIP) && rn.env.Ablate != step.ReplacedRule {
+func (mv *moves) astray(r *record) string {
+	h := &mv.env.Host
+	if !slices.Contains(h.Addresses, h.HostIP) && mv.env.Ablate != step.ReplacedRule {
 		return "" // nothing is known of addresses, or there is none
 	}
-	for _, ip := range rn.seen[r.id].HostIPs {
+	for _, ip := range mv.table.seen[r.id].HostIPs {
 		if !slices.Contains(h.Addresses, ip) && !slices.Contains(wishes(r.template), ip) {
 			return ip
 		}
@@ -82,46 +86,38 @@ func wishes(t *corev1.PodTemplateSpec) (ips []string) {
 	return ips
 }
 
-// elsewhere reports whether a run that failed here for want of something may start on
-// another node: a node's own address will be there again, one that a template names may be
-// another node's.
-func elsewhere(kind runtime.Kind, r *record) bool {
-	return kind == runtime.PortTaken || kind == runtime.NoDiskSpace || kind == runtime.CannotMount || kind == runtime.NoAddress && len(wishes(r.template)) > 0
-}
-
 // makeAnew ends a pod that has gone astray, so that another one takes its place, one of a
 // workload at a time. It reports whether nothing else is to be done with the pod.
-func (rn *Runner) makeAnew(r *record) bool {
-	ip := rn.astray(r)
-	if ip == "" || !r.ours || rn.gate.draining || rn.hasAnEnd(r) { // nothing starts on a node that goes down
+func (mv *moves) makeAnew(r *record) bool {
+	ip := mv.astray(r)
+	if ip == "" || !r.ours || mv.hasAnEnd(r) {
 		return false
 	}
 	uid := r.slot.ID.Workload
-	if m, moving := rn.moves[uid]; moving && m.run != r.id && rn.env.Now < m.until && !rn.serves(m.run) && rn.env.Ablate != step.TurnRule {
-		r.retryAt = rn.env.Now + turnPause
+	if m, moving := mv.current[uid]; moving && m.run != r.id && mv.env.Now < m.until && !mv.serves(m.run) && mv.env.Ablate != step.TurnRule {
+		r.retryAt = mv.env.Now + turnPause
 		return true
 	}
-	rn.moves[uid] = move{r.id, rn.env.Now + r.grace() + turnMax}
-	rn.recreate(r, "the pod was created with address %s, which %s no longer has; recreating it with %s", ip, rn.env.Node, rn.env.Host.HostIP)
+	mv.current[uid] = move{r.id, mv.env.Now + r.grace() + turnMax}
+	mv.recreate(r, "the pod was created with address %s, which %s no longer has; recreating it with %s", ip, mv.env.Node, mv.env.Host.HostIP)
 	return true
 }
 
 // renumber ends a pod whose subnet this node has lost, without waiting for its turn: its address may be another pod's.
-func (rn *Runner) renumber(r *record) bool {
-	has := rn.seen[r.id].Subnet
-	if !rn.roster.Subnets.Lost(has) {
+func (mv *moves) renumber(r *record) bool {
+	has := mv.table.seen[r.id].Subnet
+	if !mv.roster.Subnets.Lost(has) {
 		return false
 	}
-	rn.recreate(r, "the pod was created in the subnet %s, which %s no longer has; recreating it", has, rn.env.Node)
+	mv.recreate(r, "the pod was created in the subnet %s, which %s no longer has; recreating it", has, mv.env.Node)
 	return true
 }
 
 // recreate stops a pod that is still wanted.
-func (rn *Runner) recreate(r *record, why string, args ...any) {
-	r.stopped = true
-	rn.env.Journal.Note(step.ReportChanged)
-	rn.env.Warn(r.about(), AddressGone, why, args...)
-	rn.order(r, rn.stopOf(r))
+func (mv *moves) recreate(r *record, why string, args ...any) {
+	mv.env.Journal.Note(step.ReportChanged)
+	mv.env.Warn(r.about(), AddressGone, why, args...)
+	mv.stopper.stop(r)
 }
 
 // AddressGone is the reason of the Event of a pod that is made anew for another address.
@@ -129,22 +125,22 @@ const AddressGone = "AddressGone"
 
 // hasAnEnd reports whether a pod does something once, and is at it: that would have to begin
 // anew, and is worth more than an address.
-func (rn *Runner) hasAnEnd(r *record) bool {
+func (mv *moves) hasAnEnd(r *record) bool {
 	if p := r.template.Spec.RestartPolicy; !workload.TraitsOf(r.workload).Finite && (p == "" || p == corev1.RestartPolicyAlways) {
 		return false
 	}
-	return slices.ContainsFunc(rn.seen[r.id].Containers, func(s runtime.ContainerStatus) bool { return s.State == runtime.Running })
+	return slices.ContainsFunc(mv.table.seen[r.id].Containers, func(s runtime.ContainerStatus) bool { return s.State == runtime.Running })
 }
 
 // serves reports whether a run has done with being made anew: it is not here any more, or all
 // of it runs and is ready.
-func (rn *Runner) serves(id state.RunID) bool {
-	r := rn.runs[id]
+func (mv *moves) serves(id state.RunID) bool {
+	r := mv.table.runs[id]
 	if r == nil || !r.ours {
 		return true
 	}
-	if r.stopped || rn.astray(r) != "" {
+	if r.stopped || mv.astray(r) != "" {
 		return false
 	}
-	return rn.pod(r).Serves()
+	return mv.table.pod(r).Serves()
 }
