@@ -1,5 +1,5 @@
 # A short list on purpose: each linter here finds bugs or settles one question
-# of taste for good. The shape of the tree is checked by tidy_test.go instead.
+# of taste for good. The shape of the tree is checked by testnet/internal/tidy instead.
 version: "2"
 
 run:
@@ -68,7 +68,7 @@ linters:
     staticcheck:
       checks:
         - all
-        - -ST1000 # tidy_test.go counts package comments, one each
+        - -ST1000 # testnet/internal/tidy counts package comments, one each
         - -ST1003 # Kubernetes writes podIP and podIPs; so do we
         - -ST1005 # an error may begin with a name: Podman, ServiceAccount
         - -ST1020 # a comment need not begin with the name it explains

@@ -1,7 +1,8 @@
-package holon_test
+package tidy
 
 import (
 	"io/fs"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -9,14 +10,17 @@ import (
 	"testing/fstest"
 )
 
-// unignoredFiles lists the files that the .gitignore at the top of a tree does not exclude. It stands in
-// for git in an unpacked source archive.
+// checkout is the whole source tree.
+var checkout = os.DirFS("../../..")
+
+// unignoredFiles lists the files that the .gitignore at the top of a tree does not exclude. It does not ask git, which
+// a source archive has to do without.
 func unignoredFiles(tree fs.FS) ([]string, error) {
 	text, err := fs.ReadFile(tree, ".gitignore")
 	if err != nil {
 		return nil, err
 	}
-	patterns := strings.Fields(string(text))
+	patterns := append(strings.Fields(string(text)), "/.git")
 	var files []string
 	err = fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -50,7 +54,7 @@ func ignores(pattern, name string, isDir bool) bool {
 func TestAnArchiveIsReadWithoutBuildProducts(t *testing.T) {
 	tree := fstest.MapFS{".gitignore": {Data: []byte("/bin/\n*.test\n**/testdata/rapid/\nnode_modules/\n")}}
 	want := []string{".gitignore", "a/bin/kept", "a/node_modules", "a/rapid/kept", "a/testdata/kept"}
-	for _, name := range append([]string{"bin/holon", "a/a.test", "a/testdata/rapid/case", "b/node_modules/c/c.go"}, want[1:]...) {
+	for _, name := range append([]string{".git/HEAD", "bin/holon", "a/a.test", "a/testdata/rapid/case", "b/node_modules/c/c.go"}, want[1:]...) {
 		tree[name] = &fstest.MapFile{}
 	}
 	if got, err := unignoredFiles(tree); err != nil || !slices.Equal(got, want) {

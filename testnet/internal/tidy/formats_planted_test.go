@@ -1,7 +1,7 @@
-package holon_test
+package tidy
 
 import (
-	"os"
+	"io/fs"
 	"path"
 	"strings"
 	"testing"
@@ -13,14 +13,15 @@ func TestPlantedFormatsAreCaught(t *testing.T) {
 	tree := func() fstest.MapFS {
 		copied := fstest.MapFS{}
 		add := func(name string) {
-			text, err := os.ReadFile(name)
+			text, err := fs.ReadFile(checkout, name)
 			if err != nil {
 				t.Fatal(err)
 			}
 			copied[name] = &fstest.MapFile{Data: text}
 		}
 		add("docs/formats.md")
-		files, err := treeFiles()
+		add(".gitignore")
+		files, err := unignoredFiles(checkout)
 		if err != nil {
 			t.Fatal(err)
 		}

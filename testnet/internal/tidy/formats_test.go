@@ -1,4 +1,4 @@
-package holon_test
+package tidy
 
 import (
 	"fmt"
@@ -6,7 +6,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -354,19 +353,22 @@ func checkFormats(fsys fs.FS) (problems []string, err error) {
 // checkFuzzed compares the formats, and what the tree fuzzes, with fuzzed.
 func checkFuzzed(fsys fs.FS, listed map[string]bool) (problems []string, err error) {
 	there := map[string]bool{}
-	err = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() && isNoSource(name) {
-			return fs.SkipDir
-		}
-		if err != nil || d.IsDir() || !strings.HasSuffix(name, "_test.go") {
-			return err
+	files, err := unignoredFiles(fsys)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range files {
+		if !strings.HasSuffix(name, "_test.go") {
+			continue
 		}
 		text, err := fs.ReadFile(fsys, name)
+		if err != nil {
+			return nil, err
+		}
 		for _, target := range fuzzTarget.FindAllStringSubmatch(string(text), -1) {
 			there[path.Dir(name)+" "+target[1]] = true
 		}
-		return err
-	})
+	}
 	read := map[string]bool{}
 	for target, formats := range fuzzed {
 		if !there[target] {
@@ -386,7 +388,7 @@ func checkFuzzed(fsys fs.FS, listed map[string]bool) (problems []string, err err
 			problems = append(problems, fmt.Sprintf("nothing fuzzes the reader of format %s", name))
 		}
 	}
-	return problems, err
+	return problems, nil
 }
 
 var fuzzTarget = regexp.MustCompile(`(?m)^func (Fuzz\w+)\(f \*testing\.F\)`)
@@ -395,7 +397,7 @@ var fuzzTarget = regexp.MustCompile(`(?m)^func (Fuzz\w+)\(f \*testing\.F\)`)
 var outsideScan = []string{"crdt/seal KeyOf", "p2p/libp2p openEnvelope", "p2p/libp2p parseAnnouncement", "runtime/process/crilog reader.record", "runtime/podman logFile.piece"}
 
 func TestFormats(t *testing.T) {
-	problems, err := checkFormats(os.DirFS("."))
+	problems, err := checkFormats(checkout)
 	if err != nil {
 		t.Fatal(err)
 	}
