@@ -1,4 +1,3 @@
-// Package backup carries out the steps of this node's backups, as the core orders them.
 package backup
 
 import (

@@ -1,4 +1,4 @@
-// Package gitops makes the cluster follow its GitSources. gitplan decides, git fetches, and a confined child process applies.
+// Package gitops makes the cluster follow its GitSources. Package plan decides, git fetches, and a confined child process applies.
 package gitops
 
 import (

@@ -1,5 +1,3 @@
-// Package pods carries out the core's orders, hooks and probes on the runtime, and tells the core which pods
-// and volumes the runtime has.
 package pods
 
 import (

@@ -1,5 +1,3 @@
-// Package snapshot writes snapshots of the cluster's state, keeps the files of Snapshot objects, and restores a
-// snapshot into a new cluster.
 package snapshot
 
 import (

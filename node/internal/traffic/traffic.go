@@ -1,5 +1,3 @@
-// Package traffic feeds a node's data path: the Services and the pod network that the core decides on, the
-// NetworkPolicies, and the ports to keep open. It also carries connections between the data path and other nodes.
 package traffic
 
 import (

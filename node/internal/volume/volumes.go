@@ -1,4 +1,3 @@
-// Package volume lists, removes, promotes and undeletes the volumes of all nodes for `holon volume`. The core decides which are in use.
 package volume
 
 import (

@@ -8,7 +8,7 @@
 // before it, a crash included, the pods run here again, and the target keeps what it has got for the
 // next attempt. The target stages the data, and gives it the volume's name only when the binding arrives.
 //
-// A replicated volume goes through the same phases, but package custody copies it and hands it over.
+// A replicated volume goes through the same phases, but package replicated copies it and hands it over.
 package move
 
 import (
