@@ -173,6 +173,29 @@ func TestAFullLogHoldsWritesOnlyForACopyThatIsWaitedFor(t *testing.T) {
 	x.equal()
 }
 
+// If the disk process is killed between the image and the log, the next one gets that write again, and may have no room for it yet.
+func TestAScrubPassesOverAWriteThatWaitsForRoom(t *testing.T) {
+	x := newPair(t, Real, 3)
+	x.connect()
+	data, waiting, damaged := noise(rand.New(rand.NewPCG(1, 2)), Real.WriteMax()), int64(Real.Piece), int64(2*Real.Piece)
+	for range 4 {
+		x.must(x.p.Write(data, 0))
+	}
+	x.must(x.own.Write(data, waiting))
+	if err := x.p.Write(data, waiting); !errors.Is(err, ErrFull) {
+		t.Fatalf("a write beyond the log says %v", err)
+	}
+	x.own.data[damaged]++
+	x.wantsCopy.Scrub = "now"
+	x.p.Obey(x.wantsCopy, 0)
+	for piece := range 3 {
+		x.pump(Instant(piece+1) * scrubPause)
+	}
+	if got := x.state().Differs; !slices.Equal(got, []int64{damaged}) {
+		t.Errorf("the scrub names the pieces at %v, want only %d", got, damaged)
+	}
+}
+
 func TestABadBlockFailsAnImageOnlyIfACopyCanTakeOver(t *testing.T) {
 	x, bad := newPair(t, Real, 2), errors.New("input/output error")
 	x.connect()
