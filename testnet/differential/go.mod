@@ -5,4 +5,9 @@ go 1.26.6
 
 require sigs.k8s.io/yaml v1.6.0
 
-require go.yaml.in/yaml/v2 v2.4.2 // indirect
+require (
+	go.yaml.in/yaml/v2 v2.4.4 // indirect
+	holon v0.0.0
+)
+
+replace holon => ../..
