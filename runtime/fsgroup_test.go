@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"holon/testnet/testenv"
 )
 
 func TestWhatAnFSGroupOpens(t *testing.T) {
@@ -30,9 +32,7 @@ func TestWhatAnFSGroupOpens(t *testing.T) {
 }
 
 func TestWhenClaimsAreShared(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root can give files away")
-	}
+	testenv.Need(t, testenv.Root) // to give files away
 	kept, outside := Kept(t.TempDir()), filepath.Join(t.TempDir(), "file")
 	file := filepath.Join(string(kept), "c", "deep", "file")
 	must := func(err error) {
@@ -80,9 +80,7 @@ func TestUsersOfAVolume(t *testing.T) {
 }
 
 func TestTheDirectoriesOfFilesHaveTheGroup(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root can give files away")
-	}
+	testenv.Need(t, testenv.Root) // to give files away
 	defer unix.Umask(unix.Umask(0o077))
 	dir := t.TempDir()
 	if err := WriteFiles(dir, []File{{Path: "a/b"}}, new(int64(9))); err != nil {

@@ -2,59 +2,45 @@ package runtime
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
-)
 
-// inMounts is set in a process that may mount, and whose mounts nobody else sees.
-const inMounts = "HOLON_TEST_IN_MOUNTS"
+	"holon/testnet/testenv"
+)
 
 // TestRemoveAllKeepsWhatIsMounted: of a directory of holon's, what the host has mounted
 // there is unmounted and stays whole, at whatever depth and one upon the other.
 func TestRemoveAllKeepsWhatIsMounted(t *testing.T) {
-	if os.Getenv(inMounts) == "" {
-		again := exec.Command("/proc/self/exe", "-test.run", "^"+t.Name()+"$", "-test.v")
-		again.Env = append(os.Environ(), inMounts+"=1")
-		again.SysProcAttr = &syscall.SysProcAttr{
-			Cloneflags:  unix.CLONE_NEWUSER | unix.CLONE_NEWNS,
-			UidMappings: []syscall.SysProcIDMap{{HostID: os.Geteuid(), Size: 1}},
-			GidMappings: []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}},
-		}
-		if out, err := again.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-		return
-	}
-	host, own := t.TempDir(), t.TempDir()
-	kept := filepath.Join(host, "kept")
-	if err := os.WriteFile(kept, []byte("theirs"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	link := filepath.Join(t.TempDir(), "link")
-	if err := os.Symlink(own, link); err != nil {
-		t.Fatal(err)
-	}
-	pod := filepath.Join(own, "pod")
-	deep := filepath.Join(pod, "a b", "c")
-	for _, at := range []string{deep, deep, pod} {
-		if err := os.MkdirAll(at, 0o700); err != nil {
+	testenv.Isolated(t, func() {
+		host, own := t.TempDir(), t.TempDir()
+		kept := filepath.Join(host, "kept")
+		if err := os.WriteFile(kept, []byte("theirs"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := unix.Mount(host, at, "", unix.MS_BIND, ""); err != nil {
+		link := filepath.Join(t.TempDir(), "link")
+		if err := os.Symlink(own, link); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if err := RemoveAll(filepath.Join(link, "pod")); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Lstat(pod); !os.IsNotExist(err) {
-		t.Errorf("the directory is still there: %v", err)
-	}
-	if text, err := os.ReadFile(kept); string(text) != "theirs" {
-		t.Errorf("a mounted file is now %q (%v)", text, err)
-	}
+		pod := filepath.Join(own, "pod")
+		deep := filepath.Join(pod, "a b", "c")
+		for _, at := range []string{deep, deep, pod} {
+			if err := os.MkdirAll(at, 0o700); err != nil {
+				t.Fatal(err)
+			}
+			if err := unix.Mount(host, at, "", unix.MS_BIND, ""); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := RemoveAll(filepath.Join(link, "pod")); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Lstat(pod); !os.IsNotExist(err) {
+			t.Errorf("the directory is still there: %v", err)
+		}
+		if text, err := os.ReadFile(kept); string(text) != "theirs" {
+			t.Errorf("a mounted file is now %q (%v)", text, err)
+		}
+	})
 }

@@ -19,13 +19,14 @@ import (
 	dgraph "github.com/dgraph-io/badger/v4"
 
 	"holon/crdt"
+	"holon/testnet/testenv"
 )
 
 // helperEnv makes the test binary do one job in a process of its own.
 const helperEnv = "HOLON_STORE_HELPER"
 
 // long is set by `make test-long`.
-var long = os.Getenv("HOLON_TEST_LONG") != ""
+var long = testenv.Long()
 
 func TestMain(m *testing.M) {
 	jobs := map[string]func(dir string) error{"commit": commitForever, "hold": hold, "disk": diskJob}

@@ -18,6 +18,7 @@ import (
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/testnet/testenv"
 )
 
 const mapsPath = "/api/v1/configmaps"
@@ -61,19 +62,15 @@ func (l *lists) occupy() (free func()) {
 // await waits until so many requests wait for so many different lists.
 func (l *lists) await(t *testing.T, readers, different int) {
 	t.Helper()
-	var n, lists int
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+	testenv.Eventually(t, fmt.Sprintf("%d requests wait for %d lists", readers, different), func() error {
 		l.mu.Lock()
-		n, lists = 0, len(l.waiting)
+		defer l.mu.Unlock()
+		n := 0
 		for _, c := range l.waiting {
 			n += c.readers
 		}
-		l.mu.Unlock()
-		if n == readers && lists == different {
-			return
-		}
-	}
-	t.Fatalf("%d requests wait for %d lists, and not %d for %d", n, lists, readers, different)
+		return testenv.Unless(n == readers && len(l.waiting) == different, n, len(l.waiting))
+	})
 }
 
 // Who waits for the same list gets it together, made once; who asks for another one does not.

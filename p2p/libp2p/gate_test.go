@@ -20,6 +20,7 @@ import (
 
 	"holon/p2p"
 	"holon/p2p/p2ptest"
+	"holon/testnet/testenv"
 )
 
 func TestMain(m *testing.M) {
@@ -148,8 +149,8 @@ func TestStrangerHearsNothing(t *testing.T) {
 	// The same snoop as a member is heard and hears: the test can see it.
 	fs[0].Mesh.SetMembers(append(p2ptest.Members(fs...), p2p.Member{ID: p2pID(stranger.end.net.LocalPeer())}))
 	stranger.try(t, target.self, target.end.sockets()[0])
-	eventually(t, "a member is granted streams and bytes", func() bool {
-		return stranger.streams.Load() > 0 && stranger.bytes.Load() > 0
+	testenv.Within(t, p2ptest.AwaitMax, "a member is granted streams and bytes", func() error {
+		return testenv.Unless(stranger.streams.Load() > 0 && stranger.bytes.Load() > 0, stranger.streams.Load(), stranger.bytes.Load())
 	})
 	close(stop)
 	<-talking

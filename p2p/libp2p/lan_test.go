@@ -6,12 +6,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"net"
-	"os"
-	"os/exec"
-	goruntime "runtime"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -20,6 +16,7 @@ import (
 
 	"holon/p2p"
 	"holon/p2p/cert"
+	"holon/testnet/testenv"
 )
 
 func TestAnnouncementsRoundTrip(t *testing.T) {
@@ -49,32 +46,15 @@ func toBytes(ss []string) (out [][]byte) {
 	return out
 }
 
-// insideNamespace says that this process is the one with a network of its own.
-const insideNamespace = "HOLON_TEST_INSIDE_NAMESPACE"
-
 // inOwnNamespace runs a test again in a network namespace of its own, whose only
 // interface is a loopback that speaks multicast: so nothing leaves this machine, and
 // nothing of its network disturbs.
 func inOwnNamespace(t *testing.T, inside func()) {
 	t.Helper()
-	if os.Getenv(insideNamespace) != "" {
+	testenv.Isolated(t, func() {
 		multicastLoopback(t)
 		inside()
-		return
-	}
-	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-	cmd.Env = append(os.Environ(), insideNamespace+"=1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-	if os.Getuid() != 0 {
-		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
-		cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}}
-		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getgid(), Size: 1}}
-	}
-	goruntime.LockOSThread() // the parent of Pdeathsig is a thread
-	defer goruntime.UnlockOSThread()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	})
 }
 
 func multicastLoopback(t *testing.T) {

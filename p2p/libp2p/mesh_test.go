@@ -12,6 +12,7 @@ import (
 	"holon/p2p"
 	"holon/p2p/cert"
 	"holon/p2p/p2ptest"
+	"holon/testnet/testenv"
 )
 
 const testCluster = "00112233445566778899aabbccddeeff"
@@ -167,7 +168,7 @@ func TestAMemberThatConnectsWhileItIsAddedIsSpokenTo(t *testing.T) {
 	late, early := fs[0], fs[1]
 	mesh(late).gate.setMembers([]peer.ID{mesh(early).self}, nil)
 	early.Mesh.SetMembers(p2ptest.Members(fs...))
-	eventually(t, "a connection", func() bool { return len(connsOf(late, early)) > 0 })
+	testenv.Within(t, p2ptest.AwaitMax, "a connection", func() error { return testenv.Unless(len(connsOf(late, early)) > 0) })
 	late.Mesh.SetMembers(p2ptest.Members(fs...))
 	awaitAllUp(t, fs...)
 	sendsTo(t, late, early)

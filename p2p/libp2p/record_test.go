@@ -24,6 +24,7 @@ import (
 	"holon/p2p"
 	"holon/p2p/cert"
 	"holon/p2p/p2ptest"
+	"holon/testnet/testenv"
 )
 
 func idOf(t testing.TB, key ed25519.PrivateKey) peer.ID {
@@ -97,7 +98,7 @@ func TestPortsAndBootSurviveARestart(t *testing.T) {
 	addrs, boot := first.Mesh.Addrs(), mesh(first).book.ownRecord().Boot
 	friend := start(t, nil)
 	introduce(t, first, friend)
-	eventually(t, "the friend is in the book", func() bool { return len(mesh(first).book.addrs(mesh(friend).self)) > 0 })
+	testenv.Within(t, p2ptest.AwaitMax, "the friend is in the book", func() error { return testenv.Unless(len(mesh(first).book.addrs(mesh(friend).self)) > 0) })
 	first.Mesh.Close()
 	second := start(t, same)
 	if got := second.Mesh.Addrs(); !slices.Equal(got, addrs) || len(got) != len(loopback) {
@@ -128,16 +129,6 @@ func TestDamagedBookIsReplaced(t *testing.T) {
 	}
 }
 
-// eventually looks until cond holds, for what no event tells.
-func eventually(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(p2ptest.AwaitMax); !cond(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("did not happen: %s", what)
-		}
-	}
-}
-
 // A node comes back with other ports and without its book, so that its boot
 // count starts again. It knows one member's address; the others know only its
 // old ones. All have to find it, and its new record has to win everywhere.
@@ -154,9 +145,9 @@ func TestNodeWithNewAddressesAndNoBookIsFound(t *testing.T) {
 	b.Mesh.SetMembers([]p2p.Member{{ID: a.ID()}, c.Member()})
 	awaitAllUp(t, a, b, c)
 	for _, f := range []p2ptest.Fixture{a, c} {
-		eventually(t, "the new record wins", func() bool {
+		testenv.Within(t, p2ptest.AwaitMax, "the new record wins", func() error {
 			got := mesh(f).book.about(map[peer.ID]struct{}{mesh(b).self: {}}, func(peer.ID) bool { return true })
-			return len(got) == 1 && slices.Equal(got[0].Addrs, mesh(b).ownAddrs())
+			return testenv.Unless(len(got) == 1 && slices.Equal(got[0].Addrs, mesh(b).ownAddrs()), got)
 		})
 	}
 }
@@ -179,9 +170,9 @@ func TestChangedAddressesAreTold(t *testing.T) {
 	awaitAllUp(t, a, b, c)
 	moved.Store(true)
 	for _, f := range []p2ptest.Fixture{b, c} {
-		eventually(t, "the new address is known", func() bool {
+		testenv.Within(t, p2ptest.AwaitMax, "the new address is known", func() error {
 			got := mesh(f).book.addrs(mesh(a).self)
-			return len(got) == 1 && got[0].String() == "/ip4/127.0.0.9/tcp/9"
+			return testenv.Unless(len(got) == 1 && got[0].String() == "/ip4/127.0.0.9/tcp/9", got)
 		})
 	}
 }
@@ -199,12 +190,14 @@ func TestSecondConnectionIsPruned(t *testing.T) {
 		}
 		t.Cleanup(func() { c.Close() })
 	}
-	eventually(t, "duplicates were seen", func() bool { return len(b.end.net.ConnsToPeer(a.self)) > 1 })
+	testenv.Within(t, p2ptest.AwaitMax, "duplicates were seen", func() error {
+		return testenv.Unless(len(b.end.net.ConnsToPeer(a.self)) > 1, b.end.net.ConnsToPeer(a.self))
+	})
 	low := a
 	if b.self < a.self {
 		low = b
 	}
-	eventually(t, "one connection is left", func() bool { return len(low.end.net.ConnsToPeer(other(low, a, b).self)) == 1 })
+	testenv.Within(t, p2ptest.AwaitMax, "one connection is left", func() error { return testenv.Unless(len(low.end.net.ConnsToPeer(other(low, a, b).self)) == 1) })
 	fs[0].Mesh.Send(fs[1].ID(), []byte("still here"))
 	fs[1].Events.AwaitFrame(t, fs[0].ID(), []byte("still here"))
 }
@@ -249,7 +242,7 @@ func TestPlacesAreKeptForMembersOnly(t *testing.T) {
 		t.Error("the allow-list does not tell members from strangers")
 	}
 	a.Mesh.SetMembers(nil)
-	eventually(t, "the place is given up", func() bool { return !list.AllowedPeerAndMultiaddr(mesh(b).self, addr) })
+	testenv.Within(t, p2ptest.AwaitMax, "the place is given up", func() error { return testenv.Unless(!list.AllowedPeerAndMultiaddr(mesh(b).self, addr)) })
 }
 
 // An address record may arrive just as its member is removed.
@@ -299,18 +292,19 @@ func TestReplacedStreamKeepsTheOrder(t *testing.T) {
 	speak(0, 99)
 	<-events.entered
 	speak(100, 199)
-	readers := func(n int) func() bool {
-		return func() bool {
+	readers := func(n int) func() error {
+		return func() error {
 			m.mu.Lock()
 			defer m.mu.Unlock()
-			return m.peers[peer.net.LocalPeer()].readers == n
+			got := m.peers[peer.net.LocalPeer()].readers
+			return testenv.Unless(got == n, got)
 		}
 	}
-	eventually(t, "the second stream is served", readers(2))
+	testenv.Within(t, p2ptest.AwaitMax, "the second stream is served", readers(2))
 	time.Sleep(20 * time.Millisecond) // were it not made to wait, it would now be next in line
 	close(events.release)
 	events.AwaitFrame(t, name, []byte{199})
-	eventually(t, "the first stream has ended", readers(1))
+	testenv.Within(t, p2ptest.AwaitMax, "the first stream has ended", readers(1))
 	frames := events.Frames(name)
 	if !slices.IsSortedFunc(frames, bytes.Compare) {
 		t.Errorf("frames arrived as %x", frames)

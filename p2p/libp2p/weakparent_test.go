@@ -5,6 +5,9 @@ import (
 	goruntime "runtime"
 	"strings"
 	"testing"
+
+	"holon/p2p/p2ptest"
+	"holon/testnet/testenv"
 )
 
 func TestAWeakParentCancelsTheChildrenInUse(t *testing.T) {
@@ -17,7 +20,7 @@ func TestAWeakParentCancelsTheChildrenInUse(t *testing.T) {
 		t.Fatal("a collection cancelled the child")
 	}
 	stop()
-	eventually(t, "the end of the child", func() bool { return child.Err() != nil })
+	testenv.Within(t, p2ptest.AwaitMax, "the end of the child", func() error { return testenv.Unless(child.Err() != nil) })
 }
 
 // liveContextsOf counts the objects in use that a function has allocated through context.WithCancel.
@@ -46,7 +49,11 @@ func TestGossipKeepsNothingOfFormerConnections(t *testing.T) {
 	before := liveContextsOf(connects)
 	fs := startMany(t, 2, nil)
 	introduce(t, fs...)
-	eventually(t, "the contexts of a connection", func() bool { return liveContextsOf(connects) > before })
+	testenv.Within(t, p2ptest.AwaitMax, "the contexts of a connection", func() error {
+		return testenv.Unless(liveContextsOf(connects) > before, liveContextsOf(connects), before)
+	})
 	cut(fs[:1], fs[1:])
-	eventually(t, "the end of its contexts", func() bool { return liveContextsOf(connects) <= before })
+	testenv.Within(t, p2ptest.AwaitMax, "the end of its contexts", func() error {
+		return testenv.Unless(liveContextsOf(connects) <= before, liveContextsOf(connects), before)
+	})
 }

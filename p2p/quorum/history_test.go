@@ -3,10 +3,11 @@ package quorum
 import (
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 var (
@@ -103,7 +104,7 @@ func (w *world) operate(n *node) {
 
 func TestHistories(t *testing.T) {
 	count := *histories
-	if os.Getenv("HOLON_TEST_LONG") != "" {
+	if testenv.Long() {
 		count = max(count, 10_000)
 	}
 	var runs, answers, recoveries, rested, changes int

@@ -2,10 +2,11 @@ package swim
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 const detectionMax = 2800 * time.Millisecond
@@ -38,7 +39,7 @@ func summary(ds []time.Duration) string {
 
 // seedsOf is how many seeds to play: all for `make test-long`, and otherwise a fifth.
 func seedsOf(all uint64) uint64 {
-	if os.Getenv("HOLON_TEST_LONG") != "" {
+	if testenv.Long() {
 		return all
 	}
 	return all / 5

@@ -10,10 +10,12 @@ import (
 
 	"holon/runtime"
 	"holon/runtime/runtimetest"
+	"holon/testnet/testenv"
 )
 
 // TestImages hands an image on between two services, each with storage of its own.
 func TestImages(t *testing.T) {
+	testenv.Need(t, realPodman)
 	dir, err := os.MkdirTemp("/tmp", "hp")
 	if err != nil {
 		t.Fatal(err)

@@ -12,12 +12,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 // fakeConmon writes numbered lines and rotates with the system calls of the real one.
@@ -149,11 +149,7 @@ func TestKeepLogs(t *testing.T) {
 	}
 	until := func(what string, ok func() bool) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); !ok(); time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("still not: %s", what)
-			}
-		}
+		testenv.Eventually(t, what, func() error { return testenv.Unless(ok()) })
 	}
 	rotateAndRead := func(c *fakeConmon) {
 		t.Helper()

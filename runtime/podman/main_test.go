@@ -19,6 +19,7 @@ import (
 	"holon/runtime"
 	"holon/runtime/guard"
 	"holon/runtime/runtimetest"
+	"holon/testnet/testenv"
 )
 
 const (
@@ -35,7 +36,19 @@ func TestMain(m *testing.M) {
 	if guard.IsInit(os.Args) {
 		os.Exit(guard.Init(os.Args))
 	}
+	testenv.IsolateRoot(testenv.AsMachine)
+	if realPodman() != nil {
+		os.Exit(m.Run())
+	}
 	os.Exit(runTests(m))
+}
+
+// realPodman is the need of a test that uses testService or starts a Podman of its own.
+func realPodman() error {
+	if err := testenv.Missing(testenv.Time, testenv.Program("podman", busybox)); err != nil || os.Geteuid() != 0 {
+		return err
+	}
+	return testenv.Machine()
 }
 
 func runTests(m *testing.M) (code int) {
@@ -102,6 +115,7 @@ func newRuntime(t testing.TB, cluster, node string) *Runtime {
 }
 
 func testConfig(t testing.TB, cluster, node string) Config {
+	testenv.Need(t, realPodman)
 	return Config{
 		URL: testService.URL, Cluster: cluster, Node: node,
 		HostIP: "127.0.0.1", Dir: filepath.Join(testService.Dir, "volumes", cluster+"-"+node), LogBytesMax: testLogMax,

@@ -11,10 +11,12 @@ import (
 	"testing"
 
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 // TestAnotherSubnet: a pod that has ended in the one before, or has the last address, keeps its log, and keeps nobody from starting.
 func TestAnotherSubnet(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	r := newRuntime(t, "subnets", "n1")
 	t.Cleanup(func() {
 		if err := r.RemoveNetwork(context.Background()); err != nil {

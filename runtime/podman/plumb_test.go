@@ -19,6 +19,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 // bridged is a runtime, and a network for its pods whose gateway is 198.18.243.1.
@@ -53,6 +54,7 @@ func borrows(t *testing.T, name string) (does bool, bridge, port netlink.Link) {
 }
 
 func TestTheBridgeHasAnAddressOfItsOwn(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	r, network := bridged(t)
 	spec := pod(t, r, "mac", "exec sleep 600")
 	spec.Network = network
@@ -94,6 +96,7 @@ func TestTheBridgeHasAnAddressOfItsOwn(t *testing.T) {
 }
 
 func TestDockersNameServerAddress(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	r, network := bridged(t)
 	spec := pod(t, r, "dockerdns", "exec sleep 600")
 	spec.Network, spec.DockerDNS, spec.DNS = network, true, &runtime.DNS{Servers: []string{"198.18.243.1"}}
@@ -138,6 +141,7 @@ func TestDockersNameServerAddress(t *testing.T) {
 
 // The network of a rootless pod belongs to another user namespace.
 func TestASocketMovesIntoARootlessNetwork(t *testing.T) {
+	testenv.Need(t, realPodman)
 	inside := exec.Command(busybox, "sleep", "600")
 	inside.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWUSER | syscall.CLONE_NEWNET}
 	if err := inside.Start(); err != nil {

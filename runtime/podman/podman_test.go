@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 const forever = "echo started; exec sleep 1000"
@@ -96,6 +97,7 @@ func TestImageMissing(t *testing.T) {
 }
 
 func TestResourcesReachTheCgroup(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	r := newRuntime(t, "limits", "n1")
 	spec := pod(t, r, "limits", `cd /sys/fs/cgroup; cat memory/memory.limit_in_bytes memory.max cpu/cpu.cfs_quota_us cpu.max 2>/dev/null
 		echo swap $(cat memory/memory.memsw.limit_in_bytes memory.swap.max 2>/dev/null); echo end; exec sleep 1000`)
@@ -235,6 +237,7 @@ func TestConmonKilledToo(t *testing.T) {
 // The sandbox owns the network: when it dies, containers count as exited and
 // the next attempt gets a network again.
 func TestSandboxKilled(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	r := newRuntime(t, "sandbox", "n1")
 	spec := pod(t, r, "sandbox", "echo $IP; exec sleep 1000")
 	spec.Containers[0].Env = []runtime.Env{{Name: "IP", PodIP: true}}

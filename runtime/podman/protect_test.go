@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 func TestNothingStartsUnprotected(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	r := newRuntime(t, "protect", "n1")
 	spec := pod(t, r, "protect", "exit 0")
 	refusal, told := errors.New("not yet"), ""

@@ -17,10 +17,12 @@ import (
 
 	"holon/runtime"
 	"holon/testnet/registry"
+	"holon/testnet/testenv"
 )
 
 // TestPull asks a registry that stands in for Docker Hub, and for others.
 func TestPull(t *testing.T) {
+	testenv.Need(t, realPodman)
 	hub := registry.Start(t)
 	dir, err := os.MkdirTemp("/tmp", "hp")
 	if err != nil {

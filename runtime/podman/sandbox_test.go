@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 // output runs a pod's attempt 0 to its end and returns the words of its log.
@@ -27,6 +28,7 @@ func outputOf(t *testing.T, r *Runtime, id runtime.RunID, attempt int) string {
 }
 
 func TestKernelParametersAndLimits(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	r := newRuntime(t, "sysctls", "n1")
 	spec := pod(t, r, "sysctls", `httpd -p 80 && echo listens; cd /proc/sys; cat net/ipv4/ping_group_range net/core/somaxconn kernel/msgmax
 		ulimit -Sc; ulimit -Hc; stat -c %a /memory`)
@@ -72,6 +74,7 @@ func TestHasController(t *testing.T) {
 }
 
 func TestCapabilitiesAsDockers(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	for _, c := range []struct {
 		add, drop string
 		asDocker  bool
@@ -97,6 +100,7 @@ func TestCapabilitiesAsDockers(t *testing.T) {
 }
 
 func TestRequestsWeighBetweenPods(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	r := newRuntime(t, "weights", "n1")
 	for id, c := range map[string]struct{ request, v1, v2 int64 }{"weightnone": {0, 2, 1}, "weighttwo": {2000, 2048, 79}} {
 		spec := pod(t, r, id, forever)
@@ -112,6 +116,7 @@ func TestRequestsWeighBetweenPods(t *testing.T) {
 }
 
 func TestOutOfMemoryIsReported(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	r := newRuntime(t, "oom", "n1")
 	spec := pod(t, r, "oom", "exec dd if=/dev/zero of=/dev/null bs=200M")
 	spec.Containers[0].MemLimit = 32 << 20

@@ -13,12 +13,14 @@ import (
 
 	"github.com/containers/podman/v5/pkg/bindings/containers"
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 // startOwnService starts a service for one test, which removes it and asserts
 // that nothing is left of it.
 func startOwnService(t *testing.T) (ServiceConfig, *Service) {
 	t.Helper()
+	testenv.Need(t, realPodman)
 	dir, err := os.MkdirTemp("/tmp", "hk")
 	if err != nil {
 		t.Fatal(err)
@@ -47,6 +49,7 @@ func startOwnService(t *testing.T) (ServiceConfig, *Service) {
 // The cleaning does not depend on Podman's books: here they are lost while a
 // pod with a published port runs. What is not the service's stays.
 func TestCleanWithoutPodmansBooks(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	addRule := plantRule(t)
 	cfg, s := startOwnService(t)
 	addRule(s.settings.Subnet)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 // TestPodSurroundings: the resolver, and processes that are shared.
@@ -34,6 +35,7 @@ func TestPodSurroundings(t *testing.T) {
 // TestHostsOfAPod: they are the pod's own, the same for all of its containers, and none of
 // the node's; a container may bring others. The next attempt has them again.
 func TestHostsOfAPod(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
 	r := newRuntime(t, "hosts", "n1")
 	spec := pod(t, r, "hosts", "cat /etc/hosts; hostname; echo lost > /etc/hosts; exit 0")
 	spec.Hosts = []runtime.Host{{IP: "192.0.2.9", Names: []string{"one.example", "two.example"}}}

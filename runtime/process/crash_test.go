@@ -18,6 +18,7 @@ import (
 	"holon/runtime/process/proc"
 	"holon/runtime/process/shim"
 	"holon/runtime/process/statefile"
+	"holon/testnet/testenv"
 )
 
 // A daemon in another process is killed; its pods go on, and the next daemon
@@ -47,7 +48,7 @@ func TestDaemonIsKilled(t *testing.T) {
 		statefile.Read(filepath.Join(attemptDir(podDir(dir, "daemonpod"), container, 0), shim.StateFile), shim.StateFileBytesMax, &state)
 		return state
 	}
-	eventually(t, "the short container ends without a daemon", func() bool { return read("short").Phase == shim.Exited })
+	testenv.Within(t, patience, "the short container ends without a daemon", func() error { return testenv.Unless(read("short").Phase == shim.Exited, read("short")) })
 
 	cfg := testConfig(t)
 	cfg.Dir = dir
@@ -60,8 +61,8 @@ func TestDaemonIsKilled(t *testing.T) {
 		t.Errorf("short: %+v, want exit code 7, written while there was no daemon", c)
 	}
 	ticks := strings.Count(logOf(t, r, "daemonpod", "main"), "tick")
-	eventually(t, "the log goes on", func() bool {
-		return strings.Count(logOf(t, r, "daemonpod", "main"), "tick") > ticks+2
+	testenv.Within(t, patience, "the log goes on", func() error {
+		return testenv.Unless(strings.Count(logOf(t, r, "daemonpod", "main"), "tick") > ticks+2)
 	})
 	if log := logOf(t, r, "daemonpod", "main"); strings.Count(log, "begun") != 1 {
 		t.Errorf("log %q", log)

@@ -5,8 +5,11 @@ import (
 	"path/filepath"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"holon/runtime"
 	"holon/runtime/runtimetest"
+	"holon/testnet/testenv"
 )
 
 // hasFreezer reports whether a node of this test can freeze its pods.
@@ -20,9 +23,10 @@ func hasFreezer(dir string) bool {
 // onlyV1 makes a Runtime use what a host without cgroup v2 has.
 func onlyV1(t *testing.T, r *Runtime) {
 	mounts := cgroupMounts()
-	if os.Geteuid() != 0 || mounts["freezer"] == "" || mounts["pids"] == "" {
-		t.Skip("needs root and the freezer of cgroup v1")
+	if mounts["freezer"] == "" || mounts["pids"] == "" {
+		t.Skip("this is about hosts with the freezer of cgroup v1") // which cannot be installed
 	}
+	testenv.Need(t, testenv.Root, testenv.That("to make cgroups", unix.Access(mounts["freezer"], unix.W_OK)))
 	r.cgroups = findCgroups(r.cfg.Dir)
 	tree, _ := filepath.Rel(mounts["freezer"], r.cgroups.freezer)
 	r.cgroups.track, r.cgroups.v2, r.cgroups.limits = filepath.Join(mounts["pids"], tree), false, false

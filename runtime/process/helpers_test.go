@@ -15,6 +15,7 @@ import (
 	"holon/runtime"
 	"holon/runtime/process/proc"
 	"holon/runtime/process/shim"
+	"holon/testnet/testenv"
 )
 
 const patience = 20 * time.Second
@@ -58,21 +59,11 @@ func statusOf(t testing.TB, r *Runtime, id runtime.RunID) runtime.Status {
 	return runtime.Status{}
 }
 
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", patience, what)
-		}
-		time.Sleep(10 * time.Millisecond) // other processes are watched: there is no event
-	}
-}
-
 func awaitState(t testing.TB, r *Runtime, id runtime.RunID, i int, state runtime.ContainerState) runtime.ContainerStatus {
 	t.Helper()
-	eventually(t, fmt.Sprintf("container %d of %s is %s", i, id, state), func() bool {
-		return statusOf(t, r, id).Containers[i].State == state
+	testenv.Within(t, patience, fmt.Sprintf("container %d of %s is %s", i, id, state), func() error {
+		c := statusOf(t, r, id).Containers[i]
+		return testenv.Unless(c.State == state, c)
 	})
 	return statusOf(t, r, id).Containers[i]
 }
@@ -88,7 +79,10 @@ func logOf(t testing.TB, r *Runtime, id runtime.RunID, container string) string 
 
 func awaitLog(t testing.TB, r *Runtime, id runtime.RunID, container, text string) string {
 	t.Helper()
-	eventually(t, "log holds "+text, func() bool { return strings.Contains(logOf(t, r, id, container), text) })
+	testenv.Within(t, patience, "log holds "+text, func() error {
+		log := logOf(t, r, id, container)
+		return testenv.Unless(strings.Contains(log, text), log)
+	})
 	return logOf(t, r, id, container)
 }
 

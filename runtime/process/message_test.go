@@ -8,6 +8,7 @@ import (
 
 	"holon/runtime"
 	"holon/runtime/process/shim"
+	"holon/testnet/testenv"
 )
 
 func TestPlanMessage(t *testing.T) {
@@ -50,10 +51,7 @@ func TestMessageAtThePathItself(t *testing.T) {
 	cfg := testConfig(t)
 	cleaned(t, cfg.Dir)
 	r := open(t, cfg)
-	if !r.private {
-		t.Log("no mount namespaces here")
-		return
-	}
+	testenv.Need(t, testenv.That("mount namespaces for pods", testenv.Unless(r.private)))
 	path := filepath.Join(t.TempDir(), "log")
 	if err := os.WriteFile(path, []byte("of the host"), 0o600); err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 
 	"holon/runtime"
 	"holon/runtime/process/shim"
+	"holon/testnet/testenv"
 )
 
 // freePort returns a port that is free on every address.
@@ -40,7 +41,7 @@ func TestWildcardCollision(t *testing.T) {
 	declared := runtime.Port{ContainerPort: port}
 	ensure(t, r, servePod(t, "good", fmt.Sprintf("$(POD_IP):%d", port), declared))
 	ip := statusOf(t, r, "good").IP
-	eventually(t, "the first pod listens", func() bool { return len(shim.Sockets("tcp", port)) == 1 })
+	testenv.Within(t, patience, "the first pod listens", func() error { return testenv.Unless(len(shim.Sockets("tcp", port)) == 1, shim.Sockets("tcp", port)) })
 
 	// Refused by the kernel: the program exits, the status says why.
 	ensure(t, r, servePod(t, "greedy", fmt.Sprintf("0.0.0.0:%d", port), declared))

@@ -17,6 +17,7 @@ import (
 
 	"holon/runtime"
 	"holon/runtime/runtimetest"
+	"holon/testnet/testenv"
 )
 
 // The test binary is also the shim, a program that serves, and a daemon that
@@ -32,6 +33,7 @@ func TestMain(m *testing.M) {
 			os.Exit(daemon(os.Args[2]))
 		}
 	}
+	testenv.IsolateRoot()
 	os.Exit(m.Run())
 }
 

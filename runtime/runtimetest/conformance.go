@@ -21,8 +21,7 @@ func runCases(t *testing.T, cases []subtest, fixture func(t *testing.T) Fixture)
 		t.Run(c.name, func(t *testing.T) {
 			f := fixture(t)
 			if f.Simulated && c.real {
-				t.Log("not for a simulated host: this needs a real shell")
-				return
+				t.Skip("not for a simulated host: this needs a real shell")
 			}
 			c.run(newHarness(t, f))
 		})

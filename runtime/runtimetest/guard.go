@@ -12,6 +12,7 @@ import (
 	"holon/runtime"
 	"holon/runtime/guard"
 	"holon/runtime/process/proc"
+	"holon/testnet/testenv"
 )
 
 // guarded makes a pod with a lease, and returns the function that sets how long that lasts from now.
@@ -87,11 +88,7 @@ func (h *harness) family() (spec runtime.Spec, lasts func(time.Duration), count 
 // until is eventually for a time when no runtime is open.
 func (h *harness) until(what string, ok func() bool) {
 	h.t.Helper()
-	for deadline := time.Now().Add(h.Patience); !ok(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			h.t.Fatalf("%s: not within %v", what, h.Patience)
-		}
-	}
+	testenv.Within(h.t, h.Patience, what, func() error { return testenv.Unless(ok()) })
 }
 
 // withoutDaemon runs f while no runtime is open.

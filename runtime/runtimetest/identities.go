@@ -2,10 +2,10 @@ package runtimetest
 
 import (
 	"fmt"
-	"os"
 	"strings"
 
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 const (
@@ -40,13 +40,12 @@ var identities = []struct {
 	}, true, "wg wg wg wg wg rwg wg rwg - r r"},
 }
 
-// lacksIdentities: where mounts are links, they lead through directories that only the node's user may enter.
-func (h *harness) lacksIdentities() bool {
-	lacks := os.Geteuid() != 0 || h.SubPathFollows
-	if lacks {
-		h.t.Log("not for a runtime that cannot mount volumes for another user")
+// needIdentities: where mounts are links, they lead through directories that only the node's user may enter.
+func (h *harness) needIdentities() {
+	if h.SubPathFollows {
+		h.t.Skip("not for a runtime that cannot mount volumes for another user")
 	}
-	return lacks
+	testenv.Need(h.t, testenv.Root, testenv.Mounts)
 }
 
 // claim names a kept volume that is removed after the test's pods.
@@ -72,9 +71,7 @@ func (h *harness) says(spec runtime.Spec) string {
 }
 
 func testIdentitiesAndVolumes(h *harness) {
-	if h.lacksIdentities() {
-		return
-	}
+	h.needIdentities()
 	old := func(mode uint32) []runtime.File { return []runtime.File{{Path: "old", Mode: mode}} }
 	volumes := []runtime.Volume{
 		{Name: "empty"}, {Name: "memory", Memory: true}, {Name: "tmpfs", Memory: true, Top: &runtime.Ownership{Mode: 0o770, GID: otherGroup}},
@@ -112,9 +109,7 @@ func testIdentitiesAndVolumes(h *harness) {
 
 // testPrivateDirectories: a database closes its directory to others, and refuses to start once that has been undone.
 func testPrivateDirectories(h *harness) {
-	if h.lacksIdentities() {
-		return
-	}
+	h.needIdentities()
 	claim := h.claim()
 	for _, fsGroup := range []*int64{nil, id(otherGroup)} { // a second pod, on the same claim
 		c := h.container("main", fmt.Sprintf(`for d in %s/db %s %s; do

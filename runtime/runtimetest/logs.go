@@ -96,8 +96,7 @@ func testLogLongLines(h *harness) {
 
 func testLogRotation(h *harness) {
 	if h.LogBytesMax == 0 {
-		h.t.Log("the fixture does not rotate")
-		return
+		h.t.Skip("the fixture does not rotate")
 	}
 	lines := 4 * h.LogBytesMax / 100 // four files' worth of lines of 100 bytes
 	script := fmt.Sprintf(`pad=%s; i=0; while [ $i -lt %d ]; do i=$((i+1)); echo "$i $pad"; done; exit 0`, strings.Repeat("x", 90), lines)

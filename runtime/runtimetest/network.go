@@ -62,8 +62,7 @@ func testSharedNetwork(h *harness) {
 
 func testPodAnswers(h *harness) {
 	if h.Serve == nil {
-		h.t.Log("the fixture has no program that serves")
-		return
+		h.t.Skip("the fixture has no program that serves")
 	}
 	port := h.freePort()
 	inside := h.PodPort(port)
@@ -95,8 +94,7 @@ func testDial(h *harness) {
 	_, err := h.rt.Dial(h.ctx, "nosuchrun", 80)
 	h.wantKind("a pod that is not there", err, runtime.NotFound)
 	if h.Serve == nil {
-		h.t.Log("the fixture has no program that serves")
-		return
+		h.t.Skip("the fixture has no program that serves")
 	}
 	port := h.PodPort(h.freePort())
 	command, image := h.Serve(port)

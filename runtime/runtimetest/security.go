@@ -3,10 +3,10 @@ package runtimetest
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"strings"
 
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 func id(n int64) *int64 { return &n }
@@ -18,10 +18,7 @@ const whoAmI = `while read key first rest; do case $key in
 
 // testSecurityUser: user, groups and privileges are as asked, for a command that joins, too.
 func testSecurityUser(h *harness) {
-	if os.Geteuid() != 0 {
-		h.t.Log("not for a user who cannot give identities")
-		return
-	}
+	testenv.Need(h.t, testenv.Root)
 	conf, scratch := h.Path("/holon-conf"), h.Path("/holon-scratch")
 	script := whoAmI + fmt.Sprintf("\ncat %s/shared; echo written > %s/a && cat %s/a\n(cat %s/closed) 2>/dev/null || echo closed; echo done; exec sleep 1000", conf, scratch, scratch, conf)
 	c := h.container("main", script)
@@ -47,10 +44,7 @@ func testSecurityUser(h *harness) {
 
 // testSecurityNonRoot: what may be root does not start, and says so.
 func testSecurityNonRoot(h *harness) {
-	if os.Geteuid() != 0 {
-		h.t.Log("not for a user who is not root")
-		return
-	}
+	testenv.Need(h.t, testenv.Root)
 	for _, user := range []*int64{nil, id(0)} {
 		c := h.container("main", "exec sleep 1000")
 		c.Security = runtime.Security{NonRoot: true, User: user}

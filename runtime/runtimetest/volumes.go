@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 func testVolumeFiles(h *harness) {
@@ -180,10 +181,7 @@ func testVolumeHostPath(h *harness) {
 // testVolumeMemory: it is shared, survives a restart, is as large as it may be, and goes
 // with the pod.
 func testVolumeMemory(h *harness) {
-	if os.Geteuid() != 0 {
-		h.t.Log("not for a user who cannot mount")
-		return
-	}
+	testenv.Need(h.t, testenv.Root, testenv.Mounts)
 	dir := h.Path("/holon-mem")
 	c := h.container("main", fmt.Sprintf(`echo x >> %s/count; wc -l < %s/count
 		(head -c 200000 /dev/zero > %s/large) 2>/dev/null && echo fits || echo full; rm %s/large; exit 1`, dir, dir, dir, dir))

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 func TestAReportNeedsFiveFullRounds(t *testing.T) {
@@ -19,6 +21,7 @@ func TestAReportNeedsFiveFullRounds(t *testing.T) {
 }
 
 func TestAReportIsOfOneCommit(t *testing.T) {
+	testenv.Need(t, testenv.Program("git"))
 	dir := t.TempDir()
 	sh := func(script string) string {
 		t.Helper()

@@ -37,6 +37,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"holon/testnet/testenv"
 )
 
 // authority is what pebble, an ACME server for tests, proves itself with. The nodes have to trust it.
@@ -193,9 +195,7 @@ func shown(address, host string) *x509.Certificate {
 // TestCertificatesByACME: an Ingress that asks for one gets a certificate, and every node has it. It gets another
 // one for a new host, and when the server advises that.
 func TestCertificatesByACME(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("the server looks at port 80 of a node, where only root may listen")
-	}
+	testenv.Need(t, realNodes)
 	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
 	if err != nil {
 		t.Fatal(err)
@@ -209,14 +209,12 @@ func TestCertificatesByACME(t *testing.T) {
 	server := startAdvising(t, startPebble(t, leadTo(t, net.ParseIP(last))))
 	await := func(what string, so func() bool) {
 		t.Helper()
-		for end := time.Now().Add(patience); !so(); time.Sleep(lookAt) {
-			if time.Now().After(end) {
-				events, _ := kube.CoreV1().Events("default").List(t.Context(), metav1.ListOptions{FieldSelector: "involvedObject.name=shop"})
-				for _, e := range events.Items {
-					t.Log(e.Message)
-				}
-				t.Fatal("never so: ", what)
+		if err := testenv.Poll(t.Context(), patience, func() error { return testenv.Unless(so()) }); err != nil {
+			events, _ := kube.CoreV1().Events("default").List(t.Context(), metav1.ListOptions{FieldSelector: "involvedObject.name=shop"})
+			for _, e := range events.Items {
+				t.Log(e.Message)
 			}
+			t.Fatalf("%s: %v", what, err)
 		}
 	}
 	allShow := func(host string) func() bool {

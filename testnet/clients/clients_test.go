@@ -9,6 +9,8 @@ import (
 
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"holon/testnet/testenv"
 )
 
 // python is Debian's own: the packages of others do not see python3-kubernetes.
@@ -24,6 +26,10 @@ var nodes = []string{"n1", "n2", "n3"}
 
 // TestMain has one testnet for all tests, each of which keeps to a namespace of its own and mends what it has broken.
 func TestMain(m *testing.M) {
+	testenv.Isolate(testenv.AsMachine)
+	if realNodes() != nil {
+		os.Exit(m.Run())
+	}
 	code, err := onTestnet(m.Run)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -31,6 +37,9 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(code)
 }
+
+// realNodes is the need of a test that uses the testnet.
+func realNodes() error { return testenv.Missing(testenv.Machine, testenv.Built("holon")) }
 
 func onTestnet(run func() int) (code int, err error) {
 	dir, err := os.MkdirTemp("", "clients")
@@ -50,11 +59,6 @@ func onTestnet(run func() int) (code int, err error) {
 			err = down
 		}
 	}()
-	claim, err := claimAddresses(netDir)
-	if err != nil {
-		return 0, err
-	}
-	defer claim.Close()
 	if err := os.Setenv("KUBECONFIG", filepath.Join(netDir, "kubeconfig")); err != nil {
 		return 0, err
 	}
@@ -67,11 +71,11 @@ func testnet(verb string, args ...string) error {
 }
 
 func holon(args ...string) ([]byte, error) {
-	c := exec.Command("../../bin/holon", args...)
+	c := exec.Command(testenv.Bin("holon"), args...)
 	c.Env = append(os.Environ(), "SSL_CERT_FILE="+pebbleTrust.cert)
 	out, err := c.CombinedOutput()
 	if err != nil {
-		return nil, fmt.Errorf("holon %q: %w (is there a bin/holon? 'make build' writes it)\n%s", args, err, out)
+		return nil, fmt.Errorf("holon %q: %w\n%s", args, err, out)
 	}
 	return out, nil
 }
@@ -79,15 +83,16 @@ func holon(args ...string) ([]byte, error) {
 // configOf leads a client to one node.
 func configOf(t *testing.T, node string) *rest.Config {
 	t.Helper()
+	testenv.Need(t, realNodes)
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(clientcmd.NewDefaultClientConfigLoadingRules(),
 		&clientcmd.ConfigOverrides{CurrentContext: node}).ClientConfig()
 	check(t, err)
 	return config
 }
 
-// scaled is how much of something to do: short in 'make test', long in 'make test-long'.
+// scaled is how much of something to do: short in 'make test-system', long in 'make test-long'.
 func scaled(short, long int) int {
-	if os.Getenv("HOLON_TEST_LONG") != "" {
+	if testenv.Long() {
 		return long
 	}
 	return short
@@ -96,6 +101,7 @@ func scaled(short, long int) int {
 // play runs a client until it has seen all that it must.
 func play(t *testing.T, command ...string) {
 	t.Helper()
+	testenv.Need(t, realNodes, testenv.Program(command[0]))
 	out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%q: %v\n%s", command, err, out)
@@ -104,12 +110,7 @@ func play(t *testing.T, command ...string) {
 }
 
 func TestPython(t *testing.T) {
-	if exec.Command(python, "-c", "import kubernetes").Run() != nil {
-		if _, err := exec.LookPath("apt-get"); err != nil {
-			t.Skipf("%s has no module kubernetes, and %v: this is not Debian", python, err)
-		}
-		t.Fatal("the package python3-kubernetes is missing; 'make deps' for tests installs it")
-	}
+	testenv.Need(t, realNodes, testenv.That("the package python3-kubernetes", exec.Command(python, "-c", "import kubernetes").Run()))
 	play(t, python, "python/client.py", "n1")
 }
 

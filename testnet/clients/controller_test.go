@@ -20,6 +20,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/config"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
+
+	"holon/testnet/testenv"
 )
 
 const (
@@ -97,20 +99,6 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// soon waits until look finds nothing missing.
-func soon(t *testing.T, what string, look func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(lookAt) {
-		err := look()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s: %v", patience, what, err)
-		}
-	}
-}
-
 // TestController has a controller make, follow and lose what it owns, and another one, on
 // another node, take over from it.
 func TestController(t *testing.T) {
@@ -132,8 +120,8 @@ func TestController(t *testing.T) {
 			return fmt.Errorf("%+v", d.Status)
 		}
 	}
-	soon(t, "what the ConfigMap wants runs", runs(one, 1, "one"))
-	soon(t, "the controller's Event is there", func() error {
+	testenv.Within(t, patience, "what the ConfigMap wants runs", runs(one, 1, "one"))
+	testenv.Within(t, patience, "the controller's Event is there", func() error {
 		var all eventsv1.EventList
 		if err := one.List(t.Context(), &all, client.InNamespace(namespace)); err != nil {
 			return err
@@ -149,16 +137,16 @@ func TestController(t *testing.T) {
 	two, stopTwo := manage(t, "two", "n2")
 	defer stopTwo()
 	stopOne()
-	soon(t, "the other node has the ConfigMap", func() error {
+	testenv.Within(t, patience, "the other node has the ConfigMap", func() error {
 		if err := two.Get(t.Context(), client.ObjectKeyFromObject(site), site); err != nil {
 			return err
 		}
 		site.Data["replicas"] = "2"
 		return two.Update(t.Context(), site)
 	})
-	soon(t, "the other one leads and scales", runs(two, 2, "two"))
+	testenv.Within(t, patience, "the other one leads and scales", runs(two, 2, "two"))
 	check(t, two.Delete(t.Context(), site))
-	soon(t, "the Deployment goes with its owner", func() error {
+	testenv.Within(t, patience, "the Deployment goes with its owner", func() error {
 		err := two.Get(t.Context(), client.ObjectKeyFromObject(site), &appsv1.Deployment{})
 		if apierrors.IsNotFound(err) {
 			return nil

@@ -19,6 +19,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
+
+	"holon/testnet/testenv"
 )
 
 // requestLimit only keeps a client from hanging: a request that outlasts it has an unknown outcome.
@@ -79,7 +81,7 @@ func (d door) send(ctx context.Context, method, path string, object any) (code i
 func newNamespace(t *testing.T, doors []door, prefix string) string {
 	t.Helper()
 	name := fmt.Sprintf("%s-%08x", prefix, rand.Uint32())
-	soon(t, "a namespace is made", func() error {
+	testenv.Within(t, patience, "a namespace is made", func() error {
 		code, answer := doors[0].send(t.Context(), http.MethodPost, "/api/v1/namespaces", map[string]any{"metadata": metav1.ObjectMeta{Name: name}})
 		if code != http.StatusCreated && code != http.StatusConflict {
 			return fmt.Errorf("%d %s", code, answer)
@@ -87,7 +89,7 @@ func newNamespace(t *testing.T, doors []door, prefix string) string {
 		return nil
 	})
 	for _, d := range doors {
-		soon(t, d.node+" has the namespace", func() error {
+		testenv.Within(t, patience, d.node+" has the namespace", func() error {
 			if code, answer := d.send(t.Context(), http.MethodGet, "/api/v1/namespaces/"+name, nil); code != http.StatusOK {
 				return fmt.Errorf("%d %s", code, answer)
 			}
@@ -163,7 +165,7 @@ func (r register) write(ctx context.Context, d door, saw stored, value string) o
 // settled waits until all nodes show the same value, and returns the last of those reads.
 func (r register) settled(t *testing.T, doors []door) (last operation) {
 	t.Helper()
-	soon(t, "all nodes show the same "+r.name, func() error {
+	testenv.Within(t, patience, "all nodes show the same "+r.name, func() error {
 		for i, d := range doors {
 			_, o := r.read(t.Context(), d)
 			if o.outcome() != done || i > 0 && o.to != last.to {
@@ -236,7 +238,7 @@ func (h *history) awaitWrites(t *testing.T, n int, nodes ...string) {
 	t.Helper()
 	since := time.Now()
 	for _, node := range nodes {
-		soon(t, fmt.Sprintf("%s accepts %d writes of %s", node, n, h.name), func() error {
+		testenv.Within(t, patience, fmt.Sprintf("%s accepts %d writes of %s", node, n, h.name), func() error {
 			all := h.where(func(o operation) bool { return o.node == node && o.began.After(since) })
 			if len(slices.DeleteFunc(slices.Clone(all), func(o operation) bool { return !o.writes() || o.outcome() != done })) < n {
 				return fmt.Errorf("%s; the last: %v", tally(all), all[max(0, len(all)-2):])

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // whileWhole runs a race whose promise holds only among nodes that reach each other. On a starved machine a node may take another
@@ -42,8 +44,9 @@ func verdicts(t *testing.T) (count int) {
 // awaitWhole waits until every node reaches the others.
 func awaitWhole(t *testing.T) {
 	t.Helper()
+	testenv.Need(t, realNodes)
 	for _, node := range nodes {
-		soon(t, node+" reaches every member", func() error {
+		testenv.Within(t, patience, node+" reaches every member", func() error {
 			out, err := holon("--context", node, "status")
 			if err == nil && !bytes.Contains(out, []byte("Every member is reachable.")) {
 				return errors.New(string(out))

@@ -16,6 +16,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/leaderelection"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
+
+	"holon/testnet/testenv"
 )
 
 // awaitVoters waits until every node knows that all three vote. Before that, the cluster cannot do without its first node.
@@ -23,7 +25,7 @@ func awaitVoters(t *testing.T) {
 	t.Helper()
 	awaitWhole(t)
 	for _, node := range nodes {
-		soon(t, node+" knows three voters", func() error {
+		testenv.Within(t, patience, node+" knows three voters", func() error {
 			var quorum struct{ Voters, Next []any }
 			out, err := holon("--context", node, "quorum", "-o", "json")
 			if err == nil && (json.Unmarshal(out, &quorum) != nil || len(quorum.Voters) != len(nodes) || len(quorum.Next) > 0) {
@@ -166,7 +168,7 @@ func (e *election) begin(node string, term context.Context) {
 func (e *election) await(leader string) {
 	e.t.Helper()
 	began := time.Now()
-	soon(e.t, leader+" leads", func() error {
+	testenv.Within(e.t, patience, leader+" leads", func() error {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		if term := e.terms[leader]; term == nil || term.Err() != nil {
@@ -196,7 +198,7 @@ func TestTwoElectionsNeverLeadAtOnce(t *testing.T) {
 // agreed waits until both candidates know that one of them leads, and returns that one first.
 func (e *election) agreed(a, b string) (leader, other string) {
 	e.t.Helper()
-	soon(e.t, "both candidates know who leads", func() error {
+	testenv.Within(e.t, patience, "both candidates know who leads", func() error {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		if leader, other = a, b; e.seen[a] == b {

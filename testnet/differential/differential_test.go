@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"sigs.k8s.io/yaml"
+
+	"holon/testnet/testenv"
 )
 
 var (
@@ -21,6 +23,7 @@ var (
 )
 
 func TestHolonAnswersAsKubernetesDoes(t *testing.T) {
+	testenv.Need(t, testenv.Machine, testenv.Built("holon"))
 	scripts, hooks := readScripts(t), startWebhooks(t)
 	if *kubernetes != "" {
 		control := startKubernetes(t, *kubernetes)

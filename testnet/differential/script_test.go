@@ -2,6 +2,7 @@ package differential
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -10,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // script is a file of requests, which run in a namespace of its name.
@@ -50,7 +53,7 @@ func (s *script) play(t *testing.T, to *server, hooks *webhooks) answers {
 			t.Fatalf("%s has two steps named %q", s.name, st.Name)
 		}
 		var r reply
-		if err := await(func() (err error) {
+		if err := testenv.Poll(context.Background(), patience, func() (err error) {
 			if r, err = to.send(t.Context(), st.request(names)); err == nil && !r.has(st.Until) {
 				err = fmt.Errorf("no %q in %d %.2000s", st.Until, r.code, r.body)
 			}

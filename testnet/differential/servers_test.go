@@ -22,12 +22,18 @@ import (
 	"time"
 
 	"sigs.k8s.io/yaml"
+
+	"holon/testnet/testenv"
 )
 
 const (
 	patience = 2 * time.Minute
-	lookAt   = 100 * time.Millisecond
 )
+
+func TestMain(m *testing.M) {
+	testenv.Isolate(testenv.AsMachine)
+	os.Exit(m.Run())
+}
 
 // server is an API on loopback, and its administrator's credentials.
 type server struct {
@@ -70,21 +76,13 @@ func (s *server) send(ctx context.Context, q request) (reply, error) {
 	return reply{answer.StatusCode, answer.Header.Values("Warning"), body}, err
 }
 
-func await(try func() error) error {
-	for end := time.Now().Add(patience); ; time.Sleep(lookAt) {
-		if err := try(); err == nil || time.Now().After(end) {
-			return err
-		}
-	}
-}
-
 // startHolon starts a testnet of one node.
 func startHolon(t *testing.T) *server {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "differential") // t.TempDir is too long for a socket
 	must(t, err)
 	testnet := func(ctx context.Context, args ...string) error {
-		if out, err := exec.CommandContext(ctx, "../../bin/holon", append([]string{"testnet", "--dir", dir}, args...)...).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(ctx, testenv.Bin("holon"), append([]string{"testnet", "--dir", dir}, args...)...).CombinedOutput(); err != nil {
 			return fmt.Errorf("testnet %s, with the holon of 'make build': %w\n%s", args[0], err, out)
 		}
 		return nil
@@ -132,7 +130,7 @@ func startKubernetes(t *testing.T, bin string) *server {
 		"--advertise-address", "127.0.0.1", "--endpoint-reconciler-type", "none", "--cert-dir", ".", "--token-auth-file", "tokens",
 		"--authorization-mode", "RBAC", "--service-cluster-ip-range", "10.0.0.0/24", "--disable-admission-plugins", "ServiceAccount",
 		"--service-account-key-file", "accounts.key", "--service-account-signing-key-file", "accounts.key", "--service-account-issuer", "test")
-	must(t, await(func() error {
+	must(t, testenv.Poll(context.Background(), patience, func() error {
 		cert, err := os.ReadFile(filepath.Join(dir, "apiserver.crt"))
 		s.tls.RootCAs.AppendCertsFromPEM(cert)
 		r, failed := s.send(t.Context(), request{method: http.MethodGet, path: "/readyz"})

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"syscall"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // The index of a DaemonSet's slot has more than 32 bits.
@@ -23,6 +25,7 @@ spec:
 // A node from each ARM package starts, stores and schedules, and this machine's own program goes on from its disk.
 // No container runs: an emulated program cannot start itself without binfmt_misc, which would change the host.
 func TestARM(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	for arch, emulator := range map[string]string{"armhf": "qemu-arm-static", "arm64": "qemu-aarch64-static"} {
 		t.Run(arch, func(t *testing.T) {
 			dir := t.TempDir()

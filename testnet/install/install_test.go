@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 const (
@@ -31,6 +33,7 @@ func readme(t *testing.T, comment string) []string {
 
 // From two empty machines to a page that both serve, by the README's commands; and back to empty.
 func TestREADME(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	first, second := boot(t, 1, "empty"), boot(t, 2, "empty")
 	var (
 		commands   int
@@ -93,6 +96,7 @@ func (m *machine) serveHello(prefix string) {
 
 // The machine clones what is committed. It borrows Go and its caches, and cannot change them.
 func TestFromSource(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	cache := filepath.Join(t.TempDir(), "cache")
 	overlay(t, host(t, "go env GOCACHE"), cache)
 	m := boot(t, 1, "empty", "--bind="+cache+":/opt/cache",
@@ -106,6 +110,7 @@ func TestFromSource(t *testing.T) {
 }
 
 func TestTarball(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	m := boot(t, 1, "podman")
 	m.give("dist/holon_*_amd64.tar.gz", "")
 	m.run("tar xf holon_*.tar.gz; PREFIX=~/.local holon/install.sh; .local/bin/holon version; test ! -e /etc/holon")
@@ -129,6 +134,7 @@ func TestTarball(t *testing.T) {
 }
 
 func TestPackage(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	m := boot(t, 1, "podman")
 	m.give(thisPackage, "")
 	m.expect("sudo holon up --install", "sudo dpkg -i holon_*.deb")

@@ -13,26 +13,21 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 const (
 	patience    = 3 * time.Minute
 	commandTime = 20 * time.Minute // one of them compiles holon
-	lookEvery   = 250 * time.Millisecond
-	isolated    = "HOLON_TEST_ISOLATED"
 )
 
 // TestMain runs the tests at the top of the checkout, with mounts and a network of their own: a bridge that leads nowhere.
 func TestMain(m *testing.M) {
-	if os.Getenv(isolated) != "" {
-		os.Exit(m.Run())
-	}
-	const prepare = `mount -t tmpfs tmpfs /run; ip link set lo up
-		ip link add lan address 02:00:00:00:00:fe type bridge mcast_snooping 0; ip address add 10.77.0.254/24 dev lan; ip link set lan up
-		program=$(realpath "$0"); cd ../..; exec "$program" "$@"`
-	args := append([]string{"env", isolated + "=1", "unshare", "--net", "--mount", "sh", "-ec", prepare}, os.Args...)
-	fmt.Fprintln(os.Stderr, syscall.Exec("/usr/bin/env", args, os.Environ()))
-	os.Exit(1)
+	testenv.Isolate(testenv.Script(`mount -t tmpfs tmpfs /run
+		ip link add lan address 02:00:00:00:00:fe type bridge mcast_snooping 0; ip address add 10.77.0.254/24 dev lan; ip link set lan up`),
+		func() error { return os.Chdir("../..") })
+	os.Exit(m.Run())
 }
 
 func output(args ...string) (string, error) {
@@ -57,15 +52,12 @@ func host(t *testing.T, script string, args ...string) string {
 // await repeats something until it succeeds with output that matches the pattern.
 func await(t *testing.T, pattern string, try func() (string, error)) string {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(lookEvery) {
-		out, err := try()
-		if err == nil && regexp.MustCompile(pattern).MatchString(out) {
-			return out
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %q: %v\n%s", pattern, err, out)
-		}
-	}
+	var out string
+	testenv.Within(t, patience, "output that matches "+pattern, func() (err error) {
+		out, err = try()
+		return testenv.Unless(err == nil && regexp.MustCompile(pattern).MatchString(out), err, out)
+	})
+	return out
 }
 
 // machine is a Debian 12 under systemd-nspawn.

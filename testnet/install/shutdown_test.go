@@ -2,10 +2,15 @@
 
 package install
 
-import "testing"
+import (
+	"testing"
+
+	"holon/testnet/testenv"
+)
 
 // The last release has written this node's unit and started its pod, and knows nothing of shutdowns.
 func TestShutdownAfterAnUpdate(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	const diary = `sudo holon exec deploy/diary -c writer -- sh -c 'while read line; do echo -n "$line "; done </diary/text'`
 	m := boot(t, 1, "podman")
 	m.importBusybox()

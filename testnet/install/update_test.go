@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 const (
@@ -147,6 +149,7 @@ func (c cluster) upgradeThroughSplits() {
 }
 
 func TestUpdateFromTheFirstRelease(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	c := found(t, released("2738428"))
 	c.undisturbed(t, c.outside(8080), c.upgradeThroughSplits)
 	c[0].run("sudo holon apply -f service.yaml")
@@ -155,12 +158,14 @@ func TestUpdateFromTheFirstRelease(t *testing.T) {
 
 // That version carries connections between machines in its daemon, so docs/updates.md says to keep them on their machines.
 func TestUpdateFromTheFirstServices(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	c := found(t, released("ca05d78"))
 	c[0].run(`sudo holon apply -f service.yaml; sudo holon patch service web -p '{"spec":{"trafficDistribution":"PreferSameNode"}}'`)
 	c.undisturbed(t, c.outside(30080, 80), c.upgradeThroughSplits)
 }
 
 func TestUpdateFromTheLastRelease(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	c := found(t, released(lastRelease))
 	c.slowProbes()
 	c[0].run("sudo holon apply -f service.yaml")
@@ -169,6 +174,7 @@ func TestUpdateFromTheLastRelease(t *testing.T) {
 
 // The next version is this one under another name, which replaces the network process too. Two of three requests cross machines.
 func TestUpdateToTheNextVersion(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	c := found(t, func(m *machine) {
 		m.give(thisPackage, "old.deb")
 		m.give(nextPackage, "new.deb")

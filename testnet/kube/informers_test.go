@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -21,6 +20,8 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"holon/testnet/testenv"
 )
 
 // Each of the clients has its informers moved to another node as often: 20 moves in
@@ -61,7 +62,7 @@ func TestInformersSwitchNodes(t *testing.T) {
 		}
 		churn(t, direct, 2*round+1)
 		for i, m := range all {
-			soon(t, fmt.Sprintf("round %d: what client %d holds is what %s has", round, i, m.node), func() error { return m.compare(t, direct[m.node]) })
+			testenv.Eventually(t, fmt.Sprintf("round %d: what client %d holds is what %s has", round, i, m.node), func() error { return m.compare(t, direct[m.node]) })
 		}
 	}
 	t.Logf("%d informers of %d clients, each moved %d times", clients*len(all[0].informers), clients, rounds)
@@ -180,20 +181,6 @@ func (m *moving) compare(t *testing.T, node *kubernetes.Clientset) error {
 		}
 	}
 	return nil
-}
-
-// soon waits for what look wants.
-func soon(t *testing.T, what string, look func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(lookAt) {
-		err := look()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s: %v", patience, what, err)
-		}
-	}
 }
 
 func (n *testnet) names() (names []string) {

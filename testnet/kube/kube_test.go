@@ -2,46 +2,46 @@ package kube
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"holon/testnet/testenv"
 )
 
-const (
-	nodes    = 4
-	patience = time.Minute // until `eventually` gives up
-	lookAt   = 250 * time.Millisecond
-)
+const nodes = 4
 
-// long is whether there is time (make test-long) to play every session in every state of the cluster.
-var long = os.Getenv("HOLON_TEST_LONG") != ""
+func TestMain(m *testing.M) {
+	testenv.Isolate(testenv.AsMachine)
+	os.Exit(awayFromHub(m))
+}
 
-// programs are, some more of them if a test needs those, where `make build web clients` writes them.
-func programs(t *testing.T, more ...string) string {
-	t.Helper()
-	dir, err := filepath.Abs("../../bin")
+// home is that of all nodes: Podman finds no Docker Hub there, and the testnets find each other's addresses.
+var home string
+
+func awayFromHub(m *testing.M) int {
+	var err error
+	if home, err = os.MkdirTemp("", "home"); err == nil {
+		defer os.RemoveAll(home)
+		err = os.CopyFS(home, os.DirFS("../home"))
+	}
 	if err != nil {
-		t.Fatal(err)
+		fmt.Fprintln(os.Stderr, err)
+		return 1
 	}
-	for _, p := range append(more, "holon", "web", "kubectl", "helm") {
-		if _, err := os.Stat(filepath.Join(dir, p)); err != nil {
-			t.Fatalf("%v; build it with 'make build web clients'", err)
-		}
-	}
-	return dir
+	return m.Run()
 }
 
 // testnet is a cluster of daemons on this machine.
 type testnet struct {
 	t        *testing.T
 	bin, dir string
-	home     string // of its nodes: Podman finds no Docker Hub there
 	runtime  string // process or podman
 	split    bool   // in halves
 }
@@ -53,15 +53,13 @@ func start(t *testing.T, more ...string) *testnet {
 
 func startOn(t *testing.T, runtime string, more ...string) *testnet {
 	t.Helper()
+	testenv.Need(t, testenv.Machine, testenv.Built("holon", "web", "kubectl", "helm"), testenv.Built(more...), testenv.Program("podman", "busybox"))
 	// t.TempDir is too long: Podman allows 50 characters for where it runs.
 	dir, err := os.MkdirTemp("", "kube")
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &testnet{t: t, bin: programs(t, more...), dir: filepath.Join(dir, "net"), home: filepath.Join(dir, "home"), runtime: runtime}
-	if err := os.CopyFS(n.home, os.DirFS("../home")); err != nil {
-		t.Fatal(err)
-	}
+	n := &testnet{t: t, bin: testenv.Bin(), dir: filepath.Join(dir, "net"), runtime: runtime}
 	t.Cleanup(func() {
 		if t.Failed() {
 			n.showLogs()
@@ -70,11 +68,6 @@ func startOn(t *testing.T, runtime string, more ...string) *testnet {
 		_ = os.RemoveAll(dir)
 	})
 	n.verb("up", "--nodes", fmt.Sprint(nodes), "--runtime", runtime)
-	claim, err := claimAddresses(n.dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = claim.Close() })
 	if runtime == "podman" {
 		n.loadImages()
 	}
@@ -107,7 +100,7 @@ func (n *testnet) listen() string {
 func (n *testnet) verb(verb string, args ...string) {
 	n.t.Helper()
 	cmd := exec.Command(filepath.Join(n.bin, "holon"), append([]string{"testnet", verb, "--dir", n.dir}, args...)...)
-	cmd.Env = append(os.Environ(), "PATH="+n.bin+":"+os.Getenv("PATH"), "HOME="+n.home)
+	cmd.Env = append(os.Environ(), "PATH="+n.bin+":"+os.Getenv("PATH"), "HOME="+home)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		n.t.Fatalf("testnet %s: %v\n%s", verb, err, out)
 	}
@@ -191,7 +184,7 @@ func (n *testnet) play(pattern, node string) {
 // replay is play for scripts that this test plays at another point, too. Unless there is time, a short session takes their place.
 func (n *testnet) replay(pattern, node string) {
 	n.t.Helper()
-	if !long {
+	if !testenv.Long() {
 		pattern = "sample.txt"
 	}
 	n.play(pattern, node)
@@ -199,15 +192,10 @@ func (n *testnet) replay(pattern, node string) {
 
 // eventually repeats a command until it succeeds, or fails if negated.
 func eventually(ts *testscript.TestScript, neg bool, args []string) {
-	for deadline := time.Now().Add(patience); ; time.Sleep(lookAt) {
+	ts.Check(testenv.Poll(context.Background(), testenv.Patience, func() error {
 		err := ts.Exec(args[0], args[1:]...)
-		if (err != nil) == neg {
-			return
-		}
-		if time.Now().After(deadline) {
-			ts.Fatalf("not within %v: %v: %v", patience, args, err)
-		}
-	}
+		return testenv.Unless((err != nil) == neg, args, err)
+	}))
 }
 
 // code runs a command that must end with an exit code.
@@ -281,9 +269,6 @@ func (n *testnet) inHalves(play func(half *testnet)) {
 // TestOldKubectl plays the basics with the kubectl of Debian 12, which is 1.20.
 func TestOldKubectl(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("apt-get"); err != nil {
-		t.Skipf("%v: only Debian has the package", err)
-	}
 	start(t, "kubectl-debian").play("old_kubectl.txt", "n3")
 }
 

@@ -9,12 +9,13 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // api speaks to a daemon's socket, connection by connection: what it reaches is
@@ -110,7 +111,7 @@ func (l *ledger) await(t testing.TB, more int) {
 func (l *ledger) stalls(t testing.TB) {
 	t.Helper()
 	seen := -1
-	eventually(t, "no write is acknowledged", func() error {
+	testenv.Eventually(t, "no write is acknowledged", func() error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if seen == l.acks {
@@ -209,7 +210,7 @@ func TestKilledWhileClientsWrite(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			t.Parallel()
 			rounds := 4
-			if os.Getenv("HOLON_TEST_LONG") != "" {
+			if testenv.Long() {
 				rounds = 100
 			}
 			n := up(t, 3, "process")
@@ -226,14 +227,14 @@ func TestKilledWhileClientsWrite(t *testing.T) {
 				if what == "node" {
 					n.must("kill", "n1") // and all that it runs
 				}
-				eventually(t, "n1 is gone", func() error {
+				testenv.Eventually(t, "n1 is gone", func() error {
 					if s := n.node("n1"); s.State == "running" {
 						return fmt.Errorf("%+v", s)
 					}
 					return nil
 				})
 				n.must("start", "n1")
-				eventually(t, "n1 answers", func() error {
+				testenv.Eventually(t, "n1 answers", func() error {
 					_, err := a.values()
 					return err
 				})
@@ -248,7 +249,7 @@ func TestKilledWhileClientsWrite(t *testing.T) {
 			n.must("heal")
 			for _, node := range n.names() {
 				peer := newAPI(n.at("net", node, "holon.sock"))
-				eventually(t, node+" has every acknowledged write", func() error { return l.check(peer) })
+				testenv.Eventually(t, node+" has every acknowledged write", func() error { return l.check(peer) })
 			}
 			t.Logf("%d kills, %d writes acknowledged", rounds, l.acks)
 		})

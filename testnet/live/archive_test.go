@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // oddFiles fills a directory with what a copy could get wrong. Its file starts is that of the pod in counting.
@@ -60,7 +62,7 @@ func TestVolumesTravelAsArchives(t *testing.T) {
 		}
 		started := func(want string) {
 			t.Helper()
-			eventually(t, "the pod has "+want, func() error { return logged(n.ask("n1", "logs", "db-0"), "starts: "+want) })
+			testenv.Eventually(t, "the pod has "+want, func() error { return logged(n.ask("n1", "logs", "db-0"), "starts: "+want) })
 		}
 		first, files := packed(t, "first")
 		ended(t, n.feed("n1", first, "volume", "import", "data", "--node", "n2"), 0, "persistentvolumeclaim/data created", "on n2: 10 files")
@@ -87,7 +89,7 @@ func TestVolumesTravelAsArchives(t *testing.T) {
 		r := ended(t, n.feed("n3", second, "volume", "import", "data", "--replace"), 0, "the earlier volume is kept")
 		started("second start")
 		undo := regexp.MustCompile(`to go back: +holon (.*)`).FindStringSubmatch(r.out)[1]
-		eventually(t, "the import is undone", func() error { return says(n.ask("n2", strings.Fields(undo)...), "default/data") })
+		testenv.Eventually(t, "the import is undone", func() error { return says(n.ask("n2", strings.Fields(undo)...), "default/data") })
 		started("first start start")
 
 		ended(t, n.ask("n1", "volume", "ls"), 0, "BACKUP", "none")
@@ -140,7 +142,7 @@ func TestAKilledDaemonLeavesNoHalfImportOrExport(t *testing.T) {
 	archive := noise(t, 96)
 	volumes := func(pattern string, want int) {
 		t.Helper()
-		eventually(t, fmt.Sprintf("n2 has %d of %s", want, pattern), func() error {
+		testenv.Eventually(t, fmt.Sprintf("n2 has %d of %s", want, pattern), func() error {
 			if found, _ := filepath.Glob(n.at("net", "n2", "process", "volumes", pattern)); len(found) != want {
 				return fmt.Errorf("it has %v", found)
 			}
@@ -154,7 +156,7 @@ func TestAKilledDaemonLeavesNoHalfImportOrExport(t *testing.T) {
 	}
 	restart := func(node string) {
 		n.must("start", node)
-		eventually(t, "n1 reaches n2", func() error { return says(n.ask("n1", "status"), "Every member is reachable") })
+		testenv.Eventually(t, "n1 reaches n2", func() error { return says(n.ask("n1", "status"), "Every member is reachable") })
 	}
 	ended(t, n.feed("n1", archive, "volume", "import", "data", "--node", "n2"), 0)
 	n.awaitOutput("n1", "Bound", "get", "pvc", "data", "-o", "jsonpath={.status.phase}")
@@ -236,7 +238,7 @@ func TestAComposeVolumeIsImportedBeforeAndAfterItsFirstUp(t *testing.T) {
 	}
 	reads := func(text string) {
 		t.Helper()
-		eventually(t, "the service has "+text, func() error { return logged(n.ask("n1", "logs", "-n", "shop", "deploy/reader"), "has "+text) })
+		testenv.Eventually(t, "the service has "+text, func() error { return logged(n.ask("n1", "logs", "-n", "shop", "deploy/reader"), "has "+text) })
 	}
 	load("before", "--node", "n2") // not the project's node
 	ended(t, compose("up", "-d"), 0)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // madeBy is a file beside the programs under test.
@@ -44,7 +46,7 @@ func serve(t testing.TB, address string, args ...string) (stop func()) {
 			t.Logf("the server at %s said:\n%s", address, &said)
 		}
 	})
-	eventually(t, args[0]+" listens", func() error {
+	testenv.Eventually(t, args[0]+" listens", func() error {
 		conn, err := net.Dial("tcp", address)
 		if err == nil {
 			conn.Close()
@@ -146,7 +148,7 @@ spec:
 // awaitCommits returns how many transactions pgbench has committed, once they are more than some.
 func (n *network) awaitCommits(least int) (commits int) {
 	n.t.Helper()
-	eventually(n.t, "pgbench commits", func() error {
+	testenv.Eventually(n.t, "pgbench commits", func() error {
 		r := n.ask("n1", "exec", "pg-0", "--", "psql", "-Atc", "select count(*) from pgbench_history")
 		if _, err := fmt.Sscan(r.out, &commits); err != nil || commits <= least {
 			return fmt.Errorf("no more than %d: %v", least, r)
@@ -176,9 +178,7 @@ func wantSoundPostgres(t testing.TB, dir string, dump bool, least int) {
 
 // TestBackupsOfPostgreSQL backs a busy server up in each mode to each kind of target.
 func TestBackupsOfPostgreSQL(t *testing.T) {
-	if !long() {
-		t.Skip("it needs real servers; 'make test-volumes' runs it")
-	}
+	testenv.Need(t, testenv.Hours)
 	ssh := newSSHServer(t)
 	bucket, _ := serveS3(t)
 	n := up(t, 2, "podman")
@@ -210,9 +210,7 @@ func TestBackupsOfPostgreSQL(t *testing.T) {
 
 // TestBackupServersInTrouble covers what SFTP and S3 servers do to their users.
 func TestBackupServersInTrouble(t *testing.T) {
-	if !long() {
-		t.Skip("it needs real servers; 'make test-volumes' runs it")
-	}
+	testenv.Need(t, testenv.Hours)
 	ssh := newSSHServer(t)
 	bucket, stopS3 := serveS3(t)
 	n := up(t, 2, "process")

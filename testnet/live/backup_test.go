@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // bank runs SQLite on n1. Each transaction adds a row and counts it in another table.
@@ -67,7 +69,7 @@ func (n *network) openBank() {
 // awaitRowsAbove returns how many transactions bank has committed, once they are more than some.
 func (n *network) awaitRowsAbove(least int) (rows int) {
 	n.t.Helper()
-	eventually(n.t, "SQLite writes", func() error {
+	testenv.Eventually(n.t, "SQLite writes", func() error {
 		r := n.ask("n1", "exec", "bank-0", "--", "sh", "-c", `sqlite3 $HOLON_POD_DIR/mnt/bank.db "select n from total"`)
 		if _, err := fmt.Sscan(r.out, &rows); err != nil || rows <= least {
 			return fmt.Errorf("no more than %d rows: %v", least, r)
@@ -107,7 +109,7 @@ func (n *network) refuses(words string, args ...string) {
 
 func (n *network) awaitSentence(node, words string) {
 	n.t.Helper()
-	eventually(n.t, "the status of "+node, func() error { return says(n.ask(node, "status"), words) })
+	testenv.Eventually(n.t, "the status of "+node, func() error { return says(n.ask(node, "status"), words) })
 }
 
 // TestBackupsOfSQLite sets backups up with one line while SQLite writes, and has restic read them.
@@ -204,9 +206,7 @@ volumes:
 
 // TestDaemonKilledDuringAFreeze kills only the daemon, so that the pod stays frozen until the next one starts.
 func TestDaemonKilledDuringAFreeze(t *testing.T) {
-	if !long() {
-		t.Skip("it writes much; 'make test-volumes' runs it")
-	}
+	testenv.Need(t, testenv.Hours)
 	eachRuntime(t, func(t *testing.T, runtime string) {
 		n := up(t, 2, runtime)
 		n.openBank()

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 const floatingProject = `
@@ -47,7 +49,7 @@ func TestComposePortsOnAFloatingAddress(t *testing.T) {
 	}
 	awaitPage := func() {
 		t.Helper()
-		eventually(t, "the page at the floating address", func() error {
+		testenv.Eventually(t, "the page at the floating address", func() error {
 			if page, err := get(address + ":8085"); err != nil || page != "hello" {
 				return fmt.Errorf("got %q, %v", page, err)
 			}
@@ -58,7 +60,7 @@ func TestComposePortsOnAFloatingAddress(t *testing.T) {
 	expect(compose(8085, "up", "--address", address), 1, "'holon address add "+address+"'")
 	n.awaitOutput("n1", "", "get", "deploy,svc", "-n", "site", "-o", "name")
 	n.apply("n1", fmt.Sprintf(rival, 8087))
-	eventually(t, "a Service on the nodes' own addresses", func() error {
+	testenv.Eventually(t, "a Service on the nodes' own addresses", func() error {
 		if r := n.ask("n1", "why", "service/rival"); !strings.Contains(r.out, "it answers on the nodes' own addresses") {
 			return fmt.Errorf("%v", r)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"holon/testnet/live/hosts"
 	"holon/testnet/story"
+	"holon/testnet/testenv"
 )
 
 const (
@@ -40,7 +41,7 @@ func (p *performer) busy() error {
 
 // spin keeps all hosts busy, and looks after the kept replicas meanwhile.
 func (p *performer) spin() error {
-	lasts := map[bool]time.Duration{false: busyBriefly, true: busyLong}[long()]
+	lasts := map[bool]time.Duration{false: busyBriefly, true: busyLong}[testenv.Long()]
 	ended, end := make(chan error, 1), time.Now().Add(lasts)
 	go func() {
 		ended <- hosts.Each(slices.Repeat(p.fabric.Hosts, spinnersPerHost), func(h *hosts.Host) error { return spinUntil(p.t.Context(), h, end) })

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // TestACloneIsNamed: a copy of a machine starts beside it. Each member says so, and so do
@@ -17,7 +19,7 @@ func TestACloneIsNamed(t *testing.T) {
 		return startDaemon(t, filepath.Join(base, name), loneAddress(), nil, "--name", name, "--join", first.must("token", "create")).awaitUp()
 	}
 	third, original := join("third"), join("box2")
-	eventually(t, "box2 is a member", func() error { return sees(third, "box2") })
+	testenv.Eventually(t, "box2 is a member", func() error { return sees(third, "box2") })
 
 	if r := command(t, "", "down", "--data-dir", original.dir); r.code != 0 {
 		t.Fatal(r)
@@ -32,7 +34,7 @@ func TestACloneIsNamed(t *testing.T) {
 		startDaemon(t, copied, loneAddress(), nil, "--name", "box2").awaitUp(),
 	} {
 		// On loopback all dial from one address.
-		eventually(t, "the clone is named", func() error {
+		testenv.Eventually(t, "the clone is named", func() error {
 			status := d.ask("status")
 			return errors.Join(says(status, "box2 runs on two machines"), says(status, "The machine at 127.0.0.1"))
 		})

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // composeOverride adds a service to examples/compose.yaml that is built, and that prints all it was given.
@@ -47,7 +49,7 @@ func TestComposeFileRuns(t *testing.T) {
 	holon("n2", "apply", "-f", "compose.yaml", "-f", "compose.override.yaml")
 	awaitPage := func(want string) {
 		t.Helper()
-		eventually(t, "the page at the published port", func() error {
+		testenv.Eventually(t, "the page at the published port", func() error {
 			address := n.on("n1", "get", "pods", "-n", "hello", "-l", "compose.holon.dev/service=web",
 				"-o", "jsonpath={.items[*].status.hostIP}")
 			if address == "" {
@@ -60,7 +62,7 @@ func TestComposeFileRuns(t *testing.T) {
 		})
 	}
 	awaitPage("hi")
-	eventually(t, "the reporter's line", func() error {
+	testenv.Eventually(t, "the reporter's line", func() error {
 		const want = "reporter | 1234 5$$ $(HOME) $(PRICE) noted s3cret noted hi\n"
 		if got := holon("n2", "compose", "-f", "compose.yaml", "logs", "reporter"); got != want {
 			return fmt.Errorf("got %q, want %q", got, want)

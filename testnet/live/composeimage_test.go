@@ -11,6 +11,7 @@ import (
 
 	"holon/runtime"
 	"holon/testnet/registry"
+	"holon/testnet/testenv"
 )
 
 // composeDatabase has no volume and no health check but those of its image, and runs on another node than the one that is asked.
@@ -32,6 +33,7 @@ services:
 
 // TestComposeFollowsAnImage has two nodes with a Podman each, so that a name can stand for two images.
 func TestComposeFollowsAnImage(t *testing.T) {
+	testenv.Need(t, realNodes)
 	hub, base := registry.Start(t), t.TempDir()
 	program, err := os.ReadFile("/bin/busybox")
 	if err != nil {
@@ -53,7 +55,7 @@ func TestComposeFollowsAnImage(t *testing.T) {
 	_, urlB := podmanURL(t)
 	a := startOnPodman(t, filepath.Join(base, "a"), urlA)
 	b := startOnPodman(t, filepath.Join(base, "b"), urlB, "--join", a.must("token", "create"))
-	eventually(t, "b is ready", func() error { return says(a.ask("get", "node", "b"), " Ready ") })
+	testenv.Eventually(t, "b is ready", func() error { return says(a.ask("get", "node", "b"), " Ready ") })
 	file := filepath.Join(base, "compose.yaml")
 	write := func(image string) {
 		if err := os.WriteFile(file, fmt.Appendf(nil, composeDatabase, image), 0o644); err != nil {

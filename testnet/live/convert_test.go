@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // TestAVolumeIsConvertedAndBack converts the volume of a pod that keeps writing, moves it while it is replicated, and converts it
@@ -15,7 +17,7 @@ func TestAVolumeIsConvertedAndBack(t *testing.T) {
 	net.apply("n1", manifest)
 	started := func(times int, class string) (node string) {
 		t.Helper()
-		eventually(t, fmt.Sprintf("start %d finds all that was written before", times), func() error {
+		testenv.Eventually(t, fmt.Sprintf("start %d finds all that was written before", times), func() error {
 			pods, err := net.pods("n1", "app=ledger")
 			if err != nil || len(pods) != 1 || !pods[0].ready() {
 				return fmt.Errorf("%v %v", describe(pods), err)
@@ -40,7 +42,7 @@ func TestAVolumeIsConvertedAndBack(t *testing.T) {
 
 	net.on(other, "volume", "convert", "data-ledger-0", "replicated")
 	started(2, "replicated")
-	eventually(t, "it has its copy", func() error { return says(net.ask(other, "volume", "ls"), "primary, healthy 2/2") })
+	testenv.Eventually(t, "it has its copy", func() error { return says(net.ask(other, "volume", "ls"), "primary, healthy 2/2") })
 	if r := net.ask(first, "volume", "promote", "data-ledger-0", other, "--force"); r.code == 0 || !strings.Contains(r.err, "volume move") {
 		t.Errorf("a promotion while the primary works: %v", r)
 	}
@@ -58,6 +60,6 @@ func TestAVolumeIsConvertedAndBack(t *testing.T) {
 		t.Fatalf("it does not say how to remove the two images: %q", lines)
 	}
 	for _, image := range remove[2:] {
-		eventually(t, "an image is removed", func() error { return says(net.ask(first, "volume", "rm", image), "removed") })
+		testenv.Eventually(t, "an image is removed", func() error { return says(net.ask(first, "volume", "rm", image), "removed") })
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // copiesOf lists the files that a node keeps for Snapshots.
@@ -23,7 +25,7 @@ func (n *network) copiesOf(node string) (names []string) {
 // awaitCopies waits until a node keeps so many copies.
 func (n *network) awaitCopies(node string, want int) {
 	n.t.Helper()
-	eventually(n.t, fmt.Sprintf("%s keeps %d copies", node, want), func() error {
+	testenv.Eventually(n.t, fmt.Sprintf("%s keeps %d copies", node, want), func() error {
 		if got := n.copiesOf(node); len(got) != want {
 			return fmt.Errorf("it keeps %q", got)
 		}

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // daemon is one `holon up` that a test started by itself, without a testnet.
@@ -99,7 +101,7 @@ func (d *daemon) endNetwork() {
 	if err != nil || json.Unmarshal(text, &p) != nil {
 		return
 	}
-	eventually(d.t, "the network process ends", func() error {
+	testenv.Eventually(d.t, "the network process ends", func() error {
 		line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.PID))
 		if err == nil && strings.Contains(string(line), "\x00network\x00"+d.dir+"\x00") {
 			return fmt.Errorf("process %d is there", p.PID)
@@ -133,7 +135,7 @@ func (d *daemon) must(args ...string) string {
 // awaitUp waits until the daemon serves.
 func (d *daemon) awaitUp() *daemon {
 	d.t.Helper()
-	eventually(d.t, d.dir+" is up", func() error {
+	testenv.Eventually(d.t, d.dir+" is up", func() error {
 		select {
 		case <-d.exited:
 			d.t.Fatalf("the daemon ended: %s", d.words)

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"holon/testnet/testenv"
 )
 
 const hubProject = `
@@ -78,7 +80,7 @@ func TestDevicesAndNFS(t *testing.T) {
 		"--runtime", "podman", "--podman-url", url, "--service-path", "none", "--pod-range", "none", "--testnet-devices", base).awaitUp()
 	shows := func(what string, args []string, words ...string) {
 		t.Helper()
-		eventually(t, what, func() error { return says(d.ask(args...), words...) })
+		testenv.Eventually(t, what, func() error { return says(d.ask(args...), words...) })
 	}
 	node, logs := []string{"describe", "node", "n"}, []string{"compose", "-f", at("compose.yaml"), "logs"}
 	shows("the node offers the stick", node, "serial.holon.dev/Zigbee-if00:", "1")

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 func itoa(n int) string { return fmt.Sprint(n) }
@@ -68,7 +70,7 @@ func TestDiskFillsUp(t *testing.T) {
 	if out := d.must("status"); !strings.Contains(out, "disk full") {
 		t.Errorf("its status does not speak of the disk: %s", out)
 	}
-	eventually(t, "its peer shows that it cannot store", func() error {
+	testenv.Eventually(t, "its peer shows that it cannot store", func() error {
 		if out := peer.must("describe", "node", "small"); !strings.Contains(out, "DiskFailure") {
 			return fmt.Errorf("%s", out)
 		}
@@ -83,7 +85,7 @@ func TestDiskFillsUp(t *testing.T) {
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the node takes writes again", func() error {
+	testenv.Eventually(t, "the node takes writes again", func() error {
 		if r := d.apply(configMap("after", "k", "v")); r.code != 0 {
 			return fmt.Errorf("%v", r)
 		}
@@ -91,7 +93,7 @@ func TestDiskFillsUp(t *testing.T) {
 	})
 	for _, name := range append(written, "before", "after", "elsewhere") {
 		for _, node := range []*daemon{d, peer} {
-			eventually(t, "both have "+name, func() error {
+			testenv.Eventually(t, "both have "+name, func() error {
 				if r := node.ask("get", "configmap", name); r.code != 0 {
 					return fmt.Errorf("%v", r)
 				}
@@ -138,7 +140,7 @@ func TestDiskFailsInABurst(t *testing.T) {
 				if err := l.check(a); err != nil {
 					t.Errorf("reads while the disk is %s: %v", name, err)
 				}
-				eventually(t, "its status says what is wrong", func() error {
+				testenv.Eventually(t, "its status says what is wrong", func() error {
 					if out := d.must("status"); !strings.Contains(out, fault.says) {
 						return fmt.Errorf("%s", out)
 					}
@@ -149,7 +151,7 @@ func TestDiskFailsInABurst(t *testing.T) {
 			}
 			end()
 			for _, node := range []*api{a, newAPI(peer.socket())} {
-				eventually(t, "every acknowledged write is here and there", func() error { return l.check(node) })
+				testenv.Eventually(t, "every acknowledged write is here and there", func() error { return l.check(node) })
 			}
 		})
 	}
@@ -252,7 +254,7 @@ func TestOldStatePutBack(t *testing.T) {
 		n.must("kill", "n2")
 		damage.spoil()
 		n.must("start", "n2")
-		eventually(t, "n2 says that "+damage.says, func() error {
+		testenv.Eventually(t, "n2 says that "+damage.says, func() error {
 			if words := n.must("logs", "n2"); !strings.Contains(words, damage.says) {
 				return fmt.Errorf("%s", words)
 			}
@@ -316,7 +318,7 @@ func TestDeadPodman(t *testing.T) {
 	n.deployWeb(2)
 	before, runs := n.awaitServing("n1", 2)
 	n.killService()
-	eventually(t, "the node says that Podman does not answer", func() error {
+	testenv.Eventually(t, "the node says that Podman does not answer", func() error {
 		if out := n.on("n1", "describe", "node", "n1"); !strings.Contains(out, "Podman") || !strings.Contains(out, "False") {
 			return fmt.Errorf("%s", out)
 		}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 const boxImage = "localhost/holon-tools:live"
@@ -33,7 +35,7 @@ func TestEverydayVerbs(t *testing.T) {
 			t.Errorf("drain of the only node: %v", r)
 		}
 		n.on("n1", "scale", "deploy/web", "--replicas", "2")
-		eventually(t, "rollout status ends with the reason", func() error {
+		testenv.Eventually(t, "rollout status ends with the reason", func() error {
 			r := n.ask("n1", "rollout", "status", "deploy/web", "--timeout", "100ms")
 			if r.code != 1 || !strings.Contains(r.err, "slot 1: 0/1 nodes are available") {
 				return fmt.Errorf("%v", r)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // greedy is a pod that writes more than it may once it is told to.
@@ -40,13 +42,13 @@ func TestWhoWritesTooMuch(t *testing.T) {
 			}
 			return nil
 		}
-		eventually(t, "it is evicted", evicted)
+		testenv.Eventually(t, "it is evicted", evicted)
 		if said := n.on("n1", "describe", "pod", "writer"); !strings.Contains(said, `Usage of EmptyDir volume "scratch" exceeds the limit "1Mi".`) {
 			t.Errorf("it is described as\n%s", said)
 		}
 		n.must("kill", "n1")
 		n.must("start", "n1")
-		eventually(t, "it stays evicted", evicted)
+		testenv.Eventually(t, "it stays evicted", evicted)
 		n.on("n1", "delete", "pod", "writer")
 	})
 }
@@ -105,18 +107,18 @@ func TestNoMemoryLeft(t *testing.T) {
 			return nil
 		}
 	}
-	eventually(t, "one pod is on each node", on("n1 n2"))
+	testenv.Eventually(t, "one pod is on each node", on("n1 n2"))
 	low := regexp.MustCompile(`(?m)^MemAvailable:.*$`).ReplaceAll(truth, []byte("MemAvailable: 80000 kB"))
 	if err := os.WriteFile(told, low, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the bare pod is evicted", func() error {
+	testenv.Eventually(t, "the bare pod is evicted", func() error {
 		if row := n.on("n2", "get", "pod", "bare"); !strings.Contains(row, "0/1     Evicted") {
 			return fmt.Errorf("it is shown as %s", row)
 		}
 		return nil
 	})
-	eventually(t, "both others are on n2", on("n2 n2"))
+	testenv.Eventually(t, "both others are on n2", on("n2 n2"))
 	if said := n.on("n2", "status"); !strings.Contains(said, "n1 is short of memory") {
 		t.Errorf("the status is\n%s", said)
 	}

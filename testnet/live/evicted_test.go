@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // hopeless is the exit code with which a daemon says that it need not be started again.
@@ -39,15 +41,15 @@ func TestEvictedMeansEvicted(t *testing.T) {
 	dir, ip := filepath.Join(base, "second"), loneAddress()
 	boot := func(flags ...string) *daemon { return startDaemon(t, dir, ip, nil, flags...) }
 	second := boot("--join", token).awaitUp()
-	eventually(t, "the second is a member", func() error { return sees(first, "second") })
+	testenv.Eventually(t, "the second is a member", func() error { return sees(first, "second") })
 
 	if r := first.apply(pinned); r.code != 0 {
 		t.Fatal(r)
 	}
-	eventually(t, "the claim has its data there", func() error { return says(first.ask("volume", "ls"), "default/data", "second", "bound") })
+	testenv.Eventually(t, "the claim has its data there", func() error { return says(first.ask("volume", "ls"), "default/data", "second", "bound") })
 
 	evesSerial := regexp.MustCompile(`[0-9a-f]{32}`).FindString(second.ask("kubeconfig", "--user", "eve").err)
-	eventually(t, "the first hears of eve", func() error { return says(first.ask("get", "issuedcredentials"), "eve") })
+	testenv.Eventually(t, "the first hears of eve", func() error { return says(first.ask("get", "issuedcredentials"), "eve") })
 	ownersAccess := func() result { // with the second's kubeconfig, at the first
 		config, server := []byte(first.must("kubeconfig", "--data-dir", dir)), regexp.MustCompile(`server: \S+`)
 		config = server.ReplaceAll(config, []byte(server.FindString(first.must("kubeconfig"))))
@@ -88,13 +90,13 @@ func TestEvictedMeansEvicted(t *testing.T) {
 	}
 
 	again := boot("--join", first.must("token", "create")).awaitUp()
-	eventually(t, "a new token brings it back", func() error { return sees(first, "second") })
+	testenv.Eventually(t, "a new token brings it back", func() error { return sees(first, "second") })
 	if r := ownersAccess(); r.code != 0 {
 		t.Errorf("the kubeconfig of the new member: %v", r)
 	}
 	again.stop()
 	boot("--join", token).awaitUp() // the unit still says so, and it is a member
-	eventually(t, "it stays one", func() error { return sees(first, "second") })
+	testenv.Eventually(t, "it stays one", func() error { return sees(first, "second") })
 	if _, err := os.Stat(filepath.Join(dir, "identity.json.left")); err != nil {
 		t.Error(err)
 	}

@@ -3,6 +3,8 @@ package live
 import (
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // TestPowerCutOfTheScheduler cuts the power of the node that schedules a
@@ -16,7 +18,7 @@ func TestPowerCutOfTheScheduler(t *testing.T) {
 		witness := others(n.names(), victim)[0]
 		began := time.Now()
 		n.must("kill", victim)
-		eventually(t, "six replicas serve without "+victim, func() error { return n.served(witness, 6, victim) })
+		testenv.Eventually(t, "six replicas serve without "+victim, func() error { return n.served(witness, 6, victim) })
 		t.Logf("all replicas serve %.1f s after the power cut of the scheduler", time.Since(began).Seconds())
 		if next := n.scheduler(witness, "deploy/web"); next == victim || next == "" {
 			t.Errorf("%q schedules after the power cut of %s", next, victim)
@@ -42,10 +44,10 @@ func TestPartitionAndHeal(t *testing.T) {
 		n.on("n2", "patch", "configmap", "web", "-p", `{"data":{"colour":"blue"}}`)
 		n.on("n4", "patch", "configmap", "web", "-p", `{"data":{"size":"large"}}`)
 		for _, node := range []string{"n1", "n2", "n3"} {
-			eventually(t, "the large side serves seven by itself", func() error { return n.served(node, 7, "") })
+			testenv.Eventually(t, "the large side serves seven by itself", func() error { return n.served(node, 7, "") })
 		}
 		for _, node := range []string{"n4", "n5"} {
-			eventually(t, "the small side serves five by itself", func() error { return n.served(node, 5, "") })
+			testenv.Eventually(t, "the small side serves five by itself", func() error { return n.served(node, 5, "") })
 		}
 		began := time.Now()
 		n.must("heal")

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // gitServer serves one repository with git's own backend.
@@ -170,7 +172,7 @@ func TestFollowingThroughASplit(t *testing.T) {
 
 	// n1 applies a commit that the other side never sees. Its writes are given the higher Lamport times.
 	n.must("partition", "n1|n2,n3")
-	eventually(t, "n1 is alone", func() error {
+	testenv.Eventually(t, "n1 is alone", func() error {
 		if r := n.ask("n1", "get", "nodes"); strings.Count(r.out, "NotReady")+strings.Count(r.out, "Unknown") < 2 {
 			return fmt.Errorf("%v", r)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"holon/testnet/live/hosts"
+	"holon/testnet/testenv"
 )
 
 // openToAll makes a node enforce a policy, and denies nothing.
@@ -28,6 +29,7 @@ type badDays struct {
 
 // TestBadDaysOfAHost: whatever has happened, `holon down` leaves the host's network as it was found.
 func TestBadDaysOfAHost(t *testing.T) {
+	testenv.Need(t, realNodes)
 	d := &badDays{performer: &performer{t: t}}
 	t.Cleanup(func() { d.close(t) })
 	d.must(d.boot(2))

@@ -13,14 +13,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 const (
-	patience    = time.Minute // until a wait counts as failed
+	patience    = testenv.Patience // until a wait counts as failed
 	lookEvery   = 50 * time.Millisecond
-	pauseMax    = time.Second
 	commandTime = 2 * time.Minute  // until a command counts as hanging
 	upTime      = 90 * time.Second // until a small testnet has to be Ready
 	timePerNode = 3 * time.Second  // a large one takes longer over everything
@@ -28,14 +30,16 @@ const (
 	manifest    = "../../examples/web.yaml"
 )
 
-// Programs under test; HOLON_BIN names another directory than bin.
-var holonProgram, webProgram string
+// Programs under test.
+var holonProgram, webProgram = testenv.Bin("holon"), testenv.Bin("web")
+
+// realNodes is the need of every test here that runs a program.
+var realNodes = sync.OnceValue(func() error {
+	return testenv.Missing(testenv.Machine, testenv.Built("holon", "web"), testenv.Program("podman", "busybox", "iptables", "nft", "nsenter", "unshare"))
+})
 
 func TestMain(m *testing.M) {
-	if err := findPrograms(); err != nil {
-		fmt.Fprintln(os.Stderr, "testnet/live:", err)
-		os.Exit(1)
-	}
+	testenv.Isolate(testenv.AsMachine)
 	os.Exit(awayFromHub(m))
 }
 
@@ -44,40 +48,14 @@ func awayFromHub(m *testing.M) int {
 	home, err := os.MkdirTemp("", "home")
 	if err == nil {
 		defer os.RemoveAll(home)
-		err = errors.Join(os.CopyFS(home, os.DirFS("../home")), os.Setenv("HOME", home))
+		err = errors.Join(os.CopyFS(home, os.DirFS("../home")), os.Setenv("HOME", home),
+			os.Setenv("PATH", testenv.Bin()+":"+os.Getenv("PATH"))) // nodes inherit it: with the process runtime this is where pods find `web`
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "testnet/live:", err)
 		return 1
 	}
 	return m.Run()
-}
-
-func findPrograms() error {
-	if os.Geteuid() != 0 {
-		return fmt.Errorf("these tests make mounts, network namespaces and containers: run them as root, or by 'make test', which uses sudo")
-	}
-	dir := os.Getenv("HOLON_BIN")
-	if dir == "" {
-		dir = "../../bin"
-	}
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return err
-	}
-	holonProgram, webProgram = filepath.Join(dir, "holon"), filepath.Join(dir, "web")
-	for _, p := range []string{holonProgram, webProgram} {
-		if _, err := os.Stat(p); err != nil {
-			return fmt.Errorf("%w; build it with 'make build web'", err)
-		}
-	}
-	for _, p := range []string{"podman", "ip", "iptables", "nft", "nsenter", "unshare", "mount"} {
-		if _, err := exec.LookPath(p); err != nil {
-			return fmt.Errorf("%w; 'make deps' installs what is missing", err)
-		}
-	}
-	// Nodes inherit it: with the process runtime this is where pods find `web`.
-	return os.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 }
 
 // result is what one command came to.
@@ -103,6 +81,7 @@ func execute(t testing.TB, stdin, program string, args ...string) result {
 
 func executeWithin(t testing.TB, limit time.Duration, stdin, program string, args ...string) result {
 	t.Helper()
+	testenv.Need(t, realNodes)
 	cmd := exec.Command(program, args...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "KUBECONFIG=") })
 	var out, problem bytes.Buffer
@@ -139,6 +118,7 @@ func up(t testing.TB, n int, runtime string) *network {
 // upWith is up with any version of holon. Nodes that are started later run the present one.
 func upWith(t testing.TB, program string, n int, runtime string) *network {
 	t.Helper()
+	testenv.Need(t, realNodes)
 	dir, err := os.MkdirTemp("", "live")
 	if err != nil {
 		t.Fatal(err)
@@ -156,7 +136,6 @@ func upWith(t testing.TB, program string, n int, runtime string) *network {
 	if r.code != 0 {
 		t.Fatalf("testnet up: %v", r)
 	}
-	net.claimAddresses()
 	t.Logf("%d nodes Ready after %.1f s", n, time.Since(began).Seconds())
 	return net
 }
@@ -355,7 +334,7 @@ func (n *network) pods(node, selector string) ([]pod, error) {
 // run that each of them answered with.
 func (n *network) awaitServing(node string, want int) (byName map[string]pod, runs map[string]string) {
 	n.t.Helper()
-	eventually(n.t, fmt.Sprintf("%s sees exactly %d replicas serve", node, want), func() error {
+	testenv.Eventually(n.t, fmt.Sprintf("%s sees exactly %d replicas serve", node, want), func() error {
 		pods, err := n.pods(node, "app=web")
 		if err != nil {
 			return err
@@ -439,35 +418,12 @@ func (n *network) scheduler(node, workload string) string {
 // awaitOutput waits until a command prints want.
 func (n *network) awaitOutput(node, want string, args ...string) {
 	n.t.Helper()
-	eventually(n.t, fmt.Sprintf("%s answers %q to %v", node, want, args), func() error {
+	testenv.Eventually(n.t, fmt.Sprintf("%s answers %q to %v", node, want, args), func() error {
 		if r := n.ask(node, args...); r.code != 0 || strings.TrimSpace(r.out) != want {
 			return fmt.Errorf("%v", r)
 		}
 		return nil
 	})
-}
-
-// eventually looks again and again until look returns nil.
-func eventually(t testing.TB, what string, look func() error) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for {
-		looked := time.Now()
-		err := look()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s: %v", patience, what, err)
-		}
-		pauseAfter(looked)
-	}
-}
-
-// pauseAfter waits between two looks, for twice as long as the last one took. Most looks start
-// programs, and looking without a break would take a core from the nodes that are waited for.
-func pauseAfter(looked time.Time) {
-	time.Sleep(min(max(2*time.Since(looked), lookEvery), pauseMax))
 }
 
 // others returns the names without some.
@@ -477,6 +433,7 @@ func others(names []string, without ...string) []string {
 
 // eachRuntime runs a scenario on both runtimes.
 func eachRuntime(t *testing.T, scenario func(t *testing.T, runtime string)) {
+	testenv.Need(t, realNodes)
 	for _, runtime := range []string{"process", "podman"} {
 		t.Run(runtime, func(t *testing.T) {
 			t.Parallel()

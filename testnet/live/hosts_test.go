@@ -9,15 +9,14 @@ import (
 
 	"holon/testnet/live/hosts"
 	"holon/testnet/story"
+	"holon/testnet/testenv"
 )
-
-// long is whether there is time (make test-long).
-func long() bool { return os.Getenv("HOLON_TEST_LONG") != "" }
 
 // TestHosts plays the stories of the seeded world (package story) on hosts with a
 // network and a Podman of their own, and measures replacement there. Stories of as
 // many nodes share their hosts.
 func TestHosts(t *testing.T) {
+	testenv.Need(t, realNodes)
 	all, err := story.All()
 	if err != nil {
 		t.Fatal(err)
@@ -32,7 +31,7 @@ func TestHosts(t *testing.T) {
 				}
 			}
 			for _, s := range all {
-				if s.Commands[0].Args[0] == size && (long() || !s.Long) {
+				if s.Commands[0].Args[0] == size && (testenv.Long() || !s.Long) {
 					play(s.Name, func() error { return story.Play(s, p) })
 				}
 			}
@@ -49,7 +48,7 @@ func TestHosts(t *testing.T) {
 			play("busy", p.busy)
 			play("nat", p.nat)
 			for seed := range uint64(randomStories) {
-				if long() {
+				if testenv.Long() {
 					play(fmt.Sprint("random ", seed), func() error { return p.random(seed) })
 				}
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"holon/testnet/registry"
+	"holon/testnet/testenv"
 )
 
 // nginx is what everybody writes first.
@@ -30,6 +31,7 @@ spec:
 // TestShortNamesComeFromDockerHub: a Podman that is configured as Debian's is, but for one
 // file that names a mirror of Docker Hub, gets what a manifest calls nginx:1.27 from there.
 func TestShortNamesComeFromDockerHub(t *testing.T) {
+	testenv.Need(t, realNodes)
 	hub := registry.Start(t)
 	program, err := os.ReadFile("/bin/busybox")
 	if err != nil {
@@ -43,7 +45,7 @@ func TestShortNamesComeFromDockerHub(t *testing.T) {
 	t.Setenv("HOME", home)
 	n := up(t, 2, "podman")
 	n.apply("n1", nginx)
-	eventually(t, "nginx is ready", func() error { return says(n.ask("n1", "get", "deployment", "nginx"), "nginx", "2/2") })
+	testenv.Eventually(t, "nginx is ready", func() error { return says(n.ask("n1", "get", "deployment", "nginx"), "nginx", "2/2") })
 	if r := n.ask("n1", "get", "pods", "-o", "jsonpath={.items[*].spec.containers[*].image}"); strings.TrimSpace(r.out) != "nginx:1.27 nginx:1.27" {
 		t.Errorf("the pods have the images %v", r)
 	}

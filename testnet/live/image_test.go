@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // shop runs from an image that no registry has.
@@ -70,22 +72,22 @@ func TestImageOutlivesItsNode(t *testing.T) {
 
 	a := startOnPodman(t, filepath.Join(base, "a"), urlA)
 	b := startOnPodman(t, filepath.Join(base, "b"), urlB, "--join", a.must("token", "create"))
-	eventually(t, "b is a member", func() error { return sees(a, "b") })
+	testenv.Eventually(t, "b is a member", func() error { return sees(a, "b") })
 	b.must("cordon", "b") // so that the pod begins on a
-	eventually(t, "a sees that", func() error { return says(a.ask("get", "node", "b"), "SchedulingDisabled") })
+	testenv.Eventually(t, "a sees that", func() error { return says(a.ask("get", "node", "b"), "SchedulingDisabled") })
 	if text := a.must("image", "load", archive); !strings.Contains(text, "image localhost/shop:1 loaded on a (") {
 		t.Errorf("image load: %s", text)
 	}
 	if r := a.apply(shop); r.code != 0 {
 		t.Fatal(r)
 	}
-	eventually(t, "shop runs on a", func() error { return says(b.ask("get", "pods", "-o", "wide"), "1/1", " a ") })
+	testenv.Eventually(t, "shop runs on a", func() error { return says(b.ask("get", "pods", "-o", "wide"), "1/1", " a ") })
 	ready := time.Now()
-	eventually(t, "b keeps a copy", func() error { return says(b.ask("image", "ls"), "localhost/shop:1 ", "a,b") })
+	testenv.Eventually(t, "b keeps a copy", func() error { return says(b.ask("image", "ls"), "localhost/shop:1 ", "a,b") })
 	t.Logf("%d bytes were on b %.1f s after the pod was seen Ready", info.Size(), time.Since(ready).Seconds())
 
 	a.must("uncordon", "b")
-	eventually(t, "b sees that", func() error {
+	testenv.Eventually(t, "b sees that", func() error {
 		if r := b.ask("get", "node", "b"); strings.Contains(r.out, "SchedulingDisabled") {
 			return &unseen{r}
 		}
@@ -94,7 +96,7 @@ func TestImageOutlivesItsNode(t *testing.T) {
 	_ = a.cmd.Process.Kill()
 	<-a.exited
 	lost := time.Now()
-	eventually(t, "a stand-in runs on b", func() error { return says(b.ask("get", "pods", "-o", "wide"), "1/1", " b ") })
+	testenv.Eventually(t, "a stand-in runs on b", func() error { return says(b.ask("get", "pods", "-o", "wide"), "1/1", " b ") })
 	t.Logf("the stand-in was seen Ready %.1f s after the node was lost", time.Since(lost).Seconds())
 	if r := b.ask("image", "ls"); !strings.Contains(r.err, "no answer from a") {
 		t.Errorf("image ls does not name the node that is lost: %v", r)

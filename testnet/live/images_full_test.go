@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"holon/testnet/registry"
+	"holon/testnet/testenv"
 )
 
 // smallPodman is podmanURL on a file system of 400 MiB.
@@ -33,7 +34,6 @@ func smallPodman(t *testing.T) (n *network, url string) {
 		}
 	})
 	n.must("up", "--nodes", "1", "--runtime", "podman", "--timeout", upTime.String())
-	n.claimAddresses()
 	n.must("kill", "n1")
 	return n, "unix://" + n.at("net", "podman", "podman.sock")
 }
@@ -97,7 +97,7 @@ func TestDiskDoesNotFill(t *testing.T) {
 		t.Fatal(r)
 	}
 	a.must("compose", "-f", project, "-p", "old", "pull")
-	eventually(t, "chatty runs", func() error { return says(a.ask("get", "pods"), "chatty", "1/1") })
+	testenv.Eventually(t, "chatty runs", func() error { return says(a.ask("get", "pods"), "chatty", "1/1") })
 
 	_ = a.cmd.Process.Kill()
 	<-a.exited
@@ -105,10 +105,10 @@ func TestDiskDoesNotFill(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(flags, fmt.Sprint("go", step)), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "it has logged", func() error { _, err := os.Stat(filepath.Join(flags, fmt.Sprint("done", step))); return err })
+		testenv.Eventually(t, "it has logged", func() error { _, err := os.Stat(filepath.Join(flags, fmt.Sprint("done", step))); return err })
 	}
 	a = runDaemon(t, a.dir, a.ip, a.cmd.Args).awaitUp()
-	eventually(t, "the log is there", func() error { return says(a.ask("logs", "chatty", "--tail", "1"), "45000 ") })
+	testenv.Eventually(t, "the log is there", func() error { return says(a.ask("logs", "chatty", "--tail", "1"), "45000 ") })
 	lines := strings.Split(strings.TrimSpace(a.must("logs", "chatty")), "\n")[1:] // the first may be cut
 	t.Logf("%d of 45000 lines are kept", len(lines))
 	for i, line := range lines {
@@ -135,8 +135,8 @@ func TestDiskDoesNotFill(t *testing.T) {
 	if size, _ := filler.Seek(0, 1); !errors.Is(err, syscall.ENOSPC) || filler.Truncate(size-1<<20) != nil { // Podman writes to remove
 		t.Fatal(err)
 	}
-	eventually(t, "an image goes", func() error { return says(a.ask("events", "-A"), "ImageRemoved", "/unused:1") })
-	eventually(t, "the node says why no other does", func() error {
+	testenv.Eventually(t, "an image goes", func() error { return says(a.ask("events", "-A"), "ImageRemoved", "/unused:1") })
+	testenv.Eventually(t, "the node says why no other does", func() error {
 		return says(a.ask("status", "-o", "json"), "in use: 1;", "last or spare copies: 1")
 	})
 	list := a.ask("image", "ls")

@@ -8,6 +8,7 @@ import (
 
 	"holon/testnet/live/hosts"
 	"holon/testnet/story"
+	"holon/testnet/testenv"
 )
 
 // ownProxy stands for a user's reverse proxy, which publishes the web's ports on every host.
@@ -41,9 +42,7 @@ spec:
 // TestIngressOnHosts: ports 80 and 443 are free until there is an Ingress, whoever comes second is told why it
 // cannot have them, and a request to a host that has died goes to the stand-in.
 func TestIngressOnHosts(t *testing.T) {
-	if !long() {
-		t.Skip("it takes minutes; set HOLON_TEST_LONG")
-	}
+	testenv.Need(t, testenv.Hours)
 	p := &performer{t: t}
 	t.Cleanup(func() { p.close(t) })
 	p.tell(t, func() error {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // inTurn is a pod whose containers write down in a volume when they had their turn. The
@@ -47,7 +49,7 @@ func TestInTurn(t *testing.T) {
 		n.loadTools("sh", "cat", "sleep")
 		n.apply("n1", inTurn)
 		n.awaitOutput("n1", "one\nside\nhook\ntwo\nmain", "logs", "turns")
-		eventually(t, "the pod is ready", func() error {
+		testenv.Eventually(t, "the pod is ready", func() error {
 			pods, err := n.pods("n1", "app=turns")
 			if err != nil || len(pods) != 1 || !pods[0].ready() {
 				return fmt.Errorf("%v %v", describe(pods), err)
@@ -59,7 +61,7 @@ func TestInTurn(t *testing.T) {
 		}
 		n.must("kill", "n1") // and all that it runs
 		n.must("start", "n1")
-		eventually(t, "it runs again, and nothing was prepared twice", func() error {
+		testenv.Eventually(t, "it runs again, and nothing was prepared twice", func() error {
 			r := n.ask("n1", "exec", "turns", "-c", "side", "--", "cat", "/mnt/log")
 			if strings.Count(r.out, "main\n") != 2 || strings.Count(r.out, "side\n") != 2 || strings.Count(r.out, "one\n") != 1 || strings.Count(r.out, "two\n") != 1 {
 				return fmt.Errorf("%v", r)
@@ -67,7 +69,7 @@ func TestInTurn(t *testing.T) {
 			return nil
 		})
 		n.on("n1", "delete", "pod", "turns")
-		eventually(t, "the failed hook is an Event", func() error {
+		testenv.Eventually(t, "the failed hook is an Event", func() error {
 			if said := n.on("n1", "get", "events"); !strings.Contains(said, "FailedPreStopHook") {
 				return fmt.Errorf("%s", said)
 			}

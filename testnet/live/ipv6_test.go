@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // listensOnItsIP is a workload whose pods listen on the address that they were given.
@@ -27,6 +29,7 @@ spec:
 // TestIPv6Only has a host that gets its network after the start, of IPv6 only, and then another
 // address. Pods of the process runtime have no other address than their host's.
 func TestIPv6Only(t *testing.T) {
+	testenv.Need(t, realNodes)
 	dir := t.TempDir()
 	d := runDaemon(t, dir, "", []string{
 		"unshare", "--net", "sh", "-ec", `ip link set lo up; ip link add eth0 type veth peer name wire; ip link set wire up; ip link set eth0 up; exec "$@"`, "sh",
@@ -38,7 +41,7 @@ func TestIPv6Only(t *testing.T) {
 		}
 	})
 	d.awaitUp()
-	eventually(t, "it says that nobody reaches it", func() error {
+	testenv.Eventually(t, "it says that nobody reaches it", func() error {
 		if said := d.words.String(); !strings.Contains(said, "six is up, but other machines cannot reach its API") || strings.Contains(said, "up: https://") {
 			return fmt.Errorf("it says %s", said)
 		}
@@ -58,7 +61,7 @@ func TestIPv6Only(t *testing.T) {
 		} else if r := inside("ip", "address", "del", "2001:db8::1/64", "dev", "eth0"); r.code != 0 {
 			t.Fatal(r)
 		}
-		eventually(t, "all of it is at "+ip, func() error {
+		testenv.Eventually(t, "all of it is at "+ip, func() error {
 			if page := inside("timeout", "2", "bash", "-c", fmt.Sprintf(getPage, ip, "8080")); !strings.Contains(page.out, "hello from") {
 				return fmt.Errorf("the pod: %v", page)
 			}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // TestTokens lets nobody in with a token that is not good, and says why.
@@ -23,7 +25,7 @@ func TestTokens(t *testing.T) {
 
 	once := first.must("token", "create")
 	member := joiner("member", once).awaitUp()
-	eventually(t, "the member is seen", func() error { return sees(first, "member") })
+	testenv.Eventually(t, "the member is seen", func() error { return sees(first, "member") })
 	joiner("second", once).fails("token")
 
 	stale := first.must("token", "create", "--ttl", "1s")
@@ -49,7 +51,7 @@ func TestTokens(t *testing.T) {
 	joiner("member", foreign).fails("belongs to", "another --data-dir")
 	// Nothing of this did harm: it is a member as before.
 	startDaemon(t, at("member"), member.ip, nil).awaitUp()
-	eventually(t, "the member is back", func() error { return sees(first, "member") })
+	testenv.Eventually(t, "the member is back", func() error { return sees(first, "member") })
 	for _, name := range []string{"second", "late", "revoked", "forged"} {
 		if sees(first, name) == nil {
 			t.Errorf("%s became a member", name)
@@ -103,7 +105,7 @@ func TestSecondNodeSeesTheCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = lan.Process.Kill(); _ = lan.Wait() })
-	eventually(t, "the network namespace is there", func() error {
+	testenv.Eventually(t, "the network namespace is there", func() error {
 		if !strings.Contains(said.String(), "ready") {
 			return &unseen{result{out: said.String()}}
 		}
@@ -113,7 +115,7 @@ func TestSecondNodeSeesTheCluster(t *testing.T) {
 	base := t.TempDir()
 	first := startDaemon(t, filepath.Join(base, "first"), "10.9.9.1", inside()).awaitUp()
 	second := startDaemon(t, filepath.Join(base, "second"), "10.9.9.2", inside())
-	eventually(t, "the second node speaks of the cluster", func() error {
+	testenv.Eventually(t, "the second node speaks of the cluster", func() error {
 		text := second.words.String()
 		if !strings.Contains(text, "found a cluster on this network") || !strings.Contains(text, "holon token create") {
 			return &unseen{result{out: text}}
@@ -126,7 +128,7 @@ func TestSecondNodeSeesTheCluster(t *testing.T) {
 	// The addresses in the token are stale: mDNS finds the cluster all the same.
 	token := first.must("token", "create")
 	third := startDaemon(t, filepath.Join(base, "third"), "10.9.9.2", inside(), "--join", token).awaitUp()
-	eventually(t, "the third is a member", func() error { return sees(first, "third") })
+	testenv.Eventually(t, "the third is a member", func() error { return sees(first, "third") })
 
 	dir := filepath.Join(base, "fourth")
 	join := append(inside(), holonProgram, "join", "--data-dir", dir, "--name", "fourth", "--runtime", "process", "--api-listen", ":6444")
@@ -135,7 +137,7 @@ func TestSecondNodeSeesTheCluster(t *testing.T) {
 	if r.code != 0 || !strings.Contains(r.out, "has joined") {
 		t.Fatalf("holon join accept: %v", r)
 	}
-	eventually(t, "the machine with the code is a member", func() error { return sees(first, "fourth") })
+	testenv.Eventually(t, "the machine with the code is a member", func() error { return sees(first, "fourth") })
 	if r := execute(t, "", join[0], join[1:]...); !strings.Contains(r.err, "already node fourth") {
 		t.Errorf("a member joins again: %v", r)
 	}
@@ -149,7 +151,7 @@ func TestSecondNodeSeesTheCluster(t *testing.T) {
 		t.Fatalf("holon join accept after a rotation: %v", r)
 	}
 	startDaemon(t, third.dir, "10.9.9.2", inside(), "--join", token).awaitUp() // as its unit still says
-	eventually(t, "the third is back", func() error { return sees(first, "third") })
+	testenv.Eventually(t, "the third is back", func() error { return sees(first, "third") })
 }
 
 // TestDownAndLeave drains a node by `holon down`, brings it back, and takes one
@@ -164,7 +166,7 @@ func TestDownAndLeave(t *testing.T) {
 	if s := n.node("n2"); s.State != "down" {
 		t.Errorf("n2 is %s after holon down", s.State)
 	}
-	eventually(t, "three replicas serve without n2", func() error { return n.served("n1", 3, "n2") })
+	testenv.Eventually(t, "three replicas serve without n2", func() error { return n.served("n1", 3, "n2") })
 	n.must("start", "n2")
 	n.awaitServing("n2", 3)
 

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // counting says at each start how often it has started with its data.
@@ -55,7 +57,7 @@ func TestTheDataStaysWithItsRuntime(t *testing.T) {
 	started := func(d *daemon, times int) {
 		t.Helper()
 		want := "starts:" + strings.Repeat(" start", times)
-		eventually(t, fmt.Sprintf("the database has started with its data %d times", times), func() error { return logged(d.ask("logs", "db-0"), want) })
+		testenv.Eventually(t, fmt.Sprintf("the database has started with its data %d times", times), func() error { return logged(d.ask("logs", "db-0"), want) })
 	}
 
 	switchOn()
@@ -74,7 +76,7 @@ func TestTheDataStaysWithItsRuntime(t *testing.T) {
 		t.Fatal(err)
 	}
 	d = boot()
-	eventually(t, "the node waits for Podman", func() error { return says(d.ask("get", "nodes"), "NotReady") })
+	testenv.Eventually(t, "the node waits for Podman", func() error { return says(d.ask("get", "nodes"), "NotReady") })
 	if said := d.words.String(); !strings.Contains(said, "podman, as before, but it does not respond") || !strings.Contains(said, "'holon node runtime process'") {
 		t.Errorf("it says %s", said)
 	}

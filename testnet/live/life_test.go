@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // TestUpStatusDown brings a testnet up and down on both runtimes.
@@ -101,7 +103,7 @@ func (n *network) killOneBehindItsBack(pods map[string]pod) {
 	}
 	n.killProgram(victim.name())
 	began := time.Now()
-	eventually(n.t, "the killed container of "+victim.name()+" runs again", func() error {
+	testenv.Eventually(n.t, "the killed container of "+victim.name()+" runs again", func() error {
 		all, err := n.pods("n1", "app=web")
 		if err != nil {
 			return err
@@ -151,9 +153,9 @@ func TestPauseResume(t *testing.T) {
 	if s := n.node("n3"); s.State != "paused" {
 		t.Errorf("n3 is %q, want paused", s.State)
 	}
-	eventually(t, "three replicas serve without n3", func() error { return n.served("n1", 3, "n3") })
+	testenv.Eventually(t, "three replicas serve without n3", func() error { return n.served("n1", 3, "n3") })
 	n.must("resume", "n3")
-	eventually(t, "n3 sees its peers again", func() error {
+	testenv.Eventually(t, "n3 sees its peers again", func() error {
 		if s := n.node("n3"); s.State != "running" || !s.Ready || s.Peers != 2 {
 			return fmt.Errorf("%+v", s)
 		}

@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"holon/testnet/manual"
+	"holon/testnet/testenv"
 )
 
 // TestManual types the sessions of each page into a shell and compares the output with the page.
 func TestManual(t *testing.T) {
+	testenv.Need(t, realNodes)
 	pages, err := manual.Read(os.DirFS("../.."))
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +48,7 @@ func playSession(t *testing.T, page string, session manual.Session) {
 			return step.Check(r.out, r.code)
 		}
 		if step.ReadOnly() {
-			eventually(t, at, run)
+			testenv.Eventually(t, at, run)
 		} else if err := run(); err != nil {
 			t.Fatalf("%s: %v", at, err)
 		}

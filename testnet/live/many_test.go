@@ -7,14 +7,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // TestManyNodes runs three replicas per node on a large testnet, cuts it three to two, and heals it. False verdicts are only counted:
 // with fifty nodes on a core, some really do not answer in time.
 func TestManyNodes(t *testing.T) {
 	text := os.Getenv("HOLON_TEST_NODES")
-	if text == "" && !long() {
-		t.Skip("needs the whole machine: run 'make test-scale'")
+	if text == "" {
+		testenv.Need(t, testenv.Hours) // and the whole machine
 	}
 	size, err := strconv.Atoi(cmp.Or(text, "100"))
 	if err != nil || size < 2 {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // appending keeps writing to a file, in which it also notes each start and stop.
@@ -42,7 +44,7 @@ func TestAVolumeMoves(t *testing.T) {
 		net.apply("n1", appending)
 		started := func(times int) (node string) {
 			t.Helper()
-			eventually(t, fmt.Sprintf("start %d finds all that was written before", times), func() error {
+			testenv.Eventually(t, fmt.Sprintf("start %d finds all that was written before", times), func() error {
 				pods, err := net.pods("n1", "app=ledger")
 				if err != nil || len(pods) != 1 || !pods[0].ready() {
 					return fmt.Errorf("%v %v", describe(pods), err)
@@ -67,7 +69,7 @@ func TestAVolumeMoves(t *testing.T) {
 			t.Errorf("a move to a node that is down: %v", r)
 		}
 		net.must("start", to)
-		eventually(t, "the move succeeds", func() error {
+		testenv.Eventually(t, "the move succeeds", func() error {
 			return says(net.ask(others(net.names(), first, to)[0], "volume", "move", "data-ledger-0", to), "moved from "+first+" to "+to)
 		})
 		if now := started(2); now != to {

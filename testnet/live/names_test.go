@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // Proxies ask for the name of a Compose service as it is written, often at the address that Docker's name server has.
@@ -29,7 +31,7 @@ services:
 	n.on("n1", "compose", "-f", n.at("compose.yaml"), "up", "--wait")
 	address := n.on("n1", "get", "pods", "-n", "shop", "-l", "compose.holon.dev/service=api", "-o", "jsonpath={.items[0].status.podIP}")
 	for _, ask := range []string{"api.", "api. 127.0.0.11", "backend.", "api.example.com.", "shop-api-1."} {
-		eventually(t, "nslookup "+ask, func() error {
+		testenv.Eventually(t, "nslookup "+ask, func() error {
 			r := n.ask("n1", append([]string{"exec", "-n", "shop", "deploy/proxy", "--", "/bin/nslookup", "-type=a"}, strings.Fields(ask)...)...)
 			if !strings.Contains(r.out, "Address: "+address+"\n") {
 				return fmt.Errorf("%v; want %s", r, address)

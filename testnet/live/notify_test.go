@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // drillAfter is how long a problem must last in the drills. A node that starts on a busy machine must be Ready by then.
@@ -64,7 +66,7 @@ func (r *receiver) add() []string {
 func (r *receiver) expect(state string, want ...[]string) {
 	r.t.Helper()
 	var got []message
-	eventually(r.t, fmt.Sprintf("messages with %q", want), func() error {
+	testenv.Eventually(r.t, fmt.Sprintf("messages with %q", want), func() error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if len(r.messages) < len(want) {
@@ -104,7 +106,7 @@ func (r *receiver) awaitBeat() {
 	r.mu.Lock()
 	r.beats = 0
 	r.mu.Unlock()
-	eventually(r.t, "a heartbeat", func() error {
+	testenv.Eventually(r.t, "a heartbeat", func() error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.beats == 0 {
@@ -157,7 +159,7 @@ func TestNotifyDrill(t *testing.T) {
 	n.on("n3", "delete", "job", "nightly")
 	r.expect("resolved", []string{"nightly", "All clear"})
 
-	eventually(t, "n2 knows that the all-clear has arrived", func() error { // or it would rightly send that again
+	testenv.Eventually(t, "n2 knows that the all-clear has arrived", func() error { // or it would rightly send that again
 		if out := n.on("n2", "notify", "ls", "-o", "yaml"); strings.Count(out, "open: []") != 2 || strings.Count(out, "waiting: 0") != 2 {
 			return fmt.Errorf("%s", out)
 		}

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 const (
@@ -25,7 +27,7 @@ const (
 
 // load is how much a living node must bear; the longer one is played by make test-long.
 func load() (maps int, lists, compilers time.Duration) {
-	if long() {
+	if testenv.Long() {
 		return 18_000, time.Minute, 10 * time.Minute
 	}
 	return 3_000, 6 * time.Second, 6 * time.Second

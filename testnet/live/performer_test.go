@@ -1,6 +1,7 @@
 package live
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"holon/testnet/live/hosts"
 	"holon/testnet/story"
+	"holon/testnet/testenv"
 )
 
 const (
@@ -152,19 +154,11 @@ func (p *performer) each(names []string, do func(h *hosts.Host) error) error {
 // Until has far more patience than a story asks for: real time is not asserted.
 func (p *performer) Until(limit time.Duration, what string, look func() error) error {
 	began := time.Now()
-	for {
-		looked := time.Now()
-		err := look()
-		took := time.Since(began)
-		switch {
-		case err == nil:
-			p.t.Logf("%.1f s until %s", took.Seconds(), what)
-			return nil
-		case took > limit+patience:
-			return fmt.Errorf("not within %v: %w", limit+patience, err)
-		}
-		pauseAfter(looked)
+	err := testenv.Poll(context.Background(), limit+patience, look)
+	if err == nil {
+		p.t.Logf("%.1f s until %s", time.Since(began).Seconds(), what)
 	}
+	return err
 }
 
 func (p *performer) Scheduler(workload string) (string, error) {

@@ -10,6 +10,7 @@ import (
 
 	"holon/testnet/live/hosts"
 	"holon/testnet/story"
+	"holon/testnet/testenv"
 )
 
 // playLines plays lines of a story that has no names in it.
@@ -33,7 +34,7 @@ var sixReplicas = []string{"nodes 5", "apply web replicas=6", "expect exact web 
 // Figures are printed, never asserted.
 func (p *performer) replacement() error {
 	deaths := 1
-	if long() {
+	if testenv.Long() {
 		deaths = 30
 	}
 	if err := p.playLines(sixReplicas...); err != nil {

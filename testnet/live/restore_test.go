@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // homeDiary says at each start what it finds in its volume, and a Job beside it must not run twice.
@@ -97,7 +99,7 @@ func (d *diarist) write(text string) {
 
 func (d *diarist) finds(text string) {
 	d.t.Helper()
-	eventually(d.t, "the diary starts with "+text, func() error {
+	testenv.Eventually(d.t, "the diary starts with "+text, func() error {
 		return logged(d.ask("n1", "-n", "home", "logs", "diary-0"), "sesame finds ["+text+"]")
 	})
 }
@@ -127,7 +129,7 @@ func TestClaimsFilesAndNamespacesAreRestored(t *testing.T) {
 		d.refuses("there is no backup", "-n", "home", "restore", "pvc/data-diary-0", "--at", "7d")
 
 		d.apply("n1", fmt.Sprintf(fromSnapshot, snapshot))
-		eventually(t, "a dataSource fills a new claim", func() error { return logged(d.ask("n1", "-n", "home", "logs", "reader"), "monday") })
+		testenv.Eventually(t, "a dataSource fills a new claim", func() error { return logged(d.ask("n1", "-n", "home", "logs", "reader"), "monday") })
 
 		out := d.home("restore", "pvc/data-diary-0", "--backup", monday[:8])
 		d.finds("monday")
@@ -178,7 +180,7 @@ func TestAClusterIsRestoredOnABadDay(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.must("start", "n1")
-	eventually(t, "the same command completes the restore", func() error { return says(d.ask("n1", restore...), "0 objects to create") })
+	testenv.Eventually(t, "the same command completes the restore", func() error { return says(d.ask("n1", restore...), "0 objects to create") })
 	d.finds("monday")
 }
 
@@ -203,6 +205,6 @@ func TestARestoreOntoADiskThatIsTooSmall(t *testing.T) {
 		t.Errorf("it left %v", left)
 	}
 	d.must("volume", "abandon", "home/data-diary-0", "--yes")
-	eventually(t, "the pod starts empty, as it was told to", func() error { return logged(d.ask("-n", "home", "logs", "diary-0"), "sesame finds []") })
+	testenv.Eventually(t, "the pod starts empty, as it was told to", func() error { return logged(d.ask("-n", "home", "logs", "diary-0"), "sesame finds []") })
 	d.must("delete", "ns", "home")
 }

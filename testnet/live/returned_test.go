@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 const database = `
@@ -42,7 +44,7 @@ func TestAReplacedMachineComesBack(t *testing.T) {
 	join("third", loneAddress(), "third").awaitUp()
 	ip := loneAddress()
 	old := join("old", ip, "box2").awaitUp()
-	eventually(t, "box2 is a member", func() error { return sees(first, "box2") })
+	testenv.Eventually(t, "box2 is a member", func() error { return sees(first, "box2") })
 
 	first.must("cordon", "first", "third")
 	if r := first.apply(database); r.code != 0 {
@@ -51,7 +53,7 @@ func TestAReplacedMachineComesBack(t *testing.T) {
 	runsOn := func(node string) func() error {
 		return func() error { return says(first.ask("get", "pod", "db-0", "-o", "wide"), "Running", node) }
 	}
-	eventually(t, "the database runs on box2", runsOn("box2"))
+	testenv.Eventually(t, "the database runs on box2", runsOn("box2"))
 	first.must("uncordon", "first", "third")
 	volumes, err := volumesIn(old)
 	if err != nil || len(volumes) != 1 {
@@ -63,10 +65,10 @@ func TestAReplacedMachineComesBack(t *testing.T) {
 	if r := command(t, "", "down", "--data-dir", old.dir); r.code != 0 {
 		t.Fatal(r)
 	}
-	eventually(t, "box2 is gone", func() error { return says(first.ask("status"), "It waits for box2, which has its data") })
+	testenv.Eventually(t, "box2 is gone", func() error { return says(first.ask("status"), "It waits for box2, which has its data") })
 
 	successor := join("new", loneAddress(), "box2").awaitUp()
-	eventually(t, "what waits for its data is named", func() error {
+	testenv.Eventually(t, "what waits for its data is named", func() error {
 		return says(first.ask("status"), "box2 does not have the data of default/data-db-0")
 	})
 	if volumes, err := volumesIn(successor); len(volumes) > 0 || err != nil {
@@ -85,8 +87,8 @@ func TestAReplacedMachineComesBack(t *testing.T) {
 	}
 
 	again := join("old", ip, "box5").awaitUp()
-	eventually(t, "the database runs where its data is", runsOn("box5"))
-	eventually(t, "and with it", func() error {
+	testenv.Eventually(t, "the database runs where its data is", runsOn("box5"))
+	testenv.Eventually(t, "and with it", func() error {
 		volumes, err := volumesIn(again)
 		if err != nil || len(volumes) != 1 {
 			return fmt.Errorf("box5 has the volumes %v, %w", volumes, err)
@@ -95,7 +97,7 @@ func TestAReplacedMachineComesBack(t *testing.T) {
 		return err
 	})
 	first.must("delete", "statefulset/db") // pods outlive their daemons
-	eventually(t, "nothing runs any more", func() error {
+	testenv.Eventually(t, "nothing runs any more", func() error {
 		if r := first.ask("get", "pod", "db-0"); r.code == 0 {
 			return fmt.Errorf("%v", r)
 		}

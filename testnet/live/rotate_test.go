@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // apiClient is a pod with a token, a volume, and a node of its own.
@@ -49,7 +51,7 @@ func TestAStolenNodeIsLockedOut(t *testing.T) {
 	lives := n.clientLives()
 	n.must("kill", "n3")
 	n.must("kill", "n4", "--daemon-only")
-	eventually(t, "n1 misses both", func() error {
+	testenv.Eventually(t, "n1 misses both", func() error {
 		return errors.Join(says(n.ask("n1", "status"), "n3", "unreachable"), says(n.ask("n1", "status"), "n4", "unreachable"))
 	})
 	n.deployWeb(4)
@@ -93,7 +95,7 @@ func TestAStolenNodeIsLockedOut(t *testing.T) {
 	if list := n.on("n2", "get", "issuedcredentials"); strings.Contains(list, " eve ") {
 		t.Errorf("a credential that has ended is listed: %s", list)
 	}
-	eventually(t, "the pod has a token and a CA that work", func() error {
+	testenv.Eventually(t, "the pod has a token and a CA that work", func() error {
 		token := n.on("n1", "exec", "n2", "--", "cat", "/media/token")
 		ca := n.on("n2", "get", "configmap", "kube-root-ca.crt", "-o", `jsonpath={.data.ca\.crt}`)
 		r := n.showTo("n1", strings.ReplaceAll(forged["a pod's token"], oldToken, token))
@@ -107,7 +109,7 @@ func TestAStolenNodeIsLockedOut(t *testing.T) {
 	mole := startDaemon(t, filepath.Join(t.TempDir(), "mole"), loneAddress(), nil, "--service-path", "none", "--join", thief.must("token", "create")).awaitUp()
 	thief.apply("{apiVersion: v1, kind: ConfigMap, metadata: {name: planted}}")
 	n.must("start", "n4")
-	eventually(t, "n4 believes the copy", func() error {
+	testenv.Eventually(t, "n4 believes the copy", func() error {
 		return errors.Join(says(socket("n4", "get", "configmaps"), "planted"), says(socket("n4", "status"), "mole", "alive"))
 	})
 	rejoin := func(token string) result {
@@ -117,7 +119,7 @@ func TestAStolenNodeIsLockedOut(t *testing.T) {
 	if r := rejoin(n.on("n2", "token", "create")); r.code != 0 {
 		t.Fatal(r)
 	}
-	eventually(t, "n4 is back", func() error {
+	testenv.Eventually(t, "n4 is back", func() error {
 		return errors.Join(says(n.ask("n1", "exec", "n4", "--", "cat", "/mnt/file"), "kept"), says(socket("n4", "get", "nodes", "-l", "room=attic"), "n4"))
 	})
 	if r := mole.apply("{apiVersion: v1, kind: ConfigMap, metadata: {name: planted-later}}"); r.code != 0 {
@@ -139,9 +141,7 @@ func TestAStolenNodeIsLockedOut(t *testing.T) {
 
 // TestKeysAreRotatedUnderPodman: the stolen node is the first one, which has the cluster key, and it is still running.
 func TestKeysAreRotatedUnderPodman(t *testing.T) {
-	if !long() {
-		t.Skip("it starts Podman only to restart daemons; set HOLON_TEST_LONG")
-	}
+	testenv.Need(t, testenv.Hours)
 	n := up(t, 3, "podman")
 	n.on("n1", "cordon", "n1")
 	n.deployWeb(4)

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // Two secrets, told apart on disk: one goes into an environment, one into a file.
@@ -96,7 +98,7 @@ func TestSecrets(t *testing.T) {
 		n := up(t, 2, runtime)
 		n.loadTools("sh", "sleep", "cat", "stat", "printenv")
 		n.apply("n1", secretManifest)
-		eventually(t, "the pod runs", func() error {
+		testenv.Eventually(t, "the pod runs", func() error {
 			pods, err := n.pods("n2", "app=tools")
 			if err != nil || len(pods) != 1 || !pods[0].ready() {
 				return fmt.Errorf("%v %v", describe(pods), err)
@@ -121,7 +123,7 @@ func TestSecrets(t *testing.T) {
 		check()
 
 		n.on("n2", "secrets", "rotate")
-		eventually(t, "both nodes have the new key", func() error {
+		testenv.Eventually(t, "both nodes have the new key", func() error {
 			for _, node := range n.names() {
 				if keys := n.on(node, "secrets", "keys"); strings.Count(keys, "\n") != 3 || strings.Contains(keys, "not on this node") {
 					return fmt.Errorf("%s: %s", node, keys)
@@ -160,7 +162,7 @@ func TestSecrets(t *testing.T) {
 		}
 		n.must("kill", owner[0].node())
 		n.must("start", owner[0].node())
-		eventually(t, "the pod runs again", func() error {
+		testenv.Eventually(t, "the pod runs again", func() error {
 			pods, err := n.pods("n2", "app=tools")
 			if err != nil || len(pods) != 1 || !pods[0].ready() || pods[0].life() == owner[0].life() {
 				return fmt.Errorf("%v %v", describe(pods), err)

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 const (
@@ -27,7 +29,7 @@ func (n *network) serveWeb(nodes ...string) {
 	}
 	n.apply("n1", string(text))
 	for _, name := range nodes {
-		eventually(n.t, name+" answers", func() error {
+		testenv.Eventually(n.t, name+" answers", func() error {
 			_, err := webPage(n.ip(name))
 			return err
 		})
@@ -87,18 +89,18 @@ func TestServicesByName(t *testing.T) {
 			}
 			n.apply("n1", string(ingress))
 			for _, name := range []string{"n1", "n2", "n3"} {
-				eventually(t, name+" answers for web.example", func() error {
+				testenv.Eventually(t, name+" answers for web.example", func() error {
 					_, err := pageOf(n.ip(name), "web.example")
 					return err
 				})
 			}
-			eventually(t, "the Ingress shows the addresses of all nodes", func() error {
+			testenv.Eventually(t, "the Ingress shows the addresses of all nodes", func() error {
 				if out := n.on("n2", "get", "ingress"); !strings.Contains(out, n.ip("n1")+","+n.ip("n2")+","+n.ip("n3")) {
 					return fmt.Errorf("it is shown as %s", out)
 				}
 				return nil
 			})
-			eventually(t, "the kernel carries the Service", func() error {
+			testenv.Eventually(t, "the kernel carries the Service", func() error {
 				return says(n.ask("n1", "status"), "Path to Services: nftables for 1 of")
 			})
 			pods, err := n.pods("n1", "app=web")

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"holon/testnet/live/hosts"
+	"holon/testnet/testenv"
 )
 
 const (
@@ -17,6 +18,7 @@ const (
 // TestHostsBehindRouters has no host with a public address. n1 and n2 share a router without hairpin NAT, which forwards
 // holon's ports to n1. n3 and n4 are each behind a cone NAT of their own.
 func TestHostsBehindRouters(t *testing.T) {
+	testenv.Need(t, realNodes)
 	p := &performer{t: t}
 	t.Cleanup(func() { p.close(t) })
 	if err := p.sites(); err != nil {
@@ -60,7 +62,7 @@ func (p *performer) sites() error {
 		func() error { return p.fabric.Partition(ctx, []string{a.Name, b.Name}) },
 		func() error { return until("pods reach each other without any relay", both(a, b)) },
 	}
-	if long() {
+	if testenv.Long() {
 		steps = append(steps,
 			func() error { return errors.Join(shop.Redial(ctx), p.fabric.Partition(ctx), publish()) },
 			func() error { return until("pods follow the name to the router's new address", both(shop, a)) },

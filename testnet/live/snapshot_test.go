@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // summary is what `snapshot inspect -o json` says.
@@ -77,7 +79,7 @@ func TestANewClusterOutOfASnapshot(t *testing.T) {
 	n := up(t, 3, "process")
 	n.deployWeb(3)
 	w := n.write("n2")
-	eventually(t, "some writes are acknowledged", func() error {
+	testenv.Eventually(t, "some writes are acknowledged", func() error {
 		if got := w.acknowledged.Load(); got < 10 {
 			return fmt.Errorf("%d so far", got)
 		}
@@ -127,7 +129,7 @@ func TestANewClusterOutOfASnapshot(t *testing.T) {
 			t.Errorf("w%d is %q", i, got)
 		}
 	}
-	eventually(t, "the new cluster runs the workload", func() error {
+	testenv.Eventually(t, "the new cluster runs the workload", func() error {
 		if got := d.must("get", "deploy", "web", "-o", "jsonpath={.status.readyReplicas}"); got != "3" {
 			return fmt.Errorf("%s replicas are ready", got)
 		}
@@ -171,7 +173,7 @@ func TestObjectsOutOfASnapshot(t *testing.T) {
 	n.apply("n1", configMap("b", "v", "new"))
 	n.apply("n1", configMap("c", "v", "new"))
 	n.awaitOutput("n2", "new", "get", "configmap", "c", "-o", "jsonpath={.data.v}")
-	eventually(t, "n2 knows of the deletes", func() error {
+	testenv.Eventually(t, "n2 knows of the deletes", func() error {
 		if r := n.ask("n2", "get", "configmap", "a"); r.code != 1 {
 			return fmt.Errorf("%v", r)
 		}

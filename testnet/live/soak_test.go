@@ -5,12 +5,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
-	goruntime "runtime"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -38,9 +35,6 @@ type soak struct {
 // second half.
 func TestSoak(t *testing.T) {
 	length := soakLength(t)
-	if !inOwnNetwork(t) {
-		return
-	}
 	s := &soak{fleet: upFleet(t, holonProgram, soakNodes), dice: rand.New(rand.NewPCG(1, 1)), want: sleepers{replicas: soakReplicasMin}}
 	s.deploy("n1", s.want)
 	s.settle("the first replicas", side{s.nodes, s.want})
@@ -88,25 +82,6 @@ func soakLength(t *testing.T) time.Duration {
 		t.Fatalf("go test would time out before a soak of %v is over; add -timeout 0", length)
 	}
 	return length
-}
-
-// inOwnNetwork reports whether the test has a network namespace to itself. If not, it runs the test again in one, where it shares no
-// addresses, routes or packet filter with other tests on this machine.
-func inOwnNetwork(t *testing.T) bool {
-	const inside = "HOLON_TEST_OWN_NETWORK"
-	if os.Getenv(inside) != "" {
-		shell(t, "ip link set lo up")
-		return true
-	}
-	goruntime.LockOSThread() // Pdeathsig is sent when the thread ends
-	defer goruntime.UnlockOSThread()
-	again := exec.Command("/proc/self/exe", "-test.v", "-test.run=^"+t.Name()+"$")
-	again.Env, again.Stdout, again.Stderr = append(os.Environ(), inside+"=1"), os.Stdout, os.Stderr
-	again.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGTERM}
-	if err := again.Run(); err != nil {
-		t.Errorf("in its own network namespace: %v", err)
-	}
-	return false
 }
 
 // outage takes nodes away with one testnet verb, and brings them back with another.

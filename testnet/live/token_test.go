@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // clientManifest is a pod that is a client of the API, by what is in its files alone: a
@@ -68,7 +70,7 @@ func TestAPodIsAClientOfTheAPI(t *testing.T) {
 	t.Parallel()
 	n := up(t, 2, "process")
 	n.apply("n1", clientManifest)
-	eventually(t, "the pod's client lists itself, and no Secrets", func() error {
+	testenv.Eventually(t, "the pod's client lists itself, and no Secrets", func() error {
 		r := n.ask("n2", "logs", "client")
 		for _, want := range []string{"NAME", "client ", "system:serviceaccount:default:looker"} {
 			if !strings.Contains(r.out, want) {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // traces is what a testnet leaves on the machine while it lives, and must not
@@ -234,6 +236,7 @@ func sockets(prefix string) []string {
 // TestTracesAreSeen plants a process and a mount in a directory and wants both
 // found, and gone when they are gone.
 func TestTracesAreSeen(t *testing.T) {
+	testenv.Need(t, realNodes)
 	n := &network{t: t, dir: t.TempDir()}
 	if err := os.Mkdir(n.at("net"), 0o700); err != nil {
 		t.Fatal(err)
@@ -267,4 +270,13 @@ func TestTracesAreSeen(t *testing.T) {
 	if left := before.left(); len(left) > 0 {
 		t.Errorf("still seen %v after it was removed: %v", time.Since(began), left)
 	}
+}
+
+// octet is the second byte of the testnet's addresses, or 0 once it is down.
+func (n *network) octet() int {
+	var state struct{ Octet int }
+	if data, err := os.ReadFile(n.at("net", "testnet.json")); err != nil || json.Unmarshal(data, &state) != nil {
+		return 0
+	}
+	return state.Octet
 }

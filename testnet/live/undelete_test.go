@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // diary is a database that adds a line to its data at each start, and logs how many it has.
@@ -68,7 +70,7 @@ type listedVolume struct {
 // awaitVolumes waits until `holon volume ls` has idle volumes in these states, and no others but bound ones. It returns them.
 func awaitVolumes(t *testing.T, ask func(...string) result, states ...string) (idle []listedVolume) {
 	t.Helper()
-	eventually(t, fmt.Sprint("the volumes are ", states), func() error {
+	testenv.Eventually(t, fmt.Sprint("the volumes are ", states), func() error {
 		var list struct{ Items []listedVolume }
 		r := ask("volume", "ls", "-o", "json")
 		if err := json.Unmarshal([]byte(r.out), &list); err != nil {
@@ -101,7 +103,7 @@ func TestDeletedDataComesBack(t *testing.T) {
 		}
 		started := func(times int) {
 			t.Helper()
-			eventually(t, fmt.Sprintf("the database has started %d times with this data", times), func() error {
+			testenv.Eventually(t, fmt.Sprintf("the database has started %d times with this data", times), func() error {
 				return logged(ask("logs", "-n", "shop", "db-0"), "starts:"+strings.Repeat(" start", times))
 			})
 		}
@@ -171,7 +173,7 @@ func TestDeletedDataMakesRoom(t *testing.T) {
 		if r := d.apply(strings.ReplaceAll(diary, "shop", namespace)); r.code != 0 {
 			t.Fatal(r)
 		}
-		eventually(t, "the database runs", func() error { return logged(d.ask("logs", "-n", namespace, "db-0"), "starts: start") })
+		testenv.Eventually(t, "the database runs", func() error { return logged(d.ask("logs", "-n", namespace, "db-0"), "starts: start") })
 		volume := d.must("get", "pvc", "-n", namespace, "data-db-0", "-o", "jsonpath={.spec.volumeName}")
 		if err := os.WriteFile(filepath.Join(d.root+dir, "process/volumes", volume, "table"), make([]byte, 100<<20), 0o600); err != nil {
 			t.Fatal(err)
@@ -184,7 +186,7 @@ func TestDeletedDataMakesRoom(t *testing.T) {
 	shell(t, `dd if=/dev/zero of="$1/filler" bs=64k count=$(($(stat -fc '%a * %S' "$1") / 65536)) 2>/dev/null || true`, d.root+dir)
 	d.ask("create", "namespace", "refused")
 	awaitVolumes(t, d.ask, "deleted")
-	eventually(t, "an Event says why the older one has gone", func() error { return says(d.ask("events", "-n", "older"), "VolumeRemovedEarly") })
+	testenv.Eventually(t, "an Event says why the older one has gone", func() error { return says(d.ask("events", "-n", "older"), "VolumeRemovedEarly") })
 	if r := d.ask("volume", "undelete", "younger/data-db-0"); r.code != 0 || !strings.Contains(r.out, "100.0 MiB") {
 		t.Errorf("the younger one: %v", r)
 	}

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/creack/pty"
+
+	"holon/testnet/testenv"
 )
 
 // keeper has a volume, and logs its process ID.
@@ -55,7 +57,7 @@ func (d *daemon) here(line string, code int, says ...string) string {
 func (w *words) awaitMatch(t testing.TB, pattern string) string {
 	t.Helper()
 	var match []string
-	eventually(t, "it says "+pattern, func() error {
+	testenv.Eventually(t, "it says "+pattern, func() error {
 		if match = regexp.MustCompile(pattern).FindStringSubmatch(w.String()); match == nil {
 			return fmt.Errorf("it has said: %s", w)
 		}
@@ -97,7 +99,7 @@ func TestFromAMistakeToRemoval(t *testing.T) {
 	second.must("wait", "--for=condition=Ready", "pod/keeper", "--timeout=1m")
 	second.here("uninstall", 2, "the whole cluster", "claim default/notes", "--yes")
 	var pid string
-	eventually(t, "the pod says which process it is", func() error {
+	testenv.Eventually(t, "the pod says which process it is", func() error {
 		_, err := fmt.Sscan(second.must("logs", "keeper"), &pid)
 		return err
 	})
@@ -116,7 +118,7 @@ func TestFromAMistakeToRemoval(t *testing.T) {
 		t.Fatalf("the pod is still running, or there is talk of other members: %s", said)
 	}
 	second = startDaemon(t, dir, ip, nil, "--join", token).awaitUp()
-	eventually(t, "it is a member", func() error { return sees(first, "b") })
+	testenv.Eventually(t, "it is a member", func() error { return sees(first, "b") })
 	startDaemon(t, filepath.Join(t.TempDir(), "c"), loneAddress(), nil, "--join", token).fails("token")
 	first.apply(everywhere)
 	first.must("rollout", "status", "daemonset/everywhere")

@@ -1,28 +1,22 @@
 package live
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // The commits of the first version whose formats are kept, and of the latest.
 const firstRelease, lastRelease = "2738428", "921c3eb"
 
 // releasedProgram is the holon of a release, which make builds from the history of this clone, and
-// what its nodes show as their kubeletVersion. Without that history the test is skipped.
+// what its nodes show as their kubeletVersion.
 func releasedProgram(t *testing.T, commit string) (program, version string) {
 	t.Helper()
-	program = filepath.Join(filepath.Dir(holonProgram), "released", commit)
-	if _, err := os.Stat(program); err != nil {
-		if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
-			t.Skipf("needs commit %s, which a shallow clone or a source archive does not have", commit)
-		}
-		t.Fatalf("%v; build it with 'make released'", err)
-	}
+	testenv.Need(t, realNodes, testenv.Release(commit))
+	program = testenv.Bin("released", commit)
 	r := execute(t, "", program, "version")
 	words := strings.Fields(r.out)
 	if len(words) < 2 {
@@ -74,9 +68,7 @@ spec:
 
 // A large mesh dials, gossips and probes differently from the released version. Both must get along while it is updated node by node.
 func TestALargeClusterIsUpdated(t *testing.T) {
-	if !long() {
-		t.Skip("takes minutes: run 'make test-scale'")
-	}
+	testenv.Need(t, testenv.Hours)
 	const size = 20
 	old, version := releasedProgram(t, firstRelease)
 	f := upFleet(t, old, size)

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // tools is a pod with a shell, for both runtimes: an image of busybox, or the
@@ -73,7 +75,7 @@ func (n *network) runTools() pod {
 	n.apply("n1", tools)
 	var found pod
 	for _, node := range n.names() {
-		eventually(n.t, node+" sees the pod tools run", func() error {
+		testenv.Eventually(n.t, node+" sees the pod tools run", func() error {
 			pods, err := n.pods(node, "app=tools")
 			if err != nil || len(pods) != 1 || !pods[0].ready() || pods[0].Status.PodIP == "" {
 				return fmt.Errorf("%v %v", describe(pods), err)
@@ -122,7 +124,7 @@ func TestDeploymentLife(t *testing.T) {
 		before, _ := n.awaitServing("n1", 3)
 
 		n.on("n2", "patch", "deploy", "web", "-p", `{"spec":{"template":{"metadata":{"annotations":{"round":"2"}}}}}`)
-		eventually(t, "all pods are of the new revision, and three were ready all the time", func() error {
+		testenv.Eventually(t, "all pods are of the new revision, and three were ready all the time", func() error {
 			pods, err := n.pods("n1", "app=web")
 			if err != nil {
 				return err
@@ -165,7 +167,7 @@ func TestDeploymentLife(t *testing.T) {
 		for _, node := range n.names() {
 			n.awaitOutput(node, "", "get", "deploy,rs,pods", "-o", "name")
 		}
-		eventually(t, "no server runs any more", func() error { return n.noServerRuns() })
+		testenv.Eventually(t, "no server runs any more", func() error { return n.noServerRuns() })
 	})
 }
 
@@ -204,7 +206,7 @@ func TestRefusedWishes(t *testing.T) {
 		}
 	}
 	n.apply("n1", strings.ReplaceAll(tools, "  - name: main\n", "  - name: main\n    resources: {requests: {cpu: \"1000\"}}\n"))
-	eventually(t, "the impossible pod says why it waits", func() error {
+	testenv.Eventually(t, "the impossible pod says why it waits", func() error {
 		if out := n.on("n1", "describe", "pod", "tools"); !strings.Contains(out, "cpu") || !strings.Contains(out, "Pending") {
 			return fmt.Errorf("%s", out)
 		}

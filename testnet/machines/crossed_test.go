@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 var crossedFor = flag.Duration("crossed", 20*time.Minute, "how long TestCrossedVolumes writes")
@@ -24,6 +26,7 @@ var kernelTrouble = regexp.MustCompile(`I/O error|EXT4-fs error|Aborting journal
 // TestCrossedVolumes runs the program in ./crossed in a machine with little memory and no network. It judges what
 // it can see, and this test what the kernel says.
 func TestCrossedVolumes(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	dir := t.TempDir()
 	disk := filepath.Join(dir, "disk")
 	shell{"bash", "-c"}.run(t, fmt.Sprintf(`mkdir %[1]s.d; cp bin/crossed testnet/machines/testdata/crossed.sh %[1]s.d

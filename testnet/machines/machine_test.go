@@ -13,30 +13,25 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 const (
 	// An emulated processor on a busy host needs minutes for a boot or a pod.
-	patience  = 15 * time.Minute
-	lookEvery = 3 * time.Second
-	kvmTrial  = 15 * time.Second
+	patience = 15 * time.Minute
+	kvmTrial = 15 * time.Second
 
-	image    = "bin/_machine/"
-	isolated = "HOLON_TEST_ISOLATED"
+	image = "bin/_machine/"
 )
 
 // TestMain runs the test at the top of the checkout, in a network of its own: a bridge that leads nowhere.
 func TestMain(m *testing.M) {
-	if os.Getenv(isolated) != "" {
-		os.Exit(m.Run())
-	}
-	const prepare = `ip link set lo up
+	testenv.Isolate(testenv.Script(`
 		ip link add lan address 02:00:00:00:00:fe type bridge mcast_snooping 0; ip address add 10.77.0.254/24 dev lan; ip link set lan up
-		for n in 1 2; do ip tuntap add m$n mode tap; ip link set m$n master lan up; done
-		program=$(realpath "$0"); cd ../..; exec "$program" "$@"`
-	args := append([]string{"env", isolated + "=1", "unshare", "--net", "sh", "-ec", prepare}, os.Args...)
-	fmt.Fprintln(os.Stderr, syscall.Exec("/usr/bin/env", args, os.Environ()))
-	os.Exit(1)
+		for n in 1 2; do ip tuntap add m$n mode tap; ip link set m$n master lan up; done`),
+		func() error { return os.Chdir("../..") })
+	os.Exit(m.Run())
 }
 
 // accelerator tries KVM with a real kernel: inside another virtual machine, the device may open and still run nothing.
@@ -86,15 +81,10 @@ func (s shell) expect(t *testing.T, pattern, script string) {
 // await repeats a script until it succeeds with output that matches.
 func (s shell) await(t *testing.T, pattern, script string) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(lookEvery) {
+	testenv.Within(t, patience, fmt.Sprintf("%q from %s", pattern, script), func() error {
 		out, err := s.try(script)
-		if err == nil && regexp.MustCompile(pattern).MatchString(out) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("$ %s\n%s\nerror: %v; waited in vain for %q", script, out, err, pattern)
-		}
-	}
+		return testenv.Unless(err == nil && regexp.MustCompile(pattern).MatchString(out), err, out)
+	})
 }
 
 // machine is a virtual machine, and root's shell on it.

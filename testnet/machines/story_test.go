@@ -3,6 +3,7 @@
 package machines
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,7 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
+
+	"holon/testnet/testenv"
 )
 
 // story is two machines, and the administrator's laptop, where commands run at full speed.
@@ -27,6 +29,7 @@ const (
 )
 
 func TestTwoMachines(t *testing.T) {
+	testenv.Need(t, testenv.Root, testenv.Isolation)
 	kubeconfig, accelerator := filepath.Join(t.TempDir(), "kubeconfig"), accelerator(t)
 	bin, err := filepath.Abs("bin")
 	if err != nil {
@@ -137,13 +140,14 @@ func (s *story) reboot(t *testing.T) {
 	const condition = `holon get node m2 -o jsonpath='{.status.conditions[?(@.type=="Ready")].reason} '; `
 	s.m2.run(t, "systemd-run --on-active=1 --timer-property=AccuracySec=1 systemctl reboot") // so that this command ends first
 	var seen []string
-	for deadline := time.Now().Add(patience); s.m2.boots() < 2; time.Sleep(lookEvery) {
-		if time.Now().After(deadline) {
-			t.Fatalf("m2 has not rebooted; m1 saw %q", seen)
+	testenv.Within(t, patience, "m2 boots again", func() error {
+		if s.m2.boots() >= 2 {
+			return nil
 		}
 		now, _ := s.laptop.try(condition + readyPods)
 		seen = slices.Compact(append(seen, now))
-	}
+		return fmt.Errorf("m1 saw %q", seen)
+	})
 	t.Logf("m1 saw %q", seen)
 	if !slices.Contains(seen, "NodeShutdown hello@m1 hello@m1") {
 		t.Error("no stand-in took over while m2 was shutting down")

@@ -77,6 +77,14 @@ func Isolate(setups ...func() error) {
 	}
 }
 
+// IsolateRoot is [Isolate] for a suite that also runs without root, and would take the root of a user namespace for the real one.
+// An ordinary user cannot change the machine's network or mounts anyway.
+func IsolateRoot(setups ...func() error) {
+	if Root() == nil {
+		Isolate(setups...)
+	}
+}
+
 // Isolated is [Isolate] for one test. It runs the test again in new namespaces, and calls body in there.
 func Isolated(t *testing.T, body func()) {
 	t.Helper()

@@ -87,7 +87,11 @@ func FullSpeed() error {
 }
 
 // Root is the need to be the machine's root, who has all user IDs. The root of a user namespace is not enough.
+// A run with HOLON_TEST_ROOTLESS set lacks root on purpose, and skips such tests in every tier.
 func Root() error {
+	if os.Getenv("HOLON_TEST_ROOTLESS") != "" {
+		return elsewhere{errors.New("needs root, and this run tests holon without")}
+	}
 	ids, _ := os.ReadFile("/proc/self/uid_map") // a kernel without user namespaces has none
 	if os.Geteuid() != 0 || len(ids) > 0 && !strings.Contains(string(ids), "4294967295") {
 		return errors.New("needs root: 'make test-system' uses sudo")

@@ -2,6 +2,7 @@ package testenv
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -18,12 +19,18 @@ const (
 // Eventually looks until look returns nil. After [Patience] it fails the test with what it saw last.
 func Eventually(t testing.TB, what string, look func() error) {
 	t.Helper()
-	if err := Poll(context.Background(), Patience, look); err != nil { // not t.Context, which has ended in a cleanup
+	Within(t, Patience, what, look)
+}
+
+// Within is [Eventually] with another limit.
+func Within(t testing.TB, limit time.Duration, what string, look func() error) {
+	t.Helper()
+	if err := Poll(context.Background(), limit, look); err != nil { // not t.Context, which has ended in a cleanup
 		t.Fatalf("%s: %v", what, err)
 	}
 }
 
-// Poll is [Eventually] for a caller that has another limit, or must not end the test. Its error wraps the last one of look.
+// Poll is [Within] for a caller that must not end the test. Its error wraps the last one of look.
 func Poll(ctx context.Context, limit time.Duration, look func() error) error {
 	began := time.Now()
 	for {
@@ -51,7 +58,7 @@ func Unless(holds bool, seen ...any) error {
 		return nil
 	}
 	if len(seen) == 0 {
-		seen = []any{false}
+		return errors.New("it is not so")
 	}
 	return fmt.Errorf("%+v", seen)
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"holon/testnet/testenv"
 )
 
 // readSince is all that a client can learn from a past resourceVersion.
@@ -150,6 +152,7 @@ type stored struct {
 func (s stored) Size() int { return s.size }
 
 func TestOldHistoryIsBoundedInBytes(t *testing.T) {
+	testenv.Need(t, testenv.FullSpeed) // it compresses for seconds, and for over a minute under the detector
 	const size, fit = historyBytesMax / 16, 16
 	for name, large := range map[string]func(i int) Object{
 		"stored": func(i int) Object {

@@ -17,12 +17,13 @@ import (
 	"holon/node/disk"
 	"holon/node/disk/agent/internal/ext4"
 	"holon/node/disk/agent/internal/holder"
+	"holon/testnet/testenv"
 )
 
 func TestMountedVolumeBearsKills(t *testing.T) {
 	t.Parallel()
 	kills := 10
-	if os.Getenv("HOLON_TEST_LONG") != "" {
+	if testenv.Long() {
 		kills = 500
 	}
 	a, b := newPair(t)
@@ -79,7 +80,7 @@ func TestMountedVolumeBearsAnUpdateAndTheLossOfItsSpare(t *testing.T) {
 	}
 	first := spare()
 	must(t, unix.Kill(first, unix.SIGKILL))
-	eventually(t, "another spare", func() bool { return spare() != first })
+	testenv.Within(t, patience, "another spare", func() error { return testenv.Unless(spare() != first) })
 	a.kill(0)
 	l.stop()
 	expectEqual(t, a, b)
@@ -124,7 +125,10 @@ func TestMountedVolumeFailsOverAndFencesItsFormerPrimary(t *testing.T) {
 	if err := <-done; err == nil {
 		t.Error("the former primary has acknowledged a write")
 	}
-	eventually(t, "the mount point to go", func() bool { _, err := os.Lstat(a.point(testVolume)); return errors.Is(err, fs.ErrNotExist) })
+	testenv.Within(t, patience, "the mount point to go", func() error {
+		_, err := os.Lstat(a.point(testVolume))
+		return testenv.Unless(errors.Is(err, fs.ErrNotExist), err)
+	})
 	if _, err := open.Read(make([]byte, 1)); !errors.Is(err, unix.EIO) {
 		t.Errorf("a read from the cache of the former primary ends with %v", err)
 	}
@@ -217,7 +221,7 @@ func TestMountedVolumeKeepsItsLimitAndGrows(t *testing.T) {
 		a.tell(func(o *disk.Order) { o.Mount = true })
 	}
 	a.await("that it has grown", func(s disk.State) bool { return s.Mount == disk.Mounted && s.Problem == "" && s.Size == 2*testSize })
-	eventually(t, "room", func() bool { return writeSynced(a.file("large"), large) == nil })
+	testenv.Within(t, patience, "room", func() error { return writeSynced(a.file("large"), large) })
 	expectEqual(t, a, b)
 }
 

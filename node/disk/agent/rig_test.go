@@ -21,6 +21,7 @@ import (
 
 	"holon/node/disk"
 	"holon/node/disk/agent/internal/ext4"
+	"holon/testnet/testenv"
 )
 
 const (
@@ -36,6 +37,7 @@ func TestMain(m *testing.M) {
 			os.WriteFile(filepath.Join(dir, "pid"), []byte(strconv.Itoa(os.Getpid())), 0o600)
 		}))
 	}
+	testenv.IsolateRoot()
 	os.Exit(m.Run())
 }
 
@@ -61,9 +63,8 @@ func must(t *testing.T, err error) {
 
 func newEngine(t *testing.T, name string) *engine {
 	e := &engine{Dirs: DirsOf(t.TempDir()), t: t, name: name}
-	if why := e.Unable(); why != "" {
-		t.Skipf("'make test-live' runs this test as root: %s", why)
-	}
+	why := e.Unable()
+	testenv.Need(t, testenv.Time, testenv.FullSpeed, testenv.Root, testenv.FUSE, testenv.That("to mount images", testenv.Unless(why == "", why)))
 	self, err := os.Executable()
 	must(t, err)
 	e.setup = Setup{Program: self, Seed: sha256.Sum256([]byte(name)), Listen: netip.MustParseAddr("127.0.0.1")}
@@ -194,27 +195,18 @@ func (e *engine) file(name string) string { return filepath.Join(e.Files(testVol
 
 // kill ends the process that has come after the last one that was killed.
 func (e *engine) kill(after time.Duration) {
-	eventually(e.t, "a successor", func() bool {
+	testenv.Within(e.t, patience, "a successor", func() error {
 		text, _ := os.ReadFile(filepath.Join(e.Data, "pid"))
 		pid, err := strconv.Atoi(string(text))
 		fresh := err == nil && pid != e.killed
 		if fresh {
 			e.killed = pid
 		}
-		return fresh
+		return testenv.Unless(fresh, pid, err)
 	})
 	time.Sleep(after)
 	must(e.t, unix.Kill(e.killed, unix.SIGKILL))
 	e.hangUp()
-}
-
-func eventually(t *testing.T, what string, good func() bool) {
-	t.Helper()
-	for began := time.Now(); !good(); time.Sleep(2 * time.Millisecond) {
-		if time.Since(began) > patience {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
 }
 
 func newPrimary(t *testing.T) *engine {
@@ -327,7 +319,7 @@ func (l *load) write(path string) error {
 func (l *load) progress() {
 	l.t.Helper()
 	before := l.synced.Load()
-	if eventually(l.t, "further syncs", func() bool { return l.synced.Load() > before+3 || l.stopped.Load() }); l.t.Failed() {
+	if testenv.Within(l.t, patience, "further syncs", func() error { return testenv.Unless(l.synced.Load() > before+3 || l.stopped.Load(), l.synced.Load()) }); l.t.Failed() {
 		l.t.FailNow()
 	}
 }

@@ -171,15 +171,6 @@ func (w *world) ask(over, name string, kind uint16) *dns.Msg {
 	return w.exchange(&dns.Client{Net: over}, new(dns.Msg).SetQuestion(name, kind))
 }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !ok(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("never: %s", what)
-		}
-	}
-}
-
 // said is the code of a message, the last field of each answer, and the owners of its SOA records.
 func said(m *dns.Msg) string {
 	words := []string{dns.RcodeToString[m.Rcode]}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"holon/testnet/testenv"
 )
 
 const found = "NOERROR 192.0.2.80"
@@ -124,10 +126,10 @@ func TestADeadServerIsSkippedUntilItIsBack(t *testing.T) {
 	}
 	w.first.set(nil)
 	i := 0
-	eventually(t, "the first server is asked again", func() bool {
+	testenv.Eventually(t, "the first server is asked again", func() error {
 		i++
 		w.ask("udp", fmt.Sprintf("again%d.example.org.", i), dns.TypeA)
-		return w.first.count("example.org.") > 1
+		return testenv.Unless(w.first.count("example.org.") > 1, i)
 	})
 }
 
@@ -167,10 +169,10 @@ func TestALoopIsFoundAndAvoided(t *testing.T) {
 		t.Fatal(m)
 	}
 	u := w.outside.upstreams
-	eventually(t, "the loop is found", func() bool {
+	testenv.Eventually(t, "the loop is found", func() error {
 		u.mu.Lock()
 		defer u.mu.Unlock()
-		return u.list[0].loops
+		return testenv.Unless(u.list[0].loops)
 	})
 	if m := w.ask("udp", "next.example.org.", dns.TypeA); said(m) != found || w.first.count("example.org.") != 1 {
 		t.Errorf("%s, and %d questions went round", said(m), w.first.count("example.org."))

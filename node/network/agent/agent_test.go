@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -18,13 +19,23 @@ import (
 
 	"holon/node/network"
 	"holon/node/network/networktest"
+	"holon/testnet/testenv"
 )
 
-func TestMain(m *testing.M) { networktest.Isolate(m) }
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	os.Exit(m.Run())
+}
+
+// kernel is the need of a test that changes routes or the packet filter.
+func kernel() error {
+	return testenv.Missing(testenv.Time, testenv.Isolation, testenv.Program("ip", "nft", "iptables"))
+}
 
 // begin gives a client whose agents run in this process.
 func begin(t *testing.T, socket, version string) *Client {
 	t.Helper()
+	testenv.Need(t, kernel)
 	var running sync.WaitGroup
 	ctx, stop := context.WithCancel(context.Background())
 	t.Cleanup(func() { stop(); running.Wait() })

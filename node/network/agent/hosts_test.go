@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/node/network"
+	"holon/testnet/testenv"
 )
 
 // The test program is also an agent, for hosts of their own: one process is in one network.
@@ -39,6 +40,7 @@ type netns struct {
 }
 
 func newNetns(t *testing.T) *netns {
+	testenv.Need(t, kernel)
 	n := &netns{t: t, jobs: make(chan func())}
 	var work func(locked chan struct{})
 	work = func(locked chan struct{}) {
@@ -177,15 +179,11 @@ func (h *host) meet(peers ...network.Peer) {
 	h.tell(network.Update{Overlay: &network.Overlay{Node: h.peer.Node, Subnet: h.peer.Subnet, Port: h.peer.Port, Secret: h.secret, Peers: peers}})
 }
 
+// soon also logs how long it has waited.
 func soon(t *testing.T, what string, look func() error) {
 	t.Helper()
 	began := time.Now()
-	for err := look(); err != nil; err = look() {
-		if time.Since(began) > time.Minute {
-			t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	testenv.Eventually(t, what, look)
 	t.Logf("%s: after %.1f s", what, time.Since(began).Seconds())
 }
 

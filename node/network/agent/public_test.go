@@ -17,6 +17,7 @@ import (
 
 	"holon/node/network"
 	"holon/node/network/internal/steer"
+	"holon/testnet/testenv"
 )
 
 var floatingAddresses = []string{"192.0.2.240", "2001:db8::240"}
@@ -28,9 +29,7 @@ type holder struct {
 }
 
 func newHolder(t *testing.T) holder {
-	if err := steer.Check(); errors.Is(err, syscall.EPERM) {
-		t.Skipf("only the real root may steer, so 'make test-live' runs this test: %v", err)
-	}
+	testenv.Need(t, kernel, testenv.Root, testenv.That("to steer sockets with BPF", steer.Check()))
 	h, lan := pair(t)
 	h.sh(`ip address add 2001:db8::1/64 dev eth0 nodad; echo 1 >/proc/sys/net/bridge/bridge-nf-call-iptables
 		ip address add 192.0.2.240/32 dev eth0; ip address add 2001:db8::240/128 dev eth0 nodad preferred_lft 0`)

@@ -20,11 +20,19 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/node/network"
-	"holon/node/network/networktest"
 	"holon/node/network/proxy"
+	"holon/testnet/testenv"
 )
 
-func TestMain(m *testing.M) { networktest.Isolate(m) }
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	os.Exit(m.Run())
+}
+
+// kernel is the need of a test that changes routes or the packet filter.
+func kernel() error {
+	return testenv.Missing(testenv.Time, testenv.Isolation, testenv.Program("ip", "nft"))
+}
 
 // bothPaths is the kernel in front of the proxy, as the network process has them.
 type bothPaths struct {
@@ -34,6 +42,7 @@ type bothPaths struct {
 }
 
 func newBothPaths(t testing.TB) *bothPaths {
+	testenv.Need(t, kernel)
 	p := &bothPaths{fast: Services{Reaches: notFar}}
 	p.proxy = proxy.New(func(ctx context.Context, to network.Target) (net.Conn, error) {
 		p.proxied.Add(1)
@@ -83,6 +92,7 @@ type lab struct {
 }
 
 func newLab(t *testing.T) *lab {
+	testenv.Need(t, kernel)
 	shell(t, `ip link add podman0 address 02:00:00:00:00:01 up type bridge; ip address add `+labGateway+`/24 dev podman0
 		ip route add local 10.96.0.0/12 dev lo; echo 1 > /proc/sys/net/ipv4/ip_forward`)
 	t.Cleanup(func() { shell(t, "ip link del podman0; ip route del local 10.96.0.0/12 dev lo; nft flush ruleset") })
@@ -229,6 +239,6 @@ func repeats(t *testing.T, c net.Conn) uint32 {
 // filterBridges sets bridge-nf-call-iptables, which is off where the kernel lacks it.
 func filterBridges(t *testing.T, value string) {
 	if err := os.WriteFile("/proc/sys/net/bridge/bridge-nf-call-iptables", []byte(value), 0); err != nil && value != "0" {
-		t.Skip("this needs the kernel module br_netfilter:", err)
+		testenv.Need(t, testenv.That("the kernel module br_netfilter", err))
 	}
 }

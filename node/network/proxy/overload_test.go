@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"holon/node/network"
+	"holon/testnet/testenv"
 )
 
 // troubled is a proxy with two Services: one whose pod is what a test makes of it, and a healthy one.
@@ -81,11 +83,10 @@ func (p *troubled) othersAreServed() {
 
 func (p *troubled) awaitOpen(want int64) {
 	p.t.Helper()
-	for began := time.Now(); int64(p.conns.Len()) != want; time.Sleep(time.Millisecond) {
-		if time.Since(began) > time.Minute {
-			p.t.Fatalf("%d connections are open, want %d", p.conns.Len(), want)
-		}
-	}
+	testenv.Eventually(p.t, fmt.Sprint(want, " open connections"), func() error {
+		open := int64(p.conns.Len())
+		return testenv.Unless(open == want, open)
+	})
 }
 
 func TestAThousandConnectionsToAPodThatDoesNotAccept(t *testing.T) {

@@ -6,12 +6,17 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	os.Exit(m.Run())
+}
+
 func TestClaim(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root may change routes")
-	}
+	testenv.Need(t, testenv.Isolation)
 	within := netip.MustParsePrefix("250.9.0.0/24") // nobody has addresses of this class
 	t.Cleanup(func() { _ = Release(within) })
 	listen := func() error {
@@ -44,19 +49,12 @@ func TestClaim(t *testing.T) {
 
 // Who has an address in the range would be out of reach, so it is refused by name.
 func TestClaimRefusesATakenRange(t *testing.T) {
-	addrs, err := net.InterfaceAddrs()
-	if err != nil {
+	testenv.Need(t, testenv.Time, testenv.Isolation, testenv.Program("ip"))
+	if err := testenv.Script("ip link add lan up type veth peer name wire; ip address add 192.0.2.10/24 dev lan")(); err != nil {
 		t.Fatal(err)
 	}
-	for _, a := range addrs {
-		address, ok := netip.AddrFromSlice(a.(*net.IPNet).IP)
-		if address = address.Unmap(); !ok || !address.Is4() || address.IsLoopback() {
-			continue
-		}
-		if err := Claim(netip.PrefixFrom(address, 24)); err == nil || !strings.Contains(err.Error(), "range of Services") {
-			t.Errorf("%s is taken: %v", address, err)
-		}
-		return
+	t.Cleanup(func() { _ = testenv.Script("ip link del lan")() })
+	if err := Claim(netip.MustParsePrefix("192.0.2.0/24")); err == nil || !strings.Contains(err.Error(), "range of Services") {
+		t.Errorf("192.0.2.10 is taken: %v", err)
 	}
-	t.Skip("this host has no address but that of the loopback interface")
 }

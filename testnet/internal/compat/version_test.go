@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 const top = "../../.."
@@ -57,9 +59,7 @@ func TestTheChangelogHasOneSectionARelease(t *testing.T) {
 }
 
 func TestWhatABuildCallsItself(t *testing.T) {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("needs git, to make a checkout")
-	}
+	testenv.Need(t, testenv.Program("bash", "git"))
 	const commit = "git init -q; git add .; git -c user.name=a -c user.email=a@example.com -c commit.gpgsign=false commit -qm a; "
 	for _, c := range []struct{ number, prepare, want string }{
 		{"1.2.0-dev", "", `1.2.0-dev`},
@@ -76,9 +76,7 @@ func TestWhatABuildCallsItself(t *testing.T) {
 }
 
 func TestPackagesSortInTheOrderOfTheirBuilds(t *testing.T) {
-	if _, err := exec.LookPath("dpkg"); err != nil {
-		t.Skip("needs dpkg, to compare versions")
-	}
+	testenv.Need(t, testenv.Program("bash", "dpkg"))
 	debian := func(version, day string) string {
 		return shell(t, top, `SOURCE_DATE_EPOCH=$(date -d $2 +%s) "$0" debian $1`, version, day)
 	}

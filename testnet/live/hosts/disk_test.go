@@ -4,13 +4,13 @@ import (
 	"context"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // The kernel may write a block back at any moment, so one cut need not lose it.
 func TestAPowerCutDropsWhatIsNotSynced(t *testing.T) {
-	if err := CheckDisks(); err != nil {
-		t.Skipf("this machine has no loop devices or no FUSE: %v", err)
-	}
+	testenv.Need(t, namespaceHosts, CheckDisks)
 	f, err := New(t.Context(), Config{Dir: t.TempDir(), Hosts: 1, Disk: 64 << 20})
 	if err != nil {
 		t.Fatal(err)

@@ -9,11 +9,24 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // newFabric makes hosts without holon. Nothing may be left of them.
+func TestMain(m *testing.M) {
+	testenv.Isolate(testenv.AsMachine)
+	os.Exit(m.Run())
+}
+
+// namespaceHosts is the need of a test that boots hosts.
+func namespaceHosts() error {
+	return testenv.Missing(testenv.Machine, testenv.Program("podman", "nft", "nsenter"))
+}
+
 func newFabric(t *testing.T, count int) *Fabric {
 	t.Helper()
+	testenv.Need(t, namespaceHosts)
 	dir, err := os.MkdirTemp("", "hosts")
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,6 @@ package real
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"holon/testnet/live/hosts"
+	"holon/testnet/testenv"
 )
 
 // wrongTurn is how long a node is given to do what it must not, such as taking over with old data.
@@ -20,9 +20,7 @@ const wrongTurn = 15 * time.Second
 
 // TestBadDaysOfAReplicatedVolume gives each day a cluster of its own, with SQLite under the ledger.
 func TestBadDaysOfAReplicatedVolume(t *testing.T) {
-	if os.Getenv("HOLON_TEST_LONG") == "" {
-		t.Skip("it takes a quarter of an hour; make test-cuts runs it")
-	}
+	testenv.Need(t, testenv.Hours)
 	for name, day := range map[string]func(*testing.T) *bank{
 		"full disks":                 ofThree(fullDisks),
 		"failing disks":              ofThree(failingDisks),
@@ -343,10 +341,8 @@ func composeProject(t *testing.T) *bank {
 
 // An older member would take the volume for a directory, so the class is refused until it is updated.
 func earlierRelease(t *testing.T) *bank {
-	released := filepath.Join(binDir(t), "released", "921c3eb") // the last without replicated volumes
-	if _, err := os.Stat(released); err != nil {
-		t.Skipf("%v; 'make released' builds it in a full clone", err)
-	}
+	released := testenv.Bin("released", "921c3eb") // the last without replicated volumes
+	testenv.Need(t, testenv.Release("921c3eb"))
 	b := newSQLiteBank(t, 3)
 	for _, h := range b.nodes {
 		h.Program = released

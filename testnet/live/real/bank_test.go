@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"holon/testnet/live/hosts"
+	"holon/testnet/testenv"
 )
 
 const (
@@ -34,9 +35,7 @@ type bank struct {
 
 // newBank boots the hosts. It starts no daemon.
 func newBank(t *testing.T, nodes int, speak dialect, imageStore string) *bank {
-	if err := hosts.CheckDisks(); err != nil {
-		t.Skipf("this machine has no loop devices or no FUSE: %v", err)
-	}
+	testenv.Need(t, realHosts, hosts.CheckDisks)
 	s := newSiteOf(t, hosts.Config{Hosts: nodes + 1, Disk: hostDisk, ImageStore: imageStore})
 	s.nodes, s.visitor = s.fabric.Hosts[:nodes], s.fabric.Hosts[nodes]
 	b := &bank{site: s, ledger: newLedger(t, s.visitor, s.nodes, speak), namespace: "default", claim: "data-db-0"}
@@ -100,15 +99,7 @@ func (b *bank) open(statements ...string) {
 // await tries until nothing is missing. Unlike until, it logs nothing.
 func (b *bank) await(what string, look func(context.Context) error) {
 	b.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(lookEvery) {
-		err := look(b.t.Context())
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			b.t.Fatalf("not within %v: %s: %v", patience, what, err)
-		}
-	}
+	testenv.Within(b.t, patience, what, func() error { return look(b.t.Context()) })
 }
 
 // ask repeats a statement until it succeeds.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -12,11 +11,12 @@ import (
 	"time"
 
 	"holon/testnet/live/hosts"
+	"holon/testnet/testenv"
 )
 
 func TestTheOperatorCloudNativePGKeepsOnePrimary(t *testing.T) {
 	made := operatorsMade(t)
-	b := newBank(t, 3, postgres, filepath.Join(binDir(t), "_real/store"))
+	b := newBank(t, 3, postgres, testenv.Bin("_real/store"))
 	b.load("cnpg", "/manager")
 	b.found()
 	b.install(made+"/cnpg/releases/cnpg-1.30.2.yaml", `(image|value): \S+/cloudnative-pg:[\d.]+`, "$1: localhost/cnpg:test",

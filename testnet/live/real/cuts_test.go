@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"holon/testnet/live/hosts"
+	"holon/testnet/testenv"
 )
 
 // failOver cuts the power of the primary, and returns the time until the next commit. With both, it cuts that of the copy in the
@@ -165,11 +166,9 @@ func setting(t *testing.T, name string, otherwise int) int {
 // and the pauses, but not what the processes do meanwhile.
 func TestPostgreSQLKeepsEveryCommit(t *testing.T) {
 	const slowRounds = 3 // with the default delay
-	if os.Getenv("HOLON_TEST_LONG") == "" {
-		t.Skip("it takes half an hour; make test-cuts runs it")
-	}
+	testenv.Need(t, testenv.Hours)
 	rounds, seed := setting(t, "HOLON_TEST_CUTS", len(blows)+slowRounds), setting(t, "HOLON_TEST_SEED", 1)
-	made := filepath.Join(binDir(t), "_real")
+	made := testenv.Bin("_real")
 	s := &storm{bank: newBank(t, 3, postgres, filepath.Join(made, "store")), dice: rand.New(rand.NewPCG(uint64(seed), 0)), delay: "the default delay", took: map[string][]time.Duration{}}
 	s.made = made
 	s.found()

@@ -14,9 +14,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"holon/testnet/live/hosts"
+	"holon/testnet/testenv"
 )
 
 // In seconds, as the diary has them.
@@ -32,6 +32,7 @@ type fencing struct {
 }
 
 func newFencing(t *testing.T, nodes int) *fencing {
+	testenv.Need(t, realHosts)
 	busybox, err := exec.LookPath("busybox")
 	if err != nil {
 		t.Fatalf("%v; 'make deps' installs it", err)
@@ -55,16 +56,13 @@ func (f *fencing) deploy() {
 // await follows the diary until look finds nothing missing.
 func (f *fencing) await(what string, look func() error) {
 	f.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(lookEvery / 2) {
+	testenv.Within(f.t, patience, what, func() error {
 		f.check(f.catchUp())
-		err := look()
-		if err == nil {
-			return
+		if err := look(); err != nil {
+			return fmt.Errorf("%w; the latest run is %+v, and it is %.2f", err, f.latest(), f.now())
 		}
-		if time.Now().After(deadline) {
-			f.t.Fatalf("not within %v: %s: %v; the latest run is %+v, and it is %.2f", patience, what, err, f.latest(), f.now())
-		}
-	}
+		return nil
+	})
 }
 
 // now is the time as the pod reads it.
@@ -163,7 +161,7 @@ func (f *fencing) outlivesRestart(h *hosts.Host) {
 	f.must("stop the daemon of "+h.Name, h.Stop)
 	goesOn("without the daemon of "+h.Name, term+2)
 	f.must("start it again", func(ctx context.Context) error { return h.Start(ctx, "") })
-	if goesOn("with the new daemon", term+2); os.Getenv("HOLON_TEST_LONG") != "" {
+	if goesOn("with the new daemon", term+2); testenv.Long() {
 		goesOn("after the lengthened lease", restartsTerm)
 	}
 }

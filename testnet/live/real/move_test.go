@@ -4,11 +4,12 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 //go:embed testdata/pgbench.yaml
@@ -21,9 +22,7 @@ var acknowledgedRE = regexp.MustCompile(`number of transactions actually process
 
 // TestPostgreSQLMovesUnderLoad moves 1 GB under pgbench, and reports how long it was down beside a plain restart.
 func TestPostgreSQLMovesUnderLoad(t *testing.T) {
-	if os.Getenv("HOLON_TEST_LONG") == "" {
-		t.Skip("it writes several gigabytes; make test-volumes runs it")
-	}
+	testenv.Need(t, testenv.Hours)
 	s := newSite(t)
 	n1 := s.nodes[0]
 	for _, h := range s.nodes {

@@ -9,14 +9,13 @@ import (
 	"testing"
 
 	"holon/testnet/live/hosts"
+	"holon/testnet/testenv"
 )
 
 // operatorsMade is the directory that operators/build.sh has filled.
 func operatorsMade(t *testing.T) string {
-	if os.Getenv("HOLON_TEST_LONG") == "" {
-		t.Skip("it needs conda-forge, and builds operators for minutes; make test-operators runs it")
-	}
-	made := filepath.Join(binDir(t), "_operators")
+	testenv.Need(t, testenv.Hours)
+	made := testenv.Bin("_operators")
 	if _, err := os.Stat(made); err != nil {
 		t.Fatalf("%v; make it with 'make bin/_operators'", err)
 	}
@@ -95,7 +94,7 @@ func sealedSecrets(s *site, made string) {
 	s.load("sealed-secrets", "/bin/controller")
 	n1, sealed := s.nodes[0], filepath.Join(s.dir, "sealed.json")
 	admin := "export HOME=" + s.dir + " KUBECONFIG=" + n1.DataDir() + "/kubeconfig; "
-	s.script(n1, "helm install", admin+binDir(s.t)+"/helm install --wait -n kube-system sealed-secrets-controller "+made+
+	s.script(n1, "helm install", admin+testenv.Bin()+"/helm install --wait -n kube-system sealed-secrets-controller "+made+
 		"/sealed-secrets/helm/sealed-secrets --set image.registry=localhost,image.repository=sealed-secrets,image.tag=test")
 	s.script(n1, "kubeseal", admin+`echo '{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "pin"}, "stringData": {"pin": "1234"}}' | `+
 		made+"/kubeseal >"+sealed)

@@ -8,13 +8,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 // TestPrometheusScrapesEveryNode needs conda-forge's Prometheus, because Debian's is built without Kubernetes discovery.
 func TestPrometheusScrapesEveryNode(t *testing.T) {
-	if os.Getenv("HOLON_TEST_LONG") == "" {
-		t.Skip("it needs conda-forge; make test-prometheus runs it")
-	}
+	testenv.Need(t, testenv.Hours)
 	manifest, err := os.ReadFile("testdata/prometheus.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -1,7 +1,6 @@
 package real
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,12 +11,22 @@ import (
 	"time"
 
 	"holon/testnet/live/hosts"
+	"holon/testnet/testenv"
 )
 
 const (
-	patience  = 5 * time.Minute // for one step
-	lookEvery = 500 * time.Millisecond
+	patience = 5 * time.Minute // for one step
 )
+
+func TestMain(m *testing.M) {
+	testenv.Isolate(testenv.AsMachine)
+	os.Exit(m.Run())
+}
+
+// realHosts is the need of every test here that boots hosts.
+func realHosts() error {
+	return testenv.Missing(testenv.Machine, testenv.Built("holon"), testenv.Program("podman", "busybox", "nft", "nsenter"))
+}
 
 // site is three hosts for a cluster, and a fourth machine on their LAN.
 type site struct {
@@ -43,31 +52,22 @@ func newSite(t *testing.T) *site {
 
 // newBareSite is a site whose hosts have only their images, and some more such hosts.
 func newBareSite(t *testing.T, more int) (*site, []*hosts.Host) {
-	made := filepath.Join(binDir(t), "_real")
-	if _, err := os.Stat(made); err != nil {
-		t.Fatalf("%v; make it with 'make bin/_real'", err)
-	}
+	testenv.Need(t, realHosts, testenv.Built("_real"))
+	made := testenv.Bin("_real")
 	s := newSiteOf(t, hosts.Config{Hosts: 4 + more, ImageStore: filepath.Join(made, "store")})
 	s.made, s.nodes, s.visitor = made, s.fabric.Hosts[:3], s.fabric.Hosts[3]
 	return s, s.fabric.Hosts[4:]
 }
 
-func binDir(t *testing.T) string {
-	bin, err := filepath.Abs(cmp.Or(os.Getenv("HOLON_BIN"), "../../../bin"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return bin
-}
-
 // newSiteOf boots hosts that are all meant to be nodes.
 func newSiteOf(t *testing.T, cfg hosts.Config) *site {
+	testenv.Need(t, realHosts)
 	s := &site{t: t, dir: t.TempDir()}
 	dir, err := os.MkdirTemp("", "hosts")
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg.Dir, cfg.Holon = dir, filepath.Join(binDir(t), "holon")
+	cfg.Dir, cfg.Holon = dir, testenv.Bin("holon")
 	fabric, err := hosts.New(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -116,15 +116,12 @@ func (s *site) must(what string, do func(context.Context) error) {
 func (s *site) until(what, words string, try func(context.Context) (string, error)) {
 	s.t.Helper()
 	s.must(what, func(ctx context.Context) error {
-		for deadline, _ := ctx.Deadline(); ; time.Sleep(lookEvery) {
-			out, err := try(s.t.Context())
-			if strings.Contains(out, words) {
-				return nil
-			}
-			if time.Now().After(deadline) {
+		return testenv.Poll(ctx, patience, func() error {
+			if out, err := try(s.t.Context()); !strings.Contains(out, words) {
 				return fmt.Errorf("no %q in %.2000q: %v", words, out, err)
 			}
-		}
+			return nil
+		})
 	})
 }
 

@@ -22,6 +22,7 @@ import (
 
 	"holon/node/internal/backup/target"
 	"holon/node/internal/volume/tree"
+	"holon/testnet/testenv"
 )
 
 func TestHolonRestoresMoreThanRestic(t *testing.T) {
@@ -47,9 +48,7 @@ func TestHolonRestoresMoreThanRestic(t *testing.T) {
 func settle(t *testing.T, dir string) {
 	time.Sleep(2100 * time.Millisecond)
 	must(t, tree.Walk(t.Context(), dir, func(e *tree.Entry, _ tree.Opener) error {
-		if e.Mode.IsRegular() && !e.Stable {
-			t.Skip("on this file system every pass reads every file; set TMPDIR to a directory on ext4, XFS or btrfs")
-		}
+		testenv.Need(t, testenv.That("TMPDIR on ext4, XFS or btrfs, whose times can be trusted", testenv.Unless(!e.Mode.IsRegular() || e.Stable)))
 		return nil
 	}))
 }

@@ -24,10 +24,11 @@ import (
 
 	"holon/node/internal/backup/target"
 	"holon/node/internal/volume/tree"
+	"holon/testnet/testenv"
 )
 
 var (
-	long    = os.Getenv("HOLON_TEST_LONG") != ""
+	long    = testenv.Long()
 	options = Options{Password: "password of the test", Writer: "cluster", Host: "node-a"}
 )
 
@@ -200,9 +201,10 @@ func (p program) command(args ...string) *exec.Cmd {
 
 func (p program) run(t testing.TB, args ...string) string {
 	t.Helper()
+	testenv.Need(t, testenv.Program("restic"))
 	out, err := p.command(args...).CombinedOutput()
 	if err != nil {
-		t.Fatalf("restic %s: %v (`make deps` installs it)\n%s", strings.Join(args, " "), err, out)
+		t.Fatalf("restic %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 	return string(out)
 }

@@ -13,6 +13,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/internal/backup/target"
 	"holon/node/internal/backup/target/targettest"
+	"holon/testnet/testenv"
 )
 
 // change alters a sample in the ways that programs do.
@@ -100,7 +101,7 @@ func TestHolonReadsWhatResticChanged(t *testing.T) {
 }
 
 func TestHolonUsesARepositoryOfRestics(t *testing.T) {
-	needLong(t) // restic's own key takes seconds to open
+	testenv.Need(t, testenv.Hours) // restic's own key takes seconds to open
 	repo, dir := t.TempDir(), sample(t)
 	resticAt(repo).run(t, "init")
 	s := save(t, got(Init(t.Context(), target.Dir(repo), options))(t), dir)

@@ -14,13 +14,8 @@ import (
 
 	"holon/node/internal/backup/target"
 	"holon/node/internal/volume/tree"
+	"holon/testnet/testenv"
 )
-
-func needLong(t *testing.T) {
-	if !long {
-		t.Skip("takes long: make test-volumes")
-	}
-}
 
 // peakOfBackup backs up in a process of its own, and returns the most memory that this had, in MiB.
 func peakOfBackup(t *testing.T, repo, dir string) int {
@@ -37,7 +32,7 @@ func peakOfBackup(t *testing.T, repo, dir string) int {
 }
 
 func TestAMillionFiles(t *testing.T) {
-	needLong(t)
+	testenv.Need(t, testenv.Hours)
 	// The index has an entry for each file, and the process peaks at about 350 MiB.
 	const files, perDirectory, mostMiB = 1_000_000, 1000, 400
 	dir, repo := t.TempDir(), t.TempDir()
@@ -72,7 +67,7 @@ func TestAMillionFiles(t *testing.T) {
 }
 
 func TestOneFileOf20GB(t *testing.T) {
-	needLong(t)
+	testenv.Need(t, testenv.Hours)
 	const size, step, mostMiB = 20 << 30, 256 << 10, 64
 	dir, repo := t.TempDir(), t.TempDir()
 	// No two pieces are alike, but holes between the pages spare the test's disk.

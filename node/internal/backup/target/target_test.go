@@ -25,6 +25,7 @@ import (
 
 	"holon/node/internal/backup/target"
 	"holon/node/internal/backup/target/targettest"
+	"holon/testnet/testenv"
 )
 
 func must(t testing.TB, errs ...error) {
@@ -152,10 +153,13 @@ func TestAListingHasAllItsPages(t *testing.T) {
 	}
 }
 
+func TestMain(m *testing.M) {
+	testenv.IsolateRoot()
+	os.Exit(m.Run())
+}
+
 func TestAFullDiskKeepsRoomForSmallFiles(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("mounting a small disk needs root")
-	}
+	testenv.Need(t, testenv.Mounts)
 	for _, name := range []string{"dir", "stream", "sftp"} {
 		t.Run(name, func(t *testing.T) {
 			at := kinds[name](t, func(dir string) {

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"holon/crdt/state"
+	"holon/testnet/testenv"
 )
 
 func check(t *testing.T, err error) {
@@ -37,6 +38,7 @@ func wantError(t *testing.T, err error, word string) {
 
 func gitIn(t *testing.T, dir, input string, args ...string) string {
 	t.Helper()
+	testenv.Need(t, testenv.Program("git"))
 	cmd := exec.CommandContext(t.Context(), "git", append([]string{"-C", dir, "-c", "user.name=me", "-c", "user.email=me@example.com"}, args...)...)
 	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.Output()

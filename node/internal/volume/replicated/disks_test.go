@@ -21,12 +21,14 @@ import (
 	"holon/node/disk"
 	"holon/node/disk/agent"
 	"holon/runtime"
+	"holon/testnet/testenv"
 )
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == agent.Verb {
 		os.Exit(agent.Main(os.Args[2:], filepath.Base(os.Args[0]), func(string) {}))
 	}
+	testenv.IsolateRoot()
 	os.Exit(m.Run())
 }
 
@@ -126,9 +128,7 @@ func TestANodeWithoutImagesStartsNoProcess(t *testing.T) {
 
 func TestImagesAreReportedAlsoWithoutAProcess(t *testing.T) {
 	e := newEngine(t)
-	if e.Dirs.Run == "" {
-		t.Skip("this host has no tmpfs")
-	}
+	testenv.Need(t, testenv.That("a tmpfs", testenv.Unless(e.Dirs.Run != "")))
 	d := start(t, e, core.Host{}, "16Mi")
 	d.Order([]disk.Order{{Volume: first, Serial: 1, Role: disk.Copy, Size: 16 << 20}})
 	d.eventually("an empty copy", func(r *disk.Report) bool { return stateOf(r, first).Inconsistent && r.Address != "" })
@@ -146,9 +146,8 @@ func TestImagesAreReportedAlsoWithoutAProcess(t *testing.T) {
 
 func TestMountedImagesAreVolumes(t *testing.T) {
 	e, ctx := newEngine(t), t.Context()
-	if why := e.Dirs.Unable(); why != "" {
-		t.Skipf("'make test-live' runs this test as root: %s", why)
-	}
+	why := e.Dirs.Unable()
+	testenv.Need(t, testenv.Time, testenv.FullSpeed, testenv.Root, testenv.FUSE, testenv.That("to mount images", testenv.Unless(why == "", why)))
 	d := start(t, e, core.Host{}, "15Ti")
 	expectKind(t, "a volume larger than the disk", d.Store().Create(ctx, first), runtime.NoDiskSpace)
 	d.stop()

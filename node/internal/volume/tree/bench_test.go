@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"holon/testnet/testenv"
 )
 
 var (
@@ -55,9 +57,7 @@ func BenchmarkMove(b *testing.B) {
 }
 
 func benchmarkMove(b *testing.B, fill func(dir string), change func(dir string, round byte)) {
-	if _, err := exec.LookPath("rsync"); err != nil {
-		b.Skip("needs rsync")
-	}
+	testenv.Need(b, testenv.Program("rsync"))
 	from := b.TempDir()
 	fill(from)
 	totals, round := map[string]float64{}, byte(0)

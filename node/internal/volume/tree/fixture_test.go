@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"holon/testnet/testenv"
 )
 
 func must(t testing.TB, errs ...error) {
@@ -30,12 +32,6 @@ func wantError(t testing.TB, err error, text string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), text) {
 		t.Fatalf("got error %v, want one with %q", err, text)
-	}
-}
-
-func needRoot(t testing.TB) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
 	}
 }
 
@@ -179,7 +175,7 @@ func wantHoles(t testing.TB, dir string) {
 
 // smallDisk mounts a tmpfs of a size such as "8m".
 func smallDisk(t testing.TB, dir, size string) string {
-	needRoot(t)
+	testenv.Need(t, testenv.Root, testenv.Mounts)
 	must(t, unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
 	t.Cleanup(func() { unix.Unmount(dir, unix.MNT_DETACH) })
 	return dir
@@ -196,9 +192,14 @@ func newWriter(t testing.TB, dir string) *Writer {
 	return w
 }
 
-// ownDisk mounts an ext4 that no other test writes to, so that syncs are quick. Without root it is an ordinary directory.
+// disks is the need of a test for which ownDisk has to be a real one.
+func disks() error {
+	return testenv.Missing(testenv.Root, testenv.Mounts, testenv.LoopDevices, testenv.Program("mkfs.ext4", "mount"))
+}
+
+// ownDisk mounts an ext4 that no other test writes to, so that syncs are quick. Where it cannot, the first tier gets an ordinary directory.
 func ownDisk(t testing.TB) (dir, image string) {
-	if os.Geteuid() != 0 {
+	if !testenv.System() && disks() != nil {
 		return tempDir(t), ""
 	}
 	image = filepath.Join(smallDisk(t, t.TempDir(), "512m"), "image")

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"holon/testnet/testenv"
 )
 
 // A link is a Sender and its receiver. Their stream has no buffer, so a side that does not listen blocks the other.
@@ -194,7 +196,7 @@ func (l *link) settle() {
 }
 
 func TestOnlyChangedFilesAreRead(t *testing.T) {
-	needRoot(t)
+	testenv.Need(t, disks)
 	disk, _ := ownDisk(t)
 	from, _ := pair(t, disk)
 	must(t, writeAt(from+"/quiet", 0, random(1, 8<<20)), writeAt(from+"/mapped", 0, random(2, pieceSize)))
@@ -222,7 +224,7 @@ func TestOnlyChangedFilesAreRead(t *testing.T) {
 
 // TestAPassSurvivesAPowerCut copies the image of a mounted disk, and so only what was synced.
 func TestAPassSurvivesAPowerCut(t *testing.T) {
-	needRoot(t)
+	testenv.Need(t, disks)
 	disk, image := ownDisk(t)
 	from, to := sample(t), disk+"/to"
 	must(t, os.Mkdir(to, 0o700))

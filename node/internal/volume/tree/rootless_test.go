@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"holon/testnet/testenv"
 )
 
 // The test binary is also the helper, and a node without root.
@@ -25,6 +27,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	testenv.IsolateRoot()
 	m.Run()
 }
 
@@ -69,10 +72,7 @@ func nobodysDir(t *testing.T, path string) string {
 
 // podsVolume is a sample that a rootless pod could have made. Its top stays open to all, as the node's working directory.
 func podsVolume(t *testing.T) string {
-	needRoot(t)
-	if _, err := exec.LookPath("newuidmap"); err != nil {
-		t.Skip("needs newuidmap, from the package uidmap")
-	}
+	testenv.Need(t, testenv.Time, testenv.Root, testenv.Namespaces, testenv.Program("newuidmap", "setpriv", "unshare"))
 	dir := sample(t)
 	must(t,
 		os.Remove(dir+"/null"), unix.Lremovexattr(dir+"/dangling", "trusted.link"), os.Chown(dir+"/big", 65000, 33), os.Chmod(dir, 0o755),

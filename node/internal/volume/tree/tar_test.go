@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"holon/testnet/testenv"
 )
 
 func export(t testing.TB, dir string) []byte {
@@ -29,6 +31,7 @@ func imported(t testing.TB, archive []byte) string {
 
 func run(t testing.TB, stdin []byte, command ...string) []byte {
 	t.Helper()
+	testenv.Need(t, testenv.Program(command[0]))
 	var stderr bytes.Buffer
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(stdin), &stderr
@@ -51,7 +54,7 @@ func TestExportAndImport(t *testing.T) {
 }
 
 func TestGNUTar(t *testing.T) {
-	needRoot(t) // without it, holon's user is 0 in an archive
+	testenv.Need(t, testenv.Root) // without it, holon's user is 0 in an archive
 	from, to := sample(t), tempDir(t)
 	run(t, export(t, from), "tar", "-xpC", to, "--xattrs", "--xattrs-include=*", "--numeric-owner")
 	wantSame(t, from, to)
@@ -68,7 +71,7 @@ func TestGNUTar(t *testing.T) {
 
 // The older formats have whole seconds and no attributes, so the result is compared with what GNU tar unpacks.
 func TestImportOfOlderFormats(t *testing.T) {
-	needRoot(t)
+	testenv.Need(t, testenv.Root)
 	from := sample(t)
 	for _, command := range [][]string{{"tar", "-cSC", from, "--format=gnu", "--label=x", "."}, {"busybox", "tar", "-czC", from, "."}} {
 		archive, want := run(t, nil, command...), tempDir(t)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"os"
 	"os/exec"
 	goruntime "runtime"
 	"strings"
@@ -16,11 +17,19 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/node/network"
-	"holon/node/network/networktest"
 	"holon/node/network/nft"
+	"holon/testnet/testenv"
 )
 
-func TestMain(m *testing.M) { networktest.Isolate(m) }
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	os.Exit(m.Run())
+}
+
+// kernel is the need of a test that changes routes or the packet filter.
+func kernel() error {
+	return testenv.Missing(testenv.Time, testenv.Isolation, testenv.Program("ip"))
+}
 
 var (
 	services = netip.MustParsePrefix("10.96.0.0/12")
@@ -42,6 +51,7 @@ func shell(t testing.TB, format string, args ...any) {
 
 // startPod gives this host the table of doors, and a pod that tells each client the address that it sees.
 func startPod(t testing.TB) {
+	testenv.Need(t, kernel)
 	var doors nft.Doors
 	if _, err := doors.Follow(place, nil); err != nil {
 		t.Fatal(err)

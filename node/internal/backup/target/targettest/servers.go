@@ -14,11 +14,11 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/crypto/ssh"
 
 	"holon/node/internal/backup/target"
+	"holon/testnet/testenv"
 )
 
 func must(t testing.TB, err error) {
@@ -31,9 +31,7 @@ func must(t testing.TB, err error) {
 // S3 starts `rclone serve s3`, which `make test-volumes` provides.
 func S3(t testing.TB) (target.URL, target.Credentials, string) {
 	t.Helper()
-	if os.Getenv("HOLON_TEST_LONG") == "" {
-		t.Skip("needs rclone: make test-volumes")
-	}
+	testenv.Need(t, testenv.Hours, testenv.Program("rclone"))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	address, dir := l.Addr().String(), t.TempDir()
@@ -43,16 +41,14 @@ func S3(t testing.TB) (target.URL, target.Credentials, string) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	must(t, cmd.Start())
 	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	testenv.Eventually(t, "rclone listens", func() error {
 		conn, err := net.Dial("tcp", address)
-		if err == nil {
-			conn.Close()
-			return target.URL{Kind: target.KindS3, HTTP: true, Host: address, Bucket: "backups", Path: "holon"}, c, filepath.Join(dir, "backups", "holon")
+		if err != nil {
+			return err
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("rclone does not listen: %v", err)
-		}
-	}
+		return conn.Close()
+	})
+	return target.URL{Kind: target.KindS3, HTTP: true, Host: address, Bucket: "backups", Path: "holon"}, c, filepath.Join(dir, "backups", "holon")
 }
 
 // SFTP starts an SSH server whose only service is OpenSSH's sftp-server, with
@@ -60,10 +56,8 @@ func S3(t testing.TB) (target.URL, target.Credentials, string) {
 func SFTP(t testing.TB, flags ...string) (target.URL, target.Credentials, string) {
 	t.Helper()
 	programs := []string{"/usr/lib/openssh/sftp-server", "/usr/libexec/openssh/sftp-server", "/usr/lib/ssh/sftp-server"}
-	found := slices.IndexFunc(programs, func(p string) bool { _, err := os.Stat(p); return err == nil })
-	if found < 0 {
-		t.Fatal("OpenSSH's sftp-server is missing: make deps")
-	}
+	found := max(0, slices.IndexFunc(programs, func(p string) bool { _, err := os.Stat(p); return err == nil }))
+	testenv.Need(t, testenv.Program(programs[found]))
 	config, c := sshServer(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
