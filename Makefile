@@ -8,6 +8,8 @@ SHELL       := /bin/bash
 TAGS    := remote exclude_graphdriver_btrfs containers_image_openpgp grpcnotrace
 GOTAGS  := -tags "$(TAGS)"
 SUDO    := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
+# Debian keeps nft, iptables and mkfs there, and leaves them out of an ordinary user's PATH.
+export PATH := $(PATH):/usr/sbin:/sbin
 
 # Program, vet, tests and linter are compiled alike, so that each library is compiled once. Only the race detector needs C,
 # and with C comes the SQLite of Podman's libraries, which nothing here runs and which takes minutes to optimise.
@@ -17,20 +19,21 @@ export GOFLAGS     := $(strip $(filter-out -trimpath,$(shell go env GOFLAGS)) -t
 RACE := CGO_ENABLED=1 CGO_CFLAGS=-O0 GORACE=atexit_sleep_ms=0
 
 # Two packages at a time: each of the heavier tests already uses all cores.
-TEST_FLAGS := -race -p 2 -timeout 40m
+TEST_FLAGS  = -race -count=1 -p 2 -timeout 40m -exec "$(AS_SYSTEM)"
 # What only computes: no disk, no network, no other program.
-PURE := . ./crdt ./crdt/seal ./crdt/snapshot ./crdt/state/... ./scheduler/... ./p2p/cert ./p2p/quorum ./p2p/swim ./node/core/... ./node/disk/mirror ./node/api/rbac
-# These start no goroutine (tidy_test.go), nor does a history of the seeded world: the race detector would only make them slow.
+PURE := ./testnet/internal/tidy ./crdt ./crdt/seal ./crdt/snapshot ./crdt/state/... ./scheduler/... ./p2p/cert ./p2p/quorum ./p2p/swim ./node/core/... ./node/disk/mirror ./node/api/rbac
+# These start no goroutine (testnet/internal/tidy), nor does a history of the seeded world: the race detector would only make them slow.
 CONCURRENT  := $$(go list $(GOTAGS) ./... | grep -v /testnet/live | grep -vxF "$$(go list $(PURE) ./testnet)")
-# This one compresses for a few seconds on one goroutine, and for over a minute under the detector.
-NO_RACE     := 'TestOldHistoryIsBoundedInBytes|^TestMounted'
 WORLD_FLAGS := -count=1 -timeout 12h
 LIVE       := ./testnet/live/...
-# The live tests make mounts, network namespaces and containers, so they run as
-# root; what runs as root is only the test binary, not the compiler.
-# Their tests that mount replicated volumes need the real root.
-MOUNTING   := ./node/disk/agent ./node/internal/volume/replicated
-LIVE_FLAGS := -count=1 -p 1 -timeout 60m $(if $(SUDO),-exec "$(SUDO) --preserve-env env PATH=$(PATH)")
+# The second tier runs its test programs through this: as root, and so that a missing need fails. The compiler does not run as root.
+AS_SYSTEM   = $(if $(SUDO),$(SUDO) --preserve-env --set-home env 'PATH=$(PATH)' 'GOMODCACHE=$(shell go env GOMODCACHE)',env) HOLON_TEST_SYSTEM=1
+LIVE_FLAGS  = -count=1 -p 1 -timeout 60m -exec "$(AS_SYSTEM)"
+
+# $(call mentioning,PATTERN,PACKAGES): the directories of those packages whose tests match a pattern of grep.
+mentioning = $$(go list $(GOTAGS) -f '{{.Dir}}' $(2) | while read -r dir; do ! grep -qs '$(1)' "$$dir"/*_test.go || echo "$$dir"; done)
+# Packages with tests that the first tier may skip and that do not run under the race detector.
+LEFT_OVER = $(call mentioning,testenv.Need\|testenv.System,$(PURE)) $(call mentioning,testenv.FullSpeed,$(CONCURRENT))
 
 # What `make bench` measures: BENCH_FLAGS="-rows visible,idle" for other rows.
 BENCH_FLAGS :=
@@ -79,6 +82,11 @@ bin/holon-next:
 web: ## write bin/web: the server of examples/web.yaml
 	@go build -ldflags "-s -w" -o bin/web ./examples/web
 
+# It gives the console's tests a network and mounts of their own.
+.PHONY: bin/isolate
+bin/isolate:
+	go build -o $@ ./testnet/testenv/isolate
+
 # The live tests run nodes of these releases, which are built from the history. A shallow clone or a source archive lacks it.
 LIVE_RELEASES := 2738428 921c3eb
 IN_HISTORY    := $(foreach c,$(LIVE_RELEASES),$(shell git cat-file -e '$(c)^{commit}' 2>/dev/null && echo $(c)))
@@ -93,6 +101,9 @@ bin/kubectl bin/helm: testnet/kube/go.mod
 	@mkdir -p bin
 	cd testnet/kube && go build -ldflags "-s -w -X k8s.io/component-base/version.gitVersion=v1.35.0" -o ../../$@ $(if $(filter %helm,$@),helm.sh/helm/v3/cmd/helm,./kubectl)
 
+# Side by side, both would compile the libraries that they share.
+bin/helm: | bin/kubectl
+
 # $(call taken-apart,PACKAGE,PROGRAM,WITHOUT): a program of Debian, whose package is taken apart
 # and not installed; WITHOUT says what that means where there is no Debian.
 define taken-apart
@@ -105,7 +116,7 @@ endef
 
 # The kubectl of Debian 12 is 1.20: the basics have to work with it, too. It would not go beside another kubectl.
 bin/kubectl-debian:
-	$(call taken-apart,kubernetes-client,usr/bin/kubectl,the test of its kubectl is left out)
+	$(call taken-apart,kubernetes-client,usr/bin/kubectl,so the test of its kubectl will fail)
 
 # Installed, it would begin to serve at port 80.
 bin/nginx:
@@ -140,11 +151,11 @@ lint-console: $(CONSOLE)/node_modules $(CONSOLE_TESTS)/node_modules
 	cd $(CONSOLE_TESTS) && npm run --silent lint
 
 CONSOLE_DEBIAN := chromium fonts-dejavu-core
-test-console: DEBIAN := $(CONSOLE_DEBIAN)
+test-console: DEBIAN := $(CONSOLE_DEBIAN) iproute2
 test-console: COMMANDS := chromium npm
-test-console: deps build $(CONSOLE)/node_modules $(CONSOLE_TESTS)/dist ## the console: unit tests, and Chromium on a testnet
+test-console: needs deps build bin/isolate $(CONSOLE)/node_modules $(CONSOLE_TESTS)/dist ## the console: unit tests, and Chromium on a testnet
 	cd $(CONSOLE) && npm run --silent test
-	cd $(CONSOLE_TESTS) && npm run --silent test
+	cd $(CONSOLE_TESTS) && $(AS_SYSTEM) $(abspath bin/isolate) npm run --silent test
 
 .PHONY: deps
 deps: ## install the Debian packages that the tests and the demo need
@@ -172,46 +183,58 @@ deps: ## install the Debian packages that the tests and the demo need
 .PHONY: needs
 needs:
 	@if [ -n "$(SUDO)" ]; then \
-	  echo "needs: the live tests make mounts, network namespaces and containers: they run through sudo."; \
+	  echo "needs: these tests make mounts, network namespaces and containers: they run through sudo."; \
 	  command -v sudo >/dev/null || { echo "needs: there is no sudo here; run make as root"; exit 1; }; \
 	fi
 
 include testnet/live/real/real.mk
 include testnet/live/conformance/conformance.mk
 
+.PHONY: test
+test: ## the first tier: vet, units, properties, formats, CLI scripts, a short simulation; needs only Go
+	go test $(GOTAGS) -vet=all -timeout 30m ./...
+
 # How many of the suites below run at once. Each waits for much of its time. JOBS=1 runs them in turn.
 JOBS := 4
-SIDE_BY_SIDE = --no-print-directory --jobs=$(JOBS) --keep-going --output-sync=line --assume-old=build
+SIDE_BY_SIDE = --no-print-directory --jobs=$(JOBS) --keep-going --output-sync=line --assume-old=build --assume-old=bin/isolate
 
-# The console's tests come before the suites that make network interfaces: Chromium aborts its requests when the host's network changes.
-# The longest suites are named first. All packages are installed beforehand, since only one apt can run at a time.
-.PHONY: test
-test: DEBIAN += python3-kubernetes $(CONSOLE_DEBIAN) $(REAL_DEBIAN) $(if $(shell command -v npm),,npm)
-test: COMMANDS += chromium npm
-test: needs deps build web ## every kind of test: vet, unit, properties, simulation, scripts, live testnet, kubectl, console
-	@$(MAKE) $(SIDE_BY_SIDE) bin/_real bin/_avahi bin/holon-next test-console clients released test-pure
-	@$(MAKE) $(SIDE_BY_SIDE) test-world test-live test-race test-hosts test-kube test-real test-modules
+# Everything is compiled first, so that no suite shares the cores with the compiler. The longest suites are named first.
+.PHONY: test-system
+test-system: test-programs ## the second tier: the race detector, Podman, testnets, kubectl, the console; installs its packages and uses sudo
+	@$(MAKE) $(SIDE_BY_SIDE) test-world test-live test-race test-hosts test-kube test-console test-real test-modules test-plain
 
-# The parts of `make test`, which builds what they need. They leave vet to test-pure and test-modules.
-.PHONY: test-pure test-world test-race test-live test-hosts test-real test-kube test-modules
-test-pure:
-	go vet $(GOTAGS) ./...
-	go test $(GOTAGS) -vet=off $(PURE)
-	go test $(GOTAGS) -vet=off -run $(NO_RACE) ./node/api/cache
+# All packages are installed beforehand, since only one apt can run at a time.
+.PHONY: test-programs compile-race compile-modules
+test-programs test-long: DEBIAN += python3-kubernetes $(CONSOLE_DEBIAN) $(REAL_DEBIAN) $(if $(shell command -v npm),,npm)
+test-programs test-long: COMMANDS += chromium npm
+test-programs: needs deps build web bin/isolate ## install and build what the second tier needs, to run one of its suites alone
+	@$(MAKE) $(SIDE_BY_SIDE) bin/_real compile-race clients released bin/_avahi bin/holon-next \
+	  $(CONSOLE)/node_modules $(CONSOLE_TESTS)/dist compile-modules
+
+compile-race:
+	$(RACE) go list $(GOTAGS) -race -test -export $(CONCURRENT) >/dev/null
+
+# After the clients, which compile most of the same libraries.
+compile-modules: bin/kubectl bin/helm
+	for m in $(MODULES); do (cd $$m && go vet ./...); done
+
+# The suites of `make test-system`. Each that changes the network or mounts makes namespaces of its own.
+.PHONY: test-pure test-world test-race test-plain test-live test-hosts test-real test-kube test-modules
 
 # The seeded world only computes, so it gets the time that the others leave.
 test-world:
-	nice -n 19 go test -vet=off $(WORLD_FLAGS) ./testnet
+	HOLON_TEST_SYSTEM=1 nice -n 19 go test $(GOTAGS) -vet=off $(WORLD_FLAGS) ./testnet
 
 test-race:
-	$(RACE) go test $(GOTAGS) -vet=off $(TEST_FLAGS) -skip $(NO_RACE) $(CONCURRENT)
+	$(RACE) go test $(GOTAGS) -vet=off $(TEST_FLAGS) $(CONCURRENT)
+
+test-plain:
+	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) $(LEFT_OVER)
 
 # These take as long as the rest of their package, and have hosts of their own.
 ON_HOSTS := '^(TestHosts|TestHostsBehindRouters|TestBadDaysOfAHost)$$'
 test-live:
 	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -skip $(ON_HOSTS) ./testnet/live
-	$(if $(SUDO),go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -run '^TestPublic' ./node/network/agent) # BPF needs the real root
-	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -run '^TestMounted' $(MOUNTING)
 
 test-hosts:
 	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) -run $(ON_HOSTS) ./testnet/live
@@ -220,25 +243,28 @@ test-real:
 	go test $(GOTAGS) -vet=off $(LIVE_FLAGS) $$(go list $(GOTAGS) $(LIVE) | grep /live/)
 
 test-kube:
-	cd testnet/kube && go test -vet=off -count=1 -timeout 40m ./...
+	cd testnet/kube && go test -vet=off $(LIVE_FLAGS) ./...
 
 test-modules:
-	for m in $(MODULES); do (cd $$m && go vet ./...); done
-	cd testnet/clients && go test -vet=off -count=1 -timeout 60m -v ./...
-	cd testnet/bench && go test -vet=off ./...
-	cd testnet/upstream && go test -vet=off ./...
-	cd testnet/differential && go test -vet=off -count=1 ./...
+	cd testnet/clients && go test -vet=off $(LIVE_FLAGS) -v ./...
+	cd testnet/bench && HOLON_TEST_SYSTEM=1 go test -vet=off ./...
+	cd testnet/upstream && HOLON_TEST_SYSTEM=1 go test -vet=off ./...
+	cd testnet/differential && go test -vet=off $(LIVE_FLAGS) ./...
+
+# A part of `make test`.
+test-pure:
+	go vet $(GOTAGS) ./...
+	go test $(GOTAGS) -vet=off $(PURE)
 
 # Below testnet/ the race detector has nothing to find: the nodes are simulated, or programs of their own.
 COUNT := 10
 RUN   := .
-stress-race = $(if $(filter testnet%,$(PKG:./%=%)),,-race)
-stress-sudo = $(if $(and $(SUDO),$(filter testnet/live%,$(PKG:./%=%))),$(SUDO) --preserve-env env PATH=$(PATH))
+stress-race = $(if $(filter testnet%,$(PKG:./%=%))$(shell grep -ls testenv.FullSpeed $(PKG)/*_test.go),,-race)
 .PHONY: stress
-stress: ## repeat the tests in the directory PKG=./node beside busy cores, until one fails; COUNT=10 RUN=TestName
+stress: ## repeat the second tier in the directory PKG=./node beside busy cores, until one fails; COUNT=10 RUN=TestName
 	@[ -n "$(PKG)" ] || { echo "stress: name a package's directory, as in: make stress PKG=./node"; exit 1; }
 	cd $(PKG) && $(if $(stress-race),$(RACE)) go test $(GOTAGS) $(stress-race) -vet=off -failfast -count=$(COUNT) -timeout 3h \
-	  -run '$(value RUN)' -exec "$(stress-sudo) $(CURDIR)/testnet/stress.sh" .
+	  -run '$(value RUN)' -exec "$(AS_SYSTEM) $(CURDIR)/testnet/stress.sh" .
 
 .PHONY: quick
 quick: ## a minute's check while you work: format, vet, the pure packages, a few histories; needs no root
@@ -249,11 +275,11 @@ quick: ## a minute's check while you work: format, vet, the pure packages, a few
 	go test ./testnet -run '^TestHistories$$' -histories=20
 
 .PHONY: test-long
-test-long: needs deps build web clients released bin/_real bin/_avahi bin/holon-next ## the same with far more seeds, histories and crashes (HOLON_TEST_LONG=1)
-	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) -race -p 2 -count=1 -timeout 3h $$(go list $(GOTAGS) ./... | grep -v -e /testnet/live -e /internal/restic)
+test-long: needs deps build web clients released bin/_real bin/_avahi bin/holon-next ## the third tier: far more seeds, histories and crashes; takes hours
+	HOLON_TEST_LONG=1 $(RACE) go test $(GOTAGS) $(TEST_FLAGS) -timeout 3h $$(go list $(GOTAGS) ./... | grep -v -e /testnet/live -e /restic)
 	HOLON_TEST_LONG=1 go test ./testnet $(WORLD_FLAGS) -histories=10000
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
-	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -run '^TestMounted' $(MOUNTING)
+	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) $(LEFT_OVER)
 	HOLON_TEST_LONG=1 $(MAKE) --no-print-directory test-kube test-modules
 	@$(MAKE) --no-print-directory test-differential test-volumes test-cuts test-fencing test-soak test-podman5 test-install test-arm
 
@@ -277,6 +303,14 @@ lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache/$(firstword $(shell
 lint: lint-console ## golangci-lint on every module, tests included; types and eslint of the console
 	for m in . $(MODULES); do (cd $$m && go run $(GOLANGCI) run ./...); done
 
+# One function that calls methods by reflection, as text/template does, makes the linker keep every method: the program grows by a quarter.
+.PHONY: lint-reflection
+lint: lint-reflection
+lint-reflection: ## nothing in the program keeps the linker from dropping unused methods
+	@deps=$$(go build $(GOTAGS) -ldflags '-s -w -dumpdep' -o /dev/null ./cmd/holon 2>&1) || { tail -n 20 <<<"$$deps"; exit 1; }; \
+	  grep -q ' -> main.main' <<<"$$deps" || { echo "lint-reflection: the linker has printed no dependencies"; exit 1; }; \
+	  ! grep -m 1 '<ReflectMethod>' <<<"$$deps" || { echo "lint-reflection: that calls methods by reflection; keep it out of the program"; exit 1; }
+
 .PHONY: demo
 demo: deps build web ## five nodes, a power cut, a partition, a heal; UI=1 waits for you to watch it in the console
 	$(SUDO) env UI=$(UI) ./testnet/demo.sh
@@ -286,8 +320,8 @@ bin/_kubernetes:
 	micromamba create --yes --quiet --prefix $(abspath $@) --override-channels --channel conda-forge kubernetes-server=1.34 etcd
 
 .PHONY: test-differential
-test-differential: build bin/_kubernetes ## the same requests to holon and to kube-apiserver; RECORD=1 records its answers; needs micromamba
-	cd testnet/differential && go test -count=1 . -kubernetes $(abspath bin/_kubernetes/bin) $(if $(RECORD),-record)
+test-differential: needs build bin/_kubernetes ## the same requests to holon and to kube-apiserver; RECORD=1 records its answers; needs micromamba
+	cd testnet/differential && go test $(LIVE_FLAGS) . -kubernetes $(abspath bin/_kubernetes/bin) $(if $(RECORD),-record)
 
 RUN_BENCH = cd testnet/bench && go test . && go run . -bin ../../bin -manifest ../../examples/web.yaml -out ../../docs/benchmarks.md
 

@@ -62,7 +62,7 @@ test-crossed: ## CROSSED=20m of writes to replicated volumes in a stock Debian m
 	go build $(GOTAGS) -o bin/crossed ./testnet/machines/crossed
 	go test -tags machines $(LIVE_FLAGS) -timeout 0 -v -run TestCrossedVolumes ./testnet/machines -crossed $(CROSSED)
 
-EMULATED := $(filter-out .,$(PURE))
+EMULATED := $(filter-out ./testnet/%,$(PURE))
 test-arm: ## a node from each ARM package, and the tests of the pure packages, under qemu-user
 	@$(MAKE) --no-print-directory needs deps deb DEBIAN="qemu-user-static iproute2" COMMANDS="qemu-arm-static qemu-aarch64-static"
 	$(INSTALL_TEST) -run TestARM

@@ -1,4 +1,4 @@
-# The Podman suites with a current Podman, where `make test` uses the host's. The Makefile includes this.
+# The Podman suites with a current Podman, where `make test-system` uses the host's. The Makefile includes this.
 
 # The underscore keeps the go command out of it.
 PODMAN5 := bin/_podman5
@@ -6,20 +6,17 @@ $(PODMAN5):
 	@command -v micromamba >/dev/null || { echo "test-podman5 gets Podman 5 from conda-forge with micromamba: install that first"; exit 1; }
 	micromamba create --yes --quiet --prefix $(abspath $@) --override-channels --channel conda-forge 'podman=5'
 
-# What a rootless Podman does not have: a bridge and pod addresses on the host, the host's packet filter, and (on cgroups v1) cgroups,
-# by which it would limit, measure, and find the processes of a hostPID pod.
-ROOT_ONLY := TestAnotherSubnet TestTheBridgeHasAnAddressOfItsOwn TestDockersNameServerAddress TestNothingStartsUnprotected \
-  TestSandboxKilled TestHostsOfAPod TestKernelParametersAndLimits TestCleanWithoutPodmansBooks \
-  TestResourcesReachTheCgroup TestRequestsWeighBetweenPods TestCapabilitiesAsDockers TestOutOfMemoryIsReported \
-  TestConformance/UsageOf TestConformance/HostSpaces
+# On cgroups v1 a rootless Podman has no cgroups, by which it would measure, and find the processes of a hostPID pod. Other runtimes
+# need no root for these two.
+NOT_ROOTLESS := 'TestConformance/UsageOf|TestConformance/HostSpaces'
 
 # with-podman5 has go test run its binary with that Podman: rootful or rootless.
-with-podman5 = -count=1 -timeout 1h -exec "$(SUDO) env PATH=$(PATH) $(abspath testnet/podman5.sh) $(abspath $(PODMAN5)) $(1)"
+with-podman5 = -count=1 -timeout 1h -exec "$(AS_SYSTEM) $(if $(filter rootless,$(1)),HOLON_TEST_ROOTLESS=1) $(abspath testnet/podman5.sh) $(abspath $(PODMAN5)) $(1)"
 
 # The user nobody runs the rootless part, and must be able to read this clone.
 .PHONY: test-podman5
 test-podman5: needs build web $(PODMAN5) ## the Podman suites with conda-forge's Podman 5, rootful and rootless; needs micromamba
 	@$(MAKE) --no-print-directory deps DEBIAN="podman catatonit uidmap nftables iproute2 busybox-static" COMMANDS="newuidmap nft ip"
 	go test $(GOTAGS) $(call with-podman5,rootful) ./runtime/podman
-	go test $(GOTAGS) $(call with-podman5,rootless) ./runtime/podman -skip "$$(echo $(ROOT_ONLY) | tr ' ' '|')"
+	go test $(GOTAGS) $(call with-podman5,rootless) ./runtime/podman -skip $(NOT_ROOTLESS)
 	go test $(GOTAGS) $(call with-podman5,rootful) ./testnet/live -run 'TestEverydayVerbs/podman|TestServicesByName/podman|TestInTurn/podman|TestCompose'

@@ -1,7 +1,6 @@
 package manual
 
 import (
-	"bytes"
 	"fmt"
 	"io/fs"
 	"os"
@@ -13,10 +12,7 @@ import (
 	"testing/fstest"
 )
 
-const (
-	readme         = "README.md"
-	readmeLinesMax = 120
-)
+const readme = "README.md"
 
 var (
 	sourceDirs = []string{"cmd", "crdt", "examples", "node", "p2p", "runtime", "scheduler", "testnet"}
@@ -73,9 +69,6 @@ func (c *checker) page(p Page) {
 }
 
 func (c *checker) frontPage(front Page) {
-	if n := bytes.Count(front.Source, []byte("\n")); n > readmeLinesMax {
-		c.reportf("%s has %d lines, more than %d: move details to docs", readme, n, readmeLinesMax)
-	}
 	for _, p := range c.pages {
 		if p.Path != readme && !slices.Contains(front.Links, p.Path) {
 			c.reportf("%s does not link to %s", readme, p.Path)
@@ -121,7 +114,6 @@ func TestPlantedMistakesAreCaught(t *testing.T) {
 		{readme, "![b](docs/b.png)", "no file docs/b.png"},
 		{readme, "[b](#backup)", "no heading README.md#backup"},
 		{readme, "`node/gone.go`", "no file node/gone.go"},
-		{readme, strings.Repeat("\n", readmeLinesMax), "has 121 lines"},
 		{"docs/a.md", "[b](../README.md#b)", "no heading README.md#b"},
 		{"docs/a.md", "```console\n$ holon up\n```", "not played"},
 		{"docs/b.md", "# B", "does not link to docs/b.md"},

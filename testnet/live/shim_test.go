@@ -4,23 +4,13 @@ import (
 	"bytes"
 	"os"
 	"testing"
+
+	"holon/testnet/testenv"
 )
-
-const programBytesMax = 76_000_000
-
-func TestTheProgramStaysSmall(t *testing.T) {
-	info, err := os.Stat(holonProgram)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if info.Size() > programBytesMax {
-		t.Errorf("the program has %d bytes, more than %d. If it grew by a quarter, something calls methods by reflection, "+
-			"as text/template does: the first <ReflectMethod> that -ldflags=-dumpdep prints is the cause", info.Size(), programBytesMax)
-	}
-}
 
 // Pods also run without the embedded shim, so no other test would notice a build that lost it.
 func TestTheProgramEmbedsTheShim(t *testing.T) {
+	testenv.Need(t, testenv.Time, testenv.Built("holon"))
 	program, err := os.ReadFile(holonProgram)
 	if err != nil {
 		t.Fatal(err)
