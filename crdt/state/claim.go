@@ -292,6 +292,16 @@ func (t *ClaimTemplate) ClaimAt(created string) (map[string][]byte, error) {
 	return builtin.Look(Claims).Flatten(value)
 }
 
+// SelectedNode is the annotation by which the API shows where a claim's data is.
+const SelectedNode = "volume.kubernetes.io/selected-node"
+
+// DataNode reads it from the annotations of a claim, typed or not. It is empty if the data is on no node. A claim that is not
+// bound may have one from its manifest, if that comes from another cluster.
+func DataNode[V any](annotations map[string]V) string {
+	node, _ := any(annotations[SelectedNode]).(string)
+	return node
+}
+
 // ClaimFace is a stored claim with what is derived of it. lost: the node that has its
 // data is no member any more.
 func ClaimFace(c *Claim, lost bool) map[string]any { return c.Face(lost, nil, "") }
@@ -308,7 +318,7 @@ func (c *Claim) Face(lost bool, v *Volume, why string) map[string]any {
 		notes["pv.kubernetes.io/bind-completed"] = "yes"
 	}
 	if c.Node != "" {
-		notes["volume.kubernetes.io/selected-node"] = c.Node
+		notes[SelectedNode] = c.Node
 		object(face, "spec")["volumeName"] = c.Volume
 		if !c.Written() {
 			notes["volume.kubernetes.io/storage-provisioner"] = c.provisioner()

@@ -135,7 +135,7 @@ func (l *backupLedger) addLosses(w *WhatIf) error {
 			return err
 		}
 		// An unbound claim may have the annotation too, if its manifest comes from another cluster.
-		node := claim.Annotations["volume.kubernetes.io/selected-node"]
+		node := state.DataNode(claim.Annotations)
 		copied := slices.ContainsFunc(w.Replicated, func(v VolumeFate) bool { return v.Namespace == o.Namespace && v.Claim == o.Name && len(v.Left) > 0 })
 		if claim.Status.Phase == corev1.ClaimBound && slices.Contains(w.Lose, node) && !copied {
 			w.Data = append(w.Data, LostData{o.Namespace, o.Name, node, l.newest(l.byClaim[string(claim.UID)], w.Lose...)})

@@ -22,6 +22,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
+	"holon/crdt/state"
 	"holon/node/api"
 )
 
@@ -119,7 +120,7 @@ func (a *app) refill(ctx context.Context, c *client.Client, claim *corev1.Persis
 	if _, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: restoresPath(claimResource.Plural, claim.Namespace, claim.Name), Body: body}); err != nil {
 		return err
 	}
-	if node := claim.Annotations[selectedNode]; node != "" {
+	if node := state.DataNode(claim.Annotations); node != "" {
 		term.Fprintf(a.Out, "%s/%s: the replaced data is kept; to go back to it: holon volume undelete %[1]s/%[2]s --from %s/%s\n",
 			claim.Namespace, claim.Name, node, claim.Spec.VolumeName)
 	}

@@ -18,7 +18,6 @@ import (
 )
 
 const (
-	selectedNode = "volume.kubernetes.io/selected-node"
 	// podlessFor is how long a claim may be without a pod before nobody is taken to want it, and stuckFor how
 	// long its pod may be without a node.
 	podlessFor = 5 * time.Second
@@ -113,7 +112,7 @@ func (f *filling) look(claims []corev1.PersistentVolumeClaim, pods []corev1.Pod,
 	case asked == "" && f.earlier && f.doing == "":
 		return "", true, nil
 	case asked == "" && claim.Spec.VolumeName != "" && (!f.inPlace || state.RestoredVolume(claim.Spec.VolumeName, f.from.Ref)):
-		return "is restored, on " + claim.Annotations[selectedNode], true, nil
+		return "is restored, on " + state.DataNode(claim.Annotations), true, nil
 	case asked == "" || asked != f.from.Ref && !f.earlier:
 		return "", true, fmt.Errorf("somebody else has changed its data meanwhile; see 'holon events -n %s'", f.namespace)
 	}

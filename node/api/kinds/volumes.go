@@ -51,7 +51,7 @@ func carryVolume(obj, old runtime.Object) {
 		now.Spec.StorageClassName = was.Spec.StorageClassName
 	}
 	for _, name := range []string{
-		"pv.kubernetes.io/bind-completed", "volume.kubernetes.io/selected-node", "volume.kubernetes.io/storage-provisioner", valid.ConvertedFrom,
+		"pv.kubernetes.io/bind-completed", state.SelectedNode, "volume.kubernetes.io/storage-provisioner", valid.ConvertedFrom,
 	} {
 		if text, ok := was.Annotations[name]; ok {
 			metav1.SetMetaDataAnnotation(&now.ObjectMeta, name, text)

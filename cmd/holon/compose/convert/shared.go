@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"holon/crdt/state"
 	"holon/crdt/state/defaults"
 )
 
@@ -67,7 +68,7 @@ func Namesakes(project *types.Project, namespace string, claims Live) map[string
 }
 
 func nodeOfClaim(claim *unstructured.Unstructured) string {
-	return claim.GetAnnotations()["volume.kubernetes.io/selected-node"]
+	return state.DataNode(claim.GetAnnotations())
 }
 
 // borrow mounts the volume of another project in place of one of this project, and reports whether it has.

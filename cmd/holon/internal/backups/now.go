@@ -24,8 +24,6 @@ import (
 
 const (
 	pollInterval = 200 * time.Millisecond
-	// selectedNode is the annotation that names the node with a claim's data.
-	selectedNode = "volume.kubernetes.io/selected-node"
 	// claimNameMax leaves room for a time in the name of a VolumeSnapshot.
 	claimNameMax = 200
 )
@@ -220,7 +218,7 @@ func (r *round) ask(ctx context.Context, target string, c claim) (request, error
 		return request{}, errors.New("its data is missing; see 'holon status'")
 	}
 	var pv corev1.PersistentVolume // if it cannot be read, the VolumeSnapshot says what it waits for
-	if pvc.Annotations[selectedNode] == "" && r.client.Get(ctx, client.MustResource("persistentvolumes").Path("", pvc.Spec.VolumeName), nil, &pv) == nil && pv.Spec.NFS != nil {
+	if state.DataNode(pvc.Annotations) == "" && r.client.Get(ctx, client.MustResource("persistentvolumes").Path("", pvc.Spec.VolumeName), nil, &pv) == nil && pv.Spec.NFS != nil {
 		return request{}, errors.New("its data is on an NFS server, which holon does not back up; do that on the server")
 	}
 	s := state.VolumeSnapshot{Spec: state.VolumeSnapshotSpec{Source: state.VolumeSnapshotSource{Claim: c.name}, Class: target}}
@@ -230,7 +228,7 @@ func (r *round) ask(ctx context.Context, target string, c claim) (request, error
 		s.Labels = map[string]string{state.BackupExpires: "true"}
 	}
 	err := send(ctx, r.client, client.Request{Method: http.MethodPost, Path: snapshots.Path(c.namespace, "")}, &s)
-	return request{c, pvc.Annotations[selectedNode], snapshots.Path(c.namespace, s.Name)}, err
+	return request{c, state.DataNode(pvc.Annotations), snapshots.Path(c.namespace, s.Name)}, err
 }
 
 func (r *round) await(ctx context.Context, q request, step string) error {

@@ -16,13 +16,13 @@ func (x *Explainer) whyClaim(claim *cache.Object) api.Why {
 	why, v, value := x.whyIn(claim.Key), x.cfg.View(), claim.Value()
 	why.Volumes = replicatedOf(v, claim.Namespace, map[string]bool{claim.Name: true})
 	status, _ := value["status"].(map[string]any)
-	switch node := cache.MetaMap(value, "annotations")["volume.kubernetes.io/selected-node"]; {
+	switch node := state.DataNode(cache.MetaMap(value, "annotations")); {
 	case len(why.Volumes) > 0:
 		why.Reasons = withoutReplicas(v)
 	case status["phase"] == "Pending":
 		why.Reasons = []string{"it has no data yet: a volume is made or chosen when its first pod starts; see 'holon describe'"}
-	case node != nil:
-		why.Reasons = []string{fmt.Sprintf("its data is a directory on %v, so its pods run there or not at all", node)}
+	case node != "":
+		why.Reasons = []string{fmt.Sprintf("its data is a directory on %s, so its pods run there or not at all", node)}
 	default:
 		why.Reasons = []string{"its data is on no node; see 'holon describe'"}
 	}

@@ -13,8 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
 	"holon/node/api"
@@ -90,7 +88,7 @@ func (c *Converter) ConvertVolume(ctx context.Context, namespace, name string, r
 	if !ok {
 		return api.VolumeConversion{}, api.ErrNotFound
 	}
-	node, _, _ := unstructured.NestedString(claim.Value(), "metadata", "annotations", "volume.kubernetes.io/selected-node")
+	node := state.DataNode(cache.MetaMap(claim.Value(), "annotations"))
 	return c.ask(ctx, cmp.Or(node, c.cfg.Node), question{Claim: state.MakeKey(state.Claims, namespace, name), Class: r.Class, DryRun: r.DryRun})
 }
 

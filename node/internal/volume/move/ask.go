@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
@@ -51,7 +49,7 @@ func (m *Mover) MoveVolume(ctx context.Context, namespace, name string, r api.Vo
 	if !ok {
 		return api.VolumeMove{}, api.ErrNotFound
 	}
-	source, _, _ := unstructured.NestedString(claim.Value(), "metadata", "annotations", "volume.kubernetes.io/selected-node")
+	source := state.DataNode(cache.MetaMap(claim.Value(), "annotations"))
 	return m.ask(ctx, cmp.Or(source, m.cfg.Node), question{state.MakeKey(state.Claims, namespace, name), verbBegin, r.To, r.DryRun})
 }
 
