@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"holon/internal/atomicfile"
 )
 
 // Kept is the directory below which a runtime has the volumes that outlive their pods, a
@@ -70,15 +72,7 @@ func (k Kept) make(dir string) error {
 	if err := os.Mkdir(dir, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return errors.Join(os.Chmod(dir, 0o777), sync(string(k)), sync(filepath.Dir(string(k)))) // chmod: umask
-}
-
-func sync(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return errors.Join(os.Chmod(dir, 0o777), atomicfile.SyncDir(string(k)), atomicfile.SyncDir(filepath.Dir(string(k)))) // chmod: umask
 }
 
 // MoveTo moves all volumes in one step to where another runtime keeps its own. That must have
@@ -104,7 +98,7 @@ func (k Kept) MoveTo(to Kept) error {
 		return err
 	}
 	above := filepath.Dir(string(to))
-	return errors.Join(sync(above), sync(filepath.Dir(above)), sync(filepath.Dir(string(k))))
+	return errors.Join(atomicfile.SyncDir(above), atomicfile.SyncDir(filepath.Dir(above)), atomicfile.SyncDir(filepath.Dir(string(k))))
 }
 
 // List names the volumes, those included whose removal a crash broke off.

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"holon/internal/atomicfile"
 )
 
 // Staged volumes lie among the others, because that directory may be a file system of its own and a commit is one rename.
@@ -68,7 +70,7 @@ func (k Kept) discard(name string) error {
 		return err
 	}
 	// Otherwise a power cut could bring back the name with half of the files.
-	if err := sync(string(k)); err != nil {
+	if err := atomicfile.SyncDir(string(k)); err != nil {
 		return err
 	}
 	return RemoveAll(discarded)
@@ -82,7 +84,7 @@ func (k Kept) rename(prefix, from, to string) error {
 	source, target := k.path(prefix+from), k.path(to)
 	if _, err := os.Lstat(source); err != nil {
 		// An earlier call may have been killed between its rename and its sync.
-		return errors.Join(err, sync(string(k)))
+		return errors.Join(err, atomicfile.SyncDir(string(k)))
 	}
 	// List shows an unfinished removal under the same name, and whoever finished it would remove the new volume.
 	if err := RemoveAll(k.path(gonePrefix + to)); err != nil {
@@ -95,7 +97,7 @@ func (k Kept) rename(prefix, from, to string) error {
 	if err != nil {
 		return err
 	}
-	return sync(string(k))
+	return atomicfile.SyncDir(string(k))
 }
 
 func (k Kept) space() (Space, error) {

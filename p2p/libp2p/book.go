@@ -15,6 +15,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
+
+	"holon/internal/atomicfile"
 )
 
 // bookFile is where a book is kept, inside Config.Dir.
@@ -135,7 +137,7 @@ func (b *book) save() error {
 	slices.SortFunc(s.Records, func(x, y addrRecord) int { return compare(x.Peer, y.Peer) })
 	data, err := json.MarshalIndent(s, "", " ")
 	if err == nil {
-		err = replaceFile(b.path, data)
+		err = atomicfile.Write(b.path, data, atomicfile.Options{Keep: atomicfile.Whole})
 	}
 	if err != nil {
 		b.mu.Lock()
@@ -153,23 +155,6 @@ func compare(a, b string) int {
 		return 1
 	}
 	return 0
-}
-
-func replaceFile(path string, data []byte) (err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			os.Remove(f.Name())
-		}
-	}()
-	_, err = f.Write(data)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
 }
 
 // port remembers what a configured listen address became.

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"holon/internal/atomicfile"
 	"holon/runtime"
 )
 
@@ -145,11 +146,7 @@ func (s *Service) save() error {
 	if err != nil {
 		return err
 	}
-	tmp := s.path(stateName + ".tmp")
-	if err := os.WriteFile(tmp, b, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(tmp, s.path(stateName))
+	return atomicfile.Write(s.path(stateName), b, atomicfile.Options{Keep: atomicfile.Volatile, Draft: stateName + ".tmp"})
 }
 
 // start starts the process with the settings and waits until it answers.

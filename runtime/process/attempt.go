@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"holon/internal/atomicfile"
 	"holon/runtime"
 	"holon/runtime/process/proc"
 	"holon/runtime/process/shim"
@@ -218,7 +219,7 @@ func (r *Runtime) makeAttempt(a *attempt, order *shim.Order) (lock *os.File, err
 			err = os.Rename(temp, a.dir)
 		}
 		if err == nil {
-			err = statefile.SyncDir(parent)
+			err = atomicfile.SyncDir(parent)
 		}
 		if err != nil {
 			lock.Close()

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"holon/internal/atomicfile"
 	"holon/runtime"
 	"holon/runtime/process/shim"
 	"holon/runtime/process/statefile"
@@ -284,7 +285,7 @@ func (r *Runtime) writePod(p *pod, volumes []runtime.Volume) error {
 		if err := os.Rename(temp, p.dir(r)); err != nil {
 			return err
 		}
-		return statefile.SyncDir(parent)
+		return atomicfile.SyncDir(parent)
 	}()
 	if err != nil {
 		_ = runtime.RemoveAll(temp) // sweep tries again

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"holon/internal/atomicfile"
 )
 
 // WriteJSON replaces a file by the JSON of value, at once: a reader sees the old
@@ -29,17 +31,10 @@ func WriteJSON(path string, value any) error {
 
 // WriteFile replaces a file at once; only its owner can read it.
 func WriteFile(path string, data []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // gone after the rename
-	_, err = f.Write(data)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err != nil {
+	if err := atomicfile.Write(path, data, atomicfile.Options{Keep: atomicfile.Whole, Draft: "." + filepath.Base(path) + ".*"}); err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
-	return os.Rename(f.Name(), path)
+	return nil
 }
 
 func ReadJSON(path string, value any) error {

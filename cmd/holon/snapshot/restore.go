@@ -14,11 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/daemon"
-	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt"
 	"holon/crdt/badger"
 	"holon/crdt/state"
+	"holon/internal/atomicfile"
 	"holon/node"
 )
 
@@ -275,7 +275,7 @@ func (a *app) fillDatabase(
 	if err := os.Rename(partial, filepath.Join(dir, node.StateDir)); err != nil {
 		return 0, err
 	}
-	return restored, cli.SyncDir(dir)
+	return restored, atomicfile.TrySyncDir(os.Open(dir))
 }
 
 func (a *app) fill(

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"holon/internal/atomicfile"
 	"holon/node/disk"
 )
 
@@ -42,14 +43,10 @@ func loadSaved(d Dirs) (saved, error) {
 
 func (s saved) save(d Dirs) error {
 	text, err := json.Marshal(s)
-	path := filepath.Join(d.Run, savedName)
-	if err == nil {
-		err = os.WriteFile(path+".new", text, 0o600)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = os.Rename(path+".new", path)
-	}
-	return err
+	return atomicfile.Write(filepath.Join(d.Run, savedName), text, atomicfile.Options{Keep: atomicfile.Volatile, Draft: savedName + ".new"})
 }
 
 // with puts orders in. A daemon that has just started may not have heard of a peer yet, which keeps the address and key that it had.

@@ -15,6 +15,7 @@ import (
 	"holon/crdt"
 	"holon/crdt/snapshot"
 	"holon/crdt/state"
+	"holon/internal/atomicfile"
 	"holon/node/api"
 	"holon/node/core"
 	"holon/node/image"
@@ -73,7 +74,7 @@ func (a *Archive) findCopies() (found []state.SnapshotCopy, err error) {
 		name, ours := strings.CutSuffix(e.Name(), CopySuffix)
 		uid, parsed := crdt.ParseUID(name)
 		switch {
-		case strings.HasPrefix(e.Name(), "."): // see datadir.ReplaceFile
+		case strings.HasPrefix(e.Name(), "."): // a draft, see atomicfile.Options
 			err = errors.Join(err, os.Remove(path))
 		case ours && parsed == nil:
 			found = append(found, readCopy(path, uid))
@@ -165,7 +166,7 @@ func (a *Archive) writeCopy(ctx context.Context, path string, o core.CopyOrder) 
 		return fmt.Errorf("%w: the copy may need %s, %s is free, and %s must stay free",
 			api.ErrNoRoom, image.Bytes(int64(need)), image.Bytes(int64(room)), image.Bytes(copyReserve))
 	}
-	return datadir.ReplaceFile(path, 0o600, func(f *os.File) error {
+	return atomicfile.Replace(path, atomicfile.Options{Mode: 0o600}, func(f *os.File) error {
 		out := bufio.NewWriterSize(f, 1<<20)
 		if err := writeSnapshot(ctx, out, ack.Copied, head); err != nil {
 			return err

@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
+
+	"holon/internal/atomicfile"
 )
 
 // NewPrefix marks a file or directory that is still being made.
@@ -76,21 +77,11 @@ func Write(path string, value Versioned, keep Durability) error {
 
 // Replace is Write for any content.
 func Replace(path string, data []byte, mode os.FileMode, keep Durability) error {
-	f, err := os.CreateTemp(filepath.Dir(path), NewPrefix)
-	if err != nil {
-		return err
-	}
-	if err = errors.Join(f.Chmod(mode), fill(f, data, keep)); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		os.Remove(f.Name())
-		return err
-	}
+	o := atomicfile.Options{Mode: mode, Draft: NewPrefix + "*"}
 	if keep == Volatile {
-		return nil
+		o.Keep = atomicfile.Volatile
 	}
-	return SyncDir(filepath.Dir(path))
+	return atomicfile.Write(path, data, o)
 }
 
 // Create writes a file that must not exist yet.
@@ -99,23 +90,8 @@ func Create(path string, data []byte, keep Durability) error {
 	if err != nil {
 		return err
 	}
-	return fill(f, data, keep)
-}
-
-// fill writes and closes a file.
-func fill(f *os.File, data []byte, keep Durability) error {
-	_, err := f.Write(data)
-	if err == nil && keep == Durable {
+	if _, err = f.Write(data); err == nil && keep == Durable {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
-}
-
-// SyncDir makes a directory's entries durable.
-func SyncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -7,7 +7,7 @@ import "regexp"
 // orders gives the direction of imports inside a folder. An entry stands for a subfolder with everything below it, or
 // for several that belong together; "." is the folder's own package. Each may import the entries before it.
 var orders = map[string][]string{
-	".": {"crdt", "p2p", "runtime", "scheduler", "node", "cmd", "examples", "testnet"},
+	".": {"internal", "crdt", "p2p", "runtime", "scheduler", "node", "cmd", "examples", "testnet"},
 	"node": {
 		"acme ingress names network internal/lib", "disk", "image", "api internal/kube", "web", "core", "internal", ".",
 	},

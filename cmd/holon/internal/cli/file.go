@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"holon/internal/atomicfile"
 )
 
 // partialSuffix marks a file that is not whole yet.
@@ -41,24 +42,11 @@ func WriteFile(path string, fill func(io.Writer) error) (err error) {
 	if err := fill(out); err != nil {
 		return err
 	}
-	if err := errors.Join(out.Flush(), f.Sync(), f.Close()); err != nil {
+	if err = out.Flush(); err == nil {
+		err = atomicfile.Commit(f, path, atomicfile.Whole)
+	}
+	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", partial, err)
 	}
-	if err := os.Rename(partial, path); err != nil {
-		return err
-	}
-	return SyncDir(filepath.Dir(path))
-}
-
-// SyncDir makes the names in a directory durable.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	err = d.Sync()
-	if errors.Is(err, fs.ErrInvalid) || errors.Is(err, syscall.EINVAL) {
-		err = nil // a file system that has no such thing
-	}
-	return errors.Join(err, d.Close())
+	return atomicfile.TrySyncDir(os.Open(filepath.Dir(path)))
 }

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"holon/internal/atomicfile"
 )
 
 // Dir returns a directory of this machine as a target. The first write makes
@@ -91,7 +93,7 @@ func (d directory) write(ctx context.Context, name string, data []byte, publish 
 		// made one and not synced it. A clean one costs next to nothing.
 		for dir := name; err == nil && dir != "."; {
 			dir = path.Dir(dir)
-			err = syncDir(root.Open(dir))
+			err = atomicfile.TrySyncDir(root.Open(dir))
 		}
 		return err
 	})
@@ -108,18 +110,7 @@ func makeDurably(dir string) error {
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncDir(os.Open(filepath.Dir(dir)))
-}
-
-func syncDir(dir *os.File, err error) error {
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	if err := dir.Sync(); !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.ENOTSUP) { // some shares cannot
-		return err
-	}
-	return nil
+	return atomicfile.TrySyncDir(os.Open(filepath.Dir(dir)))
 }
 
 func (d directory) ReadAt(ctx context.Context, name string, buf []byte, offset int64) error {
@@ -173,7 +164,7 @@ func (d directory) Remove(ctx context.Context, name string) error {
 		if err := root.Remove(name); err != nil {
 			return err
 		}
-		return syncDir(root.Open(path.Dir(name)))
+		return atomicfile.TrySyncDir(root.Open(path.Dir(name)))
 	})
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"holon/internal/atomicfile"
 )
 
 // Departure is how a membership has ended. It is kept in the identity, which stays in the
@@ -51,7 +53,7 @@ func Retire(dir string) error {
 			return err
 		}
 	}
-	return syncDir(dir)
+	return atomicfile.SyncDir(dir)
 }
 
 // setAside renames a file or the database, if it is there, in place of what was set aside before.

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/crdt"
+	"holon/internal/atomicfile"
 )
 
 // MarkFile is the mark's name in a data directory.
@@ -113,7 +114,7 @@ func readMark(dir string) (m mark, inode uint64, err error) {
 // write replaces the file and syncs it and its name. The file's own number goes
 // into it.
 func (m *mark) write(dir string) error {
-	err := ReplaceFile(filepath.Join(dir, MarkFile), 0o600, func(f *os.File) (err error) {
+	err := atomicfile.Replace(filepath.Join(dir, MarkFile), atomicfile.Options{Mode: 0o600}, func(f *os.File) (err error) {
 		if m.Inode, err = fileNumber(f); err == nil {
 			_, err = f.Write(m.encode())
 		}

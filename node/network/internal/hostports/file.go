@@ -2,12 +2,12 @@ package hostports
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"holon/internal/atomicfile"
 )
 
 const heading = "# Ports that programs of this host have used. No LoadBalancer Service gets them on this node's own addresses.\n" +
@@ -54,21 +54,5 @@ func fresh(file string) string { return file + ".new" }
 
 // save has to outlive a power cut: the next boot is when the file is needed.
 func save(file string, text []byte) error {
-	f, err := os.OpenFile(fresh(file), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(fresh(file), file); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(file))
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
+	return atomicfile.Write(file, text, atomicfile.Options{Keep: atomicfile.Durable, Draft: filepath.Base(fresh(file))})
 }

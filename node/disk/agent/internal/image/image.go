@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"holon/internal/atomicfile"
 	"holon/node/disk"
 	"holon/node/disk/mirror"
 )
@@ -79,7 +80,7 @@ func (s Store) Open(volume, mark string) (_ *Image, err error) {
 	}
 	m.label.Store(&label)
 	info, err := m.file.Stat()
-	if err = errors.Join(err, syncDir(string(s))); err != nil { // a rename may not be durable yet
+	if err = errors.Join(err, atomicfile.SyncDir(string(s))); err != nil { // a rename may not be durable yet
 		return nil, err
 	}
 	if failed, _ := os.ReadFile(m.markFile()); len(failed) > 0 {

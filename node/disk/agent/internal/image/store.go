@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"holon/internal/atomicfile"
 	"holon/node/disk"
 )
 
@@ -126,7 +127,7 @@ func (s Store) fill(draft, volume string, size int64, write func(*os.File) error
 	if err := storeLabel(labels, volume, disk.Label{ID: newID(), Size: size, Inconsistent: write == nil}); err != nil {
 		return err
 	}
-	return errors.Join(syncDir(s.dir(draft)), syncDir(filepath.Dir(string(s))))
+	return errors.Join(atomicfile.SyncDir(s.dir(draft)), atomicfile.SyncDir(filepath.Dir(string(s))))
 }
 
 // Adopt durably gives a draft the name of its volume. It fails with fs.ErrExist if there is such an image.
@@ -134,7 +135,7 @@ func (s Store) Adopt(draft, volume string) error {
 	if err := os.Rename(s.dir(draft), s.dir(volume)); err != nil { // never replaces a directory
 		return err
 	}
-	return syncDir(string(s))
+	return atomicfile.SyncDir(string(s))
 }
 
 // Rename makes an image that is not open the first of another volume.
@@ -188,12 +189,4 @@ func (s Store) Sweep() error {
 		err = errors.Join(err, os.RemoveAll(s.dir(name)))
 	}
 	return err
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
