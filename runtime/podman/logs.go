@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/containers/podman/v5/libpod/define"
-	"github.com/containers/podman/v5/pkg/bindings/containers"
 	"holon/runtime"
 )
 
@@ -163,13 +162,4 @@ func (r *Runtime) hasEnded(ctx context.Context, id string) bool {
 func (r *Runtime) lost(ctx context.Context, s *define.InspectContainerState) bool {
 	conn, err := r.link.open(ctx)
 	return err == nil && isLocal(conn) && !isRunning(s.Pid) && !isRunning(s.ConmonPid)
-}
-
-func (r *Runtime) inspect(ctx context.Context, op, id string) (*define.InspectContainerData, error) {
-	var data *define.InspectContainerData
-	err := r.look(ctx, op, func(ctx context.Context) (err error) {
-		data, err = containers.Inspect(ctx, id, nil)
-		return err
-	})
-	return data, err
 }

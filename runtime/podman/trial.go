@@ -63,7 +63,7 @@ func TrialContainer(ctx context.Context, url string) error {
 }
 
 func trialIn(ctx context.Context, pod *types.PodInspectReport, name string) error {
-	infra, err := containers.Inspect(ctx, pod.InfraContainerID, nil)
+	infra, err := inspectContainer(ctx, pod.InfraContainerID)
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func trialIn(ctx context.Context, pod *types.PodInspectReport, name string) erro
 		return err
 	}
 	for {
-		c, err := containers.Inspect(ctx, made.ID, nil)
+		c, err := inspectContainer(ctx, made.ID)
 		if err != nil {
 			return err
 		}

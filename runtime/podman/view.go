@@ -149,7 +149,7 @@ func refreshDead(ctx context.Context, list []types.ListContainer) error {
 		if c.State != "running" || c.Pid == 0 || isRunning(c.Pid) {
 			continue
 		}
-		now, err := containers.Inspect(ctx, c.ID, nil)
+		now, err := inspectContainer(ctx, c.ID)
 		if err != nil || now.State == nil {
 			continue // it is being removed
 		}
