@@ -43,7 +43,7 @@ default: 'http://web/' is the Service web, as that node sees it. It needs root.`
 
 func (t *testnet) exec(ctx context.Context, n *node, args []string) error {
 	if os.Geteuid() != 0 {
-		return errors.New("this needs root, because the command gets its own /etc/resolv.conf; curl the node port of a Service instead, or use 'holon exec'")
+		return errors.New("this needs root, because the command gets its own /etc/resolv.conf; use 'holon port-forward' or 'holon exec' instead")
 	}
 	place := network.Place{Range: serviceRange, Local: t.servicesOf(n)}
 	file, err := os.CreateTemp("", "holon-resolv-*.conf")

@@ -43,12 +43,12 @@ func (t *testnet) killNetwork(ctx context.Context, n *node) error {
 	return errors.Join(p.Kill(ctx), nft.RemoveServices(t.servicesOf(n)), nft.RemoveDoors(t.servicesOf(n)), nft.RemovePolicies(t.servicesOf(n)))
 }
 
-// endNetwork also takes back what a node has put into this host's network, whoever died before
-// he could.
 func (t *testnet) endNetwork(ctx context.Context, n *node) error {
-	if err := agent.End(ctx, filepath.Join(t.nodeDir(n), local.NetworkSocketName)); err != nil {
-		return err
-	}
+	return agent.End(ctx, filepath.Join(t.nodeDir(n), local.NetworkSocketName))
+}
+
+// removeRules takes back what a node has put into this host's network, in case its network process died before it could.
+func (t *testnet) removeRules(n *node) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"time"
 
 	"holon/cmd/holon/local"
@@ -33,7 +30,8 @@ const (
 	lastOctet  = 176
 )
 
-// nodesTried is how many addresses have to be free even for a small testnet: the first nodes of another user's may be down.
+// nodesTried is how many addresses have to be free even for a small testnet. One of 0.3.0 or earlier has no holder, and its first
+// nodes may be down.
 const nodesTried = 16
 
 func stateDir() string { return local.UserDir("XDG_STATE_HOME", ".local/state") }
@@ -107,8 +105,8 @@ func (t *commands) changeRegistry(ctx context.Context, fn func(*registry) error)
 }
 
 // freeOctet finds addresses that no other testnet of this user has recorded and
-// that nobody listens on, and keeps others from taking them until release.
-func (r *registry) freeOctet(nodes int) (octet int, release func(), err error) {
+// that nobody holds or listens on, and reserves them.
+func (r *registry) freeOctet(nodes int) (octet int, reserved *os.File, err error) {
 	taken := map[int]bool{}
 	for _, e := range r.Testnets {
 		taken[e.Octet] = true
@@ -118,43 +116,9 @@ func (r *registry) freeOctet(nodes int) (octet int, release func(), err error) {
 		if taken[octet] {
 			continue
 		}
-		release, err := reserve(octet)
-		if err == nil {
-			err = canListen(octet, max(nodes, nodesTried))
-			if err == nil {
-				return octet, release, nil
-			}
-			release()
+		if reserved, busy = reserve(octet, max(nodes, nodesTried)); busy == nil {
+			return octet, reserved, nil
 		}
-		busy = err
 	}
 	return 0, nil, fmt.Errorf("no loopback addresses are free for another testnet (%w); take one down with 'holon testnet down --dir D'", busy)
 }
-
-// reserve claims addresses while their nodes do not listen yet, against other
-// users as well. The claim is an abstract socket: it belongs to the network
-// namespace, as the addresses do, and ends with this process.
-func reserve(octet int) (release func(), err error) {
-	l, err := net.Listen("unix", fmt.Sprintf("@holon-testnet-%d", octet))
-	if err != nil {
-		return nil, err
-	}
-	return func() { closeQuietly(l) }, nil
-}
-
-// canListen tries the API and mesh addresses of every node.
-func canListen(octet, nodes int) error {
-	for k := 1; k <= nodes; k++ {
-		for _, port := range []int{apiPort, meshPort} {
-			l, err := net.Listen("tcp", net.JoinHostPort(nodeIP(octet, k), strconv.Itoa(port)))
-			if err != nil {
-				return err
-			}
-			closeQuietly(l)
-		}
-	}
-	return nil
-}
-
-// closeQuietly closes what was never used, so that nothing can be lost.
-func closeQuietly(c io.Closer) { _ = c.Close() }

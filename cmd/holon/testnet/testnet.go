@@ -38,7 +38,8 @@ func NewCommand(a *client.App) *cobra.Command {
 	t := &commands{App: a}
 	c := term.GroupCommand("testnet", "Run a test cluster on this machine and simulate failures", testnetLong, testnetExample,
 		t.upCommand(), t.statusCommand(), t.killCommand(), t.startCommand(), t.pauseCommand(), t.resumeCommand(),
-		t.partitionCommand(), t.healCommand(), t.execCommand(), t.loadImageCommand(), t.logsCommand(), t.downCommand())
+		t.partitionCommand(), t.healCommand(), t.execCommand(), t.loadImageCommand(), t.logsCommand(), t.downCommand(),
+		holdCommand())
 	c.PersistentFlags().StringVar(&t.dir, "dir", "", "directory of the testnet (default: that of the one started last)")
 	_ = c.MarkPersistentFlagDirname("dir")
 	return c

@@ -120,11 +120,11 @@ func TestAnAddressInUseIsPassedOver(t *testing.T) {
 	home(t)
 	var r registry
 	free := func() int {
-		octet, release, err := r.freeOctet(1)
+		octet, reserved, err := r.freeOctet(1)
 		if err != nil {
 			t.Fatal(err)
 		}
-		release()
+		reserved.Close()
 		return octet
 	}
 	first := free()
@@ -137,11 +137,11 @@ func TestAnAddressInUseIsPassedOver(t *testing.T) {
 		t.Errorf("octet %d was chosen again, though somebody listens there", next)
 	}
 	// Another user's `up` that has chosen, and does not listen yet.
-	octet, release, err := r.freeOctet(1)
+	octet, reserved, err := r.freeOctet(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer release()
+	defer reserved.Close()
 	if next := free(); next == octet {
 		t.Errorf("octet %d was chosen again, though somebody has reserved it", next)
 	}

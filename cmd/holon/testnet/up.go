@@ -112,18 +112,19 @@ func (t *commands) create(ctx context.Context, o upOptions) (n *testnet, unlock 
 		n.state.Nodes = append(n.state.Nodes, &node{Name: "n" + strconv.Itoa(k), Index: k, Witness: k > o.nodes-o.witnesses})
 	}
 	err = t.changeRegistry(ctx, func(r *registry) error {
-		octet, release, err := r.freeOctet(o.nodes)
+		octet, reserved, err := r.freeOctet(o.nodes)
 		if err != nil {
 			return err
 		}
+		defer closeQuietly(reserved)
 		n.state.Octet = octet
-		unlock, err = t.settle(ctx, n)
-		if err != nil {
-			release()
+		if unlock, err = t.settle(ctx, n); err != nil {
 			return err
 		}
-		end := unlock
-		unlock = func() { release(); end() }
+		if err := n.startHolder(reserved); err != nil {
+			defer unlock()
+			return errors.Join(err, n.removeFiles())
+		}
 		r.Last = n.dir
 		r.Testnets = append(r.Testnets, registryEntry{n.dir, n.state.Octet})
 		return nil

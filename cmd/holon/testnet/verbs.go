@@ -39,6 +39,9 @@ are killed at once. Disks survive; 'holon testnet start' starts the node again.`
 			var announce sync.Once // on stderr: scripts compare stdout
 			return t.each(cmd.Context(), args, func(n *testnet, node *node) error {
 				announce.Do(func() { term.Fprintf(n.Err, "in the testnet in %s:\n", n.dir) })
+				if err := n.holdAddresses(); err != nil {
+					return err
+				}
 				if daemonOnly {
 					if err := node.Process.Kill(cmd.Context()); err != nil {
 						return err
@@ -78,6 +81,9 @@ func (t *commands) startCommand() *cobra.Command {
 func (t *testnet) start(ctx context.Context, args []string) error {
 	nodes, err := t.pick(args)
 	if err != nil {
+		return err
+	}
+	if err := t.holdAddresses(); err != nil {
 		return err
 	}
 	if err := t.ensureService(ctx); err != nil {
@@ -281,9 +287,14 @@ func (t *commands) downCommand() *cobra.Command {
 // after a failure, and keeps the state file then, so that it can be repeated.
 func (t *testnet) tearDown(ctx context.Context, keep bool) error {
 	failed := []error{t.allAtOnce(func(n *node) error { return n.Process.Kill(ctx) })}
+	displaced := t.displaced()
 	failed = append(failed, t.allAtOnce(func(n *node) error {
 		n.Process = local.Process{}
-		return errors.Join(t.killDisks(ctx, n), t.forget(ctx, n), t.endNetwork(ctx, n))
+		err := errors.Join(t.killDisks(ctx, n), t.forget(ctx, n), t.endNetwork(ctx, n))
+		if displaced { // the rules and routes for these addresses are the other testnet's
+			return err
+		}
+		return errors.Join(err, t.removeRules(n))
 	}))
 	failed = append(failed, t.endService(ctx))
 	for _, n := range t.state.Nodes {
@@ -292,8 +303,8 @@ func (t *testnet) tearDown(ctx context.Context, keep bool) error {
 	if err := errors.Join(failed...); err != nil {
 		return err
 	}
-	if keep {
-		return nil
+	if err := t.releaseAddresses(ctx); err != nil || keep {
+		return err
 	}
 	return t.removeFiles()
 }
