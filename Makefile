@@ -42,6 +42,7 @@ BENCH_FLAGS :=
 MODULES := $(patsubst %/go.mod,%,$(wildcard testnet/*/go.mod))
 
 GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
+GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 
 # gcc and libc6-dev are for the race detector; the rest is what Podman needs on
 # Debian 12 to run containers with a network, and busybox-static is the image.
@@ -88,7 +89,7 @@ bin/isolate:
 	go build -o $@ ./testnet/testenv/isolate
 
 # The live tests run nodes of these releases, which are built from the history. A shallow clone or a source archive lacks it.
-LIVE_RELEASES := 2738428 921c3eb
+LIVE_RELEASES := 2738428 de1bc2fc
 IN_HISTORY    := $(foreach c,$(LIVE_RELEASES),$(shell git cat-file -e '$(c)^{commit}' 2>/dev/null && echo $(c)))
 .PHONY: released
 released: $(addprefix bin/released/,$(IN_HISTORY))
@@ -312,8 +313,17 @@ lint-reflection: ## nothing in the program keeps the linker from dropping unused
 	  ! grep -m 1 '<ReflectMethod>' <<<"$$deps" || { echo "lint-reflection: that calls methods by reflection; keep it out of the program"; exit 1; }
 
 .PHONY: demo
-demo: deps build web ## five nodes, a power cut, a partition, a heal; UI=1 waits for you to watch it in the console
-	$(SUDO) env UI=$(UI) ./testnet/demo.sh
+demo: build web ## five nodes, a power cut, a partition, a heal; UI=1 waits for you to watch it in the console
+	@as_root=; \
+	if $(SUDO) true 2>/dev/null; then \
+	  as_root=$(SUDO); $(MAKE) --no-print-directory deps || echo "demo: going on with what is installed"; \
+	fi; \
+	$$as_root env UI=$(UI) RUNTIME=$(RUNTIME) ./testnet/demo.sh
+
+# It fetches its database at each run, so CI does not call it.
+.PHONY: vulncheck
+vulncheck: ## look for known vulnerabilities in the code that holon calls; needs the network
+	go run $(GOVULNCHECK) -tags "$$(tr ' ' , <<<'$(TAGS)')" ./cmd/holon ./runtime/process/shim/cmd
 
 # Debian has no kube-apiserver.
 bin/_kubernetes:

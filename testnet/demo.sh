@@ -2,6 +2,7 @@
 # Five nodes, a web server, a counter, a power cut, a partition and a heal. `make demo`
 # runs it; RUNTIME=process or RUNTIME=podman chooses what runs the containers. With UI=1
 # it waits for Enter before each fault and each repair, to be watched in the console.
+# Without root it plays what host processes can do, and says what it leaves out.
 # Nothing is left behind, also after a failure or Ctrl-C.
 set -euo pipefail
 
@@ -10,14 +11,31 @@ runtime=${RUNTIME:-auto}
 first=6 scaled=8 final=9 # replicas: at first, after scaling, as edited in the partition
 patience=60              # seconds until a wait counts as failed
 
-for need in curl awk; do
-  command -v "$need" >/dev/null || { echo "demo: $need is missing; 'make deps' installs it" >&2; exit 1; }
-done
+command -v awk >/dev/null || { echo "demo: awk is missing; install it" >&2; exit 1; }
 for made in holon web; do
   [ -x "$root/bin/$made" ] || { echo "demo: bin/$made is missing; run 'make demo'" >&2; exit 1; }
 done
 # The nodes inherit it: with plain host processes, `web` of the manifest is found here.
 export PATH="$root/bin:$PATH"
+
+# why_limited: why the demo has to do without containers, the Service, the floating address and the replicated volume, if it has to.
+why_limited() {
+  local net_admin=12 capabilities
+  capabilities=0x$(awk '$1 == "CapEff:" { print $2 }' /proc/self/status)
+  if [ "$EUID" != 0 ]; then
+    echo "it runs without root"
+  elif ((!(capabilities >> net_admin & 1))) || ! unshare --mount true 2>/dev/null; then
+    echo "root may not change the network and the mounts here"
+  elif ! command -v curl >/dev/null; then
+    echo "curl is missing"
+  fi
+}
+limited=$(why_limited)
+if [ -n "$limited" ]; then
+  # A rootless Podman may work, but its pods have no addresses at which to ask them for their pages.
+  [ "$runtime" != podman ] || { echo "demo: RUNTIME=podman is not possible, because $limited" >&2; exit 1; }
+  runtime=process
+fi
 
 dir=$(mktemp -d "${TMPDIR:-/tmp}/demo.XXXXXX")
 export KUBECONFIG="$dir/net/kubeconfig"
@@ -63,6 +81,9 @@ fail()  { echo "demo: $*" >&2; exit 1; }
 now()   { echo "${EPOCHREALTIME//[!0-9]/}"; } # microseconds
 seconds_since() { awk -v a="$1" -v b="$(now)" 'BEGIN { printf "%.1f", (b - a) / 1e6 }'; }
 
+left_out=()
+leave_out() { left_out+=("$1, because $2"); echo "left out: $1, because $2"; }
+
 figures=()
 figure() { figures+=("$(printf '%-58s %s' "$1" "$2")"); printf '   %s: %s\n' "$1" "$2"; }
 
@@ -74,10 +95,20 @@ pods() {
 # ready_pods NODE: those that it believes Ready.
 ready_pods() { pods "$1" | grep '^True' | sort; }
 
+# fetch HOST PORT: a page from the loopback network, where nothing hangs. A user without root may have no curl, and cannot install it.
+fetch() (
+  exec 2>/dev/null 3<>"/dev/tcp/$1/$2" && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && sed '1,/^\r$/d' <&3
+)
+
 # pages: what each pod listed on stdin really answers, one line each. A pod that is gone must not
 # hold up the others: what is measured is when they serve. With --parallel, --silent alone shows
 # progress meters.
 pages() {
+  local ip
+  if [ -n "$limited" ]; then
+    while read -r _ _ _ ip _; do fetch "$ip" 8080 || true; done | sort
+    return
+  fi
   awk '{ print "url = http://" $4 ":8080/" }' | curl --silent --no-progress-meter --parallel --connect-timeout 0.3 --max-time 2 --config - | sort || true
 }
 
@@ -194,6 +225,9 @@ title "A cluster of five nodes, each a process of its own"
 run testnet up --nodes 5 --runtime "$runtime" --dir "$dir/net"
 figure "5 nodes Ready" "$(seconds_since "$began") s"
 chosen=$(holon testnet status --dir "$dir/net" -o json | sed -n '0,/"runtime"/s/^ *"runtime": "\(.*\)",$/\1/p')
+if [ "$chosen" = process ] && [ "${RUNTIME:-}" != process ]; then
+  leave_out "containers (the pods are plain host processes)" "${limited:-Podman cannot run here}"
+fi
 
 title "A web server, $first times"
 run testnet load-image --dir "$dir/net" localhost/holon-web:demo "/bin/web=$root/bin/web"
@@ -206,15 +240,20 @@ echo "a page of every replica:"
 ready_pods n1 | pages
 
 title "One name for all of them, on every node"
-run apply -f "$root/examples/web-service.yaml"
-for n in n1 n2 n3 n4 n5; do wait_name "$n"; done
+address=''
+if [ -n "$limited" ]; then
+  leave_out "the Service and its floating address" "$limited"
+else
+  run apply -f "$root/examples/web-service.yaml"
+  for n in n1 n2 n3 n4 n5; do wait_name "$n"; done
 
-title "One address for them that outlives every node"
-address=$(holon get node n1 -o 'jsonpath={.status.addresses[0].address}' | cut -d. -f1,2).200.1
-run address add "$address"
-run patch service web --patch '{"spec":{"type":"LoadBalancer"}}'
-wait_address
-visit & visiting=$!
+  title "One address for them that outlives every node"
+  address=$(holon get node n1 -o 'jsonpath={.status.addresses[0].address}' | cut -d. -f1,2).200.1
+  run address add "$address"
+  run patch service web --patch '{"spec":{"type":"LoadBalancer"}}'
+  wait_address
+  visit & visiting=$!
+fi
 
 title "More of them, asked of another node"
 at=$(now)
@@ -229,8 +268,9 @@ witness=n1
 
 title "A counter in a replicated volume"
 unable=$(holon get node "$victim" -o 'jsonpath={.metadata.annotations.holon\.dev/no-replicated-volumes}')
+unable=${limited:-${unable:+this machine cannot serve one: $unable}}
 if [ -n "$unable" ]; then
-  echo "left out, because this machine cannot serve such volumes: $unable"
+  leave_out "the counter in a replicated volume" "$unable"
 else
   run apply -f "$root/examples/counter.yaml"
   count "$witness"
@@ -265,14 +305,16 @@ run testnet start "$victim" --dir "$dir/net"
 for n in n1 n2 n3 n4 n5; do wait_pages "$n" "$scaled" only; done
 figure "$victim is back, exactly $scaled replicas in all views" "$(seconds_since "$at") s"
 
-holder=$(holon get addresspool default -o 'jsonpath={.status.addresses[0].node}')
-pause "cut the power of $holder"
-title "Power cut of the node that holds $address"
-run testnet kill "$holder" --dir "$dir/net"
-wait_address
-run testnet start "$holder" --dir "$dir/net"
-for n in n1 n2 n3 n4 n5; do wait_pages "$n" "$scaled" only; done
-run address ls
+if [ -n "$address" ]; then
+  holder=$(holon get addresspool default -o 'jsonpath={.status.addresses[0].node}')
+  pause "cut the power of $holder"
+  title "Power cut of the node that holds $address"
+  run testnet kill "$holder" --dir "$dir/net"
+  wait_address
+  run testnet start "$holder" --dir "$dir/net"
+  for n in n1 n2 n3 n4 n5; do wait_pages "$n" "$scaled" only; done
+  run address ls
+fi
 
 pause "cut the cluster in two"
 title "The cluster is cut in two, and both sides are edited"
@@ -292,7 +334,7 @@ echo "each side serves all it wants by itself (a replica may run on both):"
 echo "  n1,n2,n3: $(ready_pods n1 | wc -l) replicas serve   n4,n5: $(ready_pods n4 | wc -l) replicas serve"
 figure "after the cut, until each side serves by itself" "$(seconds_since "$at") s"
 
-wait_address
+[ -z "$address" ] || wait_address
 
 pause "heal the cut"
 title "Heal"
@@ -316,10 +358,12 @@ restarted=$(comm -23 "$dir/pods-before" "$dir/pods-after")$(comm -23 "$dir/pages
 figure "pods that ran on through cut and heal, not restarted" "$(wc -l <"$dir/pods-before") of $scaled"
 
 [ -n "$unable" ] || count n1
-wait_address
-touch "$dir/enough"
-wait "$visiting"
-figure "pages from $address through all of this" "$(cat "$dir/asked")"
+if [ -n "$address" ]; then
+  wait_address
+  touch "$dir/enough"
+  wait "$visiting"
+  figure "pages from $address through all of this" "$(cat "$dir/asked")"
+fi
 
 pause "tidy up; until then you can settle the conflict in the console"
 title "Tidying up"
@@ -329,3 +373,7 @@ total=$(seconds_since "$began")
 title "Figures (5 nodes on this machine, containers by $chosen)"
 printf '%s\n' "${figures[@]}"
 printf '%-58s %s\n' "the whole demo" "$total s"
+if [ "${#left_out[@]}" != 0 ]; then
+  title "Left out"
+  printf '%s\n' "${left_out[@]}"
+fi
