@@ -193,6 +193,7 @@ func awaitState(t testing.TB, r *Runtime, id runtime.RunID, attempt int, state r
 // podman runs the podman command on the shared service's storage.
 func podman(t testing.TB, args ...string) string {
 	t.Helper()
+	testenv.Need(t, realPodman)
 	out, err := testService.settings.command(context.Background(), testService.Dir, args...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("podman %v: %v: %s", args, err, out)

@@ -70,6 +70,7 @@ func startDaemon(t testing.TB, dir, ip string, before []string, flags ...string)
 // runDaemon starts a node by a whole command line.
 func runDaemon(t testing.TB, dir, ip string, args []string) *daemon {
 	t.Helper()
+	testenv.Need(t, realNodes)
 	d := &daemon{t: t, dir: dir, ip: ip, words: new(words), exited: make(chan struct{})}
 	d.cmd = exec.Command(args[0], args[1:]...)
 	d.cmd.Stdout, d.cmd.Stderr = d.words, d.words

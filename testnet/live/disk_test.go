@@ -109,6 +109,7 @@ func TestDiskFillsUp(t *testing.T) {
 // without a restart. What was acknowledged before and after is there, here and on
 // the peer.
 func TestDiskFailsInABurst(t *testing.T) {
+	testenv.Need(t, realNodes)
 	for name, fault := range map[string]struct{ breaks, mends, says string }{
 		"full": {`dd if=/dev/zero of="$1/filler" bs=64k 2>/dev/null || true`, `rm "$1/filler"`, "disk full"},
 		// Made read-only aside and moved into place: in place it is busy once the daemon has
