@@ -18,6 +18,7 @@ func failingInspections(t *testing.T, messages ...string) (url string) {
 	var asked atomic.Int32
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Libpod-API-Version", "4.3.1")
+		w.Header().Set("Content-Type", "application/json")
 		_, path, _ := strings.Cut(r.URL.Path, "/libpod/")
 		answer := `{}`
 		switch path {
