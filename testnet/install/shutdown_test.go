@@ -8,13 +8,13 @@ import (
 	"holon/testnet/testenv"
 )
 
-// The last release has written this node's unit and started its pod, and knows nothing of shutdowns.
+// Release 0.2.0 has written this node's unit and started its pod, and knows nothing of shutdowns.
 func TestShutdownAfterAnUpdate(t *testing.T) {
 	testenv.Need(t, testenv.Root, testenv.Isolation)
 	const diary = `sudo holon exec deploy/diary -c writer -- sh -c 'while read line; do echo -n "$line "; done </diary/text'`
 	m := boot(t, 1, "podman")
 	m.importBusybox()
-	released(lastRelease)(m)
+	released("921c3eb")(m)
 	m.give("testnet/install/testdata/diary.yaml", "")
 	m.run("sudo holon up --install --runtime podman; sudo holon apply -f diary.yaml; sudo holon rollout status deploy/diary")
 	cluster{m}.install("new.deb")

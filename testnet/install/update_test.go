@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	lastRelease = "921c3eb"
+	lastRelease = "de1bc2fc"
 	nextPackage = "bin/next/holon_*_amd64.deb"
 	readyNodes  = `sudo holon get nodes --no-headers | awk '$2 == "Ready" { print $1 }' | xargs`
 )
@@ -164,12 +164,16 @@ func TestUpdateFromTheFirstServices(t *testing.T) {
 	c.undisturbed(t, c.outside(30080, 80), c.upgradeThroughSplits)
 }
 
-func TestUpdateFromTheLastRelease(t *testing.T) {
+func TestUpdateFromTheLaterReleases(t *testing.T) {
 	testenv.Need(t, testenv.Root, testenv.Isolation)
-	c := found(t, released(lastRelease))
-	c.slowProbes()
-	c[0].run("sudo holon apply -f service.yaml")
-	c.undisturbed(t, c.everyWay(), func() { c.install("new.deb") })
+	for _, commit := range []string{"921c3eb", lastRelease} {
+		t.Run(commit, func(t *testing.T) {
+			c := found(t, released(commit))
+			c.slowProbes()
+			c[0].run("sudo holon apply -f service.yaml")
+			c.undisturbed(t, c.everyWay(), func() { c.install("new.deb") })
+		})
+	}
 }
 
 // The next version is this one under another name, which replaces the network process too. Two of three requests cross machines.

@@ -26,7 +26,7 @@ func stored(t *testing.T, r result) (objects []string) {
 	return objects
 }
 
-// defaultsShown are those of Services and namespaces, which no release has shown.
+// defaultsShown are those of Services and namespaces, which releases before 0.3.0 did not show.
 const defaultsShown = `"kubernetes.io/metadata.name":"shop",|"(in|ex)ternalTrafficPolicy":"Cluster",|"ipFamilies":\["IPv4"\],"ipFamilyPolicy":"SingleStack",|"sessionAffinity":"None",`
 
 // A node has no peer here to fetch anything from, so all that it shows after the update comes from the disk that the release wrote.
@@ -37,7 +37,7 @@ func TestDataOfEveryReleaseOpensWhole(t *testing.T) {
 		manifests []string
 		changes   string // what the changelog says an update changes
 	}{
-		{firstRelease, []string{"0.1.0.yaml"}, `|"clusterIP":"[\d.]+","clusterIPs":\["[\d.]+"\]`},
+		{firstRelease, []string{"0.1.0.yaml"}, "|" + clusterAddress},
 		{lastRelease, []string{"0.1.0.yaml", "0.2.0.yaml"}, ``},
 	} {
 		t.Run(release.commit, func(t *testing.T) {
@@ -116,5 +116,40 @@ func TestPodsRunOnThroughAnUpdate(t *testing.T) {
 		if !kept {
 			return
 		}
+	}
+}
+
+// Halfway through an update, what one node asks of another works in both directions: votes, exec, and moving a volume.
+func TestOldAndNewNodesServeEachOther(t *testing.T) {
+	t.Parallel()
+	const updated, released = "n1", "n2"
+	old, _ := releasedProgram(t, lastRelease)
+	n := upWith(t, old, 2, "process")
+	n.must("kill", updated, "--daemon-only")
+	n.must("start", updated)
+	n.apply(released, `apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db, annotations: {holon.dev/at-most-once: "true"}}
+spec:
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec:
+      terminationGracePeriodSeconds: 1
+      containers: [{name: c, image: x, command: [sleep, "1000"], volumeMounts: [{name: data, mountPath: /data}]}]
+  volumeClaimTemplates: [{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 16Mi}}}}]
+`)
+	inVolume := func(script string) []string {
+		return []string{"exec", "db-0", "--", "sh", "-c", `cd "$HOLON_POD_DIR/data" && ` + script}
+	}
+	n.awaitOutput(released, "", inVolume("echo kept >f")...)
+	at := n.on(released, "get", "pod", "db-0", "-o", "jsonpath={.spec.nodeName}")
+	for range 2 {
+		to := others([]string{updated, released}, at)[0]
+		n.awaitOutput(to, "kept", inVolume("cat f")...)
+		n.on(to, "volume", "move", "data-db-0", to)
+		n.awaitOutput(at, to, "get", "pod", "db-0", "-o", "jsonpath={.spec.nodeName}")
+		n.awaitOutput(at, "kept", inVolume("cat f")...)
+		at = to
 	}
 }
