@@ -12,6 +12,7 @@ import (
 
 	"holon/node/api/access"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 // createAccountToken serves the token subresource of ServiceAccounts, which `kubectl create
@@ -20,7 +21,7 @@ func (s *Server) createAccountToken(w http.ResponseWriter, r *http.Request, t *t
 	if r.Method != http.MethodPost {
 		return notAllowed(t, r.Method, "")
 	}
-	body, err := readBody(w, r)
+	body, err := route.ReadBody(w, r)
 	if err != nil {
 		return err
 	}
@@ -40,7 +41,7 @@ func (s *Server) createAccountToken(w http.ResponseWriter, r *http.Request, t *t
 	case errors.Is(err, access.ErrNoTime):
 		return apierrors.NewServiceUnavailable(err.Error())
 	case err != nil:
-		return ofBackend(err, t.kind.GroupResource(), t.name)
+		return route.ErrorFor(err, t.kind.GroupResource(), t.name)
 	}
 	s.log.Info("token issued", "account", t.namespace+"/"+t.name, "pod", ask.Pod, "expires", access.Shown(made.Expires), "by", access.NameOf(r.Context()))
 	request.TypeMeta = metav1.TypeMeta{Kind: kinds.TokenRequestKind.Kind, APIVersion: kinds.TokenRequestKind.GroupVersion().String()}
@@ -55,7 +56,7 @@ func accountTokenOf(t *target, spec *authenticationv1.TokenRequestSpec) (access.
 	ask := access.AccountTokenRequest{Namespace: t.namespace, Account: t.name, Audiences: spec.Audiences}
 	if seconds := spec.ExpirationSeconds; seconds != nil {
 		if *seconds < int64(access.AccountLifeMin/time.Second) || *seconds > int64(access.AccountLifeMax/time.Second) {
-			return ask, statusError(http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "spec.expirationSeconds: %d is not from %d to %d",
+			return ask, route.Error(http.StatusUnprocessableEntity, metav1.StatusReasonInvalid, "spec.expirationSeconds: %d is not from %d to %d",
 				*seconds, int64(access.AccountLifeMin/time.Second), int64(access.AccountLifeMax/time.Second))
 		}
 		ask.Life = time.Duration(*seconds) * time.Second

@@ -19,6 +19,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/internal/kube/admission"
+	"holon/node/internal/kube/route"
 	"holon/node/internal/kube/webhook"
 )
 
@@ -152,7 +153,7 @@ func (s *Server) admitAction(w http.ResponseWriter, r *http.Request, t *target) 
 	} else if t.sub == "exec" || t.sub == "attach" {
 		a.Object["container"], a.Object["command"] = r.URL.Query().Get("container"), r.URL.Query()["command"]
 		for _, stream := range []string{"stdin", "stdout", "stderr", "tty"} {
-			a.Object[stream] = isTrue(r, stream)
+			a.Object[stream] = route.IsTrue(r, stream)
 		}
 	}
 	return a.allow(r.Context())

@@ -2,8 +2,8 @@ package api
 
 import (
 	"context"
-	"errors"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -17,14 +17,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/api/rbac"
-)
-
-// Errors of a Backend that asks the voters.
-var (
-	// ErrNoQuorum: too few of them answer, and nothing was written.
-	ErrNoQuorum = errors.New("no majority")
-	// ErrUnknown: they have not confirmed a write, which may still take effect.
-	ErrUnknown = errors.New("outcome unknown")
+	"holon/node/internal/kube/route"
 )
 
 // StaleRV is the resourceVersion of an answer that is not what the cache shows. No node issues it, so a write that names it conflicts.
@@ -42,7 +35,7 @@ type Agreer interface {
 func (s *Server) find(ctx context.Context, t *target) (cache.Object, error) {
 	if agreer, ok := s.config.Backend.(Agreer); ok && t.kind.Key() == state.Leases {
 		if o, voted, err := agreer.ReadLease(ctx, t.key()); err != nil || voted {
-			return o, ofBackend(err, t.kind.GroupResource(), t.name)
+			return o, route.ErrorFor(err, t.kind.GroupResource(), t.name)
 		}
 	}
 	return t.find(s.config.Cache)
@@ -91,5 +84,30 @@ func (s *Server) catchUp(w http.ResponseWriter, r *http.Request) {
 	if agreer.CatchUp(r.Context()) != nil || len(s.config.Backend.Unheard()) > 0 {
 		warningsTo(w).add("the resourceVersion is from another node or an earlier start, and this node has not heard from all members: " +
 			"its answer may be older than what you have seen")
+	}
+}
+
+// adviseAtMostOnce says what a cluster with only one voter can do for a workload that runs at most once. Unlike other
+// advice, it is also given when only the annotation is new. oldValue is nil for a new object.
+func (s *Server) adviseAtMostOnce(k *kinds.Kind, value, oldValue map[string]any, warn *warnings) {
+	keeper, ok := s.config.Backend.(QuorumKeeper)
+	if resource := k.Key(); !ok || resource == state.DaemonSets || resource != state.CronJobs && !state.IsWorkload(resource) {
+		return
+	}
+	term := kinds.LeaseTerm(value)
+	if term == 0 || term == kinds.LeaseTerm(oldValue) && reflect.DeepEqual(value["spec"], oldValue["spec"]) {
+		return
+	}
+	q, voter := keeper.Quorum(), "the one voter"
+	if len(q.Voters) == 1 {
+		voter = q.Voters[0].Name + ", the one voter,"
+	}
+	const more = "add a third node, or a witness with 'holon up --witness --join TOKEN'"
+	switch q.Members {
+	case 1:
+		warn.add("its pods never run twice, but with one member they have nowhere to fail over; for that, add a second node, and then %s", more)
+	case 2:
+		warn.add("its pods never run twice, but with two members they run only where %s can be reached, so they fail over "+
+			"only when the other node is lost; to survive the loss of either, %s", voter, more)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 )
 
 func TestALeaseIsValidated(t *testing.T) {
@@ -66,7 +67,7 @@ type lagging struct {
 
 func (l lagging) CatchUp(context.Context) error { l.asked.Add(1); return errors.New("behind") }
 func (lagging) ReadLease(context.Context, cache.Key) (cache.Object, bool, error) {
-	return cache.Object{}, false, fmt.Errorf("%w: too few", ErrNoQuorum)
+	return cache.Object{}, false, fmt.Errorf("%w: too few", holonv1.ErrNoQuorum)
 }
 
 func TestAVersionOfAnotherNodeMakesThisOneCatchUp(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/owners"
+	"holon/node/internal/kube/route"
 )
 
 func isApply(r *http.Request) bool {
@@ -31,7 +32,7 @@ func (s *Server) serverSideApply(w http.ResponseWriter, r *http.Request, t *targ
 	if r.URL.Query().Get("fieldManager") == "" {
 		return apierrors.NewBadRequest("PATCH with application/apply-patch+yaml needs the parameter fieldManager: the name of the client")
 	}
-	force := isTrue(r, "force")
+	force := route.IsTrue(r, "force")
 	opts.applies = true
 	exact := cache.MetaString(config, "resourceVersion") != ""
 	opts.unconditional = !exact
@@ -110,7 +111,7 @@ func (s *Server) applyOnce(
 // readApplied reads the body of an apply and checks that it speaks of the object
 // that the URL names.
 func readApplied(w http.ResponseWriter, r *http.Request, t *target) (map[string]any, error) {
-	body, err := readBody(w, r)
+	body, err := route.ReadBody(w, r)
 	if err != nil {
 		return nil, err
 	}

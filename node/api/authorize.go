@@ -3,14 +3,13 @@ package api
 import (
 	"net/http"
 	"slices"
-	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/crdt/state"
 	"holon/node/api/access"
-	"holon/node/api/kinds"
 	"holon/node/api/rbac"
+	"holon/node/internal/kube/route"
 )
 
 // authorize says in Kubernetes' words that a user may not do what a request asks for, and
@@ -32,33 +31,17 @@ var sessions = []string{"attach", "exec", "portforward"}
 
 // rightOf is what RBAC calls what a request is about; t is its target, if it has one.
 func rightOf(r *http.Request, t *target) rbac.Request {
-	if claim, ok := strings.CutPrefix(r.URL.Path, archivesPath); ok {
-		namespace, _, _ := strings.Cut(claim, "/")
-		return access.ExecIn(namespace) // the backend asks for the rest, see access.Files
-	}
-	if rest, ok := strings.CutPrefix(r.URL.Path, holonPath); ok && rest != "" && t == nil {
-		return commandRight(r.Method, rest)
+	if segments := route.Segments(r.URL.Path); segments != nil && t == nil {
+		return route.RightTo(r.Method, segments)
 	}
 	method := r.Method
 	if method == http.MethodHead { // of /healthz, say, which needs no more than GET does
 		method = http.MethodGet
 	}
 	query := r.URL.Query()
-	ask := rbac.RequestOf(method, r.URL.Path, saysTrue(query["watch"]), query.Get("fieldSelector"))
+	ask := rbac.RequestOf(method, r.URL.Path, route.SaysTrue(query["watch"]), query.Get("fieldSelector"))
 	if ask.Verb == "get" && ask.Group == "" && ask.Resource == state.Pods && slices.Contains(sessions, ask.Subresource) {
 		ask.Verb = "create"
-	}
-	return ask
-}
-
-// commandRight is the right to one of holon's own commands; see holonRoutes for the paths.
-func commandRight(method, path string) rbac.Request {
-	segments := strings.Split(path, "/")
-	ask := rbac.Request{Verb: rbac.VerbOf(method), Group: kinds.HolonGroup, Resource: segments[0], Name: strings.Join(segments[1:], "/")}
-	if len(segments) == 4 { // what/RESOURCE/NAMESPACE/NAME
-		if ask.Name = segments[3]; segments[2] != noNamespace {
-			ask.Namespace = segments[2]
-		}
 	}
 	return ask
 }

@@ -8,32 +8,7 @@
 // once they are on this node's disk.
 package api
 
-import (
-	"errors"
-
-	"holon/node/api/access"
-)
-
-// Errors of Backend, to be matched with errors.Is.
-var (
-	ErrNotFound = access.ErrNotFound
-	ErrExists   = errors.New("already exists")
-	ErrConflict = errors.New("the object has been changed since it was read")
-	// ErrNotDurable: the node's disk does not accept writes, so nothing was acknowledged.
-	ErrNotDurable = errors.New("this node cannot store anything")
-	// ErrUnreachable: the node that must answer is out of reach.
-	ErrUnreachable = errors.New("node is unreachable")
-	// ErrBusy: the node does as much of this at once as it can.
-	ErrBusy = errors.New("this node is busy")
-	// ErrNoRoom: the node's disk would have too little left.
-	ErrNoRoom = errors.New("the disk of this node is too full")
-	// ErrDenied: the node that runs the pod does not let the user.
-	ErrDenied = errors.New("denied by the node that runs the pod")
-	// ErrInvalid: the request can never succeed as it is.
-	ErrInvalid = access.ErrInvalid
-	// ErrSealed: the object's values cannot be opened here.
-	ErrSealed = errors.New("sealed values cannot be opened on this node")
-)
+import "holon/node/internal/kube/route/released"
 
 // Backend is what the API needs of its node. Each part is declared where it is used.
 type Backend interface {
@@ -49,3 +24,26 @@ type Backend interface {
 	Images
 	VolumeKeeper
 }
+
+// These are parts of Backend too.
+type (
+	Images       = released.ImageKeeper
+	VolumeKeeper = released.VolumeKeeper
+)
+
+// A Backend that is not a node's gets the routes of those of these interfaces that it implements.
+type (
+	BackupInspector = released.BackupInspector
+	ImageFinder     = released.ImageFinder
+	ImageRemover    = released.ImageRemover
+	KeyRotator      = released.KeyRotator
+	QuorumKeeper    = released.QuorumKeeper
+	ReceiverTester  = released.ReceiverTester
+	Restorer        = released.Restorer
+	UsageRecorder   = released.UsageRecorder
+	VolumeArchiver  = released.VolumeArchiver
+	VolumeConverter = released.VolumeConverter
+	VolumeMover     = released.VolumeMover
+	VolumePromoter  = released.VolumePromoter
+	VolumeUndeleter = released.VolumeUndeleter
+)

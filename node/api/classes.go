@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -16,19 +18,13 @@ import (
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
+	"holon/node/internal/kube/route/released"
 )
 
 // ReplicaHost is a Backend that knows which members can have replicated volumes.
 type ReplicaHost interface {
-	ReplicaHosts() ReplicaHosts
-}
-
-// ReplicaHosts says that. A member that has not been heard from counts as able.
-type ReplicaHosts struct {
-	TooOld  []string // the members that would take such a volume for a directory
-	Able    int
-	Unable  []string // a sentence for each member that is no witness
-	Members int      // with witnesses
+	ReplicaHosts() holonv1.ReplicaHosts
 }
 
 const orElse = "if there is no PersistentVolume of it, the claim gets a directory of the node where its first pod runs"
@@ -37,14 +33,16 @@ const orElse = "if there is no PersistentVolume of it, the claim gets a director
 // judged by that, so it is no part of package valid.
 type classReview struct {
 	cache  *cache.Cache
-	hosts  func() ReplicaHosts
+	hosts  func() holonv1.ReplicaHosts
 	errs   field.ErrorList
 	advice []string
 }
 
 // reviewClasses takes any valid object. asSent is what the client has sent, and old what it replaces, if anything.
 func (s *Server) reviewClasses(asSent map[string]any, obj, old runtime.Object) (field.ErrorList, []string) {
-	r := classReview{cache: s.config.Cache, hosts: func() ReplicaHosts { return ReplicaHosts{Able: valid.CopiesMax, Members: valid.CopiesMax} }}
+	r := classReview{cache: s.config.Cache, hosts: func() holonv1.ReplicaHosts {
+		return holonv1.ReplicaHosts{Able: valid.CopiesMax, Members: valid.CopiesMax}
+	}}
 	if host, ok := s.config.Backend.(ReplicaHost); ok {
 		r.hosts = host.ReplicaHosts
 	}
@@ -185,7 +183,7 @@ func (r *classReview) claim(c, old *corev1.PersistentVolumeClaim, at *field.Path
 }
 
 // adviseReplicas says what the cluster cannot give a replicated volume; empty if nothing.
-func adviseReplicas(h ReplicaHosts, p valid.ReplicaPolicy) string {
+func adviseReplicas(h holonv1.ReplicaHosts, p valid.ReplicaPolicy) string {
 	const reasonsMax, votersLeast = 3, 3
 	why := ""
 	if len(h.Unable) > 0 {
@@ -203,4 +201,19 @@ func adviseReplicas(h ReplicaHosts, p valid.ReplicaPolicy) string {
 			"add a third node, or a witness with 'holon up --witness --join TOKEN'"
 	}
 	return ""
+}
+
+// mayRestoreInto refuses a new claim that names a backup which its creator may not read. A dataSource needs no
+// check: its VolumeSnapshot is in the claim's namespace, and of a claim there.
+func (s *Server) mayRestoreInto(ctx context.Context, obj runtime.Object) error {
+	claim, isClaim := obj.(*corev1.PersistentVolumeClaim)
+	if !isClaim || claim.Annotations[state.RestoreFrom] == "" {
+		return nil
+	}
+	restorer, ok := s.config.Backend.(Restorer)
+	if !ok {
+		return apierrors.NewBadRequest("this node cannot restore backups")
+	}
+	_, err := released.ReadableBackup(ctx, s.own.server, restorer, claim.Annotations[state.RestoreFrom])
+	return err
 }

@@ -7,6 +7,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 )
 
 const (
@@ -16,12 +17,12 @@ const (
 
 type hostingBackend struct {
 	Backend
-	hosts ReplicaHosts
+	hosts holonv1.ReplicaHosts
 }
 
-func (b hostingBackend) ReplicaHosts() ReplicaHosts { return b.hosts }
+func (b hostingBackend) ReplicaHosts() holonv1.ReplicaHosts { return b.hosts }
 
-func serveHosts(t *testing.T, hosts ReplicaHosts) *fixture {
+func serveHosts(t *testing.T, hosts holonv1.ReplicaHosts) *fixture {
 	return serve(t, func(c *Config) { c.Backend = hostingBackend{c.Backend, hosts} })
 }
 
@@ -35,9 +36,9 @@ func replicatedClass(rest string) string {
 }
 
 func TestClaimsAreCheckedAgainstTheCluster(t *testing.T) {
-	three := ReplicaHosts{Able: 3, Members: 3}
+	three := holonv1.ReplicaHosts{Able: 3, Members: 3}
 	for _, c := range []struct {
-		hosts                    ReplicaHosts
+		hosts                    holonv1.ReplicaHosts
 		class, size, annotations string
 		code                     int
 		says                     string // empty: no warning
@@ -48,13 +49,13 @@ func TestClaimsAreCheckedAgainstTheCluster(t *testing.T) {
 		{three, "replicated", "17Ti", "", 422, "at most 16Ti"},
 		{three, "local", "17Ti", "", 201, ""},
 		{three, "local", "1Gi", `"holon.dev/copies":"3"`, 201, "has no effect, because the volume is not replicated"},
-		{ReplicaHosts{TooOld: []string{"n2"}}, "safe", "1Gi", "", 422, "not supported by the version of holon on n2"},
-		{ReplicaHosts{TooOld: []string{"n2"}}, "local", "1Gi", "", 201, ""},
-		{ReplicaHosts{Members: 1, Unable: []string{"n1: it does not run as root"}}, "replicated", "1Gi", "", 201, "will wait (n1: it does not run as root)"},
-		{ReplicaHosts{Able: 1, Members: 1}, "replicated", "1Gi", "", 201, "1 of its 2 copies"},
-		{ReplicaHosts{Able: 1, Members: 1}, "safe", "1Gi", "", 201, "writes will wait"},
-		{ReplicaHosts{Able: 2, Members: 2}, "replicated", "1Gi", "", 201, "only after 'holon volume promote'"},
-		{ReplicaHosts{Able: 2, Members: 3}, "replicated", "1Gi", "", 201, ""},
+		{holonv1.ReplicaHosts{TooOld: []string{"n2"}}, "safe", "1Gi", "", 422, "not supported by the version of holon on n2"},
+		{holonv1.ReplicaHosts{TooOld: []string{"n2"}}, "local", "1Gi", "", 201, ""},
+		{holonv1.ReplicaHosts{Members: 1, Unable: []string{"n1: it does not run as root"}}, "replicated", "1Gi", "", 201, "will wait (n1: it does not run as root)"},
+		{holonv1.ReplicaHosts{Able: 1, Members: 1}, "replicated", "1Gi", "", 201, "1 of its 2 copies"},
+		{holonv1.ReplicaHosts{Able: 1, Members: 1}, "safe", "1Gi", "", 201, "writes will wait"},
+		{holonv1.ReplicaHosts{Able: 2, Members: 2}, "replicated", "1Gi", "", 201, "only after 'holon volume promote'"},
+		{holonv1.ReplicaHosts{Able: 2, Members: 3}, "replicated", "1Gi", "", 201, ""},
 	} {
 		f := serveHosts(t, c.hosts)
 		if a := f.do("POST", classesPath, replicatedClass(`"parameters":{"minCopies":"2"}`)).want(t, 201); a.warnings != "" {

@@ -1,14 +1,11 @@
 package api
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"mime"
 	"net/http"
 	"reflect"
 	"strings"
-	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,13 +23,6 @@ const (
 	typeJSON     = "application/json"
 	typeYAML     = "application/yaml"
 	typeProtobuf = "application/vnd.kubernetes.protobuf"
-
-	// bodyBytesMax is the largest request body, as in Kubernetes.
-	bodyBytesMax = 3 << 20
-	// bodyRoomMax bounds the room that is made for a body on its length's word.
-	bodyRoomMax = 64 << 10
-	// bodyTimeout is how long a client may take to send its body.
-	bodyTimeout = 30 * time.Second
 )
 
 // decoders by content type. JSON and YAML are strict: the object is decoded all
@@ -41,28 +31,6 @@ var decoders = map[string]runtime.Decoder{
 	typeJSON:     json.NewSerializerWithOptions(json.DefaultMetaFactory, kinds.Scheme, kinds.Scheme, json.SerializerOptions{Strict: true}),
 	typeYAML:     json.NewSerializerWithOptions(json.DefaultMetaFactory, kinds.Scheme, kinds.Scheme, json.SerializerOptions{Strict: true, Yaml: true}),
 	typeProtobuf: protobuf.NewSerializer(kinds.Scheme, kinds.Scheme),
-}
-
-// readBody reads a request's body within its bounds of size and time.
-func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	control := http.NewResponseController(w)
-	// Not every connection can set deadlines (tests' recorders cannot); the size is bounded anyway.
-	_ = control.SetReadDeadline(time.Now().Add(bodyTimeout))
-	defer func() { _ = control.SetReadDeadline(time.Time{}) }()
-	room := bytes.MinRead + max(min(r.ContentLength, bodyRoomMax), 0)
-	body := bytes.NewBuffer(make([]byte, 0, room))
-	_, err := body.ReadFrom(http.MaxBytesReader(w, r.Body, bodyBytesMax))
-	var tooLarge *http.MaxBytesError
-	switch {
-	case errors.As(err, &tooLarge):
-		return nil, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("limit is %d bytes", tooLarge.Limit))
-	case err != nil:
-		return nil, apierrors.NewBadRequest("the request body could not be read: " + err.Error())
-	}
-	if media, _ := mediaType(r); media == typeProtobuf {
-		return body.Bytes(), nil
-	}
-	return encoding.Text(body.Bytes())
 }
 
 // mediaType is a request's content type without parameters; JSON if it says nothing.

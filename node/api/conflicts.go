@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -14,7 +13,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 // conflictsEvery is how soon whoever watches conflicts hears of one, at the latest, and how
@@ -49,7 +50,7 @@ func (h *conflictHandlers) mirrorConflicts(ctx context.Context) error {
 	defer h.mu.Unlock()
 	found, err := h.backend.Conflicts(ctx)
 	if err != nil {
-		return ofBackend(err, holonResource("conflicts"), "")
+		return route.ErrorFor(err, route.Resource("conflicts"), "")
 	}
 	objects, there := make([]cache.Object, len(found)), map[cache.Key]bool{}
 	for i := range found {
@@ -101,87 +102,29 @@ func (h *conflictHandlers) keepConflicts(ctx context.Context) (release func()) {
 	}
 }
 
-// Settlement is what a user decides about one conflict.
-type Settlement struct {
-	Field string `json:"field"`
-	// Loser is the index of the version to take; nil keeps the winner.
-	Loser *int `json:"loser,omitempty"`
-}
-
-// Compaction asks that what removed fields hold of an object is freed.
-type Compaction struct {
-	Recreate bool `json:"recreate"`
-}
-
-// Compacted is the answer to it.
-type Compacted struct {
-	UID string `json:"uid"`
-}
-
-// objectOf is the object that the path of a request names. Its kind is nil if that is not served.
-func objectOf(r *http.Request) (cache.Key, *kinds.Kind) {
-	k := intentIn(r.Context()).kinds.Named(r.PathValue("resource"))
-	key := cache.Key{Resource: r.PathValue("resource"), Namespace: r.PathValue("namespace"), Name: r.PathValue("name")}
-	if k != nil {
-		key.Resource = k.Key()
+func (h *conflictHandlers) routes() []route.Row {
+	return []route.Row{
+		{Method: "POST", Path: holonv1.ConflictsPath + ofObject, Serve: route.JSON(h.settle)},
+		{Method: "POST", Path: holonv1.CompactPath + ofObject, Serve: ifServed(route.JSON(h.compact))},
 	}
-	if key.Namespace == noNamespace {
-		key.Namespace = ""
-	}
-	return key, k
 }
 
-func (h *conflictHandlers) settleConflict(w http.ResponseWriter, r *http.Request) error {
-	key, _ := objectOf(r)
-	var ask Settlement
-	if err := readAsk(w, r, &ask); err != nil {
-		return err
-	}
-	loser := KeepWinner
+func (h *conflictHandlers) settle(c *route.Call, ask holonv1.Settlement) (none route.None, err error) {
+	key, _ := objectOf(c)
+	loser := holonv1.KeepWinner
 	if ask.Loser != nil {
 		if loser = *ask.Loser; loser < 0 {
-			return apierrors.NewBadRequest("loser must be 0 or greater")
+			return none, apierrors.NewBadRequest("loser must be 0 or greater")
 		}
 	}
-	err := h.backend.Settle(r.Context(), key, ask.Field, loser)
-	if errors.Is(err, ErrNotFound) { // the field, not the object
-		return statusError(http.StatusNotFound, metav1.StatusReasonNotFound, "%v", err)
+	if err = h.backend.Settle(c.Context(), key, ask.Field, loser); errors.Is(err, holonv1.ErrNotFound) { // the field, not the object
+		return none, route.Error(http.StatusNotFound, metav1.StatusReasonNotFound, "%v", err)
 	}
-	if err != nil {
-		return ofBackend(err, schema.ParseGroupResource(key.Resource), key.Name)
-	}
-	writeJSON(w, r, http.StatusOK, successStatus())
-	return nil
+	return none, route.ErrorFor(err, schema.ParseGroupResource(key.Resource), key.Name)
 }
 
-func (h *conflictHandlers) compact(w http.ResponseWriter, r *http.Request) error {
-	key, k := objectOf(r)
-	if k == nil {
-		return notServed()
-	}
-	var ask Compaction
-	if err := readAsk(w, r, &ask); err != nil {
-		return err
-	}
-	uid, err := h.backend.Compact(r.Context(), key, ask.Recreate)
-	if err != nil {
-		return ofBackend(err, k.GroupResource(), key.Name)
-	}
-	writeJSON(w, r, http.StatusOK, Compacted{UID: uid})
-	return nil
+func (h *conflictHandlers) compact(c *route.Call, ask holonv1.Compaction) (holonv1.Compacted, error) {
+	key, _ := objectOf(c)
+	uid, err := h.backend.Compact(c.Context(), key, ask.Recreate)
+	return holonv1.Compacted{UID: uid}, err
 }
-
-// readAsk reads the JSON body of one of holon's own requests.
-func readAsk(w http.ResponseWriter, r *http.Request, into any) error {
-	body, err := readBody(w, r)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(body, into); err != nil {
-		return apierrors.NewBadRequest("the body cannot be read: " + err.Error())
-	}
-	return nil
-}
-
-// KeepWinner stands for the winner of a conflict.
-const KeepWinner = -1

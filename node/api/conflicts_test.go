@@ -10,6 +10,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 )
 
@@ -29,15 +30,15 @@ func (m *memory) Settle(_ context.Context, k cache.Key, field string, loser int)
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: no conflict at %s", ErrNotFound, field)
+	return fmt.Errorf("%w: no conflict at %s", holonv1.ErrNotFound, field)
 }
 
 func (m *memory) Compact(_ context.Context, k cache.Key, recreate bool) (string, error) {
 	if !recreate {
-		return "", fmt.Errorf("%w: 5 registers are of removed fields", ErrInvalid)
+		return "", fmt.Errorf("%w: 5 registers are of removed fields", holonv1.ErrInvalid)
 	}
 	if k.Name == "none" {
-		return "", ErrNotFound
+		return "", holonv1.ErrNotFound
 	}
 	return "new-uid", nil
 }
@@ -76,7 +77,7 @@ func TestConflictsAreServed(t *testing.T) {
 	f.backend.conflicts = []kinds.ConflictSpec{{Resource: state.Nodes, Name: "n1", Field: "spec.unschedulable"}}
 	f.backend.mu.Unlock()
 	f.do("POST", holonPath+"conflicts/nodes/-/n1", `{"field":"spec.unschedulable"}`).want(t, 200)
-	if last := f.backend.settled[len(f.backend.settled)-1]; last != fmt.Sprint("spec.unschedulable ", KeepWinner) {
+	if last := f.backend.settled[len(f.backend.settled)-1]; last != fmt.Sprint("spec.unschedulable ", holonv1.KeepWinner) {
 		t.Errorf("settled %s", last)
 	}
 }

@@ -2,20 +2,20 @@ package api
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"log/slog"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/api/rbac"
+	"holon/node/internal/kube/route"
 )
 
 // credentialHandlers issue credentials and console links, keep the list of what was issued, and revoke the
@@ -32,81 +32,63 @@ type credentialHandlers struct {
 	issuer *access.Issuer
 }
 
-// createCredential issues a credential to whoever may do everything: with one he makes
-// himself anybody.
-func (h *credentialHandlers) createCredential(w http.ResponseWriter, r *http.Request) error {
-	body, err := readBody(w, r)
-	if err != nil {
-		return err
+func (h *credentialHandlers) routes() []route.Row {
+	link := holonv1.LinkRequest{TTLSeconds: int32(access.LinkLife / time.Second)}
+	return []route.Row{
+		{Method: "POST", Path: holonv1.CredentialsPath, Serve: route.JSON(h.createCredential), Code: http.StatusCreated, Unreadable: route.NotA("a request for a credential")},
+		{Method: "POST", Path: holonv1.LinksPath, Serve: route.JSONOver(link, h.createLink), Code: http.StatusCreated},
+		{Method: "POST", Path: holonv1.EvictPath + "/{name}", Serve: route.JSON(h.evictMember), MayBeEmpty: true, Unreadable: route.NotA("an eviction")},
 	}
-	var ask access.CredentialRequest
-	if err := json.Unmarshal(body, &ask); err != nil {
-		return apierrors.NewBadRequest("the body cannot be read as a request for a credential: " + err.Error())
-	}
+}
+
+// createCredential issues a credential to whoever may do everything: with one they can make themselves anybody.
+func (h *credentialHandlers) createCredential(call *route.Call, ask access.CredentialRequest) (c access.Credential, err error) {
+	ctx := call.Context()
 	if err := ask.Check(); err != nil {
-		return err
+		return c, err
 	}
-	if u := access.UserOf(r.Context()); !slices.Contains(u.Groups, rbac.MastersGroup) {
-		return access.Forbidden(u.Name, intentIn(r.Context()).right)
+	if u := access.UserOf(ctx); !slices.Contains(u.Groups, rbac.MastersGroup) {
+		return c, access.Forbidden(u.Name, intentIn(ctx).right)
 	}
 	if h.ca == nil {
-		return apierrors.NewServiceUnavailable("this node has no key to sign credentials with")
+		return c, apierrors.NewServiceUnavailable("this node has no key to sign credentials with")
 	}
-	c, err := h.issuer.Credential(ask)
-	if err == nil {
-		err = h.listIssued(r.Context(), c, false)
+	if c, err = h.issuer.Credential(ask); err == nil {
+		err = h.listIssued(ctx, c, false)
 	}
 	switch {
 	case errors.Is(err, access.ErrNoTime):
-		return apierrors.NewServiceUnavailable(err.Error())
+		return c, apierrors.NewServiceUnavailable(err.Error())
 	case err != nil:
-		return ofBackend(err, holonResource("credentials"), ask.User)
+		return c, route.ErrorFor(err, route.Resource("credentials"), ask.User)
 	}
-	h.forgetExpired(r.Context())
-	h.log.Info("credential issued", "user", c.User, "groups", c.Groups, "serial", c.Serial, "expires", c.Expires, "token", ask.Token, "by", access.NameOf(r.Context()))
-	writeJSON(w, r, http.StatusCreated, c)
-	return nil
+	h.forgetExpired(ctx)
+	h.log.Info("credential issued", "user", c.User, "groups", c.Groups, "serial", c.Serial, "expires", c.Expires, "token", ask.Token, "by", access.NameOf(ctx))
+	return c, nil
 }
 
-// LinkRequest asks for a link to the console of a node; without a name, of the one that is asked.
-type LinkRequest struct {
-	Node       string `json:"node,omitempty"`
-	TTLSeconds int32  `json:"ttlSeconds,omitempty"`
-}
-
-// Link opens one session in the console, with the rights of the user who asked for it.
-type Link struct {
-	URL     string    `json:"url"`
-	Expires time.Time `json:"expires"`
-}
-
-func (h *credentialHandlers) createLink(w http.ResponseWriter, r *http.Request) error {
-	ask := LinkRequest{TTLSeconds: int32(access.LinkLife / time.Second)}
-	if err := readAsk(w, r, &ask); err != nil {
-		return err
-	}
-	status, err := h.backend.Status(r.Context())
+func (h *credentialHandlers) createLink(c *route.Call, ask holonv1.LinkRequest) (link holonv1.Link, err error) {
+	status, err := h.backend.Status(c.Context())
 	if err != nil {
-		return ofBackend(err, holonResource("links"), "")
+		return link, err
 	}
-	user, node := access.UserOf(r.Context()), cmp.Or(ask.Node, status.Node)
+	user, node := access.UserOf(c.Context()), cmp.Or(ask.Node, status.Node)
 	if node != status.Node { // the link tells that node's address
 		if err := h.access.Allows(user, rbac.Request{Verb: "get", Group: kinds.HolonGroup, Resource: "status"}); err != nil {
-			return err
+			return link, err
 		}
 	}
 	server, err := status.ServerOf(node)
 	if err != nil {
-		return apierrors.NewBadRequest(err.Error())
+		return link, apierrors.NewBadRequest(err.Error())
 	}
 	token, expires, err := h.issuer.Link(user, node, time.Duration(ask.TTLSeconds)*time.Second)
 	switch {
-	case errors.Is(err, ErrInvalid):
-		return apierrors.NewBadRequest(strings.TrimPrefix(err.Error(), ErrInvalid.Error()+": "))
+	case errors.Is(err, holonv1.ErrInvalid):
+		return link, apierrors.NewBadRequest(route.Words(err, holonv1.ErrInvalid))
 	case err != nil:
-		return apierrors.NewServiceUnavailable(err.Error())
+		return link, apierrors.NewServiceUnavailable(err.Error())
 	}
 	h.log.Info("console link issued", "user", user.Name, "for", node, "expires", access.Shown(expires))
-	writeJSON(w, r, http.StatusCreated, Link{URL: server + "/#link=" + token, Expires: expires})
-	return nil
+	return holonv1.Link{URL: server + "/#link=" + token, Expires: expires}, nil
 }

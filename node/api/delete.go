@@ -17,7 +17,9 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 func (s *Server) delete(w http.ResponseWriter, r *http.Request, t *target) error {
@@ -36,7 +38,7 @@ func (s *Server) delete(w http.ResponseWriter, r *http.Request, t *target) error
 	if gone.Source != nil {
 		return s.respond(w, r, http.StatusOK, t.kind, gone)
 	}
-	status := successStatus()
+	status := route.Success()
 	status.Details = &metav1.StatusDetails{Name: t.name, Group: t.kind.Group, Kind: t.kind.Plural, UID: types.UID(cache.UIDOf(o.Value()))}
 	writeObject(w, r, http.StatusOK, &status)
 	return nil
@@ -54,7 +56,7 @@ func (s *Server) refuseDelete(w http.ResponseWriter, r *http.Request, t *target)
 // deleteOptionsOf reads the options from the body and the query; the query wins.
 func deleteOptionsOf(w http.ResponseWriter, r *http.Request) (*metav1.DeleteOptions, error) {
 	opts := &metav1.DeleteOptions{}
-	body, err := readBody(w, r)
+	body, err := route.ReadBody(w, r)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +79,7 @@ func deleteOptionsOf(w http.ResponseWriter, r *http.Request) (*metav1.DeleteOpti
 	}
 	orphan := opts.OrphanDependents //nolint:staticcheck // how it was said once, and is by some clients
 	if _, said := query["orphanDependents"]; said {
-		value := isTrue(r, "orphanDependents")
+		value := route.IsTrue(r, "orphanDependents")
 		orphan = &value
 	}
 	if orphan != nil && opts.PropagationPolicy == nil {
@@ -157,9 +159,9 @@ func (s *Server) deleteObject(
 		warn.add("it is made again at once: %s", s.whyBehind(o))
 		err = s.config.Cache.Renew(o.Key)
 	case kinds.DerivedPod(o):
-		err = ofBackend(s.config.Backend.DeletePod(ctx, o.Namespace, o.Name), t.kind.GroupResource(), o.Name)
+		err = route.ErrorFor(s.config.Backend.DeletePod(ctx, o.Namespace, o.Name), t.kind.GroupResource(), o.Name)
 	default:
-		m := Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value(), Cascade: state.Cascade(kinds.Deref(opts.PropagationPolicy))}
+		m := holonv1.Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value(), Cascade: state.Cascade(kinds.Deref(opts.PropagationPolicy))}
 		if opts.Preconditions != nil && opts.Preconditions.ResourceVersion != nil {
 			m.Token, m.Conditional, m.Warn = o.Token, true, warn.say
 		}
@@ -169,13 +171,13 @@ func (s *Server) deleteObject(
 		result = held
 	}
 	if err == nil && t.kind.Key() == state.Pods && opts.GracePeriodSeconds != nil && *opts.GracePeriodSeconds == 0 {
-		err = ofBackend(s.config.Backend.DismissPod(ctx, o.Namespace, o.Name, cache.UIDOf(o.Value())), t.kind.GroupResource(), o.Name)
+		err = route.ErrorFor(s.config.Backend.DismissPod(ctx, o.Namespace, o.Name, cache.UIDOf(o.Value())), t.kind.GroupResource(), o.Name)
 	}
 	return result, err
 }
 
 // remove deletes one stored object. The result is the object if something holds it.
-func (s *Server) remove(ctx context.Context, t *target, m Mutation) (held cache.Object, err error) {
+func (s *Server) remove(ctx context.Context, t *target, m holonv1.Mutation) (held cache.Object, err error) {
 	shown, err := s.mutate(ctx, t, m)
 	if err != nil || shown.Source == nil {
 		return cache.Object{}, err
@@ -234,7 +236,7 @@ func (s *Server) deleteCollection(w http.ResponseWriter, r *http.Request, t *tar
 		return err
 	}
 	if t.kind.Sealed { // deleting needs no key, so its answer shows nothing that does
-		status := successStatus()
+		status := route.Success()
 		writeObject(w, r, http.StatusOK, &status)
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/version"
 
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 // kubernetesVersion is the version whose API this server follows.
@@ -25,7 +26,7 @@ const (
 // discoveryRoutes answer what there is, path by path and, of /api and /apis, all at once.
 func discoveryRoutes(mux *http.ServeMux, set *kinds.Registry) {
 	static := func(path string, body any) {
-		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) { writeJSON(w, r, http.StatusOK, body) })
+		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) { route.WriteJSON(w, r, http.StatusOK, body) })
 	}
 	static("/version", version.Info{
 		Major: kubernetesMajor, Minor: kubernetesMinor, GitVersion: kubernetesVersion + "+holon",
@@ -139,4 +140,15 @@ func resourceList(set *kinds.Registry, group, version string) metav1.APIResource
 	}
 	slices.SortFunc(list.APIResources, func(a, b metav1.APIResource) int { return strings.Compare(a.Name, b.Name) })
 	return list
+}
+
+// holonResources are what discovery shows of the group: clients take a group
+// without resources for a broken one.
+var holonResources = []metav1.APIResource{
+	{Name: "status", SingularName: "status", Kind: "ClusterStatus", Verbs: []string{"get"}},
+	{Name: "datakeys", SingularName: "datakey", Kind: "DataKey", Verbs: []string{"create", "list"}},
+	{Name: "images", SingularName: "image", Kind: "Image", Verbs: []string{"create", "delete", "get"}},
+	{Name: "credentials", SingularName: "credential", Kind: "Credential", Verbs: []string{"create"}},
+	{Name: "volumes", SingularName: "volume", Kind: "Volume", Verbs: []string{"create", "delete", "get"}},
+	{Name: "tokens", SingularName: "token", Kind: "JoinToken", Verbs: []string{"create", "delete"}},
 }

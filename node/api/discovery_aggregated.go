@@ -13,6 +13,8 @@ import (
 	apidiscoveryv2 "k8s.io/api/apidiscovery/v2"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+
+	"holon/node/internal/kube/route"
 )
 
 // typeDiscovery is the whole of /api or /apis in one document.
@@ -28,7 +30,7 @@ func eitherDiscovery(mux *http.ServeMux, path string, plain any, groups []apidis
 	mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Vary", "Accept") // whatever keeps answers must not mix the two
 		if !wantsAggregated(r) {
-			writeJSON(w, r, http.StatusOK, plain)
+			route.WriteJSON(w, r, http.StatusOK, plain)
 			return
 		}
 		w.Header().Set("ETag", tag)

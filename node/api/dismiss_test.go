@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 )
 
 // trio lets one server play each of the members n1, n2 and n3 in turn.
@@ -34,17 +35,17 @@ func serveTrio(t *testing.T) *trio {
 	return c
 }
 
-func (c *trio) Status(context.Context) (ClusterStatus, error) {
+func (c *trio) Status(context.Context) (holonv1.ClusterStatus, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := ClusterStatus{Node: c.node, Peer: "peer-" + c.node}
+	s := holonv1.ClusterStatus{Node: c.node, Peer: "peer-" + c.node}
 	for _, name := range []string{"n1", "n2", "n3"} {
-		s.Members = append(s.Members, MemberInfo{Name: name, Peer: "peer-" + name, State: map[bool]string{false: "alive", true: "left"}[c.left[name]]})
+		s.Members = append(s.Members, holonv1.MemberInfo{Name: name, Peer: "peer-" + name, State: map[bool]string{false: "alive", true: "left"}[c.left[name]]})
 	}
 	return s, nil
 }
 
-func (c *trio) EvictMember(_ context.Context, member string, _ MemberEviction) error {
+func (c *trio) EvictMember(_ context.Context, member string, _ holonv1.MemberEviction) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.left[member] = true
@@ -84,9 +85,9 @@ func (c *trio) earlier(user string, serial int64) access.Credential {
 	return access.Credential{User: user, Cert: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), Key: caKey}
 }
 
-func (c *trio) evict(client *http.Client, member string) EvictedCredentials {
+func (c *trio) evict(client *http.Client, member string) holonv1.EvictedCredentials {
 	c.f.t.Helper()
-	var answer MemberEvicted
+	var answer holonv1.MemberEvicted
 	check(c.f.t, json.Unmarshal([]byte(c.play("n1").doWith(client, "POST", holonPath+"evict/"+member, "").want(c.f.t, 200, `"status":"Success"`).body), &answer))
 	return *answer.Credentials
 }
@@ -160,7 +161,7 @@ func TestEvictionEndsTheKubeconfigFromBeforeAnUpdate(t *testing.T) {
 	check(t, err)
 	updated := c.start("n3", crashed)
 	c.want(200, n1, n3, older, updated)
-	if got := c.evict(c.f.http, "n3"); !reflect.DeepEqual(got, EvictedCredentials{Earlier: true}) {
+	if got := c.evict(c.f.http, "n3"); !reflect.DeepEqual(got, holonv1.EvictedCredentials{Earlier: true}) {
 		t.Errorf("%+v", got)
 	}
 	c.want(403, n3, updated)
@@ -171,12 +172,12 @@ func TestEvictionOfANodeThatWasNeverUpdated(t *testing.T) {
 	c := serveTrio(t)
 	n1, n2, n3, eve := c.earlier(access.AdminUser, 1), c.earlier(access.AdminUser, 2), c.earlier(access.AdminUser, 15), c.earlier("eve", 4)
 	updated := c.start("n1", n1)
-	if got := c.evict(c.f.http, "n3"); !reflect.DeepEqual(got, EvictedCredentials{Unknown: true, Earlier: true, NotUpdated: []string{"n2"}}) {
+	if got := c.evict(c.f.http, "n3"); !reflect.DeepEqual(got, holonv1.EvictedCredentials{Unknown: true, Earlier: true, NotUpdated: []string{"n2"}}) {
 		t.Errorf("%+v", got)
 	}
 	c.want(200, n2, n3) // nobody can tell these apart yet
 	c.start("n2", n2)
-	if got := c.evict(c.f.http, "n3"); !reflect.DeepEqual(got, EvictedCredentials{Unknown: true, Earlier: true, Unlisted: true}) {
+	if got := c.evict(c.f.http, "n3"); !reflect.DeepEqual(got, holonv1.EvictedCredentials{Unknown: true, Earlier: true, Unlisted: true}) {
 		t.Errorf("%+v", got)
 	}
 	c.want(403, n3)

@@ -9,33 +9,17 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
-
-// Errors of Backend.Evict, besides the usual ones.
-var (
-	// ErrStays: the pod cannot move now, and the error says why; it may later.
-	ErrStays = errors.New("the pod stays where it is")
-	// ErrTwice: the workload must not run twice, so its pod does not move while it runs.
-	ErrTwice = errors.New("it must not run twice")
-)
-
-// BudgetError: a disruption budget forbids an eviction now.
-type BudgetError struct {
-	Budget     string // its name
-	Needs, Has int
-}
-
-func (e *BudgetError) Error() string {
-	return fmt.Sprintf("The disruption budget %s needs %d healthy pods and has %d currently", e.Budget, e.Needs, e.Has)
-}
 
 // evict serves the eviction subresource of pods, which `kubectl drain` uses.
 func (s *Server) evict(w http.ResponseWriter, r *http.Request, t *target) error {
 	if r.Method != http.MethodPost {
 		return notAllowed(t, r.Method, "")
 	}
-	body, err := readBody(w, r)
+	body, err := route.ReadBody(w, r)
 	if err != nil {
 		return err
 	}
@@ -67,7 +51,7 @@ func (s *Server) evict(w http.ResponseWriter, r *http.Request, t *target) error 
 	if err := s.config.Backend.Evict(r.Context(), t.namespace, t.name, len(opts.DryRun) > 0); err != nil {
 		return ofEviction(err, t)
 	}
-	status := successStatus()
+	status := route.Success()
 	status.Code = http.StatusCreated
 	writeObject(w, r, http.StatusCreated, &status)
 	return nil
@@ -76,18 +60,18 @@ func (s *Server) evict(w http.ResponseWriter, r *http.Request, t *target) error 
 // ofEviction gives an error of Backend.Evict Kubernetes' words. Clients try again after
 // 429, and after nothing else.
 func ofEviction(err error, t *target) error {
-	var budget *BudgetError
+	var budget *holonv1.BudgetError
 	switch {
 	case errors.As(err, &budget):
-		status := tooMany("Cannot evict pod as it would violate the pod's disruption budget.")
+		status := route.TooMany("Cannot evict pod as it would violate the pod's disruption budget.")
 		details := status.ErrStatus.Details
 		details.RetryAfterSeconds = 0 // as Kubernetes: nobody knows when
 		details.Causes = []metav1.StatusCause{{Type: policyv1.DisruptionBudgetCause, Message: budget.Error()}}
 		return status
-	case errors.Is(err, ErrStays):
-		return tooMany("Cannot evict pod: %v", err)
-	case errors.Is(err, ErrTwice):
+	case errors.Is(err, holonv1.ErrStays):
+		return route.TooMany("Cannot evict pod: %v", err)
+	case errors.Is(err, holonv1.ErrTwice):
 		return apierrors.NewForbidden(t.kind.GroupResource(), t.name, err)
 	}
-	return ofBackend(err, t.kind.GroupResource(), t.name)
+	return route.ErrorFor(err, t.kind.GroupResource(), t.name)
 }

@@ -10,6 +10,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"holon/node/api/holonv1"
 )
 
 // What clients do with the answer to an eviction: they try again after 429, take 404
@@ -36,17 +38,17 @@ func TestEvictionAnswersInKubernetesWords(t *testing.T) {
 	}{
 		{"none", nil, nil, apierrors.IsNotFound, `pods "none" not found`},
 		{pod.Name, &metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &other}}, nil, apierrors.IsConflict, "UID in precondition"},
-		{pod.Name, nil, &BudgetError{"web", 3, 2}, apierrors.IsTooManyRequests, "Cannot evict pod as it would violate the pod's disruption budget."},
-		{pod.Name, nil, fmt.Errorf("%w: no room", ErrStays), apierrors.IsTooManyRequests, "the pod stays where it is: no room"},
-		{pod.Name, nil, fmt.Errorf("%w: web says so", ErrTwice), apierrors.IsForbidden, "web says so"},
-		{pod.Name, nil, ErrNotDurable, apierrors.IsServiceUnavailable, "cannot store"},
+		{pod.Name, nil, &holonv1.BudgetError{"web", 3, 2}, apierrors.IsTooManyRequests, "Cannot evict pod as it would violate the pod's disruption budget."},
+		{pod.Name, nil, fmt.Errorf("%w: no room", holonv1.ErrStays), apierrors.IsTooManyRequests, "the pod stays where it is: no room"},
+		{pod.Name, nil, fmt.Errorf("%w: web says so", holonv1.ErrTwice), apierrors.IsForbidden, "web says so"},
+		{pod.Name, nil, holonv1.ErrNotDurable, apierrors.IsServiceUnavailable, "cannot store"},
 	} {
 		f.backend.fail = c.fail
 		if err := evict(c.name, c.opts); err == nil || !c.is(err) || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%v: %v", c.fail, err)
 		}
 	}
-	f.backend.fail = &BudgetError{"web", 3, 2}
+	f.backend.fail = &holonv1.BudgetError{"web", 3, 2}
 	cause, ok := apierrors.StatusCause(evict(pod.Name, nil), policyv1.DisruptionBudgetCause)
 	if want := "The disruption budget web needs 3 healthy pods and has 2 currently"; !ok || cause.Message != want {
 		t.Errorf("cause %+v, want %q", cause, want)

@@ -18,6 +18,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/remotecommand"
 
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
+	"holon/node/internal/kube/route"
 )
 
 const (
@@ -30,16 +32,16 @@ const (
 // Streams reach into the pods of any node.
 type Streams interface {
 	// Logs streams a container's log from the node that runs the pod.
-	Logs(ctx context.Context, namespace, pod string, opts LogOptions, w io.Writer) error
+	Logs(ctx context.Context, namespace, pod string, opts holonv1.LogOptions, w io.Writer) error
 	// Exec runs a command in a container on the node that runs the pod and
 	// returns its exit code.
-	Exec(ctx context.Context, namespace, pod, container string, command []string, s Stream) (int, error)
+	Exec(ctx context.Context, namespace, pod, container string, command []string, s holonv1.Stream) (int, error)
 	// Attach connects to the streams that a container was started with, on the node that
 	// runs the pod, until it exits or ctx ends.
-	Attach(ctx context.Context, namespace, pod, container string, s Stream) error
+	Attach(ctx context.Context, namespace, pod, container string, s holonv1.Stream) error
 	// PortForward connects to a TCP port in the pod's network, on the node that runs
 	// it, and carries Stdin and Stdout of s until either side has ended.
-	PortForward(ctx context.Context, namespace, pod string, port int, s Stream) error
+	PortForward(ctx context.Context, namespace, pod string, port int, s holonv1.Stream) error
 }
 
 // execOptions are the query parameters of exec and attach.
@@ -51,7 +53,7 @@ type execOptions struct {
 func execOptionsOf(r *http.Request, sub string) (execOptions, error) {
 	o := execOptions{
 		command: r.URL.Query()["command"],
-		stdin:   isTrue(r, "stdin"), stdout: isTrue(r, "stdout"), stderr: isTrue(r, "stderr"), tty: isTrue(r, "tty"),
+		stdin:   route.IsTrue(r, "stdin"), stdout: route.IsTrue(r, "stdout"), stderr: route.IsTrue(r, "stderr"), tty: route.IsTrue(r, "tty"),
 	}
 	if o.tty {
 		o.stderr = false // a terminal has one output
@@ -137,7 +139,7 @@ func (h *streamHandlers) execIn(ctx context.Context, sess *session, t *target, c
 		sess.closeResize()
 		own.Wait()
 	}()
-	sizes := make(chan TerminalSize)
+	sizes := make(chan holonv1.TerminalSize)
 	if sess.resize != nil {
 		own.Go(func() {
 			defer close(sizes)
@@ -156,7 +158,7 @@ func (h *streamHandlers) execIn(ctx context.Context, sess *session, t *target, c
 			}
 		})
 	}
-	streams := Stream{
+	streams := holonv1.Stream{
 		Stdin: sess.stdin, Stdout: sess.stdout, Stderr: sess.stderr, TTY: opts.tty, Resize: sizes,
 		Actor: access.ActorOf(ctx),
 	}
@@ -176,10 +178,10 @@ func (s *session) closeResize() {
 	}
 }
 
-func readSizes(ctx context.Context, from io.Reader, to chan<- TerminalSize) {
+func readSizes(ctx context.Context, from io.Reader, to chan<- holonv1.TerminalSize) {
 	decoder := json.NewDecoder(from)
 	for {
-		var size TerminalSize
+		var size holonv1.TerminalSize
 		if decoder.Decode(&size) != nil {
 			return
 		}
@@ -207,16 +209,3 @@ func execStatus(code int, err error) metav1.Status {
 		}},
 	}
 }
-
-// Stream carries one end of an exec session, of a container's own streams, a log or a forwarded connection.
-type Stream struct {
-	Stdin          io.Reader // nil: closed
-	Stdout, Stderr io.Writer
-	TTY            bool
-	Resize         <-chan TerminalSize
-	// Actor is the user, whose rights the node that runs the pod judges, too.
-	Actor access.Actor
-}
-
-// TerminalSize is a terminal's size in characters.
-type TerminalSize struct{ Width, Height uint16 }

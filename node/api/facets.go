@@ -17,6 +17,7 @@ import (
 	"holon/crdt/state/valid"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/api/rbac"
 	"holon/node/internal/kube/limits"
@@ -130,7 +131,7 @@ func (s *Server) endPod(ctx context.Context, current cache.Object, obj, old runt
 	if !is || !kinds.DerivedPod(current) || !completed(pod) || completed(old.(*corev1.Pod)) {
 		return nil
 	}
-	if err := s.config.Backend.DeletePod(ctx, current.Namespace, current.Name); !errors.Is(err, ErrNotFound) {
+	if err := s.config.Backend.DeletePod(ctx, current.Namespace, current.Name); !errors.Is(err, holonv1.ErrNotFound) {
 		return err
 	}
 	return nil

@@ -19,6 +19,7 @@ import (
 	"holon/crdt/seal"
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 )
 
@@ -37,17 +38,17 @@ type memory struct {
 	dismissed []string
 	missing   []string
 	behind    string // where forwarded ports lead; empty: they echo
-	unheard   []Unheard
-	usage     []NodeUsage
-	queries   []UsageQuery
-	mutated   []Mutation
-	joins     []TokenInfo
+	unheard   []holonv1.Unheard
+	usage     []holonv1.NodeUsage
+	queries   []holonv1.UsageQuery
+	mutated   []holonv1.Mutation
+	joins     []holonv1.TokenInfo
 
 	conflicts []kinds.ConflictSpec
 	settled   []string
 	// fail, if set, is what Mutate, Logs and Exec return; intervene runs before a Mutation.
 	fail      error
-	intervene func(Mutation)
+	intervene func(holonv1.Mutation)
 	snapshot  func(io.Writer) error
 	locked    bool // there is no data key here
 	time      time.Time
@@ -82,12 +83,12 @@ func testNode(name, ip string) map[string]any {
 }
 
 func (m *memory) mustPut(k cache.Key, value map[string]any) {
-	if _, err := m.Mutate(context.Background(), Mutation{Key: k, New: value}); err != nil {
+	if _, err := m.Mutate(context.Background(), holonv1.Mutation{Key: k, New: value}); err != nil {
 		panic(err)
 	}
 }
 
-func (m *memory) Mutate(_ context.Context, mu Mutation) (cache.Object, error) {
+func (m *memory) Mutate(_ context.Context, mu holonv1.Mutation) (cache.Object, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.intervene != nil {
@@ -105,13 +106,13 @@ func (m *memory) Mutate(_ context.Context, mu Mutation) (cache.Object, error) {
 	old, there := m.stored[mu.Key]
 	switch {
 	case mu.UID == "" && there:
-		return cache.Object{}, ErrExists
+		return cache.Object{}, holonv1.ErrExists
 	case mu.UID != "" && mu.Resource == state.Pods && !there:
 		return m.annotateDerived(mu)
 	case mu.UID != "" && (!there || cache.UIDOf(old.Value()) != mu.UID):
-		return cache.Object{}, ErrNotFound
+		return cache.Object{}, holonv1.ErrNotFound
 	case mu.Token != 0 && mu.Token != old.Token:
-		return cache.Object{}, fmt.Errorf("token %d is not %d: %w", mu.Token, old.Token, ErrConflict)
+		return cache.Object{}, fmt.Errorf("token %d is not %d: %w", mu.Token, old.Token, holonv1.ErrConflict)
 	case mu.New == nil:
 		delete(m.stored, mu.Key)
 		m.show(mu.Key)
@@ -169,10 +170,10 @@ func merge3(old, next, current any) any {
 }
 
 // annotateDerived keeps labels and annotations that were written on a derived pod.
-func (m *memory) annotateDerived(mu Mutation) (cache.Object, error) {
+func (m *memory) annotateDerived(mu holonv1.Mutation) (cache.Object, error) {
 	o, there := m.cache.Get(mu.Key)
 	if !there || cache.UIDOf(o.Value()) != mu.UID {
-		return cache.Object{}, ErrNotFound
+		return cache.Object{}, holonv1.ErrNotFound
 	}
 	m.tokens++
 	o.Token, o.Source = m.tokens, cache.Decoded(mu.New)
@@ -294,7 +295,7 @@ func (m *memory) DeletePod(_ context.Context, namespace, name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if _, there := m.cache.Get(cache.Key{Resource: state.Pods, Namespace: namespace, Name: name}); !there {
-		return ErrNotFound
+		return holonv1.ErrNotFound
 	}
 	deployment, rest, _ := strings.Cut(name, "-0-")
 	m.runs[namespace+"/"+deployment+"/"+rest[:1]]++
@@ -302,32 +303,32 @@ func (m *memory) DeletePod(_ context.Context, namespace, name string) error {
 	return nil
 }
 
-func (m *memory) Rebalance(_ context.Context, most int, dryRun bool) (Rebalanced, error) {
-	moves := []Move{
+func (m *memory) Rebalance(_ context.Context, most int, dryRun bool) (holonv1.Rebalanced, error) {
+	moves := []holonv1.Move{
 		{Kind: "Deployment", Namespace: "default", Name: "web", Slot: 1, From: "n1", To: "n2", Why: "0 more of it there"},
 		{Kind: "Deployment", Namespace: "default", Name: "web", Slot: 2, From: "n1", To: "n3", Why: "0 more of it there"},
 	}
-	return Rebalanced{Node: "n1", DryRun: dryRun, Moves: moves[:min(most, 2)]}, m.fail
+	return holonv1.Rebalanced{Node: "n1", DryRun: dryRun, Moves: moves[:min(most, 2)]}, m.fail
 }
 
-func (m *memory) WhatIf(_ context.Context, lose []string) (WhatIf, error) {
-	w := WhatIf{Node: "n1", Lose: lose, Majority: len(lose) == 1, Fits: len(lose) == 1, Slots: []Fate{
+func (m *memory) WhatIf(_ context.Context, lose []string) (holonv1.WhatIf, error) {
+	w := holonv1.WhatIf{Node: "n1", Lose: lose, Majority: len(lose) == 1, Fits: len(lose) == 1, Slots: []holonv1.Fate{
 		{Kind: "Deployment", Namespace: "default", Name: "web", From: "n2", To: "n1", State: "moves", Why: "n1 chosen"},
 	}}
 	if !w.Fits {
-		w.Slots = append(w.Slots, Fate{Kind: "Pod", Namespace: "default", Name: "alone", From: "n3", State: "stays", Why: "gets no stand-in"})
+		w.Slots = append(w.Slots, holonv1.Fate{Kind: "Pod", Namespace: "default", Name: "alone", From: "n3", State: "stays", Why: "gets no stand-in"})
 	}
 	return w, m.fail
 }
 
 func (m *memory) Evict(_ context.Context, namespace, name string, _ bool) error {
 	if _, there := m.cache.Get(cache.Key{Resource: state.Pods, Namespace: namespace, Name: name}); !there {
-		return ErrNotFound
+		return holonv1.ErrNotFound
 	}
 	return m.fail
 }
 
-func (m *memory) Logs(ctx context.Context, _, pod string, o LogOptions, w io.Writer) error {
+func (m *memory) Logs(ctx context.Context, _, pod string, o holonv1.LogOptions, w io.Writer) error {
 	if m.fail != nil {
 		return m.fail
 	}
@@ -346,7 +347,7 @@ func (m *memory) Logs(ctx context.Context, _, pod string, o LogOptions, w io.Wri
 }
 
 // PortForward answers with the port and what was said, or refuses port 1.
-func (m *memory) PortForward(_ context.Context, _, pod string, port int, s Stream) error {
+func (m *memory) PortForward(_ context.Context, _, pod string, port int, s holonv1.Stream) error {
 	if port == 1 {
 		return fmt.Errorf("nothing listens")
 	}
@@ -368,7 +369,7 @@ func (m *memory) PortForward(_ context.Context, _, pod string, port int, s Strea
 }
 
 // Exec knows a few commands: cat, exit CODE, echo WORDS, err WORDS, size, wait, whoami.
-func (m *memory) Exec(ctx context.Context, _, _, _ string, command []string, s Stream) (int, error) {
+func (m *memory) Exec(ctx context.Context, _, _, _ string, command []string, s holonv1.Stream) (int, error) {
 	if m.fail != nil {
 		return 0, m.fail
 	}
@@ -400,7 +401,7 @@ func (m *memory) Exec(ctx context.Context, _, _, _ string, command []string, s S
 
 // Attach says who asks, repeats what is said, and then waits for its end; with a terminal it
 // says of which size.
-func (m *memory) Attach(ctx context.Context, namespace, pod, container string, s Stream) error {
+func (m *memory) Attach(ctx context.Context, namespace, pod, container string, s holonv1.Stream) error {
 	if m.fail != nil {
 		return m.fail
 	}
@@ -432,7 +433,7 @@ func (m *memory) Events(context.Context, string) ([]map[string]any, []string, er
 	return events, m.missing, m.fail
 }
 
-func (m *memory) Usage(_ context.Context, q UsageQuery) ([]NodeUsage, []string, error) {
+func (m *memory) Usage(_ context.Context, q holonv1.UsageQuery) ([]holonv1.NodeUsage, []string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.queries = append(m.queries, q)
@@ -449,14 +450,14 @@ func (m *memory) addEvent(name, reason, object string) {
 	})
 }
 
-func (m *memory) Why(_ context.Context, k cache.Key) (Why, error) {
+func (m *memory) Why(_ context.Context, k cache.Key) (holonv1.Why, error) {
 	if _, there := m.cache.Get(k); !there {
-		return Why{}, ErrNotFound
+		return holonv1.Why{}, holonv1.ErrNotFound
 	}
-	return Why{Kind: k.Resource, Namespace: k.Namespace, Name: k.Name, Node: "n1", Scheduler: "n2", Standbys: []string{"n1"}, Majority: true}, nil
+	return holonv1.Why{Kind: k.Resource, Namespace: k.Namespace, Name: k.Name, Node: "n1", Scheduler: "n2", Standbys: []string{"n1"}, Majority: true}, nil
 }
 
-func (m *memory) Unheard() []Unheard { return m.unheard }
+func (m *memory) Unheard() []holonv1.Unheard { return m.unheard }
 
 func (m *memory) ClusterTime() (time.Time, bool) {
 	m.mu.Lock()
@@ -471,8 +472,8 @@ func (m *memory) setTime(t time.Time) {
 	m.time = t
 }
 
-func (m *memory) Status(context.Context) (ClusterStatus, error) {
-	return ClusterStatus{Cluster: "test", Node: "n1"}, m.fail
+func (m *memory) Status(context.Context) (holonv1.ClusterStatus, error) {
+	return holonv1.ClusterStatus{Cluster: "test", Node: "n1"}, m.fail
 }
 
 // Open opens what Mutate has sealed, as a node does, unless locked.
@@ -481,7 +482,7 @@ func (m *memory) Open(o cache.Object) (cache.Object, error) {
 	defer m.mu.Unlock()
 	value, err := state.OpenObject(state.MakeKey(o.Resource, o.Namespace, o.Name), crdt.UID{}, o.Value(), func(seal.ID) (seal.Key, bool) { return testDataKey, !m.locked })
 	if err != nil {
-		return o, fmt.Errorf("%w: %w", ErrSealed, err)
+		return o, fmt.Errorf("%w: %w", holonv1.ErrSealed, err)
 	}
 	o.Source = cache.Decoded(value)
 	return o, nil
@@ -510,22 +511,22 @@ func sealed(k cache.Key, value map[string]any) map[string]any {
 
 func (m *memory) RotateDataKey(context.Context) (string, error) { return "00112233445566aa", nil }
 
-func (m *memory) DataKeys(context.Context) ([]DataKeyInfo, error) {
-	return []DataKeyInfo{{ID: "00112233445566aa", Newest: true, Here: true, Lacking: []string{"n3"}, Sealed: 2}}, nil
+func (m *memory) DataKeys(context.Context) ([]holonv1.DataKeyInfo, error) {
+	return []holonv1.DataKeyInfo{{ID: "00112233445566aa", Newest: true, Here: true, Lacking: []string{"n3"}, Sealed: 2}}, nil
 }
 
-func (m *memory) CreateToken(_ context.Context, uses int, ttl time.Duration) (string, TokenInfo, error) {
+func (m *memory) CreateToken(_ context.Context, uses int, ttl time.Duration) (string, holonv1.TokenInfo, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	info := TokenInfo{ID: fmt.Sprintf("t%d", len(m.joins)), UsesLeft: uses, Expires: ttl.String(), Issuer: "n1"}
+	info := holonv1.TokenInfo{ID: fmt.Sprintf("t%d", len(m.joins)), UsesLeft: uses, Expires: ttl.String(), Issuer: "n1"}
 	m.joins = append(m.joins, info)
 	return "secret-" + info.ID, info, nil
 }
 
-func (m *memory) Tokens(context.Context) ([]TokenInfo, error) {
+func (m *memory) Tokens(context.Context) ([]holonv1.TokenInfo, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return append([]TokenInfo(nil), m.joins...), nil
+	return append([]holonv1.TokenInfo(nil), m.joins...), nil
 }
 
 func (m *memory) RevokeToken(_ context.Context, id string) error {
@@ -537,55 +538,55 @@ func (m *memory) RevokeToken(_ context.Context, id string) error {
 			return nil
 		}
 	}
-	return ErrNotFound
+	return holonv1.ErrNotFound
 }
 
 // Images, LoadImage and CopyImage make do with one archive.
-func (m *memory) Images(_ context.Context, node string) (ImageList, error) {
+func (m *memory) Images(_ context.Context, node string) (holonv1.ImageList, error) {
 	if node == "nobody" {
-		return ImageList{}, fmt.Errorf("%w: there is no such node", ErrNotFound)
+		return holonv1.ImageList{}, fmt.Errorf("%w: there is no such node", holonv1.ErrNotFound)
 	}
-	return ImageList{Items: []ImageInfo{{ID: "1", Names: []string{"app:1"}, Nodes: []string{"n1"}}}, Silent: []string{"n2"}}, nil
+	return holonv1.ImageList{Items: []holonv1.ImageInfo{{ID: "1", Names: []string{"app:1"}, Nodes: []string{"n1"}}}, Silent: []string{"n2"}}, nil
 }
 
-func (m *memory) LoadImage(_ context.Context, archive io.Reader, sum func() string, progress func(string)) ([]ImageInfo, error) {
+func (m *memory) LoadImage(_ context.Context, archive io.Reader, sum func() string, progress func(string)) ([]holonv1.ImageInfo, error) {
 	text, err := io.ReadAll(archive)
 	if err != nil {
 		return nil, err
 	}
 	if sum() != fmt.Sprint(len(text)) {
-		return nil, fmt.Errorf("%w: %d bytes, and %s were sent", ErrInvalid, len(text), sum())
+		return nil, fmt.Errorf("%w: %d bytes, and %s were sent", holonv1.ErrInvalid, len(text), sum())
 	}
 	if string(text) == "large" {
-		return nil, fmt.Errorf("%w: it takes 80 MB", ErrNoRoom)
+		return nil, fmt.Errorf("%w: it takes 80 MB", holonv1.ErrNoRoom)
 	}
 	progress("unpacking")
 	if string(text) == "bad" {
-		return nil, fmt.Errorf("%w: no archive", ErrInvalid)
+		return nil, fmt.Errorf("%w: no archive", holonv1.ErrInvalid)
 	}
-	return []ImageInfo{{ID: string(text)}}, nil
+	return []holonv1.ImageInfo{{ID: string(text)}}, nil
 }
 
-func (m *memory) CopyImage(_ context.Context, c ImageCopy, progress func(string)) error {
+func (m *memory) CopyImage(_ context.Context, c holonv1.ImageCopy, progress func(string)) error {
 	progress(c.Name + " to " + strings.Join(c.Nodes, ","))
 	return m.fail
 }
 
 func (m *memory) Snapshot(_ context.Context, w io.Writer) error { return m.snapshot(w) }
 
-func (m *memory) SnapshotData(_ context.Context, q SnapshotQuery, w io.Writer) error {
+func (m *memory) SnapshotData(_ context.Context, q holonv1.SnapshotQuery, w io.Writer) error {
 	_, err := fmt.Fprintf(w, "%s of %s from %s", q.UID, q.Name, strings.Join(q.Nodes, ","))
 	return err
 }
 
-func (m *memory) Leave(context.Context, func(string)) error { return ErrUnreachable }
+func (m *memory) Leave(context.Context, func(string)) error { return holonv1.ErrUnreachable }
 
-func (m *memory) EvictMember(_ context.Context, member string, e MemberEviction) error {
+func (m *memory) EvictMember(_ context.Context, member string, e holonv1.MemberEviction) error {
 	if member != "n9" {
-		return ErrNotFound
+		return holonv1.ErrNotFound
 	}
 	if e.Gone && !e.Force {
-		return fmt.Errorf("%w: n9 is in reach", ErrInvalid)
+		return fmt.Errorf("%w: n9 is in reach", holonv1.ErrInvalid)
 	}
 	return nil
 }
@@ -598,16 +599,16 @@ func (m *memory) Drain(_ context.Context, progress func(string)) error {
 	return nil
 }
 
-func (m *memory) Volumes(context.Context) (VolumeList, error) {
-	return VolumeList{Items: []VolumeInfo{{Node: "n1", Volume: "pvc-1", State: "bound", Namespace: "default", Claim: "data", Bytes: 12}}}, m.fail
+func (m *memory) Volumes(context.Context) (holonv1.VolumeList, error) {
+	return holonv1.VolumeList{Items: []holonv1.VolumeInfo{{Node: "n1", Volume: "pvc-1", State: "bound", Namespace: "default", Claim: "data", Bytes: 12}}}, m.fail
 }
 
 func (m *memory) AbandonVolume(_ context.Context, namespace, claim string, force bool) error {
 	switch {
 	case namespace != "default" || claim != "data":
-		return ErrNotFound
+		return holonv1.ErrNotFound
 	case !force:
-		return fmt.Errorf("%w: n1, which has its data, is in reach", ErrStays)
+		return fmt.Errorf("%w: n1, which has its data, is in reach", holonv1.ErrStays)
 	}
 	return m.fail
 }
@@ -615,9 +616,11 @@ func (m *memory) AbandonVolume(_ context.Context, namespace, claim string, force
 func (m *memory) RemoveVolume(_ context.Context, node, volume string) error {
 	switch {
 	case node != "n1":
-		return ErrNotFound
+		return holonv1.ErrNotFound
 	case volume == "pvc-1":
-		return fmt.Errorf("%w: it has the data of default/data", ErrStays)
+		return fmt.Errorf("%w: it has the data of default/data", holonv1.ErrStays)
 	}
 	return m.fail
 }
+
+const holonPath = holonv1.Path + "/"

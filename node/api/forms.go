@@ -11,8 +11,10 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/internal/kube/custom"
+	"holon/node/internal/kube/route"
 	"holon/node/internal/kube/webhook"
 )
 
@@ -66,7 +68,7 @@ func (f *forms) openAll(k *kinds.Kind, objects []cache.Object) (err error) {
 			objects[i], err = f.keys.Open(o)
 		}
 		if err != nil {
-			return ofBackend(err, k.GroupResource(), o.Name)
+			return route.ErrorFor(err, k.GroupResource(), o.Name)
 		}
 	}
 	return nil
@@ -92,7 +94,7 @@ func (f *forms) openCustom(v *custom.Version, objects []cache.Object) error {
 func isPacked(k *kinds.Kind) bool { return k.Custom != nil || k.Key() == state.Definitions }
 
 // store puts the objects of a write into the stored form. The node seals Secrets itself.
-func (f *forms) store(ctx context.Context, k *kinds.Kind, m *Mutation) (err error) {
+func (f *forms) store(ctx context.Context, k *kinds.Kind, m *holonv1.Mutation) (err error) {
 	switch {
 	case m.New == nil:
 	case k.Face != nil:
@@ -108,12 +110,12 @@ func (f *forms) store(ctx context.Context, k *kinds.Kind, m *Mutation) (err erro
 	return nil
 }
 
-func (f *forms) pack(ctx context.Context, k *kinds.Kind, m *Mutation) (err error) {
+func (f *forms) pack(ctx context.Context, k *kinds.Kind, m *holonv1.Mutation) (err error) {
 	value, shown := m.New, m.Old
 	if m.Status = true; shown != nil {
 		current, there := f.cache.Get(m.Key)
 		if !there || current.Token != m.Token {
-			return ofBackend(ErrConflict, k.GroupResource(), m.Name)
+			return route.ErrorFor(holonv1.ErrConflict, k.GroupResource(), m.Name)
 		}
 		m.Old, m.Conditional = current.Value(), true
 	}

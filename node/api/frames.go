@@ -10,6 +10,7 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 const (
@@ -32,7 +33,7 @@ type look struct {
 // frameWriter writes the events of one watch.
 type frameWriter struct {
 	s       *Server
-	out     timedWriter
+	out     route.TimedWriter
 	r       *http.Request
 	kind    *kinds.Kind
 	format  format

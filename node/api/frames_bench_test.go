@@ -13,6 +13,7 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 // stored is a Source that is made anew for each reader, as those of a node are.
@@ -48,7 +49,7 @@ func BenchmarkFanOut(b *testing.B) {
 			writers := make([]*frameWriter, watchers)
 			queues := make([]*cache.Watcher, watchers)
 			for i := range writers {
-				writers[i] = &frameWriter{s: &Server{}, out: timed(nowhere{http.Header{}}, frameTimeout), r: r, kind: kind, format: f, include: includeObject(r), rows: 1}
+				writers[i] = &frameWriter{s: &Server{}, out: route.Timed(nowhere{http.Header{}}, frameTimeout), r: r, kind: kind, format: f, include: includeObject(r), rows: 1}
 				queues[i], err = c.Watch(b.Context(), "configmaps", "", c.RV())
 				check(b, err)
 			}

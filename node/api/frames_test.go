@@ -11,6 +11,7 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 // client keeps what it is sent.
@@ -49,7 +50,7 @@ func newLooker(t *rapid.T, c *cache.Cache) *looker {
 	rows := rapid.IntRange(0, 1).Draw(t, "rows")
 	writer := func(to *client) frameWriter {
 		to.header = http.Header{}
-		return frameWriter{s: &Server{}, out: timed(to, frameTimeout), r: r, kind: target.kind, format: f, include: includeObject(r), rows: rows}
+		return frameWriter{s: &Server{}, out: route.Timed(to, frameTimeout), r: r, kind: target.kind, format: f, include: includeObject(r), rows: rows}
 	}
 	l.sharing, l.lonesome = writer(&l.together), writer(&l.alone)
 	return l

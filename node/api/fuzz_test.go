@@ -15,6 +15,7 @@ import (
 
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 )
 
@@ -41,7 +42,7 @@ func FuzzRequest(f *testing.F) {
 		if err != nil {
 			return
 		}
-		about := intentOf(r, kinds.Builtin())
+		about := s.own.refine(intentOf(r, kinds.Builtin()), r)
 		if about.lasts {
 			cancel() // it is only to be understood
 		}
@@ -116,7 +117,7 @@ func fuzzedRequests(t testing.TB) []fuzzedRequest {
 func FuzzSizes(f *testing.F) {
 	f.Add([]byte(`{"Width":80,"Height":24}{"Width":100,"Height":30}`))
 	f.Fuzz(func(t *testing.T, said []byte) {
-		sizes := make(chan TerminalSize, len(said)+1)
+		sizes := make(chan holonv1.TerminalSize, len(said)+1)
 		readSizes(t.Context(), bytes.NewReader(said), sizes)
 		if n := len(sizes); n > 0 && n > len(said)/2 {
 			t.Error(fmt.Sprint(n, " sizes in ", len(said), " bytes"))

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 )
 
 // Reports are what nodes say when somebody looks.
@@ -17,7 +18,7 @@ type Reports interface {
 	// newest last) and names the nodes that did not answer.
 	Events(ctx context.Context, namespace string) (events []map[string]any, missing []string, err error)
 	// Usage measures the nodes that a query is about, and names those that did not answer.
-	Usage(ctx context.Context, q UsageQuery) (usage []NodeUsage, missing []string, err error)
+	Usage(ctx context.Context, q holonv1.UsageQuery) (usage []holonv1.NodeUsage, missing []string, err error)
 }
 
 // listGathered answers in one piece, whatever the limit, and without a version: there is

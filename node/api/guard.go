@@ -90,7 +90,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(seen, r, err)
 		return
 	}
-	about = s.awaitKind(r, bearer, intentOf(r, kinds.In(s.config.Cache.Now())))
+	about = s.own.refine(s.awaitKind(r, bearer, intentOf(r, kinds.In(s.config.Cache.Now()))), r)
 	user, err := s.authorize(bearer, r.Header, about)
 	if err != nil {
 		writeError(seen, r, err)

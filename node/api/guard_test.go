@@ -177,6 +177,7 @@ func TestHTTP2(t *testing.T) {
 
 // What an object is called says nothing of how long its answer lasts.
 func TestWhichRequestsLast(t *testing.T) {
+	own := serve(t).server.own
 	const pod, maps = "/api/v1/namespaces/default/pods/web", "/api/v1/namespaces/default/configmaps"
 	for at, want := range map[string]bool{
 		"GET " + pod + "/log": true, "POST " + pod + "/exec": true, "GET " + maps + "?watch=1": true, "GET /apis/holon.dev/v1/snapshots/s/data": true,
@@ -184,7 +185,8 @@ func TestWhichRequestsLast(t *testing.T) {
 		"GET " + maps + "/log": false, "GET " + maps + "/exec": false, "GET " + pod: false, "GET " + maps: false, "GET /apis/holon.dev/v1/images": false,
 	} {
 		method, path, _ := strings.Cut(at, " ")
-		if got := intentOf(httptest.NewRequest(method, path, nil), kinds.Builtin()).lasts; got != want {
+		r := httptest.NewRequest(method, path, nil)
+		if got := own.refine(intentOf(r, kinds.Builtin()), r).lasts; got != want {
 			t.Errorf("%s lasts: %v, want %v", at, got, want)
 		}
 	}

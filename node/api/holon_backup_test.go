@@ -5,26 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"holon/node/api/holonv1"
 )
 
-func (m *memory) LocateBackups(_ context.Context, url string) (BackupPlace, error) {
-	return BackupPlace{URL: url}, nil
+func (m *memory) LocateBackups(_ context.Context, url string) (holonv1.BackupPlace, error) {
+	return holonv1.BackupPlace{URL: url}, nil
 }
 
-func (m *memory) ProbeBackups(_ context.Context, access BackupAccess) (BackupProbe, error) {
+func (m *memory) ProbeBackups(_ context.Context, access holonv1.BackupAccess) (holonv1.BackupProbe, error) {
 	if access.URL == "busy" {
-		return BackupProbe{}, ErrBusy
+		return holonv1.BackupProbe{}, holonv1.ErrBusy
 	}
-	return BackupProbe{}, fmt.Errorf("%s is full", access.URL)
+	return holonv1.BackupProbe{}, fmt.Errorf("%s is full", access.URL)
 }
 
-func (m *memory) CheckBackups(_ context.Context, check BackupCheck, report func(BackupChecked)) error {
-	report(BackupChecked{Claim: check.Claim, Ended: true})
+func (m *memory) CheckBackups(_ context.Context, check holonv1.BackupCheck, report func(holonv1.BackupChecked)) error {
+	report(holonv1.BackupChecked{Claim: check.Claim, Ended: true})
 	return errors.New("the target went away")
 }
 
-func (m *memory) BackupProgress(context.Context, string) (BackupProgress, error) {
-	return BackupProgress{}, ErrUnreachable
+func (m *memory) BackupProgress(context.Context, string) (holonv1.BackupProgress, error) {
+	return holonv1.BackupProgress{}, holonv1.ErrUnreachable
 }
 
 func TestBackupRoutes(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+
+	"holon/node/api/holonv1"
 )
 
 type voting struct {
@@ -13,15 +15,15 @@ type voting struct {
 	recoveries atomic.Int32
 }
 
-func (*voting) Quorum() Quorum {
-	return Quorum{Members: 3, Pods: []LeasedPod{{Namespace: "bank", Name: "vault", Fence: 2}, {Namespace: "default", Name: "db", Fence: 1}}}
+func (*voting) Quorum() holonv1.Quorum {
+	return holonv1.Quorum{Members: 3, Pods: []holonv1.LeasedPod{{Namespace: "bank", Name: "vault", Fence: 2}, {Namespace: "default", Name: "db", Fence: 1}}}
 }
 
-func (v *voting) RecoverQuorum(_ context.Context, dryRun bool) (QuorumRecovered, error) {
+func (v *voting) RecoverQuorum(_ context.Context, dryRun bool) (holonv1.QuorumRecovered, error) {
 	if !dryRun {
 		v.recoveries.Add(1)
 	}
-	return QuorumRecovered{}, nil
+	return holonv1.QuorumRecovered{}, nil
 }
 
 func TestOnlyAnAdministratorWhoAcceptsTheRiskRecoversTheQuorum(t *testing.T) {
@@ -49,9 +51,9 @@ func TestTheQuorumShowsOnlyPodsThatOneMayList(t *testing.T) {
 	answer, err := user.Get(f.url + holonPath + "status/quorum")
 	check(t, err)
 	defer answer.Body.Close()
-	var q Quorum
+	var q holonv1.Quorum
 	check(t, json.NewDecoder(answer.Body).Decode(&q))
-	if !slices.Equal(q.Pods, []LeasedPod{{Namespace: "default", Name: "db", Fence: 1}}) {
+	if !slices.Equal(q.Pods, []holonv1.LeasedPod{{Namespace: "default", Name: "db", Fence: 1}}) {
 		t.Errorf("the pods are %v", q.Pods)
 	}
 }

@@ -8,14 +8,15 @@ import (
 	"testing"
 
 	"holon/crdt/state/valid"
+	"holon/node/api/holonv1"
 )
 
 // restoring is a backend of the cluster "own" that has every backup which it is asked for.
 type restoring struct{ *memory }
 
 func (restoring) OwnCluster() string { return "own" }
-func (restoring) FindBackup(context.Context, string, string, BackupChoice) (RestorePoint, error) {
-	return RestorePoint{}, nil
+func (restoring) FindBackup(context.Context, string, string, holonv1.BackupChoice) (holonv1.RestorePoint, error) {
+	return holonv1.RestorePoint{}, nil
 }
 func (restoring) RestoreVolume(context.Context, string, string, valid.BackupRef) error { return nil }
 func (restoring) RestoreFiles(_ context.Context, _ valid.BackupRef, path string, w io.Writer) error {
@@ -25,8 +26,8 @@ func (restoring) RestoreFiles(_ context.Context, _ valid.BackupRef, path string,
 	_, err := io.WriteString(w, "files")
 	return err
 }
-func (restoring) PlanRecovery(context.Context, RecoveryRequest, func(string)) (Recovery, error) {
-	return Recovery{}, nil
+func (restoring) PlanRecovery(context.Context, holonv1.RecoveryRequest, func(string)) (holonv1.Recovery, error) {
+	return holonv1.Recovery{}, nil
 }
 
 func serveRestores(t *testing.T) *fixture {

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"holon/node/api/holonv1"
 )
 
 func TestSnapshotIsStreamed(t *testing.T) {
@@ -20,7 +22,7 @@ func TestSnapshotIsStreamed(t *testing.T) {
 		return nil
 	}
 	a := f.do("GET", holonPath+"snapshot", "").want(t, 200)
-	if len(a.body) != 1_000_000 || a.header.Get("Content-Type") != typeSnapshot {
+	if len(a.body) != 1_000_000 || a.header.Get("Content-Type") != "application/vnd.holon.snapshot" {
 		t.Errorf("%d bytes of %q", len(a.body), a.header.Get("Content-Type"))
 	}
 	f.doWith(f.anonymous(), "GET", holonPath+"snapshot", "").want(t, 401)
@@ -31,9 +33,9 @@ func TestSnapshotIsStreamed(t *testing.T) {
 // the connection breaks, so that no client takes the beginning for the whole.
 func TestAFailedSnapshotIsNoAnswer(t *testing.T) {
 	f := serve(t)
-	f.backend.snapshot = func(io.Writer) error { return fmt.Errorf("%w: 2 already", ErrBusy) }
+	f.backend.snapshot = func(io.Writer) error { return fmt.Errorf("%w: 2 already", holonv1.ErrBusy) }
 	f.do("GET", holonPath+"snapshot", "").want(t, 429, "2 already")
-	f.backend.snapshot = func(io.Writer) error { return fmt.Errorf("%w: disk full", ErrNotDurable) }
+	f.backend.snapshot = func(io.Writer) error { return fmt.Errorf("%w: disk full", holonv1.ErrNotDurable) }
 	f.do("GET", holonPath+"snapshot", "").want(t, 503, "disk full")
 	f.backend.snapshot = func(w io.Writer) error {
 		_, err := io.WriteString(w, "half")

@@ -3,10 +3,12 @@ package api
 import (
 	"context"
 	"testing"
+
+	"holon/node/api/holonv1"
 )
 
-func (m *memory) UndeleteVolume(context.Context, VolumeUndeletion) (VolumeUndeleted, error) {
-	return VolumeUndeleted{Volume: "pvc-new"}, nil
+func (m *memory) UndeleteVolume(context.Context, holonv1.VolumeUndeletion) (holonv1.VolumeUndeleted, error) {
+	return holonv1.VolumeUndeleted{Volume: "pvc-new"}, nil
 }
 
 // A namespace may have had another owner, so all rights in it are not enough.

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"holon/node/internal/kube/route"
 )
 
 // hostList is where this node may be called, with the certificate that says so.
@@ -63,7 +65,7 @@ func (s *Server) checkHost(r *http.Request) error {
 	if host == "localhost" || slices.Contains(s.hosts.Load().names, host) {
 		return nil
 	}
-	return statusError(http.StatusForbidden, metav1.StatusReasonForbidden,
+	return route.Error(http.StatusForbidden, metav1.StatusReasonForbidden,
 		"the Host header names %q, which is not this node: use one of %s", r.Host,
 		strings.Join(append([]string{"localhost"}, s.hosts.Load().names...), ", "))
 }

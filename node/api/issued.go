@@ -9,6 +9,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 )
 
@@ -51,7 +52,7 @@ func (h *credentialHandlers) forgetExpired(ctx context.Context) {
 	for _, c := range h.access.Ledger() {
 		if left > 0 && h.access.Expired(&c) {
 			left--
-			m := Mutation{Key: cache.Key{Resource: state.IssuedCredentials, Name: c.Name}, UID: string(c.UID), Actor: access.NameOf(ctx)}
+			m := holonv1.Mutation{Key: cache.Key{Resource: state.IssuedCredentials, Name: c.Name}, UID: string(c.UID), Actor: access.NameOf(ctx)}
 			if _, err := h.backend.Mutate(ctx, m); err != nil {
 				h.log.Debug("an expired credential stays on the list", "serial", c.Name, "error", err)
 			}
@@ -66,8 +67,8 @@ func (h *credentialHandlers) ensure(ctx context.Context, key cache.Key, obj runt
 		return err
 	}
 	value["metadata"] = clientMetadata(value, nil)
-	_, err = h.backend.Mutate(ctx, Mutation{Key: key, New: value, Actor: access.NameOf(ctx)})
-	if err != nil && !errors.Is(err, ErrExists) {
+	_, err = h.backend.Mutate(ctx, holonv1.Mutation{Key: key, New: value, Actor: access.NameOf(ctx)})
+	if err != nil && !errors.Is(err, holonv1.ErrExists) {
 		return err
 	}
 	awaitShown(ctx, h.cache, key, func(_ cache.Object, there bool) bool { return there })

@@ -12,6 +12,7 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 const (
@@ -30,7 +31,7 @@ type form struct {
 
 func formOf(r *http.Request, k *kinds.Kind) (form, error) {
 	f, err := negotiate(r, inProtobuf(k.Make()))
-	return form{format: f, include: includeObject(r), pretty: isTrue(r, "pretty")}, err
+	return form{format: f, include: includeObject(r), pretty: route.IsTrue(r, "pretty")}, err
 }
 
 // listing is a collection to answer with.

@@ -11,6 +11,7 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 const (
@@ -119,7 +120,7 @@ func (l *lists) get(ctx context.Context, w wish, read func() (*listing, error)) 
 		<-c.begun // by another, if he was faster
 		err = c.err
 	case <-patience.C:
-		err = tooMany("this node is working on as many lists as it has processors for: try again in a moment, or ask for pages (limit)")
+		err = route.TooMany("this node is working on as many lists as it has processors for: try again in a moment, or ask for pages (limit)")
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
@@ -157,7 +158,7 @@ func (l *lists) begin(w wish, c *collection, read func() (*listing, error)) {
 	}
 	defer close(c.begun)
 	if held >= l.room {
-		c.err = tooMany("this node holds %d MB of lists that clients are still reading: try again in a moment, or ask for pages (limit)", held>>20)
+		c.err = route.TooMany("this node holds %d MB of lists that clients are still reading: try again in a moment, or ask for pages (limit)", held>>20)
 		return
 	}
 	if c.listing, c.err = read(); c.err != nil {

@@ -18,7 +18,9 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 // errEnough ends a log that has reached limitBytes.
@@ -55,7 +57,7 @@ func (h *streamHandlers) logs(w http.ResponseWriter, r *http.Request, t *target)
 		h.logsOverWebSocket(w, r, t, opts, limit)
 		return nil
 	}
-	out := &logWriter{w: w, out: timed(w, frameTimeout), left: limit}
+	out := &logWriter{w: w, out: route.Timed(w, frameTimeout), left: limit}
 	err = h.backend.Logs(r.Context(), t.namespace, t.name, opts, out)
 	if r.Context().Err() != nil {
 		err = access.Over(r.Context()) // else nobody reads on
@@ -71,11 +73,11 @@ func (h *streamHandlers) logs(w http.ResponseWriter, r *http.Request, t *target)
 	panic(http.ErrAbortHandler) // half a log must not look like a whole one
 }
 
-func logOptionsOf(r *http.Request) (opts LogOptions, limit int64, err error) {
+func logOptionsOf(r *http.Request) (opts holonv1.LogOptions, limit int64, err error) {
 	query := r.URL.Query()
-	opts = LogOptions{
-		Container: query.Get("container"), Follow: isTrue(r, "follow"), Previous: isTrue(r, "previous"),
-		Timestamps: isTrue(r, "timestamps"), Tail: -1,
+	opts = holonv1.LogOptions{
+		Container: query.Get("container"), Follow: route.IsTrue(r, "follow"), Previous: route.IsTrue(r, "previous"),
+		Timestamps: route.IsTrue(r, "timestamps"), Tail: -1,
 	}
 	number := func(name string, least int64) (value int64, there bool) {
 		text := query.Get(name)
@@ -120,7 +122,7 @@ func logOptionsOf(r *http.Request) (opts LogOptions, limit int64, err error) {
 // logWriter sends a log as it comes, up to a number of bytes (negative: all).
 type logWriter struct {
 	w       http.ResponseWriter
-	out     timedWriter
+	out     route.TimedWriter
 	left    int64
 	enough  bool // there was more
 	started bool
@@ -200,20 +202,11 @@ func takesInput(pod *corev1.Pod, container string) bool {
 // ofOwner gives an error of the node that runs a pod its meaning; one that is out
 // of reach is named.
 func (h *streamHandlers) ofOwner(err error, t *target, pod *corev1.Pod) error {
-	if errors.Is(err, ErrUnreachable) {
+	if errors.Is(err, holonv1.ErrUnreachable) {
 		return apierrors.NewServiceUnavailable(fmt.Sprintf("pod %s/%s is on node %s: %v", t.namespace, t.name, pod.Spec.NodeName, err))
 	}
-	if _, there := h.cache.Get(t.key()); errors.Is(err, ErrInvalid) || there && errors.Is(err, ErrNotFound) {
-		return apierrors.NewBadRequest(strings.TrimPrefix(err.Error(), ErrNotFound.Error()+": ")) // it is a part that is not there
+	if _, there := h.cache.Get(t.key()); errors.Is(err, holonv1.ErrInvalid) || there && errors.Is(err, holonv1.ErrNotFound) {
+		return apierrors.NewBadRequest(strings.TrimPrefix(err.Error(), holonv1.ErrNotFound.Error()+": ")) // it is a part that is not there
 	}
-	return ofBackend(err, t.kind.GroupResource(), t.name)
-}
-
-// LogOptions are the query parameters of the pods/log subresource.
-type LogOptions struct {
-	Container                    string // empty: the only one
-	Follow, Previous, Timestamps bool
-	Tail                         int // negative: all
-	Since                        time.Duration
-	Actor                        access.Actor
+	return route.ErrorFor(err, t.kind.GroupResource(), t.name)
 }

@@ -7,11 +7,13 @@ import (
 	"sync"
 
 	"k8s.io/apimachinery/pkg/util/httpstream/wsstream"
+
+	"holon/node/api/holonv1"
 )
 
 // logsOverWebSocket sends a log as binary.k8s.io or base64.binary.k8s.io, as browsers ask for it. Those have no way to report
 // an error, so a log that fails just ends.
-func (h *streamHandlers) logsOverWebSocket(w http.ResponseWriter, r *http.Request, t *target, opts LogOptions, limit int64) {
+func (h *streamHandlers) logsOverWebSocket(w http.ResponseWriter, r *http.Request, t *target, opts holonv1.LogOptions, limit int64) {
 	ctx, cancel := context.WithCancel(r.Context())
 	from, to := io.Pipe()
 	var own sync.WaitGroup

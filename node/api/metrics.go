@@ -14,6 +14,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 )
 
@@ -30,7 +31,7 @@ type usageReader struct {
 // answer.
 func (m *usageReader) measure(w http.ResponseWriter, r *http.Request, t *target) ([]cache.Object, error) {
 	ofPods := t.kind.Namespaced
-	query := UsageQuery{Pods: ofPods}
+	query := holonv1.UsageQuery{Pods: ofPods}
 	if t.name != "" {
 		about, ok := m.cache.Get(cache.Key{Resource: t.kind.Plural, Namespace: t.namespace, Name: t.name})
 		query.Node = t.name
@@ -72,14 +73,14 @@ func nodeOfPod(pod cache.Object) string {
 	return node
 }
 
-func (m *usageReader) nodeMetrics(k *kinds.Kind) func(NodeUsage) ([]cache.Object, error) {
-	return func(u NodeUsage) ([]cache.Object, error) {
+func (m *usageReader) nodeMetrics(k *kinds.Kind) func(holonv1.NodeUsage) ([]cache.Object, error) {
+	return func(u holonv1.NodeUsage) ([]cache.Object, error) {
 		node, ok := m.cache.Get(cache.Key{Resource: state.Nodes, Name: u.Node})
 		if !ok {
 			return nil, nil // it has just left
 		}
 		o, err := measured(node, k, &metricsv1beta1.NodeMetrics{
-			Timestamp: metav1.NewTime(u.End), Window: window(u), Usage: u.resources(),
+			Timestamp: metav1.NewTime(u.End), Window: window(u), Usage: resourcesOf(u.Usage),
 		})
 		return []cache.Object{o}, err
 	}
@@ -87,7 +88,7 @@ func (m *usageReader) nodeMetrics(k *kinds.Kind) func(NodeUsage) ([]cache.Object
 
 // podMetrics finds the pods of a namespace, or of all, by their runs. A run whose pod
 // is not here (yet) is left out.
-func (m *usageReader) podMetrics(k *kinds.Kind, namespace string) func(NodeUsage) ([]cache.Object, error) {
+func (m *usageReader) podMetrics(k *kinds.Kind, namespace string) func(holonv1.NodeUsage) ([]cache.Object, error) {
 	pods := map[string]cache.Object{}
 	all, _ := m.cache.List(state.Pods, namespace)
 	for _, p := range all {
@@ -95,7 +96,7 @@ func (m *usageReader) podMetrics(k *kinds.Kind, namespace string) func(NodeUsage
 			pods[run] = p
 		}
 	}
-	return func(u NodeUsage) (objects []cache.Object, err error) {
+	return func(u holonv1.NodeUsage) (objects []cache.Object, err error) {
 		for _, r := range u.Runs {
 			pod, ok := pods[r.Run]
 			if !ok {
@@ -103,7 +104,7 @@ func (m *usageReader) podMetrics(k *kinds.Kind, namespace string) func(NodeUsage
 			}
 			m := &metricsv1beta1.PodMetrics{Timestamp: metav1.NewTime(u.End), Window: window(u)}
 			for _, c := range r.Containers {
-				m.Containers = append(m.Containers, metricsv1beta1.ContainerMetrics{Name: c.Name, Usage: c.resources()})
+				m.Containers = append(m.Containers, metricsv1beta1.ContainerMetrics{Name: c.Name, Usage: resourcesOf(c.Usage)})
 			}
 			o, err := measured(pod, k, m)
 			if err != nil {
@@ -133,11 +134,11 @@ func measured(about cache.Object, k *kinds.Kind, metrics runtime.Object) (cache.
 	return cache.Object{Key: cache.Key{Resource: k.Key(), Namespace: about.Namespace, Name: about.Name}, Source: cache.Decoded(value)}, nil
 }
 
-func window(u NodeUsage) metav1.Duration {
+func window(u holonv1.NodeUsage) metav1.Duration {
 	return metav1.Duration{Duration: u.Took.Round(time.Millisecond)}
 }
 
-func (u Usage) resources() corev1.ResourceList {
+func resourcesOf(u holonv1.Usage) corev1.ResourceList {
 	return corev1.ResourceList{
 		corev1.ResourceCPU:    *resource.NewScaledQuantity(u.CPU, resource.Nano),
 		corev1.ResourceMemory: *resource.NewQuantity(u.Memory, resource.BinarySI),

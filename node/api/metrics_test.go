@@ -11,6 +11,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 )
 
 const metricsPath = "/apis/metrics.k8s.io/v1beta1/"
@@ -28,12 +29,12 @@ func measuredFixture(t *testing.T) *fixture {
 		})
 	}
 	end := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	f.backend.usage = []NodeUsage{
-		{Node: "n2", End: end, Took: 15 * time.Second, Usage: Usage{CPU: 1_500_000_000, Memory: 3 << 30}},
-		{Node: "n1", End: end, Took: 1234567890, Usage: Usage{CPU: 25_000_000, Memory: 1 << 20}, Runs: []RunUsage{
-			{Run: "run-b", Containers: []ContainerUsage{{"c", Usage{CPU: 7, Memory: 4096}}}},
-			{Run: "run-a", Containers: []ContainerUsage{{"c", Usage{CPU: 250_000_000, Memory: 8 << 20}}}},
-			{Run: "of a pod that is not here", Containers: []ContainerUsage{{"c", Usage{CPU: 1, Memory: 1}}}},
+	f.backend.usage = []holonv1.NodeUsage{
+		{Node: "n2", End: end, Took: 15 * time.Second, Usage: holonv1.Usage{CPU: 1_500_000_000, Memory: 3 << 30}},
+		{Node: "n1", End: end, Took: 1234567890, Usage: holonv1.Usage{CPU: 25_000_000, Memory: 1 << 20}, Runs: []holonv1.RunUsage{
+			{Run: "run-b", Containers: []holonv1.ContainerUsage{{"c", holonv1.Usage{CPU: 7, Memory: 4096}}}},
+			{Run: "run-a", Containers: []holonv1.ContainerUsage{{"c", holonv1.Usage{CPU: 250_000_000, Memory: 8 << 20}}}},
+			{Run: "of a pod that is not here", Containers: []holonv1.ContainerUsage{{"c", holonv1.Usage{CPU: 1, Memory: 1}}}},
 		}},
 	}
 	return f
@@ -56,7 +57,7 @@ func TestMetricsOfNodes(t *testing.T) {
 	f.do("GET", metricsPath+"nodes/n2", "").want(t, 200, `"window":"15s"`, `"memory":"3Gi"`, `"kind":"NodeMetrics"`)
 	f.do("GET", metricsPath+"nodes/n9", "").want(t, 404)
 	f.do("GET", metricsPath+"nodes?labelSelector=kubernetes.io/hostname%3Dn2", "").want(t, 200, `"name":"n2"`).wantNot(t, `"name":"n1"`)
-	if q := f.backend.queries; len(q) != 3 || q[0] != (UsageQuery{}) || q[1] != (UsageQuery{Node: "n2"}) {
+	if q := f.backend.queries; len(q) != 3 || q[0] != (holonv1.UsageQuery{}) || q[1] != (holonv1.UsageQuery{Node: "n2"}) {
 		t.Errorf("asked %+v", q)
 	}
 }
@@ -80,7 +81,7 @@ func TestMetricsOfPods(t *testing.T) {
 	f.do("GET", in, "", "Accept: application/json;as=Table;g=meta.k8s.io;v=v1").want(t, 200, `"cells":["a","250m","8Mi","1.235s"]`)
 	f.do("GET", in+"?watch=1", "").want(t, 405)
 	f.do("DELETE", in+"/a", "").want(t, 405)
-	if q := f.backend.queries; len(q) < 2 || q[0] != (UsageQuery{Pods: true}) || q[1] != (UsageQuery{Node: "n1", Pods: true}) {
+	if q := f.backend.queries; len(q) < 2 || q[0] != (holonv1.UsageQuery{Pods: true}) || q[1] != (holonv1.UsageQuery{Node: "n1", Pods: true}) {
 		t.Errorf("asked %+v", q)
 	}
 

@@ -15,7 +15,9 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 const (
@@ -49,7 +51,7 @@ func (s *Server) namespaceTakes(ctx context.Context, name string) error {
 	if !going && phase != string(corev1.NamespaceTerminating) && cache.MetaString(value, "deletionTimestamp") == "" {
 		return nil
 	}
-	err := statusError(http.StatusForbidden, metav1.StatusReasonForbidden,
+	err := route.Error(http.StatusForbidden, metav1.StatusReasonForbidden,
 		"unable to create new content in namespace %s because it is being terminated", name)
 	err.ErrStatus.Details = &metav1.StatusDetails{Name: name, Kind: "namespaces", Causes: []metav1.StatusCause{{
 		Type: corev1.NamespaceTerminatingCause, Message: fmt.Sprintf("namespace %s is being terminated", name), Field: "metadata.namespace",
@@ -96,11 +98,11 @@ func (s *Server) deleteNamespace(ctx context.Context, t *target, o cache.Object)
 		now := s.config.Cache.Now()
 		content := contentOf(now, o.Name)
 		if len(content) == 0 {
-			return s.remove(ctx, t, Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value()})
+			return s.remove(ctx, t, holonv1.Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value()})
 		}
 		remove := func(ctx context.Context, o cache.Object) error {
 			one := &target{kind: kinds.In(now).Named(o.Resource), namespace: o.Namespace, name: o.Name}
-			_, err := s.remove(ctx, one, Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value(), Cascade: state.Background})
+			_, err := s.remove(ctx, one, holonv1.Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value(), Cascade: state.Background})
 			if err != nil && !apierrors.IsNotFound(err) {
 				return err
 			}
@@ -108,7 +110,7 @@ func (s *Server) deleteNamespace(ctx context.Context, t *target, o cache.Object)
 		}
 		for i, group := range inDeletionOrder(content) {
 			if i > 0 && slices.ContainsFunc(s.config.Cache.Now().List(state.Pods, o.Name), isHeld) {
-				return s.remove(ctx, t, Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value()}) // the nodes delete the rest after those pods
+				return s.remove(ctx, t, holonv1.Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value()}) // the nodes delete the rest after those pods
 			}
 			if err := eachOf(ctx, group, remove); err != nil {
 				return held, err

@@ -19,6 +19,8 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
+	"holon/node/internal/kube/route"
 )
 
 func configMap(name string, data map[string]string) *corev1.ConfigMap {
@@ -137,11 +139,11 @@ func TestPatchesAreComputedAnewWhenTheStoreIsAhead(t *testing.T) {
 	configMaps := f.kube.CoreV1().ConfigMaps("default")
 	_, err := configMaps.Create(f.ctx, configMap("a", map[string]string{"k": "1"}), create)
 	check(t, err)
-	race := func(value string) func(Mutation) {
-		return func(Mutation) {
+	race := func(value string) func(holonv1.Mutation) {
+		return func(holonv1.Mutation) {
 			o, _ := f.cache.Get(cache.Key{Resource: state.ConfigMaps, Namespace: "default", Name: "a"})
 			next := withField(o.Value(), "data", map[string]any{"k": "1", "other": value})
-			_, err = f.backend.Mutate(f.ctx, Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value(), New: next})
+			_, err = f.backend.Mutate(f.ctx, holonv1.Mutation{Key: o.Key, UID: cache.UIDOf(o.Value()), Old: o.Value(), New: next})
 			check(t, err)
 		}
 	}
@@ -398,7 +400,7 @@ func TestWritesToWhatEnds(t *testing.T) {
 	check(t, json.Unmarshal([]byte(`{"apiVersion":"v1","kind":"Pod","metadata":{"name":"p","namespace":"default","uid":"u","deletionTimestamp":"2026-01-02T03:04:05Z"},
 		"spec":{"containers":[{"name":"c","image":"i"}]}}`), &pod))
 	check(t, f.cache.Apply([]cache.Object{{Key: cache.Key{Resource: state.Pods, Namespace: "default", Name: "p"}, Source: cache.Decoded(pod)}}, nil))
-	f.backend.fail = ErrNotFound
+	f.backend.fail = holonv1.ErrNotFound
 	pods := f.kube.CoreV1().Pods("default")
 	_, err := pods.Patch(f.ctx, "p", types.MergePatchType, []byte(`{"metadata":{"labels":{"a":"b"}}}`), patch)
 	if !apierrors.IsConflict(err) || !strings.Contains(err.Error(), "write it again when it is gone") {
@@ -435,7 +437,7 @@ func TestNamespaceLifecycle(t *testing.T) {
 	}, create)
 	check(t, err)
 	var refused error
-	f.backend.intervene = func(Mutation) { // while the namespace is being emptied
+	f.backend.intervene = func(holonv1.Mutation) { // while the namespace is being emptied
 		_, refused = f.kube.CoreV1().ConfigMaps("team").Create(f.ctx, configMap("late", nil), create)
 	}
 	check(t, f.kube.CoreV1().Namespaces().Delete(f.ctx, "team", del))
@@ -496,8 +498,8 @@ func TestErrorsOfTheBackend(t *testing.T) {
 		code int
 		text string
 	}{
-		{ErrNotDurable, 503, "disk of n1"}, {ErrUnreachable, 503, "disk of n1"}, {ErrConflict, 409, "disk of n1"},
-		{ErrExists, 409, "already exists"}, {ErrInvalid, 422, "disk of n1"}, {errors.New("boom"), 500, "disk of n1"},
+		{holonv1.ErrNotDurable, 503, "disk of n1"}, {holonv1.ErrUnreachable, 503, "disk of n1"}, {holonv1.ErrConflict, 409, "disk of n1"},
+		{holonv1.ErrExists, 409, "already exists"}, {holonv1.ErrInvalid, 422, "disk of n1"}, {errors.New("boom"), 500, "disk of n1"},
 	} {
 		f.backend.fail = fmt.Errorf("disk of n1: %w", c.err)
 		f.do("POST", "/api/v1/namespaces/default/configmaps", `{"metadata":{"name":"x"}}`).want(t, c.code, `"kind":"Status"`, c.text)
@@ -513,7 +515,7 @@ func TestBadRequests(t *testing.T) {
 	f.do("POST", maps, `{"metadata":{"name":"x","resourceVersion":"1"}}`).want(t, 400, "resourceVersion should not be set")
 	f.do("POST", maps, `{}`).want(t, 422, "name or generateName is required")
 	f.do("POST", maps, `x`, "Content-Type: text/plain").want(t, 415, "application/json")
-	f.do("POST", maps, strings.Repeat(" ", bodyBytesMax+1)).want(t, 413, "limit is")
+	f.do("POST", maps, strings.Repeat(" ", route.BodyBytesMax+1)).want(t, 413, "limit is")
 	f.do("PUT", maps+"/a", `{"metadata":{"name":"b"}}`).want(t, 400, "does not match the name on the URL")
 	f.do("PUT", maps+"/a", `{"metadata":{"name":"a"}}`).want(t, 404)
 	f.do("GET", maps+"/a", "", "Accept: text/csv").want(t, 404)

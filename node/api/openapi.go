@@ -11,6 +11,7 @@ import (
 
 	"holon/node/api/kinds"
 	"holon/node/api/openapi"
+	"holon/node/internal/kube/route"
 )
 
 // openAPIRoutes answer what the kinds look like and what can be asked, by which clients
@@ -25,16 +26,16 @@ func openAPIRoutes(mux *http.ServeMux, set *kinds.Registry) {
 				writeError(w, r, err)
 				return
 			}
-			writeJSON(w, r, http.StatusOK, document)
+			route.WriteJSON(w, r, http.StatusOK, document)
 		})
 	}
 	mux.HandleFunc("GET /openapi/v3", func(w http.ResponseWriter, r *http.Request) {
-		writeJSON(w, r, http.StatusOK, map[string]any{"paths": index})
+		route.WriteJSON(w, r, http.StatusOK, map[string]any{"paths": index})
 	})
 	mux.HandleFunc("GET /openapi/v2", func(w http.ResponseWriter, r *http.Request) {
 		document, err := openapi.V2(openAPIInfo, places(set))
 		if err == nil && !openapi.Accepts2(r.Header.Get("Accept")) {
-			writeJSON(w, r, http.StatusOK, document)
+			route.WriteJSON(w, r, http.StatusOK, document)
 			return
 		}
 		var proto []byte

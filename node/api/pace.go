@@ -9,6 +9,7 @@ import (
 
 	"holon/node/api/access"
 	"holon/node/api/rbac"
+	"holon/node/internal/kube/route"
 )
 
 const (
@@ -52,7 +53,7 @@ func (p *pace) take(u access.User, now time.Time) error {
 	}
 	if a = a.after(now); a.left < 1 {
 		p.of[u.Name] = a
-		return tooMany("user %q sends more than %d requests a second: try again in a moment", u.Name, rateMax)
+		return route.TooMany("user %q sends more than %d requests a second: try again in a moment", u.Name, rateMax)
 	}
 	a.left--
 	p.of[u.Name] = a

@@ -17,6 +17,7 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 const (
@@ -127,7 +128,7 @@ func patcherOf(w http.ResponseWriter, r *http.Request, gvk schema.GroupVersionKi
 	default:
 		return nil, unsupportedMedia(media, supported...)
 	}
-	body, err := readBody(w, r)
+	body, err := route.ReadBody(w, r)
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +192,7 @@ func (p *patcher) jsonPatch(doc []byte) ([]byte, error) {
 	}
 	doc, err = operations.Apply(doc)
 	if err != nil { // a test that failed, a path that is not there: the request makes sense but not for this object
-		return nil, statusError(http.StatusUnprocessableEntity, "Invalid", "the server rejected our request due to an error in our request: %v", err)
+		return nil, route.Error(http.StatusUnprocessableEntity, "Invalid", "the server rejected our request due to an error in our request: %v", err)
 	}
 	return doc, nil
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"holon/node/api/holonv1"
 )
 
 func TestPlansAreServed(t *testing.T) {
@@ -21,11 +23,11 @@ func TestPlansAreServed(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	f.backend.fail = fmt.Errorf("%w: no majority", ErrStays)
+	f.backend.fail = fmt.Errorf("%w: no majority", holonv1.ErrStays)
 	if err := post(`{"maxMoves":1}`); !apierrors.IsServiceUnavailable(err) || err.Error() != "no majority" {
 		t.Errorf("without a majority: %v", err)
 	}
-	f.backend.fail = fmt.Errorf("%w: no member is called n9", ErrNotFound)
+	f.backend.fail = fmt.Errorf("%w: no member is called n9", holonv1.ErrNotFound)
 	if err := whatIf("?lose=n9"); !apierrors.IsBadRequest(err) {
 		t.Errorf("a stranger: %v", err)
 	}

@@ -21,6 +21,7 @@ import (
 	tunnel "k8s.io/client-go/tools/portforward"
 
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 )
 
 const (
@@ -200,7 +201,7 @@ func (f *forwarding) carry(c *forward) {
 // connect carries what is said to and by a port, and says in words why that fails.
 func (f *forwarding) connect(ctx context.Context, port int, data io.ReadWriter, words io.Writer) {
 	h, t := f.streams, f.target
-	err := h.backend.PortForward(ctx, t.namespace, t.name, port, Stream{Stdin: data, Stdout: data, Actor: access.ActorOf(ctx)})
+	err := h.backend.PortForward(ctx, t.namespace, t.name, port, holonv1.Stream{Stdin: data, Stdout: data, Actor: access.ActorOf(ctx)})
 	if err == nil || ctx.Err() != nil {
 		return
 	}

@@ -6,16 +6,17 @@ import (
 	"testing"
 
 	"holon/crdt/state"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 )
 
 type troubled struct{ Backend }
 
-func (troubled) Status(context.Context) (ClusterStatus, error) {
+func (troubled) Status(context.Context) (holonv1.ClusterStatus, error) {
 	in := func(namespace string) view.Ref {
 		return view.Ref{Resource: state.Deployments, Namespace: namespace, Name: "web"}
 	}
-	return ClusterStatus{Node: "n1", Problems: []view.Problem{
+	return holonv1.ClusterStatus{Node: "n1", Problems: []view.Problem{
 		{ID: "of-the-cluster"}, {ID: "of-default", Object: in("default")}, {ID: "of-shop", Object: in("shop")},
 	}}, nil
 }

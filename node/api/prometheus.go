@@ -15,18 +15,13 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/api/rbac"
+	"holon/node/internal/kube/route"
 )
 
-// The pages for Prometheus. A node is an API server and a kubelet on one port, so both have the first.
-const (
-	OwnMetrics      = "/metrics"
-	ResourceMetrics = "/metrics/resource"
-	CAdvisorMetrics = "/metrics/cadvisor"
-)
-
-var metricsPages = []string{OwnMetrics, ResourceMetrics, CAdvisorMetrics}
+var metricsPages = []string{holonv1.OwnMetrics, holonv1.ResourceMetrics, holonv1.CAdvisorMetrics}
 
 const (
 	typeMetrics = "text/plain; version=0.0.4; charset=utf-8"
@@ -41,14 +36,7 @@ type Exporter interface {
 	// Scraped reports whether anybody has read this node's own metrics. Until then no request is counted.
 	Scraped() bool
 	// CountRequest notes an answered request. One that lasts as long as its client wants has no duration.
-	CountRequest(r CountedRequest, took time.Duration)
-}
-
-// CountedRequest has the labels of apiserver_request_total. A client cannot choose their values freely.
-type CountedRequest struct {
-	Verb, Group, Version, Resource, Subresource string
-	Code                                        int
-	Lasts                                       bool
+	CountRequest(r holonv1.CountedRequest, took time.Duration)
 }
 
 func (s *Server) metricsRoutes(mux *http.ServeMux) {
@@ -69,7 +57,7 @@ func (s *Server) allows(u access.User, ask rbac.Request) error {
 		return err
 	}
 	asKubelet := s.access.Allows(u, rbac.Request{Verb: "get", Resource: state.Nodes, Subresource: "metrics", Name: s.exporter.NodeName()})
-	if asKubelet != nil && ask.Path == OwnMetrics {
+	if asKubelet != nil && ask.Path == holonv1.OwnMetrics {
 		return err
 	}
 	return asKubelet
@@ -103,7 +91,7 @@ func (s *Server) proxyToNode(w http.ResponseWriter, r *http.Request, t *target) 
 func (s *Server) writeMetrics(w http.ResponseWriter, r *http.Request, node, page string) error {
 	text, err := s.exporter.Metrics(r.Context(), node, page)
 	if err != nil {
-		return ofBackend(err, holonResource("metrics"), node)
+		return route.ErrorFor(err, route.Resource("metrics"), node)
 	}
 	w.Header().Set("Content-Type", typeMetrics)
 	w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -116,7 +104,7 @@ func (s *Server) countRequest(r *http.Request, i *intent, code int, start time.T
 	if s.exporter == nil || !s.exporter.Scraped() {
 		return
 	}
-	c := CountedRequest{Verb: r.Method, Code: cmp.Or(code, http.StatusOK), Lasts: i != nil && i.lasts}
+	c := holonv1.CountedRequest{Verb: r.Method, Code: cmp.Or(code, http.StatusOK), Lasts: i != nil && i.lasts}
 	if rbac.VerbOf(r.Method) == "" {
 		c.Verb = "other"
 	}
@@ -131,7 +119,7 @@ func (s *Server) countRequest(r *http.Request, i *intent, code int, start time.T
 		if i.verb == "list" || i.verb == "watch" {
 			c.Verb = strings.ToUpper(i.verb)
 		}
-	case strings.Contains(r.Pattern, holonPath):
+	case strings.Contains(r.Pattern, holonv1.Path+"/"):
 		c.Group, c.Version, c.Resource = kinds.HolonGroup, kinds.HolonVersion, i.right.Resource
 	}
 	s.exporter.CountRequest(c, time.Since(start))

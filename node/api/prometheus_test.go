@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 )
 
@@ -15,7 +16,7 @@ import (
 type exporting struct {
 	Backend
 	mu      sync.Mutex
-	counted []CountedRequest
+	counted []holonv1.CountedRequest
 }
 
 func serveMetrics(t *testing.T) (*fixture, *exporting) {
@@ -30,7 +31,7 @@ func (*exporting) Metrics(_ context.Context, node, page string) ([]byte, error) 
 	return []byte(page + " of " + node), nil
 }
 
-func (e *exporting) CountRequest(r CountedRequest, _ time.Duration) {
+func (e *exporting) CountRequest(r holonv1.CountedRequest, _ time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.counted = append(e.counted, r)
@@ -97,7 +98,7 @@ func TestClientsDoNotChooseTheLabelsOfTheirRequests(t *testing.T) {
 	f.do("GET", holonPath+"mine", "")
 	f.do("GET", holonPath+"usage", "")
 	f.doWith(f.anonymous(), "GET", "/api/v1/pods", "")
-	want := []CountedRequest{
+	want := []holonv1.CountedRequest{
 		{Verb: "LIST", Version: "v1", Resource: "pods", Code: 200}, {Verb: "GET", Version: "v1", Resource: "nodes", Code: 404},
 		{Verb: "other", Code: 404}, {Verb: "GET", Code: 404}, {Verb: "GET", Group: "holon.dev", Version: "v1", Resource: "usage", Code: 200},
 		{Verb: "GET", Code: 401},

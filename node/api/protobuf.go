@@ -13,6 +13,7 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 // typeProtobufWatch is a stream of WatchEvents, each behind its length.
@@ -90,7 +91,7 @@ func writeObject(w http.ResponseWriter, r *http.Request, code int, obj runtime.O
 			return
 		}
 	}
-	writeJSON(w, r, code, obj)
+	route.WriteJSON(w, r, code, obj)
 }
 
 // protobufFrame is one event of a watch.

@@ -20,6 +20,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 )
 
@@ -165,7 +166,7 @@ func (h *streamHandlers) dialPod(ctx context.Context, open *sync.WaitGroup, t *t
 	c := &podConn{Conn: client, ended: make(chan struct{})}
 	open.Go(func() {
 		defer server.Close()
-		c.err = h.backend.PortForward(ctx, t.namespace, t.name, port, Stream{Stdin: server, Stdout: server, Actor: who})
+		c.err = h.backend.PortForward(ctx, t.namespace, t.name, port, holonv1.Stream{Stdin: server, Stdout: server, Actor: who})
 		close(c.ended)
 	})
 	context.AfterFunc(ctx, func() { _ = client.Close() })

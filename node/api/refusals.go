@@ -11,6 +11,7 @@ import (
 
 	"holon/node/api/kinds"
 	"holon/node/api/rbac"
+	"holon/node/internal/kube/route"
 )
 
 // refusal is a kind of Kubernetes that holon has not. Who lists or watches it finds nothing,
@@ -95,7 +96,7 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request, f *refusal, name
 	}
 	warningsTo(w).add("%s", f.words())
 	t := &target{kind: kinds.Absent(f.WithKind(f.kind), f.plural, f.namespaced)}
-	if isTrue(r, "watch") {
+	if route.IsTrue(r, "watch") {
 		return s.watch(w, r, t)
 	}
 	return s.list(w, r, t)

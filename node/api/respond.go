@@ -12,6 +12,7 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 // shape is the form in which objects are answered.
@@ -70,18 +71,8 @@ func negotiate(r *http.Request, protobufToo bool) (format, error) {
 			return f, nil
 		}
 	}
-	return format{}, statusError(http.StatusNotAcceptable, metav1.StatusReasonNotAcceptable,
+	return format{}, route.Error(http.StatusNotAcceptable, metav1.StatusReasonNotAcceptable,
 		"only the following media types are accepted: %s, %s, %s (got Accept %q)", typeJSON, typeYAML, typeProtobuf, strings.Join(accept, ", "))
-}
-
-// writeJSON answers with one JSON document, indented with ?pretty.
-func writeJSON(w http.ResponseWriter, r *http.Request, code int, body any) {
-	data, err := format{}.marshal(isTrue(r, "pretty"), body)
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	writeBytes(w, code, typeJSON, data)
 }
 
 func writeBytes(w http.ResponseWriter, code int, contentType string, data []byte) {
@@ -108,7 +99,7 @@ func negotiateFor(r *http.Request, k *kinds.Kind) (format, error) {
 	}
 	others := slices.DeleteFunc(strings.Split(strings.Join(r.Header.Values("Accept"), ","), ","), func(clause string) bool { return strings.Contains(clause, "Table") })
 	if len(others) == 0 {
-		return f, statusError(http.StatusNotAcceptable, metav1.StatusReasonNotAcceptable, "a %s cannot be shown as a Table; accept %s", k.Kind, typeJSON)
+		return f, route.Error(http.StatusNotAcceptable, metav1.StatusReasonNotAcceptable, "a %s cannot be shown as a Table; accept %s", k.Kind, typeJSON)
 	}
 	return negotiate(&http.Request{Header: http.Header{"Accept": others}}, inProtobuf(k.Make()))
 }
@@ -153,7 +144,7 @@ func (s *Server) respond(w http.ResponseWriter, r *http.Request, code int, k *ki
 		return err
 	}
 	o = one[0]
-	if f == plainJSON && !isTrue(r, "pretty") {
+	if f == plainJSON && !route.IsTrue(r, "pretty") {
 		data, err := o.AppendJSON(nil)
 		if err == nil {
 			writeBytes(w, code, typeJSON, append(data, '\n'))
@@ -175,7 +166,7 @@ func (s *Server) respond(w http.ResponseWriter, r *http.Request, code int, k *ki
 }
 
 func encode(w http.ResponseWriter, r *http.Request, code int, f format, body any) error {
-	data, err := f.marshal(isTrue(r, "pretty"), body)
+	data, err := f.marshal(route.IsTrue(r, "pretty"), body)
 	if err != nil {
 		return err
 	}

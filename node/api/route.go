@@ -13,6 +13,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/api/rbac"
+	"holon/node/internal/kube/route"
 )
 
 // target is the object or collection that a request is about.
@@ -121,26 +122,12 @@ func splitPath(path string) (gv schema.GroupVersion, rest []string) {
 // lasting are the subresources whose answers last as long as the client wants.
 var lasting = []string{"exec", "attach", "portforward", "log", "data", proxySub}
 
-// lasts tells requests that last as long as the client wants.
+// lasts tells requests that last as long as the client wants. Of holon's own routes, each row says that itself.
 func lasts(r *http.Request, t *target) bool {
 	if t != nil {
-		return isTrue(r, "watch") || slices.Contains(lasting, t.sub) && t.kind.Key() != state.Nodes
+		return route.IsTrue(r, "watch") || slices.Contains(lasting, t.sub) && t.kind.Key() != state.Nodes
 	}
-	path := r.URL.Path
-	if strings.HasPrefix(path, archivesPath) {
-		return true
-	}
-	if path == holonPath+"recoveries" || strings.HasPrefix(path, holonPath+"restores/") {
-		return true // a target may be slow
-	}
-	if path == holonPath+"rotation" {
-		return r.Method == http.MethodPost
-	}
-	if path == holonPath+"status" || path == holonPath+"view" || path == holonPath+"view/problems" {
-		return isTrue(r, "watch")
-	}
-	return path == holonPath+"drain" || path == holonPath+"leave" || path == holonPath+"snapshot" || path == holonPath+"backups/check" ||
-		r.Method == http.MethodPost && strings.HasPrefix(path, holonPath+"images") || strings.HasPrefix(path, "/testnet/")
+	return strings.HasPrefix(r.URL.Path, "/testnet/")
 }
 
 // serveObjects answers everything about objects.
@@ -196,7 +183,7 @@ func verbOf(r *http.Request, t *target) string {
 	switch {
 	case r.Method == http.MethodGet && one:
 		return "get"
-	case r.Method == http.MethodGet && isTrue(r, "watch"):
+	case r.Method == http.MethodGet && route.IsTrue(r, "watch"):
 		return "watch"
 	case r.Method == http.MethodGet:
 		return "list"
@@ -256,12 +243,4 @@ func (s *Server) serveSubresource(w http.ResponseWriter, r *http.Request, t *tar
 		return s.createAccountToken(w, r, t)
 	}
 	return notServed()
-}
-
-// isTrue reads a boolean of the query as Kubernetes does: whatever is neither 0 nor false is
-// true, an empty value, too. Clients spell it in their own languages, Python as True.
-func isTrue(r *http.Request, parameter string) bool { return saysTrue(r.URL.Query()[parameter]) }
-
-func saysTrue(v []string) bool {
-	return len(v) > 0 && v[0] != "0" && !strings.EqualFold(v[0], "false")
 }

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 // A boolean of the query means what Kubernetes' own conversion makes of it.
@@ -21,7 +22,7 @@ func TestBooleansOfTheQueryAreReadAsKubernetesDoes(t *testing.T) {
 	} {
 		var want bool
 		check(t, runtime.Convert_Slice_string_To_bool(&said, &want, nil))
-		if have := isTrue(httptest.NewRequest("GET", "/?"+url.Values{"b": said}.Encode(), nil), "b"); have != want {
+		if have := route.IsTrue(httptest.NewRequest("GET", "/?"+url.Values{"b": said}.Encode(), nil), "b"); have != want {
 			t.Errorf("%q is read as %v", said, have)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/internal/kube/custom"
+	"holon/node/internal/kube/route"
 )
 
 // scale serves the scale subresource of what has replicas: their number, and nothing else.
@@ -138,7 +139,7 @@ func rescaled(k *kinds.Kind, current cache.Object, to *autoscalingv1.Scale) (run
 
 func scaleWishOf(w http.ResponseWriter, r *http.Request) (scaleWish, error) {
 	if r.Method == http.MethodPut {
-		body, err := readBody(w, r)
+		body, err := route.ReadBody(w, r)
 		if err != nil {
 			return nil, err
 		}

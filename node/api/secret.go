@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 )
 
 // Keys opens what is sealed.
@@ -15,17 +16,5 @@ type Keys interface {
 	// its ID.
 	RotateDataKey(ctx context.Context) (string, error)
 	// DataKeys lists the data keys that the cluster knows.
-	DataKeys(ctx context.Context) ([]DataKeyInfo, error)
-}
-
-// DataKeyInfo describes a data key without the key.
-type DataKeyInfo struct {
-	ID string `json:"id"`
-	// Newest: what is written from now on is sealed with this one.
-	Newest bool `json:"newest,omitempty"`
-	Here   bool `json:"here"` // this node has it
-	// Lacking are the members that it was not wrapped for yet.
-	Lacking []string `json:"lacking,omitempty"`
-	// Sealed is how many Secrets of this node's store have a value under it.
-	Sealed int `json:"sealed"`
+	DataKeys(ctx context.Context) ([]holonv1.DataKeyInfo, error)
 }

@@ -93,6 +93,7 @@ type Server struct {
 	forms        *forms
 	quotas       *limits.Quotas
 	admission    *admission.Chain
+	own          *ownRoutes
 	exporter     Exporter // nil: the Backend has no metrics
 
 	// Each of these has only the part of the Backend that it needs, and no way back to the Server.
@@ -130,6 +131,7 @@ func New(config Config) (*Server, error) {
 	s.usage = &usageReader{backend: b, cache: c}
 	s.snapshots = &snapshotHandlers{backend: b, cache: c, log: s.log}
 	s.credentials = &credentialHandlers{backend: b, cache: c, log: s.log, ca: config.CA, access: s.access, issuer: s.issuer}
+	s.own = s.newOwnRoutes()
 	libraryLogs.Do(func() { klog.SetSlogLogger(slog.New(demoted{s.log.Handler()})) })
 	s.http = &http.Server{
 		Handler: http.HandlerFunc(s.serveHTTP), ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: headerBytesMax,
@@ -303,7 +305,7 @@ func (s *Server) routerFor(set *kinds.Registry) *router {
 	discoveryRoutes(mux, set)
 	openAPIRoutes(mux, set)
 	issuerRoutes(mux, s.config.CA)
-	s.holonRoutes(mux)
+	s.own.addTo(mux)
 	s.metricsRoutes(mux)
 	mux.Handle("/", answerWith(s.serveObjects))
 	if s.config.TestControl != nil {

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"holon/node/api/access"
+	"holon/node/internal/kube/route"
 )
 
 const (
@@ -33,9 +34,9 @@ func (s *slots) take(u access.User) (err error) {
 	defer s.mu.Unlock()
 	switch {
 	case s.taken == s.room:
-		return tooMany("this node is answering %d requests already: try again in a moment", s.room)
+		return route.TooMany("this node is answering %d requests already: try again in a moment", s.room)
 	case s.of[u.Bearer()] == s.share:
-		return tooMany("this node is answering %d requests of user %q already, as many as it does for one: end some, or try again in a moment", s.share, u.Bearer())
+		return route.TooMany("this node is answering %d requests of user %q already, as many as it does for one: end some, or try again in a moment", s.share, u.Bearer())
 	}
 	s.taken++
 	s.of[u.Bearer()]++

@@ -2,9 +2,11 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"slices"
 
@@ -12,14 +14,28 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/access"
+	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
+	"holon/node/internal/kube/route/released"
 )
 
-// SnapshotQuery asks for the file that nodes keep for a Snapshot.
-type SnapshotQuery struct {
-	Name, UID string
-	Nodes     []string // any of them
-	Actor     access.Actor
+// Copies are of the cluster's state.
+type Copies interface {
+	// Snapshot writes this node's copy of the cluster's state, as of one moment, in
+	// the format of crdt/snapshot. After an error what was written is no snapshot.
+	Snapshot(ctx context.Context, w io.Writer) error
+	// SnapshotData writes the file that a node keeps for a Snapshot, of the first node that
+	// can be asked.
+	SnapshotData(ctx context.Context, q holonv1.SnapshotQuery, w io.Writer) error
+}
+
+// snapshotHandlers stream the copy that a node keeps for a Snapshot object.
+type snapshotHandlers struct {
+	backend Copies
+	cache   *cache.Cache
+	log     *slog.Logger
 }
 
 // snapshotData streams a copy from whichever node keeps it, or from the one that is named; or one
@@ -38,7 +54,7 @@ func (h *snapshotHandlers) snapshotData(w http.ResponseWriter, r *http.Request, 
 		return err
 	}
 	node, uid := r.URL.Query().Get("node"), r.URL.Query().Get("uid")
-	q := SnapshotQuery{Name: t.name, UID: cmp.Or(uid, string(snap.UID)), Actor: access.ActorOf(r.Context())}
+	q := holonv1.SnapshotQuery{Name: t.name, UID: cmp.Or(uid, string(snap.UID)), Actor: access.ActorOf(r.Context())}
 	why := ""
 	for i := range snap.Status.Copies {
 		c := &snap.Status.Copies[i]
@@ -52,9 +68,10 @@ func (h *snapshotHandlers) snapshotData(w http.ResponseWriter, r *http.Request, 
 	}
 	switch {
 	case len(q.Nodes) == 0 && node == "":
-		return statusError(http.StatusNotFound, metav1.StatusReasonNotFound, "no node keeps a copy for %s %q", t.kind.GroupResource(), t.name)
+		return route.Error(http.StatusNotFound, metav1.StatusReasonNotFound, "no node keeps a copy for %s %q", t.kind.GroupResource(), t.name)
 	case len(q.Nodes) == 0:
-		return statusError(http.StatusNotFound, metav1.StatusReasonNotFound, "%s keeps no copy for %s %q%s", node, t.kind.GroupResource(), t.name, why)
+		return route.Error(http.StatusNotFound, metav1.StatusReasonNotFound, "%s keeps no copy for %s %q%s", node, t.kind.GroupResource(), t.name, why)
 	}
-	return h.stream(w, t.kind.GroupResource(), t.name, func(out io.Writer) error { return h.backend.SnapshotData(r.Context(), q, out) })
+	err = released.SendSnapshot(w, h.log, func(out io.Writer) error { return h.backend.SnapshotData(r.Context(), q, out) })
+	return route.ErrorFor(err, t.kind.GroupResource(), t.name)
 }

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"holon/node/api/holonv1"
 )
 
 // StalenessHeader says, of an answer to a read, whose writes it may lack: the members
@@ -23,10 +25,10 @@ type Horizon interface {
 	ClusterTime() (time.Time, bool)
 	// Unheard lists the members that are out of reach, by name: what is read here may lack
 	// what they have written since.
-	Unheard() []Unheard
+	Unheard() []holonv1.Unheard
 }
 
-func staleness(unheard []Unheard) string {
+func staleness(unheard []holonv1.Unheard) string {
 	var list []string
 	for _, u := range unheard[:min(len(unheard), unheardMax)] {
 		list = append(list, fmt.Sprintf("%s;s=%d", u.Node, int(u.For.Seconds())))
@@ -46,10 +48,4 @@ func (s *Server) noteStaleness(w http.ResponseWriter, r *http.Request) {
 	if text := staleness(s.config.Backend.Unheard()); text != "" {
 		w.Header().Set(StalenessHeader, text)
 	}
-}
-
-// Unheard is a member that has been out of reach for some time.
-type Unheard struct {
-	Node string
-	For  time.Duration
 }

@@ -5,14 +5,16 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"holon/node/api/holonv1"
 )
 
 func TestStaleness(t *testing.T) {
-	var many []Unheard
+	var many []holonv1.Unheard
 	for i := range unheardMax + 3 {
-		many = append(many, Unheard{Node: fmt.Sprint("n", i)})
+		many = append(many, holonv1.Unheard{Node: fmt.Sprint("n", i)})
 	}
-	for want, unheard := range map[string][]Unheard{
+	for want, unheard := range map[string][]holonv1.Unheard{
 		"":                                  nil,
 		"n3;s=12":                           {{"n3", 12*time.Second + 700*time.Millisecond}},
 		"n3;s=0, n4;s=3600":                 {{"n3", time.Millisecond}, {"n4", time.Hour}},
@@ -26,7 +28,7 @@ func TestStaleness(t *testing.T) {
 
 func TestReadsSayWhoIsOutOfReach(t *testing.T) {
 	f := serve(t)
-	f.backend.unheard = []Unheard{{"n3", 12 * time.Second}}
+	f.backend.unheard = []holonv1.Unheard{{"n3", 12 * time.Second}}
 	read, write := f.do(http.MethodGet, "/api/v1/namespaces/default/configmaps", ""), f.do(http.MethodPost, "/api/v1/namespaces", "{}")
 	if have := read.header.Get(StalenessHeader); have != "n3;s=12" {
 		t.Errorf("a read says %q", have)

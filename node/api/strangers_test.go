@@ -12,7 +12,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"regexp"
 	goruntime "runtime"
 	"slices"
@@ -22,23 +21,39 @@ import (
 	"holon/node/api/access"
 	"holon/node/api/kinds"
 	"holon/node/api/rbac"
+	"holon/node/internal/kube/route/released"
 )
 
 // everyMethod is what a stranger may try.
 var everyMethod = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "CONNECT", "PROPFIND"}
 
-var (
-	routed = regexp.MustCompile(`handle\("[A-Z]+ "\+holonPath\+"([^"]+)"`)
-	placed = regexp.MustCompile(`\{\w+\}`)
-)
+var placed = regexp.MustCompile(`\{\w+\}`)
 
 // everyPath is what discovery and the table of routes know, with names in their places, and
 // what neither knows.
-func everyPath(t *testing.T) (paths []string) {
-	source, err := os.ReadFile("holon.go")
-	check(t, err)
-	for _, route := range routed.FindAllStringSubmatch(string(source), -1) {
-		paths = append(paths, holonPath+placed.ReplaceAllString(route[1], "x"))
+func everyPath(s *Server) (paths []string) {
+	// The fixture has no viewer and only some of the released interfaces. No handler is called.
+	type complete struct {
+		Backend
+		Viewer
+		BackupInspector
+		ImageFinder
+		ImageRemover
+		KeyRotator
+		QuorumKeeper
+		ReceiverTester
+		Restorer
+		UsageRecorder
+		VolumeArchiver
+		VolumeConverter
+		VolumeMover
+		VolumePromoter
+		VolumeUndeleter
+	}
+	for _, row := range slices.Concat(s.own.rows, viewRoutes(complete{}, complete{}), released.Of(complete{})) {
+		if path := placed.ReplaceAllString(row.Path, "x"); !slices.Contains(paths, path) {
+			paths = append(paths, path)
+		}
 	}
 	for _, gv := range groups(kinds.Builtin()) {
 		paths = append(paths, "/apis/"+gv.Group, "/apis/"+gv.String(), "/openapi/v3/apis/"+gv.String())
@@ -78,7 +93,7 @@ func TestNothingIsOpen(t *testing.T) {
 	})
 	stranger := f.anonymous()
 	stranger.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	paths := everyPath(t)
+	paths := everyPath(f.server)
 	if len(paths) < 200 || !slices.Contains(paths, "/api/v1/namespaces/default/pods/x/exec") || !slices.Contains(paths, holonPath+"credentials") {
 		t.Fatalf("only %d paths are known: %q", len(paths), paths)
 	}

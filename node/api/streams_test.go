@@ -28,7 +28,9 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 // expect reads the next events of a watch.
@@ -148,7 +150,7 @@ func TestBookmark(t *testing.T) {
 		asObject: `{"type":"BOOKMARK","object":{"apiVersion":"v1","kind":"Pod","metadata":{"creationTimestamp":null,"resourceVersion":"77"}}}`,
 		asTable:  `"kind":"Table"`, asMetadata: `"kind":"PartialObjectMetadata"`,
 	} {
-		frames := &frameWriter{out: timed(w, frameTimeout), kind: k, format: format{shape: shape}}
+		frames := &frameWriter{out: route.Timed(w, frameTimeout), kind: k, format: format{shape: shape}}
 		if err := frames.bookmark(77, false); err != nil && !errors.Is(err, http.ErrNotSupported) {
 			t.Error(err)
 		}
@@ -228,7 +230,7 @@ func TestLogs(t *testing.T) {
 	f.do("GET", path+"?sinceTime=2026-01-01T00:00:00Z", "").want(t, 200)
 	f.do("GET", path+"?sinceTime=yesterday", "").want(t, 400, "sinceTime")
 	f.do("GET", "/api/v1/namespaces/default/pods/none/log", "").want(t, 404)
-	f.backend.fail = fmt.Errorf("%w since 12 s", ErrUnreachable)
+	f.backend.fail = fmt.Errorf("%w since 12 s", holonv1.ErrUnreachable)
 	f.do("GET", path, "").want(t, 503, "is on node n1", "since 12 s")
 }
 
@@ -368,7 +370,7 @@ func TestExecRefusals(t *testing.T) {
 	f.do("POST", path+"?command=ls&stdout=1", "").want(t, 400, "connection upgrade")
 	f.do("POST", path+"?command=ls&stdout=1&container=x", "").want(t, 400, "not valid for pod")
 	f.do("PUT", path+"?command=ls&stdout=1", "").want(t, 405)
-	f.backend.fail = fmt.Errorf("%w since 3 s", ErrUnreachable)
+	f.backend.fail = fmt.Errorf("%w since 3 s", holonv1.ErrUnreachable)
 	for name, e := range executors(t, f, &corev1.PodExecOptions{Command: []string{"echo"}}) {
 		err := e.StreamWithContext(f.ctx, remotecommand.StreamOptions{Stdout: io.Discard, Stderr: io.Discard})
 		if err == nil || !strings.Contains(err.Error(), "is on node n1") {
@@ -432,7 +434,7 @@ func TestAttachRefusals(t *testing.T) {
 	f.do("POST", path+"?stdout=1", "").want(t, 400, "attach needs a connection upgrade")
 	f.do("POST", path+"?stdin=1", "").want(t, 400, "without standard input", "use exec")
 	f.do("PUT", path+"?stdout=1", "").want(t, 405)
-	f.backend.fail = fmt.Errorf("%w since 3 s", ErrUnreachable)
+	f.backend.fail = fmt.Errorf("%w since 3 s", holonv1.ErrUnreachable)
 	for name, e := range executorsOf(t, f, "attach", &corev1.PodAttachOptions{Stdout: true}) {
 		err := e.StreamWithContext(f.ctx, remotecommand.StreamOptions{Stdout: io.Discard})
 		if err == nil || !strings.Contains(err.Error(), "is on node n1") {

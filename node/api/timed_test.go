@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"holon/node/internal/kube/route"
 )
 
 // onHTTP2 serves one handler over HTTP/2, as kubectl asks, and returns its answer. There
@@ -61,7 +63,7 @@ func TestQuietStreamOutlivesTheLimitOfAWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = frameTimeout
 		answer := onHTTP2(t, func(w http.ResponseWriter, r *http.Request) {
-			out := timed(w, limit)
+			out := route.Timed(w, limit)
 			for range 3 {
 				if _, err := io.WriteString(out, "frame\n"); err != nil {
 					t.Error(err)
@@ -83,7 +85,7 @@ func TestClientThatTakesNothingIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ended := make(chan error)
 		onHTTP2(t, func(w http.ResponseWriter, r *http.Request) {
-			out := timed(w, frameTimeout)
+			out := route.Timed(w, frameTimeout)
 			var err error
 			for err == nil {
 				if _, err = out.Write(bytes.Repeat([]byte("x"), 1<<16)); err == nil {

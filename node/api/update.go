@@ -16,6 +16,7 @@ import (
 
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/api/owners"
 	"holon/node/internal/kube/custom"
@@ -97,8 +98,8 @@ func (s *Server) beginUpdate(t *target, current cache.Object, obj runtime.Object
 	return u, err
 }
 
-func (u *updating) mutation(next map[string]any, opts writeOptions, warn *warnings) Mutation {
-	m := Mutation{Key: u.opened.Key, UID: cache.UIDOf(u.old), Old: u.old, New: next}
+func (u *updating) mutation(next map[string]any, opts writeOptions, warn *warnings) holonv1.Mutation {
+	m := holonv1.Mutation{Key: u.opened.Key, UID: cache.UIDOf(u.old), Old: u.old, New: next}
 	if u.exact {
 		m.Token, m.Conditional, m.Warn = u.opened.Token, !opts.unconditional, warn.say
 	}
@@ -135,9 +136,9 @@ func (s *Server) replace(
 	if current.IsGiven() || access.IsSystemRole(current) { // whoever changes it makes it his own
 		value["metadata"] = clientMetadata(value, nil)
 		delete(value, "status")
-		stored, err := s.mutate(ctx, t, Mutation{Key: current.Key, New: value, Conditional: true, Warn: warn.say})
+		stored, err := s.mutate(ctx, t, holonv1.Mutation{Key: current.Key, New: value, Conditional: true, Warn: warn.say})
 		if apierrors.IsAlreadyExists(err) {
-			err = apierrors.NewConflict(t.kind.GroupResource(), t.name, ErrConflict)
+			err = apierrors.NewConflict(t.kind.GroupResource(), t.name, holonv1.ErrConflict)
 		}
 		return stored, err
 	}

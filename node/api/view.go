@@ -7,8 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"holon/node/api/access"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
+	"holon/node/internal/kube/route"
 )
 
 // Viewer has a node's whole view, see package view.
@@ -21,45 +22,53 @@ type Viewer interface {
 	Reach(ctx context.Context) view.ReachList
 }
 
-// viewHandlers serve the cluster's status and the node's view.
+// viewRoutes serve the cluster's status and the node's view. Without a viewer there is only the status.
+func viewRoutes(b Members, viewer Viewer) []route.Row {
+	h := viewHandlers{b, viewer}
+	status := route.Row{Method: "GET", Path: holonv1.StatusPath, Serve: h.status, Lasts: route.Watched}
+	if viewer == nil {
+		return []route.Row{status}
+	}
+	reach := func(c *route.Call, _ route.None) (view.ReachList, error) { return viewer.Reach(c.Context()), nil }
+	why := func(*route.Call, route.None) (view.WhyList, error) { return viewer.WhyAll(), nil }
+	return []route.Row{
+		status,
+		{Method: "GET", Path: holonv1.ViewPath, Serve: h.view, Lasts: route.Watched},
+		{Method: "GET", Path: holonv1.ProblemsPath, Serve: h.problems, Lasts: route.Watched},
+		{Method: "GET", Path: holonv1.ReachPath, Serve: route.JSON(reach)},
+		{Method: "GET", Path: holonv1.WhyPath, Serve: route.JSON(why)},
+	}
+}
+
 type viewHandlers struct {
 	backend Members
-	viewer  Viewer // nil: only the status is served
-	access  *access.Access
+	viewer  Viewer
 }
 
-func (h viewHandlers) clusterStatus(w http.ResponseWriter, r *http.Request) error {
-	if isTrue(r, "watch") && h.viewer != nil {
-		h.watchStatus(w, r)
-		return nil
-	}
-	status, err := h.statusFor(r)
-	if err != nil {
-		return ofBackend(err, holonResource("status"), "")
-	}
-	writeJSON(w, r, http.StatusOK, status)
-	return nil
+// statusFor is the status with only those problems that the user may see.
+func (h viewHandlers) statusFor(c *route.Call) (holonv1.ClusterStatus, error) {
+	status, err := h.backend.Status(c.Context())
+	status.Problems = view.Visible(status.Problems, c.MaySee)
+	return status, err
 }
 
-// serveView answers anybody with a credential, but only with what he could also read piece by piece.
-func (h viewHandlers) serveView(w http.ResponseWriter, r *http.Request) error {
-	reader := h.viewer.Feed().Reader(h.rightsOf(r))
-	if !isTrue(r, "watch") {
-		writeJSON(w, r, http.StatusOK, reader.Next(time.Now().UTC()))
+func (h viewHandlers) status(c *route.Call) error {
+	if c.Flag("watch") && h.viewer != nil {
+		h.watchStatus(c)
 		return nil
 	}
-	view.Stream(w, r, h.viewer.ViewChanged, func() (any, bool) {
-		frame := reader.Next(time.Now().UTC())
-		return frame, len(frame.Sections) > 0
-	})
-	return nil
+	status, err := h.statusFor(c)
+	if err == nil {
+		route.WriteJSON(c.Writer, c.Request, http.StatusOK, status)
+	}
+	return err
 }
 
 // watchStatus sends the status whenever more than the passing of time has changed it.
-func (h viewHandlers) watchStatus(w http.ResponseWriter, r *http.Request) {
-	var last ClusterStatus
-	view.Stream(w, r, h.viewer.ViewChanged, func() (any, bool) {
-		status, err := h.statusFor(r)
+func (h viewHandlers) watchStatus(c *route.Call) {
+	var last holonv1.ClusterStatus
+	view.Stream(c.Writer, c.Request, h.viewer.ViewChanged, func() (any, bool) {
+		status, err := h.statusFor(c)
 		if err != nil {
 			return nil, false
 		}
@@ -74,12 +83,38 @@ func (h viewHandlers) watchStatus(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-func (h viewHandlers) statusOfAll(w http.ResponseWriter, r *http.Request) error {
-	writeJSON(w, r, http.StatusOK, h.viewer.Reach(r.Context()))
+// view answers anybody with a credential, but only with what they could also read piece by piece.
+func (h viewHandlers) view(c *route.Call) error {
+	reader := h.viewer.Feed().Reader(c.MaySee)
+	if !c.Flag("watch") {
+		route.WriteJSON(c.Writer, c.Request, http.StatusOK, reader.Next(time.Now().UTC()))
+		return nil
+	}
+	view.Stream(c.Writer, c.Request, h.viewer.ViewChanged, func() (any, bool) {
+		frame := reader.Next(time.Now().UTC())
+		return frame, len(frame.Sections) > 0
+	})
 	return nil
 }
 
-func (h viewHandlers) whyAll(w http.ResponseWriter, r *http.Request) error {
-	writeJSON(w, r, http.StatusOK, h.viewer.WhyAll())
+// problems answers anybody with a credential, as view does.
+func (h viewHandlers) problems(c *route.Call) error {
+	status, err := h.statusFor(c)
+	if err != nil {
+		return route.ErrorFor(err, route.Resource("view"), "problems")
+	}
+	list := view.ProblemList{Node: status.Node, Items: status.Problems}
+	if !c.Flag("watch") {
+		route.WriteJSON(c.Writer, c.Request, http.StatusOK, list)
+		return nil
+	}
+	view.Stream(c.Writer, c.Request, h.viewer.ViewChanged, func() (any, bool) {
+		status, err := h.statusFor(c)
+		if err != nil || slices.Equal(status.Problems, list.Items) {
+			return list, false
+		}
+		list.Items = status.Problems
+		return list, true
+	})
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
 
 const (
@@ -33,11 +34,11 @@ type watchOptions struct {
 
 func watchOptionsOf(r *http.Request) (watchOptions, error) {
 	query := r.URL.Query()
-	o := watchOptions{timeout: watchMax, bookmarks: isTrue(r, "allowWatchBookmarks")}
+	o := watchOptions{timeout: watchMax, bookmarks: route.IsTrue(r, "allowWatchBookmarks")}
 	var errs field.ErrorList
 	match := query.Get("resourceVersionMatch")
 	_, said := query["sendInitialEvents"]
-	o.initial = isTrue(r, "sendInitialEvents")
+	o.initial = route.IsTrue(r, "sendInitialEvents")
 	switch {
 	case !said && match != "":
 		errs = append(errs, field.Forbidden(field.NewPath("resourceVersionMatch"),
@@ -96,7 +97,7 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, t *target) error 
 	if row := t.kind.Stored; row != nil && kinds.In(s.config.Cache.Now()).Look(row.Resource) != row {
 		return expired(cache.KindChanged(row.Resource)) // after the request came in, too early for the cache to end the watch
 	}
-	frames := &frameWriter{s: s, out: timed(w, frameTimeout), r: r, kind: t.kind, format: f, include: includeObject(r)}
+	frames := &frameWriter{s: s, out: route.Timed(w, frameTimeout), r: r, kind: t.kind, format: f, include: includeObject(r)}
 	contentType := typeJSON
 	if f.protobuf {
 		contentType = typeProtobufWatch

@@ -22,9 +22,11 @@ import (
 	"holon/crdt/state/valid"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/api/owners"
 	"holon/node/internal/kube/admission"
+	"holon/node/internal/kube/route"
 )
 
 const (
@@ -41,7 +43,7 @@ type Writer interface {
 	// Mutate performs one write and returns once it is durable here.
 	// It returns the object as stored (metadata.uid and generation filled), also
 	// before the Cache shows it.
-	Mutate(ctx context.Context, m Mutation) (cache.Object, error)
+	Mutate(ctx context.Context, m holonv1.Mutation) (cache.Object, error)
 	// DeletePod gives the slot of a derived pod a new run; a bare pod is deleted
 	// through Mutate.
 	DeletePod(ctx context.Context, namespace, name string) error
@@ -59,7 +61,7 @@ func readObject(w http.ResponseWriter, r *http.Request, t *target, warn *warning
 	if err != nil {
 		return nil, opts, err
 	}
-	body, err := readBody(w, r)
+	body, err := route.ReadBody(w, r)
 	if err != nil {
 		return nil, opts, err
 	}
@@ -207,7 +209,7 @@ func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object,
 		m["uid"], m["creationTimestamp"] = randomUID(), time.Now().UTC().Format(time.RFC3339)
 		return cache.Object{Key: named.key(), Source: untried{withGeneration(t.kind, value, nil)}}, nil
 	}
-	stored, err := s.mutate(ctx, &named, Mutation{Key: named.key(), New: value, Conditional: !opts.unconditional, Warn: warn.say})
+	stored, err := s.mutate(ctx, &named, holonv1.Mutation{Key: named.key(), New: value, Conditional: !opts.unconditional, Warn: warn.say})
 	if err == nil {
 		warnPending(stored, warn)
 	}
@@ -343,14 +345,14 @@ func clientMetadata(value, old map[string]any) map[string]any {
 }
 
 // mutate performs a write and waits until this node's readers can see it.
-func (s *Server) mutate(ctx context.Context, t *target, m Mutation) (cache.Object, error) {
+func (s *Server) mutate(ctx context.Context, t *target, m holonv1.Mutation) (cache.Object, error) {
 	m.Kind, m.Actor = t.kind.Stored, access.NameOf(ctx)
 	if err := s.forms.store(ctx, t.kind, &m); err != nil {
 		return cache.Object{}, err
 	}
 	stored, err := s.config.Backend.Mutate(ctx, m)
 	if err != nil {
-		return cache.Object{}, ofBackend(err, t.kind.GroupResource(), m.Name)
+		return cache.Object{}, route.ErrorFor(err, t.kind.GroupResource(), m.Name)
 	}
 	if m.Resource == state.Leases && m.New != nil && stored.RV != 0 {
 		return stored, nil // and not the next holder's
@@ -409,35 +411,4 @@ func randomUID() string {
 	_, _ = rand.Read(b[:]) // never fails, see crypto/rand
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
-
-// Mutation is one write of one object of class A, of a sealed kind in the clear:
-// the node seals it before it goes anywhere. The node diffs Old against
-// New field by field and writes only what changed, so that two clients that
-// change different fields never undo each other.
-type Mutation struct {
-	cache.Key
-	// Kind is the row by which the write was validated; nil: the resource's present row.
-	Kind *state.Kind
-	// UID of the object that is meant; empty: create it. A create of a name that
-	// is taken fails with ErrExists, a UID that is not there with ErrNotFound.
-	UID string
-	// Token: if not 0, the write fails with ErrConflict unless the stored object is
-	// still the one that had this token.
-	Token uint64
-	// Old and New are the object as the client saw it and as it shall be; New nil
-	// deletes, Old nil creates. Status, resourceVersion and uid in them are ignored.
-	Old, New map[string]any
-	// Status: what others may keep in the object's status (Kind.KeptStatus) is written too.
-	Status bool
-	// Cascade is what becomes of what depends on an object that is deleted. One that has
-	// finalizers afterwards is only marked, and there until they are gone.
-	Cascade state.Cascade
-	// Conditional: the client counts on being the only one whose write succeeds, as it creates a name or has given a
-	// precondition. Other nodes are then asked first, as they are for every write of a Lease.
-	Conditional bool
-	// Warn, unless it is nil, tells the client something.
-	Warn func(text string)
-	// Actor is the user name, for Events and logs.
-	Actor string
 }

@@ -1,4 +1,4 @@
-package api
+package released
 
 import (
 	"cmp"
@@ -10,40 +10,10 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/route"
 )
-
-// BackupNone is the phase of a claim that no BackupTarget is backing up, because there is none or all are suspended.
-const BackupNone = "None"
-
-// VolumeBackup is how the backups of a claim stand, over all targets.
-type VolumeBackup struct {
-	// Phase is the worst at any target: Failed, Overdue, Pending, Current, Excluded or None.
-	Phase string `json:"phase"`
-	// Message says at which target, and why, backups have failed or are overdue.
-	Message string `json:"message,omitempty"`
-	// LastGood is the newest complete backup, if there is one. It prefers one that would outlive the volume's node.
-	LastGood *LastBackup `json:"lastGood,omitempty"`
-}
-
-// LastBackup is the newest complete backup of a claim.
-type LastBackup struct {
-	Target     string    `json:"target"`
-	Time       time.Time `json:"time"`
-	AgeSeconds int64     `json:"ageSeconds"` // by cluster time
-	Bytes      int64     `json:"bytes"`      // of the volume's files at that time
-	// SameNode: the target is a directory on the node that has the volume.
-	SameNode bool `json:"sameNode,omitempty"`
-}
-
-// LostData is a claim whose data is on a node that a what-if loses.
-type LostData struct {
-	Namespace string `json:"namespace"`
-	Claim     string `json:"claim"`
-	Node      string `json:"node"`
-	// LastGood is the newest backup that is not lost with the nodes. Without one, all of the data would be gone.
-	LastGood *LastBackup `json:"lastGood,omitempty"`
-}
 
 // backupLedger is what the BackupTargets say of each claim at one moment.
 type backupLedger struct {
@@ -58,9 +28,9 @@ type backupEntry struct {
 	*state.BackupState
 }
 
-func readBackupLedger(c *cache.Cache, clock Horizon) (*backupLedger, error) {
+func readBackupLedger(c *cache.Cache, clusterTime func() (time.Time, bool)) (*backupLedger, error) {
 	l := &backupLedger{objects: c.Now(), byClaim: map[string][]backupEntry{}}
-	if now, known := clock.ClusterTime(); known {
+	if now, known := clusterTime(); known {
 		l.now = now
 	} else {
 		l.now = time.Now()
@@ -95,22 +65,22 @@ func (l *backupLedger) entries(namespace, name string) []backupEntry {
 }
 
 // newest is the last good backup that would be left without some nodes; nil if there is none.
-func (l *backupLedger) newest(entries []backupEntry, without ...string) (last *LastBackup) {
+func (l *backupLedger) newest(entries []backupEntry, without ...string) (last *holonv1.LastBackup) {
 	for _, e := range entries {
 		if good := e.LastGood; good != nil && !liesOn(e.target, without...) && (last == nil || good.Time.After(last.Time)) {
 			age := max(l.now.Sub(good.Time.Time), 0)
-			last = &LastBackup{Target: e.target.Name, Time: good.Time.UTC(), AgeSeconds: int64(age.Seconds()), Bytes: good.Bytes}
+			last = &holonv1.LastBackup{Target: e.target.Name, Time: good.Time.UTC(), AgeSeconds: int64(age.Seconds()), Bytes: good.Bytes}
 		}
 	}
 	return last
 }
 
 // backupPhases are ordered from the least to the most urgent.
-var backupPhases = []string{BackupNone, state.BackupExcluded, state.BackupCurrent, state.BackupPending, state.BackupOverdue, state.BackupFailed}
+var backupPhases = []string{holonv1.BackupNone, state.BackupExcluded, state.BackupCurrent, state.BackupPending, state.BackupOverdue, state.BackupFailed}
 
-func (l *backupLedger) backupOf(v *VolumeInfo) *VolumeBackup {
+func (l *backupLedger) backupOf(v *holonv1.VolumeInfo) *holonv1.VolumeBackup {
 	entries := l.entries(v.Namespace, v.Claim)
-	b := &VolumeBackup{Phase: BackupNone, LastGood: l.newest(entries, v.Node)}
+	b := &holonv1.VolumeBackup{Phase: holonv1.BackupNone, LastGood: l.newest(entries, v.Node)}
 	if b.LastGood == nil {
 		if b.LastGood = l.newest(entries); b.LastGood != nil {
 			b.LastGood.SameNode = true
@@ -126,9 +96,17 @@ func (l *backupLedger) backupOf(v *VolumeInfo) *VolumeBackup {
 	return b
 }
 
-// addLosses completes a what-if with the claims and the BackupTargets that are on its nodes.
-func (l *backupLedger) addLosses(w *WhatIf) error {
-	w.Data = []LostData{}
+// AddLosses completes a what-if with the claims and the BackupTargets that are on its nodes.
+func AddLosses(s *route.Server, w *holonv1.WhatIf) error {
+	l, err := readBackupLedger(s.Cache, s.ClusterTime)
+	if err != nil {
+		return err
+	}
+	return l.addLosses(w)
+}
+
+func (l *backupLedger) addLosses(w *holonv1.WhatIf) error {
+	w.Data = []holonv1.LostData{}
 	for _, o := range l.objects.List(state.Claims, "") {
 		var claim corev1.PersistentVolumeClaim
 		if err := kinds.IntoGo(o.Value(), &claim); err != nil {
@@ -136,12 +114,14 @@ func (l *backupLedger) addLosses(w *WhatIf) error {
 		}
 		// An unbound claim may have the annotation too, if its manifest comes from another cluster.
 		node := state.DataNode(claim.Annotations)
-		copied := slices.ContainsFunc(w.Replicated, func(v VolumeFate) bool { return v.Namespace == o.Namespace && v.Claim == o.Name && len(v.Left) > 0 })
+		copied := slices.ContainsFunc(w.Replicated, func(v holonv1.VolumeFate) bool {
+			return v.Namespace == o.Namespace && v.Claim == o.Name && len(v.Left) > 0
+		})
 		if claim.Status.Phase == corev1.ClaimBound && slices.Contains(w.Lose, node) && !copied {
-			w.Data = append(w.Data, LostData{o.Namespace, o.Name, node, l.newest(l.byClaim[string(claim.UID)], w.Lose...)})
+			w.Data = append(w.Data, holonv1.LostData{Namespace: o.Namespace, Claim: o.Name, Node: node, LastGood: l.newest(l.byClaim[string(claim.UID)], w.Lose...)})
 		}
 	}
-	slices.SortFunc(w.Data, func(a, b LostData) int {
+	slices.SortFunc(w.Data, func(a, b holonv1.LostData) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Claim, b.Claim))
 	})
 	for _, t := range l.targets {

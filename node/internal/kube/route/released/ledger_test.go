@@ -1,4 +1,4 @@
-package api
+package released
 
 import (
 	"encoding/json"
@@ -11,14 +11,20 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 )
 
 var ledgerNow = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 
-type stoppedClock struct{ Horizon }
+func stoppedClock() (time.Time, bool) { return ledgerNow, true }
 
-func (stoppedClock) ClusterTime() (time.Time, bool) { return ledgerNow, true }
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 // backedUp has claims on n1, each of which stands differently at the targets nas (a directory on n2), own (one on n1)
 // and old (suspended).
@@ -63,7 +69,7 @@ func backedUp(t *testing.T) *cache.Cache {
 	return c
 }
 
-func lastText(b *LastBackup) string {
+func lastText(b *holonv1.LastBackup) string {
 	if b == nil {
 		return "none"
 	}
@@ -71,13 +77,13 @@ func lastText(b *LastBackup) string {
 }
 
 func TestAVolumeShowsItsWorstPhaseAndItsBestBackup(t *testing.T) {
-	l, err := readBackupLedger(backedUp(t), stoppedClock{})
+	l, err := readBackupLedger(backedUp(t), stoppedClock)
 	check(t, err)
 	for claim, want := range map[string]string{
 		"current": "Current, nas 5h, ", "failed": "Failed, nas 30h, nas: it is full", "near": "Current, own 3h same node, ",
 		"never": "Pending, none, ", "renewed": "None, none, ", "rested": "None, old 99h, ", "deleted": "None, none, ",
 	} {
-		b := l.backupOf(&VolumeInfo{Node: "n1", Namespace: "shop", Claim: claim})
+		b := l.backupOf(&holonv1.VolumeInfo{Node: "n1", Namespace: "shop", Claim: claim})
 		if got := b.Phase + ", " + lastText(b.LastGood) + ", " + b.Message; got != want {
 			t.Errorf("%s: %q, want %q", claim, got, want)
 		}
@@ -85,7 +91,7 @@ func TestAVolumeShowsItsWorstPhaseAndItsBestBackup(t *testing.T) {
 }
 
 func TestWhatIfCountsNoBackupOnALostNode(t *testing.T) {
-	l, err := readBackupLedger(backedUp(t), stoppedClock{})
+	l, err := readBackupLedger(backedUp(t), stoppedClock)
 	check(t, err)
 	for _, c := range []struct{ lose, data, targets []string }{
 		{[]string{"n1"}, []string{"current nas 5h", "failed nas 30h", "near none", "never none", "renewed none", "rested old 99h"}, []string{"own"}},
@@ -93,7 +99,7 @@ func TestWhatIfCountsNoBackupOnALostNode(t *testing.T) {
 		{[]string{"n2"}, nil, []string{"nas"}},
 		{[]string{"n"}, nil, nil},
 	} {
-		w := WhatIf{Lose: c.lose}
+		w := holonv1.WhatIf{Lose: c.lose}
 		check(t, l.addLosses(&w))
 		var data []string
 		for _, d := range w.Data {
@@ -106,12 +112,12 @@ func TestWhatIfCountsNoBackupOnALostNode(t *testing.T) {
 }
 
 func TestWhatIfLosesNoDataThatHasACopy(t *testing.T) {
-	l, err := readBackupLedger(backedUp(t), stoppedClock{})
+	l, err := readBackupLedger(backedUp(t), stoppedClock)
 	check(t, err)
-	all := WhatIf{Lose: []string{"n1"}}
+	all := holonv1.WhatIf{Lose: []string{"n1"}}
 	check(t, l.addLosses(&all))
 	copied, lost := all.Data[0], all.Data[1]
-	w := WhatIf{Lose: all.Lose, Replicated: []VolumeFate{
+	w := holonv1.WhatIf{Lose: all.Lose, Replicated: []holonv1.VolumeFate{
 		{Namespace: copied.Namespace, Claim: copied.Claim, Left: []string{"n2"}}, {Namespace: lost.Namespace, Claim: lost.Claim},
 	}}
 	check(t, l.addLosses(&w))

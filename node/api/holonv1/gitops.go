@@ -1,4 +1,4 @@
-package api
+package holonv1
 
 // A node applies a commit by running its own program as `holon follow apply`, with a GitOrder on standard input. It prints a
 // GitOutcome. Both ends are the same build, so neither is a format that has to last.
