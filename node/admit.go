@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"holon/crdt"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/datadir"
 	"holon/node/internal/shell/object"
@@ -155,40 +155,40 @@ func (n *Node) setDoor(open bool) {
 }
 
 // CreateToken makes a join token: a record with the hash of its secret.
-func (n *Node) CreateToken(ctx context.Context, uses int, ttl time.Duration) (string, api.TokenInfo, error) {
+func (n *Node) CreateToken(ctx context.Context, uses int, ttl time.Duration) (string, holonv1.TokenInfo, error) {
 	if !n.cfg.Introduce {
-		return "", api.TokenInfo{}, fmt.Errorf("%w: this node runs with --no-introduce: create the token on another node", api.ErrInvalid)
+		return "", holonv1.TokenInfo{}, fmt.Errorf("%w: this node runs with --no-introduce: create the token on another node", holonv1.ErrInvalid)
 	}
 	id := n.cfg.Identity
 	t := cert.Token{Cluster: id.Cluster, KeyHash: cert.KeyHash(id.ClusterKey)}
 	var random [5]byte
 	if _, err := rand.Read(random[:]); err != nil {
-		return "", api.TokenInfo{}, err
+		return "", holonv1.TokenInfo{}, err
 	}
 	if _, err := rand.Read(t.Secret[:]); err != nil {
-		return "", api.TokenInfo{}, err
+		return "", holonv1.TokenInfo{}, err
 	}
 	t.ID = strings.ToLower(base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(random[:]))
 	// The deadline is on disk first: a token must not outlive its issuer's crash.
 	deadline := n.now() + ttl
 	err := n.cfg.Store.Commit([]crdt.KV{{Key: datadir.TokenPrefix + t.ID, Value: binary.BigEndian.AppendUint64(nil, uint64(deadline))}})
 	if err != nil {
-		return "", api.TokenInfo{}, fmt.Errorf("%w: %v", api.ErrNotDurable, err)
+		return "", holonv1.TokenInfo{}, fmt.Errorf("%w: %v", holonv1.ErrNotDurable, err)
 	}
 	n.tokens.mu.Lock()
 	n.tokens.deadlines[t.ID] = deadline
 	n.tokens.mu.Unlock()
 	stored := core.Token{ID: t.ID, SecretHash: cert.SecretHash(t.Secret), UsesLeft: uses, TTL: ttl, Issuer: id.Name}
 	if _, err := n.ask(ctx, core.PutToken{Token: stored}); err != nil {
-		return "", api.TokenInfo{}, object.APIError(err)
+		return "", holonv1.TokenInfo{}, object.APIError(err)
 	}
 	n.setDoor(true)
 	t.Addrs = n.mesh.DoorAddrs()
 	return t.String(), n.tokenInfo(stored), nil
 }
 
-func (n *Node) tokenInfo(t core.Token) api.TokenInfo {
-	info := api.TokenInfo{ID: t.ID, UsesLeft: t.UsesLeft, Issuer: t.Issuer, Revoked: t.Revoked, Expires: "unknown here"}
+func (n *Node) tokenInfo(t core.Token) holonv1.TokenInfo {
+	info := holonv1.TokenInfo{ID: t.ID, UsesLeft: t.UsesLeft, Issuer: t.Issuer, Revoked: t.Revoked, Expires: "unknown here"}
 	n.tokens.mu.Lock()
 	defer n.tokens.mu.Unlock()
 	if deadline, ok := n.tokens.deadlines[t.ID]; ok {
@@ -201,7 +201,7 @@ func (n *Node) tokenInfo(t core.Token) api.TokenInfo {
 }
 
 // Tokens lists the join tokens that this node knows.
-func (n *Node) Tokens(context.Context) ([]api.TokenInfo, error) {
+func (n *Node) Tokens(context.Context) ([]holonv1.TokenInfo, error) {
 	n.tokens.mu.Lock()
 	known := make([]core.Token, 0, len(n.tokens.known))
 	for _, t := range n.tokens.known {
@@ -209,7 +209,7 @@ func (n *Node) Tokens(context.Context) ([]api.TokenInfo, error) {
 	}
 	n.tokens.mu.Unlock()
 	slices.SortFunc(known, func(a, b core.Token) int { return strings.Compare(a.ID, b.ID) })
-	infos := make([]api.TokenInfo, len(known))
+	infos := make([]holonv1.TokenInfo, len(known))
 	for i, t := range known {
 		infos[i] = n.tokenInfo(t)
 	}
@@ -247,7 +247,7 @@ func (n *Node) admit(ctx context.Context, req cert.JoinRequest) (cert.JoinGrant,
 	case err != nil:
 		return cert.JoinGrant{}, cert.Refuse(cert.NotServing, err.Error())
 	}
-	grant := cert.JoinGrant{Version: cert.Version, Cluster: id.Cluster, Chain: chain, ClusterKey: id.ClusterKey, CACert: id.CACert, CAKey: id.CAKey, DataKeys: n.keys.Held()}
+	grant := cert.JoinGrant{Version: cert.Version, Cluster: id.Cluster, Chain: chain, ClusterKey: id.ClusterKey, CACert: id.CACert, CAKey: id.CAKey, DataKeys: n.security.Keys.Held()}
 	for _, m := range n.view.Load().Members {
 		if m.State == "left" || m.ShutOut {
 			continue

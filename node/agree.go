@@ -10,6 +10,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/object"
@@ -29,8 +30,6 @@ type agreer struct {
 	ask   func(context.Context, core.Op) (core.Ack, error)
 }
 
-var _ api.Agreer = backend{}
-
 // ReadLease implements api.Agreer.
 func (a agreer) ReadLease(ctx context.Context, k cache.Key) (cache.Object, bool, error) {
 	ack, err := a.ask(ctx, core.ReadLease{Key: state.MakeKey(k.Resource, k.Namespace, k.Name)})
@@ -38,7 +37,7 @@ func (a agreer) ReadLease(ctx context.Context, k cache.Key) (cache.Object, bool,
 	case err != nil || ack.Agreement != core.Voted:
 		return cache.Object{}, false, object.APIError(err)
 	case ack.Lease == nil:
-		return cache.Object{}, true, api.ErrNotFound
+		return cache.Object{}, true, holonv1.ErrNotFound
 	}
 	o, err := votedLease(a.cache, &ack)
 	return o, true, err
@@ -65,7 +64,7 @@ func votedLease(c *cache.Cache, ack *core.Ack) (cache.Object, error) {
 }
 
 // warnOf tells the client of a write what it cannot rely on.
-func warnOf(m *api.Mutation, op *core.Mutate, agreement core.Agreement) {
+func warnOf(m *holonv1.Mutation, op *core.Mutate, agreement core.Agreement) {
 	if m.Warn == nil || agreement == core.Voted {
 		return
 	}

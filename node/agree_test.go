@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/p2p"
 	"holon/runtime/guard"
@@ -31,10 +31,10 @@ func TestCreatesOnThreeNodesHaveOneWinner(t *testing.T) {
 			var clients sync.WaitGroup
 			for i, m := range c.nodes {
 				key := cache.Key{Resource: resource, Namespace: "default", Name: "contested"}
-				clients.Go(func() { _, errs[i] = m.Mutate(t.Context(), api.Mutation{Key: key, New: value, Conditional: true}) })
+				clients.Go(func() { _, errs[i] = m.Mutate(t.Context(), holonv1.Mutation{Key: key, New: value, Conditional: true}) })
 			}
 			clients.Wait()
-			if won := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return errors.Is(err, api.ErrExists) }); len(won) != 1 || won[0] != nil {
+			if won := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return errors.Is(err, holonv1.ErrExists) }); len(won) != 1 || won[0] != nil {
 				t.Errorf("%s: %v", resource, errs)
 			}
 		}
@@ -48,7 +48,7 @@ func TestALeaseIsALockFromThreeMembersOn(t *testing.T) {
 			defer c.close()
 			time.Sleep(3 * time.Second)
 			m, key, warned := c.nodes[1], cache.Key{Resource: state.Leases, Namespace: "default", Name: "leader"}, ""
-			made, err := m.Mutate(t.Context(), api.Mutation{Key: key, New: leaseOf("a"), Warn: func(text string) { warned += text }})
+			made, err := m.Mutate(t.Context(), holonv1.Mutation{Key: key, New: leaseOf("a"), Warn: func(text string) { warned += text }})
 			if shown, _ := m.cfg.Cache.Get(key); err != nil || made.RV != shown.RV || strings.Contains(warned, "no lock") != (members == 2) {
 				t.Fatalf("%d members: version %d, shown is %d, warning %q: %v", members, made.RV, shown.RV, warned, err)
 			}
@@ -57,8 +57,8 @@ func TestALeaseIsALockFromThreeMembersOn(t *testing.T) {
 					c.net.Partition([]p2p.PeerID{m.id.Peer()}, []p2p.PeerID{other.id.Peer()})
 				}
 			}
-			_, err = m.Mutate(t.Context(), api.Mutation{Key: key, UID: cache.UIDOf(made.Value()), Old: made.Value(), New: leaseOf("b")})
-			if members == 2 && err != nil || members == 3 && !errors.Is(err, api.ErrNoQuorum) {
+			_, err = m.Mutate(t.Context(), holonv1.Mutation{Key: key, UID: cache.UIDOf(made.Value()), Old: made.Value(), New: leaseOf("b")})
+			if members == 2 && err != nil || members == 3 && !errors.Is(err, holonv1.ErrNoQuorum) {
 				t.Errorf("%d members, cut off: %v", members, err)
 			}
 		})

@@ -11,9 +11,9 @@ import (
 
 	"holon/crdt/snapshot"
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/backup/vault"
 )
 
@@ -28,7 +28,7 @@ func TestABackupOfTheObjectsHasTheDataKeysAndNoOthers(t *testing.T) {
 		defer c.close()
 		ctx, m, key := t.Context(), c.nodes[0], cache.Key{Resource: state.BackupTargets, Name: "nas"}
 		must(t, m.create(state.Secrets, "nas", map[string]any{"data": map[string]any{state.BackupPassword: base64.StdEncoding.EncodeToString([]byte("open sesame"))}}))
-		_, err := m.Mutate(ctx, api.Mutation{Key: key, New: map[string]any{"spec": map[string]any{
+		_, err := m.Mutate(ctx, holonv1.Mutation{Key: key, New: map[string]any{"spec": map[string]any{
 			"url": "dir:n2:" + dir, "secretRef": map[string]any{"namespace": "default", "name": "nas"},
 		}}})
 		must(t, err)
@@ -38,7 +38,7 @@ func TestABackupOfTheObjectsHasTheDataKeysAndNoOthers(t *testing.T) {
 			return ok && state.Convert(o.Value(), &shown) == nil && shown.Status.Objects.Phase == state.BackupCurrent
 		})
 
-		v, err := m.vault.OpenTarget("nas")
+		v, err := m.backup.Vaults.OpenTarget("nas")
 		must(t, err)
 		defer v.Close()
 		r, err := v.Repository(ctx, vault.Place{Cluster: testCluster})

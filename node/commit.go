@@ -144,7 +144,7 @@ func (n *Node) persist(ctx context.Context, b batch) bool {
 	for {
 		began := n.now()
 		err := datadir.CommitParts(n.cfg.Store, &b.persist)
-		n.metrics.CountCommit(len(b.changed), n.now()-began, err)
+		n.monitor.Metrics.CountCommit(len(b.changed), n.now()-began, err)
 		if err == nil {
 			reshow()
 			if n.disk.failing.Swap(nil) != nil {
@@ -160,7 +160,7 @@ func (n *Node) persist(ctx context.Context, b batch) bool {
 			reshow = n.showDiskFailure(text)
 		}
 		n.asks.failAll(b.acks, fmt.Errorf("%w: %v", errNotDurable, err))
-		n.reserve.MakeRoom(ctx, b.expendable)
+		n.volume.Reserve.MakeRoom(ctx, b.expendable)
 		select {
 		case <-ctx.Done():
 			return false
@@ -201,32 +201,32 @@ func (n *Node) release(ctx context.Context, b batch) {
 	for _, e := range b.send {
 		n.send(e)
 	}
-	n.disks.Order(b.disks)
-	n.explain.NoteMembers(b.view)
+	n.volume.Disks.Order(b.disks)
+	n.monitor.Explainer.NoteMembers(b.view)
 	before := n.cfg.Cache.Now()
 	n.projection.Apply(b.changed, b.derived)
-	n.traffic.Tell(b.carry)
+	n.traffic.Carrier.Tell(b.carry)
 	if b.view != nil {
 		n.view.Store(b.view)
 		n.noteEviction(b.view)
 	}
-	n.explain.NoteBatch(b.why, b.changed, b.view != nil, before)
-	n.reserve.Stored(b.expendable)
+	n.monitor.Explainer.NoteBatch(b.why, b.changed, b.view != nil, before)
+	n.volume.Reserve.Stored(b.expendable)
 	n.asks.answer(b.acks)
 	for _, o := range b.run {
-		n.worker.Execute(ctx, o)
+		n.pods.Worker.Execute(ctx, o)
 	}
 	for _, h := range b.hooks {
-		n.worker.Hook(ctx, h)
+		n.pods.Worker.Hook(ctx, h)
 	}
 	for _, o := range b.copies {
-		n.backup.Order(o)
+		n.snapshot.Order(o)
 	}
 	for _, o := range b.moves {
-		n.mover.Order(ctx, o)
+		n.volume.Mover.Order(ctx, o)
 	}
 	for _, o := range b.backups {
-		n.saver.Order(ctx, o)
+		n.backup.Saver.Order(ctx, o)
 	}
 	for _, f := range b.facts {
 		if n.events.Record(f); f.Reason == state.MergedReason {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/p2p"
 )
@@ -27,7 +27,7 @@ func (m *member) edit(t *testing.T, k cache.Key, change func(value map[string]an
 	}
 	change(after)
 	uid := before.Value()["metadata"].(map[string]any)["uid"].(string)
-	if _, err := m.Mutate(t.Context(), api.Mutation{Key: k, UID: uid, Old: before.Value(), New: after}); err != nil {
+	if _, err := m.Mutate(t.Context(), holonv1.Mutation{Key: k, UID: uid, Old: before.Value(), New: after}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -84,10 +84,10 @@ func TestConflictsAreListedAndSettledOnAnyNode(t *testing.T) {
 			}
 		}
 		lost := strings.Trim(string(first.Losers[0].Value), `"`)
-		if err := c.nodes[2].Settle(t.Context(), k, "data.b", 0); !errors.Is(err, api.ErrNotFound) {
+		if err := c.nodes[2].Settle(t.Context(), k, "data.b", 0); !errors.Is(err, holonv1.ErrNotFound) {
 			t.Errorf("a field without a conflict: %v", err)
 		}
-		if err := c.nodes[2].Settle(t.Context(), k, "data.a", 1); !errors.Is(err, api.ErrNotFound) {
+		if err := c.nodes[2].Settle(t.Context(), k, "data.a", 1); !errors.Is(err, holonv1.ErrNotFound) {
 			t.Errorf("a value that nobody wrote: %v", err)
 		}
 		if err := c.nodes[2].Settle(t.Context(), k, "data.a", 0); err != nil {

@@ -11,9 +11,9 @@ import (
 	"testing/synctest"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/shell/object"
 )
 
@@ -37,7 +37,7 @@ func (m *member) snapshotShown(name string) (uid, phase string, said map[string]
 
 func (m *member) askForCopies(name string) {
 	m.c.t.Helper()
-	_, err := m.Mutate(m.c.t.Context(), api.Mutation{Key: cache.Key{Resource: state.Snapshots, Name: name}, New: map[string]any{"spec": map[string]any{}}})
+	_, err := m.Mutate(m.c.t.Context(), holonv1.Mutation{Key: cache.Key{Resource: state.Snapshots, Name: name}, New: map[string]any{"spec": map[string]any{}}})
 	if err != nil {
 		m.c.t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func (m *member) askForCopies(name string) {
 func (m *member) forgetCopies(name string) {
 	m.c.t.Helper()
 	uid, _, _ := m.snapshotShown(name)
-	if _, err := m.Mutate(m.c.t.Context(), api.Mutation{Key: cache.Key{Resource: state.Snapshots, Name: name}, UID: uid}); err != nil {
+	if _, err := m.Mutate(m.c.t.Context(), holonv1.Mutation{Key: cache.Key{Resource: state.Snapshots, Name: name}, UID: uid}); err != nil {
 		m.c.t.Fatal(err)
 	}
 }
@@ -78,7 +78,7 @@ func TestEveryNodeKeepsACopy(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got bytes.Buffer
-		q := api.SnapshotQuery{Name: "s", UID: uid, Nodes: []string{"n2"}, Actor: access.Owner}
+		q := holonv1.SnapshotQuery{Name: "s", UID: uid, Nodes: []string{"n2"}, Actor: access.Owner}
 		if err := first.SnapshotData(t.Context(), q, &got); err != nil || !bytes.Equal(got.Bytes(), want) {
 			t.Errorf("n1 hands on %d bytes of %d that n2 has: %v", got.Len(), len(want), err)
 		}
@@ -90,7 +90,7 @@ func TestEveryNodeKeepsACopy(t *testing.T) {
 			t.Errorf("%v %v", info, err)
 		}
 		q.Actor = access.Actor{User: "ann"}
-		if err := first.SnapshotData(t.Context(), q, &got); !errors.Is(err, api.ErrDenied) {
+		if err := first.SnapshotData(t.Context(), q, &got); !errors.Is(err, holonv1.ErrDenied) {
 			t.Errorf("n2 lets somebody without rights read its copy: %v", err)
 		}
 
@@ -114,7 +114,7 @@ func TestEveryNodeKeepsACopy(t *testing.T) {
 		second.up()
 		c.await("n2 has removed its copy", func() bool { return len(second.copies()) == 0 })
 		q.Actor = access.Owner
-		if err := first.SnapshotData(t.Context(), q, &got); !errors.Is(err, api.ErrNotFound) {
+		if err := first.SnapshotData(t.Context(), q, &got); !errors.Is(err, holonv1.ErrNotFound) {
 			t.Errorf("a copy that is gone: %v", err)
 		}
 		c.close()

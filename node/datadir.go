@@ -3,8 +3,14 @@ package node
 import (
 	"crypto/ed25519"
 	"io/fs"
+	"slices"
 
+	"holon/node/internal/gitops"
+	"holon/node/internal/images"
+	"holon/node/internal/monitor"
+	"holon/node/internal/pods"
 	"holon/node/internal/shell/datadir"
+	"holon/node/internal/snapshot"
 )
 
 // The data directory, as programs that make, back up and remove nodes see it. Package internal/datadir has the details.
@@ -26,7 +32,7 @@ type (
 // Names in the data directory.
 const (
 	StateDir     = datadir.StateDir
-	SnapshotsDir = datadir.SnapshotsDir
+	SnapshotsDir = snapshot.Dir
 	MarkFile     = datadir.MarkFile
 	KnownFile    = datadir.KnownFile
 	ChoiceFile   = datadir.ChoiceFile
@@ -80,7 +86,9 @@ func Dismissed(dir string) (*Identity, string, error) { return datadir.Dismissed
 func LoadRuntimeChoice(dir string) (RuntimeChoice, error) { return datadir.LoadRuntimeChoice(dir) }
 
 // Files names what a node itself keeps in its data directory, the identity last.
-func Files() []string { return datadir.Files() }
+func Files() []string {
+	return slices.Concat(snapshot.Files, images.Files, gitops.Files, pods.Files, monitor.Files, datadir.Files())
+}
 
 // WriteFile replaces a file atomically and durably.
 func WriteFile(path string, data []byte, mode fs.FileMode) error {

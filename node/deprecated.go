@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/api/view"
 )
@@ -19,121 +19,121 @@ func (n *Node) Events(ctx context.Context, namespace string) (events []map[strin
 }
 
 // Deprecated: use Backend().Usage.
-func (n *Node) Usage(ctx context.Context, q api.UsageQuery) (usage []api.NodeUsage, missing []string, err error) {
+func (n *Node) Usage(ctx context.Context, q holonv1.UsageQuery) (usage []holonv1.NodeUsage, missing []string, err error) {
 	return n.meter.Usage(ctx, q)
 }
 
 // Deprecated: use Backend().Volumes.
-func (n *Node) Volumes(ctx context.Context) (api.VolumeList, error) {
-	return n.volumes.Volumes(ctx)
+func (n *Node) Volumes(ctx context.Context) (holonv1.VolumeList, error) {
+	return n.volume.Service.Volumes(ctx)
 }
 
 // Deprecated: use Backend().RemoveVolume.
 func (n *Node) RemoveVolume(ctx context.Context, node, volume string) error {
-	return n.volumes.RemoveVolume(ctx, node, volume)
+	return n.volume.Service.RemoveVolume(ctx, node, volume)
 }
 
 // Deprecated: use Backend().AbandonVolume.
 func (n *Node) AbandonVolume(ctx context.Context, namespace, name string, force bool) error {
-	return n.volumes.AbandonVolume(ctx, namespace, name, force)
+	return n.volume.Service.AbandonVolume(ctx, namespace, name, force)
 }
 
 // Deprecated: use Backend().Open.
 func (n *Node) Open(o cache.Object) (cache.Object, error) {
-	return n.keys.Open(o)
+	return n.security.Keys.Open(o)
 }
 
 // Deprecated: use Backend().RotateDataKey.
 func (n *Node) RotateDataKey(ctx context.Context) (string, error) {
-	return n.keys.RotateDataKey(ctx)
+	return n.security.Keys.RotateDataKey(ctx)
 }
 
 // Deprecated: use Backend().DataKeys.
-func (n *Node) DataKeys(ctx context.Context) ([]api.DataKeyInfo, error) {
-	return n.keys.DataKeys(ctx)
+func (n *Node) DataKeys(ctx context.Context) ([]holonv1.DataKeyInfo, error) {
+	return n.security.Keys.DataKeys(ctx)
 }
 
 // Deprecated: use Backend().SnapshotData.
-func (n *Node) SnapshotData(ctx context.Context, q api.SnapshotQuery, w io.Writer) error {
-	return n.sessions.SnapshotData(ctx, q, w)
+func (n *Node) SnapshotData(ctx context.Context, q holonv1.SnapshotQuery, w io.Writer) error {
+	return n.pods.Sessions.SnapshotData(ctx, q, w)
 }
 
 // Deprecated: use Backend().Logs.
-func (n *Node) Logs(ctx context.Context, namespace, pod string, opts api.LogOptions, w io.Writer) error {
-	return n.sessions.Logs(ctx, namespace, pod, opts, w)
+func (n *Node) Logs(ctx context.Context, namespace, pod string, opts holonv1.LogOptions, w io.Writer) error {
+	return n.pods.Sessions.Logs(ctx, namespace, pod, opts, w)
 }
 
 // Deprecated: use Backend().Exec.
-func (n *Node) Exec(ctx context.Context, namespace, pod, container string, command []string, s api.Stream) (int, error) {
-	return n.sessions.Exec(ctx, namespace, pod, container, command, s)
+func (n *Node) Exec(ctx context.Context, namespace, pod, container string, command []string, s holonv1.Stream) (int, error) {
+	return n.pods.Sessions.Exec(ctx, namespace, pod, container, command, s)
 }
 
 // Deprecated: use Backend().Attach.
-func (n *Node) Attach(ctx context.Context, namespace, pod, container string, s api.Stream) error {
-	return n.sessions.Attach(ctx, namespace, pod, container, s)
+func (n *Node) Attach(ctx context.Context, namespace, pod, container string, s holonv1.Stream) error {
+	return n.pods.Sessions.Attach(ctx, namespace, pod, container, s)
 }
 
 // Deprecated: use Backend().PortForward.
-func (n *Node) PortForward(ctx context.Context, namespace, pod string, port int, s api.Stream) error {
-	return n.sessions.PortForward(ctx, namespace, pod, port, s)
+func (n *Node) PortForward(ctx context.Context, namespace, pod string, port int, s holonv1.Stream) error {
+	return n.pods.Sessions.PortForward(ctx, namespace, pod, port, s)
 }
 
 // Deprecated: use Backend().Snapshot.
 func (n *Node) Snapshot(ctx context.Context, w io.Writer) error {
-	return n.backup.Snapshot(ctx, w)
+	return n.snapshot.Snapshot(ctx, w)
 }
 
 // Deprecated: use Backend().Images.
-func (n *Node) Images(ctx context.Context, node string) (api.ImageList, error) {
+func (n *Node) Images(ctx context.Context, node string) (holonv1.ImageList, error) {
 	return n.images.Images(ctx, node)
 }
 
 // Deprecated: use Backend().LoadImage.
-func (n *Node) LoadImage(ctx context.Context, archive io.Reader, sum func() string, progress func(string)) (infos []api.ImageInfo, err error) {
+func (n *Node) LoadImage(ctx context.Context, archive io.Reader, sum func() string, progress func(string)) (infos []holonv1.ImageInfo, err error) {
 	return n.images.LoadImage(ctx, archive, sum, progress)
 }
 
 // Deprecated: use Backend().CopyImage.
-func (n *Node) CopyImage(ctx context.Context, c api.ImageCopy, progress func(string)) error {
+func (n *Node) CopyImage(ctx context.Context, c holonv1.ImageCopy, progress func(string)) error {
 	return n.images.CopyImage(ctx, c, progress)
 }
 
 // Deprecated: use Backend().Why.
-func (n *Node) Why(ctx context.Context, k cache.Key) (api.Why, error) {
-	return n.explain.Why(ctx, k)
+func (n *Node) Why(ctx context.Context, k cache.Key) (holonv1.Why, error) {
+	return n.monitor.Explainer.Why(ctx, k)
 }
 
 // Deprecated: use Backend().Status.
-func (n *Node) Status(ctx context.Context) (api.ClusterStatus, error) {
-	return n.explain.Status(ctx)
+func (n *Node) Status(ctx context.Context) (holonv1.ClusterStatus, error) {
+	return n.monitor.Explainer.Status(ctx)
 }
 
 // Deprecated: use Backend().Unheard.
-func (n *Node) Unheard() (list []api.Unheard) {
-	return n.explain.Unheard()
+func (n *Node) Unheard() (list []holonv1.Unheard) {
+	return n.monitor.Explainer.Unheard()
 }
 
 // Deprecated: use Backend().Feed.
 func (n *Node) Feed() *view.Feed {
-	return n.explain.Feed()
+	return n.monitor.Explainer.Feed()
 }
 
 // Deprecated: use Backend().ViewChanged.
 func (n *Node) ViewChanged() <-chan struct{} {
-	return n.explain.ViewChanged()
+	return n.monitor.Explainer.ViewChanged()
 }
 
 // Deprecated: use Backend().WhyAll.
 func (n *Node) WhyAll() view.WhyList {
-	return n.explain.WhyAll()
+	return n.monitor.Explainer.WhyAll()
 }
 
 // Deprecated: use Backend().Reach.
 func (n *Node) Reach(ctx context.Context) view.ReachList {
-	return n.explain.Reach(ctx)
+	return n.monitor.Explainer.Reach(ctx)
 }
 
 // Deprecated: use Backend().Conflicts.
 func (n *Node) Conflicts(ctx context.Context) ([]kinds.ConflictSpec, error) {
-	return n.explain.Conflicts(ctx)
+	return n.monitor.Explainer.Conflicts(ctx)
 }

@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"time"
 
 	"holon/node/core"
+	"holon/node/internal/pods"
 	"holon/node/internal/pods/devices"
-	"holon/node/internal/shell/datadir"
-	"holon/node/internal/volume/nfs"
 	"holon/runtime"
 )
 
@@ -30,6 +28,4 @@ func DeviceFinder(root string, declared []string, log *slog.Logger) (func(*runti
 }
 
 // UnmountShares unmounts the NFS volumes of a data directory whose pods have all stopped.
-func UnmountShares(ctx context.Context, dir string) error { return sharesIn(dir).Sweep(ctx, nil) }
-
-func sharesIn(dir string) *nfs.Mounter { return nfs.New(filepath.Join(dir, datadir.SharesDir)) }
+func UnmountShares(ctx context.Context, dir string) error { return pods.SharesIn(dir).Sweep(ctx, nil) }

@@ -4,14 +4,14 @@ import (
 	"context"
 	"slices"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/object"
 )
 
 // EvictMember ends the membership of another node for good.
-func (n *Node) EvictMember(ctx context.Context, member string, e api.MemberEviction) error {
+func (n *Node) EvictMember(ctx context.Context, member string, e holonv1.MemberEviction) error {
 	_, err := n.ask(ctx, core.EvictMember{Member: member, Gone: e.Gone, Force: e.Force})
 	return object.APIError(err)
 }

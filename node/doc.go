@@ -12,7 +12,6 @@
 // go on and fill the next. Everything that a batch lets out follows its sync.
 // Reads never enter the loop. Byte streams (logs, exec) bypass it.
 //
-// Node itself has the loop, the committer, admission and writes. Everything else is a
-// part: a package under internal with its own state. parts.go makes them, in the order
-// in which they may use each other.
+// Node itself has the loop, the committer, admission and writes. Everything else belongs to a
+// feature: a folder under internal that builds its own parts. parts.go lists the features.
 package node

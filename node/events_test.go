@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
@@ -55,14 +55,14 @@ func TestAnyNodeWritesEvents(t *testing.T) {
 		n1, n2, n3 := c.nodes[0], c.nodes[1], c.nodes[2]
 		write := func(m *member, key cache.Key, uid string, value map[string]any) {
 			t.Helper()
-			if _, err := m.Mutate(t.Context(), api.Mutation{Key: key, UID: uid, New: value}); err != nil {
+			if _, err := m.Mutate(t.Context(), holonv1.Mutation{Key: key, UID: uid, New: value}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		key, value := noteOf("e", "operator")
 		value["count"] = int64(1)
 		write(n1, key, "", value)
-		if _, err := n1.Mutate(t.Context(), api.Mutation{Key: key, New: value}); !errors.Is(err, api.ErrExists) {
+		if _, err := n1.Mutate(t.Context(), holonv1.Mutation{Key: key, New: value}); !errors.Is(err, holonv1.ErrExists) {
 			t.Errorf("made twice: %v", err)
 		}
 		n2.sees("e", func(e map[string]any) bool { return fmt.Sprint(e["count"]) == "1" })

@@ -21,8 +21,8 @@ import (
 	"holon/crdt"
 	"holon/crdt/seal"
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/p2p"
 	"holon/p2p/cert"
@@ -437,7 +437,7 @@ func (m *member) readyPods() []string {
 }
 
 func (m *member) create(resource, name string, value map[string]any) error {
-	_, err := m.Mutate(m.c.t.Context(), api.Mutation{Key: cache.Key{Resource: resource, Namespace: "default", Name: name}, New: value})
+	_, err := m.Mutate(m.c.t.Context(), holonv1.Mutation{Key: cache.Key{Resource: resource, Namespace: "default", Name: name}, New: value})
 	return err
 }
 

@@ -17,6 +17,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/monitor"
 	"holon/node/internal/monitor/explain"
 	"holon/node/internal/shell/peers"
 	"holon/node/internal/shell/projection"
@@ -40,7 +41,7 @@ func newBare(t rapid.TB, name string, load func(string, func(string, []byte) err
 		t.Fatal(err)
 	}
 	n := &Node{cfg: Config{Cache: cache.New(1, 1, nil), Logger: slog.New(slog.DiscardHandler)}}
-	n.log, n.explain = n.cfg.Logger, explain.New(explain.Config{Cache: n.cfg.Cache, Peers: peers.New(peers.Config{})})
+	n.log, n.monitor = n.cfg.Logger, &monitor.Parts{Explainer: explain.New(explain.Config{Cache: n.cfg.Cache, Peers: peers.New(peers.Config{})})}
 	n.projection = projection.New(n.cfg.Cache, n.log, n.follow)
 	return &bare{Node: n, core: c}
 }

@@ -13,8 +13,8 @@ import (
 	apiruntime "k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/p2p"
 	"holon/runtime/runtimetest"
 )
@@ -30,7 +30,7 @@ func (m *member) leaveFree(free int64) {
 
 func (m *member) pullImages(names ...string) {
 	for _, name := range names {
-		if err := m.images.PullImage(m.c.t.Context(), api.ImagePull{Name: name}, func(string) {}); err != nil {
+		if err := m.images.PullImage(m.c.t.Context(), holonv1.ImagePull{Name: name}, func(string) {}); err != nil {
 			m.c.t.Fatal(err)
 		}
 	}
@@ -40,7 +40,7 @@ func (m *member) pullImages(names ...string) {
 func (m *member) loadEverywhere(name string) {
 	archive, ctx := runtimetest.ImageArchive("", []byte("built as "+name), name), m.c.t.Context()
 	_, err := m.LoadImage(ctx, bytes.NewReader(archive), func() string { return fmt.Sprintf("%x", sha256.Sum256(archive)) }, func(string) {})
-	if err := errors.Join(err, m.CopyImage(ctx, api.ImageCopy{Name: name}, func(string) {})); err != nil {
+	if err := errors.Join(err, m.CopyImage(ctx, holonv1.ImageCopy{Name: name}, func(string) {})); err != nil {
 		m.c.t.Fatal(err)
 	}
 }
@@ -50,7 +50,7 @@ func (m *member) rewrite(key cache.Key, change func(map[string]any)) {
 	o, _ := m.cfg.Cache.Get(key)
 	after := apiruntime.DeepCopyJSON(o.Value())
 	change(after)
-	if _, err := m.Mutate(m.c.t.Context(), api.Mutation{Key: key, UID: cache.UIDOf(after), Old: o.Value(), New: after}); err != nil {
+	if _, err := m.Mutate(m.c.t.Context(), holonv1.Mutation{Key: key, UID: cache.UIDOf(after), Old: o.Value(), New: after}); err != nil {
 		m.c.t.Fatal(err)
 	}
 }
@@ -172,7 +172,7 @@ func TestImageRemoval(t *testing.T) {
 		a := c.nodes[0]
 		remove := func(name, node string, force bool, want string) {
 			t.Helper()
-			done, err := a.images.RemoveImage(t.Context(), api.ImageRemoval{Name: name, Node: node, Force: force})
+			done, err := a.images.RemoveImage(t.Context(), holonv1.ImageRemoval{Name: name, Node: node, Force: force})
 			if got := fmt.Sprintf("%q, silent %v, %v, left on %v", done.Objections, done.Silent, err, c.having(name)); !strings.Contains(got, want) {
 				t.Errorf("rm %s from %q: %s; %+v", name, node, got, done.Items)
 			}
@@ -181,7 +181,7 @@ func TestImageRemoval(t *testing.T) {
 			m.image.SetRegistry(map[string][]byte{"public:1": []byte("public")})
 		}
 		c.nodes[1].pullImages("public:1")
-		if err := a.CopyImage(t.Context(), api.ImageCopy{Name: "public:1"}, func(string) {}); err != nil {
+		if err := a.CopyImage(t.Context(), holonv1.ImageCopy{Name: "public:1"}, func(string) {}); err != nil {
 			t.Fatal(err)
 		}
 		remove("public:1", "n2", false, "left on [n1 n3]")
@@ -196,7 +196,7 @@ func TestImageRemoval(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.await("it runs", func() bool { return len(a.readyPods()) == 1 })
-		if list, err := a.Images(t.Context(), ""); err != nil || list.Items[0].NamedBy != "deployment/web" || list.Items[0].Origin != api.ImageLoaded {
+		if list, err := a.Images(t.Context(), ""); err != nil || list.Items[0].NamedBy != "deployment/web" || list.Items[0].Origin != holonv1.ImageLoaded {
 			t.Errorf("%+v, %v", list, err)
 		}
 		remove("web:1", "n2", false, `["deployment/web names it"]`)

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/image"
 	"holon/node/internal/shell/object"
@@ -218,7 +218,7 @@ func TestImagesKeepToTheirArchitecture(t *testing.T) {
 				t.Errorf("%s has %v, %v", m.id.Name, have, err)
 			}
 		}
-		if err := c.nodes[0].CopyImage(t.Context(), api.ImageCopy{Name: "copied:1"}, func(string) {}); err != nil {
+		if err := c.nodes[0].CopyImage(t.Context(), holonv1.ImageCopy{Name: "copied:1"}, func(string) {}); err != nil {
 			t.Error(err)
 		}
 		if have := c.having("copied:1"); !slices.Equal(have, []string{"n1", "n3"}) {
@@ -352,7 +352,7 @@ func cordon(t *testing.T, m *member) {
 	after := object.Copy(before)
 	after["spec"] = map[string]any{"unschedulable": true}
 	meta, _ := before["metadata"].(map[string]any)
-	if _, err := m.Mutate(t.Context(), api.Mutation{Key: key, UID: fmt.Sprint(meta["uid"]), Old: before, New: after}); err != nil {
+	if _, err := m.Mutate(t.Context(), holonv1.Mutation{Key: key, UID: fmt.Sprint(meta["uid"]), Old: before, New: after}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -361,7 +361,7 @@ func (m *member) remove(resource, name string) error {
 	key := cache.Key{Resource: resource, Namespace: "default", Name: name}
 	o, _ := m.cfg.Cache.Get(key)
 	meta, _ := o.Value()["metadata"].(map[string]any)
-	_, err := m.Mutate(m.c.t.Context(), api.Mutation{Key: key, UID: fmt.Sprint(meta["uid"]), Old: o.Value()})
+	_, err := m.Mutate(m.c.t.Context(), holonv1.Mutation{Key: key, UID: fmt.Sprint(meta["uid"]), Old: o.Value()})
 	return err
 }
 
@@ -411,10 +411,10 @@ func TestImagesOfTheAPI(t *testing.T) {
 			t.Fatal(err)
 		}
 		text := archive.Bytes()
-		load := func(sum string) ([]api.ImageInfo, error) {
+		load := func(sum string) ([]holonv1.ImageInfo, error) {
 			return a.LoadImage(ctx, bytes.NewReader(text), func() string { return sum }, func(string) {})
 		}
-		if _, err := load("other"); !errors.Is(err, api.ErrInvalid) {
+		if _, err := load("other"); !errors.Is(err, holonv1.ErrInvalid) {
 			t.Fatal(err)
 		}
 		loaded, err := load(fmt.Sprintf("%x", sha256.Sum256(text)))
@@ -429,17 +429,17 @@ func TestImagesOfTheAPI(t *testing.T) {
 			defer mu.Unlock()
 			said = append(said, text)
 		}
-		if err := a.CopyImage(ctx, api.ImageCopy{Name: "app:1"}, say); err != nil || len(said) < 3 {
+		if err := a.CopyImage(ctx, holonv1.ImageCopy{Name: "app:1"}, say); err != nil || len(said) < 3 {
 			t.Fatal(err, said)
 		}
 		list, err := a.Images(ctx, "")
 		if err != nil || len(list.Items) != 1 || !slices.Equal(list.Items[0].Nodes, []string{"n1", "n2", "n3"}) || !slices.Equal(list.Items[0].Names, []string{"app:1"}) || len(list.Silent) > 0 {
 			t.Fatalf("%+v, %v", list, err)
 		}
-		if err := a.CopyImage(ctx, api.ImageCopy{Name: "nowhere:1"}, say); err == nil || !strings.Contains(err.Error(), "no live node has it") {
+		if err := a.CopyImage(ctx, holonv1.ImageCopy{Name: "nowhere:1"}, say); err == nil || !strings.Contains(err.Error(), "no live node has it") {
 			t.Fatal(err)
 		}
-		if _, err := a.Images(ctx, "n9"); !errors.Is(err, api.ErrNotFound) {
+		if _, err := a.Images(ctx, "n9"); !errors.Is(err, holonv1.ErrNotFound) {
 			t.Fatal(err)
 		}
 		c.net.Partition([]p2p.PeerID{c.nodes[2].id.Peer()}, peersOf(c.nodes[:2]))
@@ -448,21 +448,21 @@ func TestImagesOfTheAPI(t *testing.T) {
 			return err == nil && slices.Equal(list.Silent, []string{"n3"})
 		})
 		c.await("a copy there fails", func() bool {
-			err := a.CopyImage(ctx, api.ImageCopy{Name: "app:1", Nodes: []string{"n3"}}, say)
+			err := a.CopyImage(ctx, holonv1.ImageCopy{Name: "app:1", Nodes: []string{"n3"}}, say)
 			return err != nil && strings.Contains(err.Error(), "not copied to n3: n3 cannot be reached")
 		})
 	})
 	imageCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.nodes[0].free.Store(image.Reserve)
 		_, err := c.nodes[0].LoadImage(t.Context(), strings.NewReader("an archive"), func() string { return "" }, func(string) {})
-		if !errors.Is(err, api.ErrNoRoom) || !strings.Contains(err.Error(), "1.1 GB must stay free") {
+		if !errors.Is(err, holonv1.ErrNoRoom) || !strings.Contains(err.Error(), "1.1 GB must stay free") {
 			t.Errorf("a full disk: %v", err)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		defer c.close()
-		if _, err := c.nodes[0].Images(t.Context(), ""); !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), "plain host processes") {
+		if _, err := c.nodes[0].Images(t.Context(), ""); !errors.Is(err, holonv1.ErrInvalid) || !strings.Contains(err.Error(), "plain host processes") {
 			t.Errorf("a node without images: %v", err)
 		}
 	})

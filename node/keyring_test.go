@@ -11,8 +11,8 @@ import (
 
 	"holon/crdt/seal"
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/p2p"
@@ -49,7 +49,7 @@ func (c *cluster) agreeOnKeys(n int) {
 	c.t.Helper()
 	c.await("every node has all data keys and agrees on the newest", func() bool {
 		return !slices.ContainsFunc(c.nodes, func(m *member) bool {
-			return len(m.keys.Held()) != n || m.newestOf() != c.nodes[0].newestOf()
+			return len(m.security.Keys.Held()) != n || m.newestOf() != c.nodes[0].newestOf()
 		})
 	})
 }
@@ -207,11 +207,11 @@ func TestTheFirstKeyOfAnOlderCluster(t *testing.T) {
 		for _, m := range c.nodes {
 			m.up()
 		}
-		if err := c.nodes[0].create(state.Secrets, "s", secret(map[string]string{"a": planted})); !errors.Is(err, api.ErrSealed) {
+		if err := c.nodes[0].create(state.Secrets, "s", secret(map[string]string{"a": planted})); !errors.Is(err, holonv1.ErrSealed) {
 			t.Errorf("a secret without any key: %v", err)
 		}
-		c.await("a key is made", func() bool { return len(c.nodes[0].keys.Held()) > 0 })
-		c.agreeOnKeys(len(c.nodes[0].keys.Held()))
+		c.await("a key is made", func() bool { return len(c.nodes[0].security.Keys.Held()) > 0 })
+		c.agreeOnKeys(len(c.nodes[0].security.Keys.Held()))
 		if err := c.nodes[0].create(state.Secrets, "s", secret(map[string]string{"a": planted})); err != nil {
 			t.Fatal(err)
 		}
@@ -251,10 +251,10 @@ func TestAMissingKey(t *testing.T) {
 		n.up()
 		c.await("n1 takes pods again", func() bool { return n.readyNodes() == 2 && other.readyNodes() == 2 })
 		_, err := n.read("s", "password")
-		if !errors.Is(err, api.ErrSealed) || !isLocked(err) || !strings.Contains(err.Error(), other.newestOf().String()) || !strings.Contains(err.Error(), "identity.json") {
+		if !errors.Is(err, holonv1.ErrSealed) || !isLocked(err) || !strings.Contains(err.Error(), other.newestOf().String()) || !strings.Contains(err.Error(), "identity.json") {
 			t.Errorf("reading without the key: %v", err)
 		}
-		if err := n.write("s", "password", "other"); !errors.Is(err, api.ErrSealed) {
+		if err := n.write("s", "password", "other"); !errors.Is(err, holonv1.ErrSealed) {
 			t.Errorf("writing without the key: %v", err)
 		}
 		if err := n.create(state.Deployments, "web", secretPod()); err != nil {
@@ -292,8 +292,8 @@ func TestADatabaseLostKeepsTheKeys(t *testing.T) {
 		m.down()
 		m.disk.pairs = map[string][]byte{}
 		m.up()
-		if len(m.keys.Held()) != 2 {
-			t.Errorf("%d keys are left of 2", len(m.keys.Held()))
+		if len(m.security.Keys.Held()) != 2 {
+			t.Errorf("%d keys are left of 2", len(m.security.Keys.Held()))
 		}
 		c.everyoneReads("s", "a", planted)
 	})

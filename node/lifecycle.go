@@ -96,7 +96,7 @@ func (n *Node) Drain(ctx context.Context, progress func(string)) error {
 	if err := n.waitForRuns(ctx, stopTime(v.Runs, v.Grace), "stopping pods", allRuns, progress); err != nil {
 		return err
 	}
-	n.disks.AwaitUnmounted(ctx)
+	n.volume.Disks.AwaitUnmounted(ctx)
 	progress("no pods are left on " + n.cfg.Identity.Name)
 	return nil
 }
@@ -185,7 +185,7 @@ func (n *Node) Block(ctx context.Context, names []string) error {
 		return err
 	}
 	mesh.SetBlocked(n.hides(names))
-	n.disks.Block(names)
+	n.volume.Disks.Block(names)
 	return nil
 }
 

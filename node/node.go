@@ -14,32 +14,8 @@ import (
 	"holon/node/api/cache"
 	"holon/node/core"
 	"holon/node/image"
-	"holon/node/internal/backup"
-	"holon/node/internal/backup/restore"
-	"holon/node/internal/backup/vault"
-	"holon/node/internal/gitops"
-	"holon/node/internal/images"
-	"holon/node/internal/kube/custom"
-	"holon/node/internal/monitor/explain"
-	"holon/node/internal/monitor/metrics"
-	"holon/node/internal/monitor/notify"
-	"holon/node/internal/monitor/usage"
-	"holon/node/internal/pods"
-	"holon/node/internal/pods/session"
-	"holon/node/internal/security/keys"
-	"holon/node/internal/security/rotation"
 	"holon/node/internal/shell/datadir"
-	"holon/node/internal/shell/events"
-	"holon/node/internal/shell/host"
-	"holon/node/internal/shell/peers"
-	"holon/node/internal/shell/projection"
-	"holon/node/internal/snapshot"
-	"holon/node/internal/traffic"
-	"holon/node/internal/traffic/ingresses"
-	"holon/node/internal/volume"
-	"holon/node/internal/volume/archive"
-	"holon/node/internal/volume/convert"
-	"holon/node/internal/volume/move"
+	"holon/node/internal/shell/feature"
 	"holon/node/internal/volume/replicated"
 	"holon/node/network"
 	"holon/p2p"
@@ -145,38 +121,7 @@ type Node struct {
 	evicted     chan struct{} // closed when a view says so
 	evictedOnce sync.Once
 
-	// The parts, see makeParts.
-	peers      *peers.Peers
-	events     *events.Journal
-	disks      *replicated.Disks
-	host       *host.Monitor
-	meter      *host.Meter
-	usage      *usage.Recorder
-	metrics    *metrics.Exporter
-	rebind     *volume.Binder
-	volumes    *volume.Service
-	archives   *archive.Porter
-	converter  *convert.Converter
-	reserve    *volume.Reserve
-	keys       *keys.Keeper
-	rotator    *rotation.Rotator
-	vault      *vault.Opener
-	checker    *backup.Checker
-	notify     *notify.Notifier
-	backup     *snapshot.Archive
-	restorer   *restore.Restorer
-	filler     *restore.Filler
-	sessions   *session.Broker
-	images     *images.Fetcher
-	traffic    *traffic.Carrier
-	ingresses  *ingresses.Controller
-	worker     *pods.Worker
-	mover      *move.Mover
-	saver      *backup.Saver
-	explain    *explain.Explainer
-	gitops     *gitops.Controller
-	merged     *custom.Merged
-	projection *projection.Projection
+	parts
 
 	pending batch         // owned by the loop
 	wake    core.Instant  // owned by the loop
@@ -283,13 +228,11 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	defer func() { _ = n.mesh.Close() }()
 	n.peers.Connect(n.mesh)
 	close(n.ready)
-	for _, run := range []func(context.Context){
-		n.notify.Run,
-		n.loop, n.commit, n.watchTokens, n.watchEviction,
-		n.usage.Run, n.disks.Run,
-		n.host.Run, n.archives.Run, n.converter.Run, n.keys.Run, n.backup.Run, n.sessions.Run, n.images.Run, n.traffic.Run, n.ingresses.Run, n.worker.Run, n.saver.Run,
-		n.filler.Run, n.rotator.Run, n.gitops.Run, n.merged.Run,
-	} {
+	loops := []feature.Loop{n.loop, n.commit, n.watchTokens, n.watchEviction, n.host.Run, n.merged.Run}
+	for _, f := range n.features {
+		loops = append(loops, f.Loops...)
+	}
+	for _, run := range loops {
 		n.group.Go(func() { run(ctx) })
 	}
 	<-ctx.Done()
@@ -416,7 +359,7 @@ func (n *Node) step(ctx context.Context, ev core.Event) {
 		}
 	}
 	for _, p := range ready.Probe {
-		n.worker.Probe(ctx, p)
+		n.pods.Worker.Probe(ctx, p)
 	}
 	if ready.Measure != nil {
 		m := *ready.Measure

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/pods"
 )
 
@@ -82,7 +82,7 @@ func TestStartsDoNotWaitForStops(t *testing.T) {
 		c.await("all of the old ones", func() bool { return len(n.readyPods()) == 2*pods.OrdersMax })
 		object, _ := n.cfg.Cache.Get(cache.Key{Resource: state.Deployments, Namespace: "default", Name: "old"})
 		uid := object.Value()["metadata"].(map[string]any)["uid"].(string)
-		if _, err := n.Mutate(t.Context(), api.Mutation{Key: object.Key, UID: uid, Old: object.Value()}); err != nil {
+		if _, err := n.Mutate(t.Context(), holonv1.Mutation{Key: object.Key, UID: uid, Old: object.Value()}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -102,10 +102,10 @@ func TestNothingIsAcknowledgedWhileTheDiskFails(t *testing.T) {
 		defer c.close()
 		n, other := c.nodes[0], c.nodes[1]
 		n.disk.breakWith(errBroken)
-		if err := n.create(state.ConfigMaps, "a", map[string]any{"data": map[string]any{"k": "v"}}); !errors.Is(err, api.ErrNotDurable) {
+		if err := n.create(state.ConfigMaps, "a", map[string]any{"data": map[string]any{"k": "v"}}); !errors.Is(err, holonv1.ErrNotDurable) {
 			t.Fatalf("a write while the disk fails: %v, want ErrNotDurable", err)
 		}
-		if err := n.create(state.ConfigMaps, "b", map[string]any{}); !errors.Is(err, api.ErrNotDurable) {
+		if err := n.create(state.ConfigMaps, "b", map[string]any{}); !errors.Is(err, holonv1.ErrNotDurable) {
 			t.Errorf("a second write: %v, want ErrNotDurable", err)
 		}
 		time.Sleep(5 * time.Second)
@@ -150,30 +150,30 @@ func TestLogsAndExecReachTheOwner(t *testing.T) {
 			for _, pod := range entry.readyPods() {
 				name, _, _ := strings.Cut(pod, " ")
 				var out bytes.Buffer
-				if err := entry.Logs(t.Context(), "default", name, api.LogOptions{Tail: -1, Actor: access.Owner}, &out); err != nil {
+				if err := entry.Logs(t.Context(), "default", name, holonv1.LogOptions{Tail: -1, Actor: access.Owner}, &out); err != nil {
 					t.Errorf("logs of %s through %s: %v", pod, entry.id.Name, err)
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 				out.Reset()
 				var stderr bytes.Buffer
 				said := strings.Repeat("hello ", 20_000) // more than one frame
-				code, err := entry.Exec(ctx, "default", name, "app", []string{"cat", "-"}, api.Stream{Actor: access.Owner, Stdin: strings.NewReader(said), Stdout: &out, Stderr: &stderr})
+				code, err := entry.Exec(ctx, "default", name, "app", []string{"cat", "-"}, holonv1.Stream{Actor: access.Owner, Stdin: strings.NewReader(said), Stdout: &out, Stderr: &stderr})
 				cancel()
 				if err != nil || code != 3 || !strings.HasSuffix(out.String(), "app [cat -] "+said) || stderr.String() != "warning" {
 					t.Errorf("exec in %s through %s: code %d, %d bytes, stderr %q, %v", pod, entry.id.Name, code, out.Len(), stderr.String(), err)
 				}
 				out.Reset()
 				stderr.Reset()
-				err = entry.Attach(t.Context(), "default", name, "", api.Stream{Actor: access.Owner, Stdin: strings.NewReader(said), Stdout: &out, Stderr: &stderr})
+				err = entry.Attach(t.Context(), "default", name, "", holonv1.Stream{Actor: access.Owner, Stdin: strings.NewReader(said), Stdout: &out, Stderr: &stderr})
 				if err != nil || !strings.HasSuffix(out.String(), "app [attached] "+said) || stderr.String() != "warning" {
 					t.Errorf("attach to %s through %s: %d bytes, stderr %q, %v", pod, entry.id.Name, out.Len(), stderr.String(), err)
 				}
 			}
 		}
-		if err := c.nodes[0].Attach(t.Context(), "default", "nobody", "", api.Stream{}); !errors.Is(err, api.ErrNotFound) {
+		if err := c.nodes[0].Attach(t.Context(), "default", "nobody", "", holonv1.Stream{}); !errors.Is(err, holonv1.ErrNotFound) {
 			t.Errorf("attach to a pod that is not there: %v", err)
 		}
-		if _, err := c.nodes[0].Exec(t.Context(), "default", "nobody", "", nil, api.Stream{}); !errors.Is(err, api.ErrNotFound) {
+		if _, err := c.nodes[0].Exec(t.Context(), "default", "nobody", "", nil, holonv1.Stream{}); !errors.Is(err, holonv1.ErrNotFound) {
 			t.Errorf("exec in a pod that is not there: %v", err)
 		}
 		events, missing, err := c.nodes[0].Events(t.Context(), "default")
@@ -224,8 +224,8 @@ func TestAnUnreachableOwnerIsNamed(t *testing.T) {
 		}
 		c.nodes[1].down()
 		defer c.nodes[1].up()
-		err := c.nodes[0].Logs(t.Context(), "default", far, api.LogOptions{Tail: -1, Actor: access.Owner}, &bytes.Buffer{})
-		if !errors.Is(err, api.ErrUnreachable) || !strings.Contains(err.Error(), "n2") {
+		err := c.nodes[0].Logs(t.Context(), "default", far, holonv1.LogOptions{Tail: -1, Actor: access.Owner}, &bytes.Buffer{})
+		if !errors.Is(err, holonv1.ErrUnreachable) || !strings.Contains(err.Error(), "n2") {
 			t.Errorf("logs of a pod on a lost node: %v", err)
 		}
 	})
@@ -281,7 +281,7 @@ func TestExecLogsWhoAsked(t *testing.T) {
 		entry := c.nodes[0]
 		for _, pod := range entry.readyPods() {
 			name, owner, _ := strings.Cut(pod, " on ")
-			if _, err := entry.Exec(t.Context(), "default", name, "app", []string{"s3cret"}, api.Stream{Actor: access.Actor{User: "ann", Groups: access.Owner.Groups}}); err != nil {
+			if _, err := entry.Exec(t.Context(), "default", name, "app", []string{"s3cret"}, holonv1.Stream{Actor: access.Actor{User: "ann", Groups: access.Owner.Groups}}); err != nil {
 				t.Fatal(err)
 			}
 			if got := entry.log.lines("exec", "default/"+name, "owner="+owner, "user=ann"); len(got) != 1 {
@@ -311,11 +311,11 @@ func TestALongCommandReachesTheOwner(t *testing.T) {
 			name, owner, _ := strings.Cut(pod, " on ")
 			var out bytes.Buffer
 			long := strings.Repeat("x", requestMax/2)
-			if _, err := entry.Exec(t.Context(), "default", name, "app", []string{long}, api.Stream{Actor: access.Owner, Stdout: &out}); err != nil || !strings.Contains(out.String(), long) {
+			if _, err := entry.Exec(t.Context(), "default", name, "app", []string{long}, holonv1.Stream{Actor: access.Owner, Stdout: &out}); err != nil || !strings.Contains(out.String(), long) {
 				t.Errorf("exec of %d bytes on %s: %d bytes arrived, %v", len(long), owner, out.Len(), err)
 			}
-			_, err := entry.Exec(t.Context(), "default", name, "app", []string{long, long}, api.Stream{})
-			if far := owner != "n1"; far != errors.Is(err, api.ErrInvalid) {
+			_, err := entry.Exec(t.Context(), "default", name, "app", []string{long, long}, holonv1.Stream{})
+			if far := owner != "n1"; far != errors.Is(err, holonv1.ErrInvalid) {
 				t.Errorf("exec of %d bytes on %s: %v", 2*len(long), owner, err)
 			}
 		}
@@ -332,14 +332,14 @@ func TestATerminalHasItsSizeFromTheStart(t *testing.T) {
 				name, _, _ := strings.Cut(pod, " ")
 				for _, late := range []time.Duration{0, firstSizeWait / 2, 2 * firstSizeWait} {
 					ctx, cancel := context.WithCancel(t.Context())
-					sizes := make(chan api.TerminalSize, 1)
-					time.AfterFunc(late, func() { sizes <- api.TerminalSize{Width: 101, Height: 33} })
+					sizes := make(chan holonv1.TerminalSize, 1)
+					time.AfterFunc(late, func() { sizes <- holonv1.TerminalSize{Width: 101, Height: 33} })
 					want := "101x33"
 					if late > firstSizeWait {
 						want = "0x0" // it may not hold up the command for ever
 					}
 					var out bytes.Buffer
-					code, err := entry.Exec(ctx, "default", name, "app", []string{"sh"}, api.Stream{Actor: access.Owner, Stdout: &out, TTY: true, Resize: sizes})
+					code, err := entry.Exec(ctx, "default", name, "app", []string{"sh"}, holonv1.Stream{Actor: access.Owner, Stdout: &out, TTY: true, Resize: sizes})
 					cancel()
 					if err != nil || code != 3 || out.String() != want {
 						t.Errorf("exec in %s through %s, with a size after %v: code %d, it began with %q, want %q, %v", pod, entry.id.Name, late, code, out.String(), want, err)

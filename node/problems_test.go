@@ -21,7 +21,7 @@ func TestEveryNodeHasTheSameProblems(t *testing.T) {
 			t.Helper()
 			c.await(m.id.Name+" lists "+want, func() bool {
 				var got []string
-				for _, p := range m.explain.Problems() {
+				for _, p := range m.monitor.Explainer.Problems() {
 					got = append(got, p.ID+" "+p.Reason)
 				}
 				return strings.Join(got, ", ") == want
@@ -30,7 +30,7 @@ func TestEveryNodeHasTheSameProblems(t *testing.T) {
 		lists(n1, "")
 		woken := make(chan []view.Problem, 1)
 		go func() {
-			list, _ := n1.explain.AwaitProblems(t.Context(), nil)
+			list, _ := n1.monitor.Explainer.AwaitProblems(t.Context(), nil)
 			woken <- list
 		}()
 		c.runWeb(3) // a start is none

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/core"
 	"holon/p2p"
@@ -68,7 +68,7 @@ func (r *rotating) rotate(leader *member, keep []*member, meanwhile func(*member
 	for _, m := range keep {
 		peers = append(peers, string(m.id.Peer()))
 	}
-	done, rotator := make(chan error, 1), leader.rotator
+	done, rotator := make(chan error, 1), leader.security.Rotator
 	go func() { done <- rotator.RotateKeys(r.t.Context(), peers, func(string) {}) }()
 	r.await("the rotation ends", func() bool {
 		over := len(done) > 0
@@ -93,7 +93,7 @@ func (m *member) viewOf(other *member) core.MemberView {
 }
 
 func (m *member) hasProblem(id string) bool {
-	return slices.ContainsFunc(m.explain.Problems(), func(p view.Problem) bool { return p.ID == id })
+	return slices.ContainsFunc(m.monitor.Explainer.Problems(), func(p view.Problem) bool { return p.ID == id })
 }
 
 func (m *member) joinToken() cert.Token {
@@ -121,7 +121,7 @@ func TestRotatedKeysAdmitNobody(t *testing.T) {
 		time.Sleep(time.Second)
 		r.stop(stolen)
 		r.stop(away)
-		if err := leader.EvictMember(t.Context(), "n1", api.MemberEviction{}); err != nil {
+		if err := leader.EvictMember(t.Context(), "n1", holonv1.MemberEviction{}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second) // for the data key that follows an eviction
@@ -168,14 +168,14 @@ func TestRotatedKeysAdmitNobody(t *testing.T) {
 				t.Errorf("%s talks to the node that was off: %v, heard: %v", m.id.Name, err, heard)
 			}
 			if m.peers.PeerOf("mole") != "" || !m.hasProblem("node/n4/shut-out") || m.hasProblem("node/n2/old-keys") {
-				t.Errorf("%s has the members %v and the problems %v", m.id.Name, m.view.Load().Members, m.explain.Problems())
+				t.Errorf("%s has the members %v and the problems %v", m.id.Name, m.view.Load().Members, m.monitor.Explainer.Problems())
 			}
 		}
-		keys, _ := leader.keys.DataKeys(t.Context())
+		keys, _ := leader.security.Keys.DataKeys(t.Context())
 		if newest := keys[len(keys)-1]; !slices.Equal(newest.Lacking, []string{"n4"}) || len(keys) > 4 {
 			t.Errorf("the data keys: %+v", keys)
 		}
-		if err := r.rotate(leader, []*member{leader, away}, func(*member) {}); !errors.Is(err, api.ErrInvalid) {
+		if err := r.rotate(leader, []*member{leader, away}, func(*member) {}); !errors.Is(err, holonv1.ErrInvalid) {
 			t.Errorf("keys for a member that is shut out: %v", err)
 		}
 
@@ -205,12 +205,12 @@ func TestARotationThatWasCutShort(t *testing.T) {
 		r.start(leader)
 		r.await("all see each other", func() bool { return changed.readyNodes() == 4 && leader.readyNodes() == 4 })
 		if !changed.hasProblem("node/n1/old-keys") {
-			t.Errorf("the problems: %v", changed.explain.Problems())
+			t.Errorf("the problems: %v", changed.monitor.Explainer.Problems())
 		}
 		if err := r.rotate(leader, r.nodes, func(*member) {}); err != nil {
 			t.Fatal(err)
 		}
-		r.await("all see each other again", func() bool { return changed.readyNodes() == 4 && len(changed.explain.Problems()) == 0 })
+		r.await("all see each other again", func() bool { return changed.readyNodes() == 4 && len(changed.monitor.Explainer.Problems()) == 0 })
 		for _, m := range r.nodes {
 			if !m.id.ClusterKey.Equal(leader.id.ClusterKey) || m.id.ClusterKey.Equal(r.key.Public()) {
 				t.Errorf("%s has other keys", m.id.Name)
@@ -230,8 +230,8 @@ func TestMembersThatCannotRotate(t *testing.T) {
 		old.configure = nil
 		r.start(old)
 		r.await("it is back", func() bool { return leader.readyNodes() == 3 && old.readyNodes() == 3 })
-		plan, err := leader.rotator.RotationPlan(t.Context())
-		if err != nil || len(plan.Members) != 3 || plan.Members[1].Fate != api.TooOld || plan.Members[2].Fate != api.GetsKeys {
+		plan, err := leader.security.Rotator.RotationPlan(t.Context())
+		if err != nil || len(plan.Members) != 3 || plan.Members[1].Fate != holonv1.TooOld || plan.Members[2].Fate != holonv1.GetsKeys {
 			t.Fatalf("the plan: %+v, %v", plan, err)
 		}
 		unvouched := ed25519.NewKeyFromSeed(slices.Repeat([]byte{9}, 32)).Public().(ed25519.PublicKey)

@@ -16,8 +16,8 @@ import (
 	"holon/crdt"
 	"holon/crdt/seal"
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/p2p"
@@ -48,7 +48,7 @@ func secretNamed(name string) cache.Key {
 func (m *member) read(name, key string) (string, error) {
 	o, ok := m.cfg.Cache.Get(secretNamed(name))
 	if !ok {
-		return "", api.ErrNotFound
+		return "", holonv1.ErrNotFound
 	}
 	o, err := m.Open(o)
 	if err != nil {
@@ -64,7 +64,7 @@ func (m *member) read(name, key string) (string, error) {
 func (m *member) write(name, key, value string) error {
 	o, ok := m.cfg.Cache.Get(secretNamed(name))
 	if !ok {
-		return api.ErrNotFound
+		return holonv1.ErrNotFound
 	}
 	opened, err := m.Open(o)
 	if err != nil {
@@ -75,7 +75,7 @@ func (m *member) write(name, key, value string) error {
 	data[key] = base64.StdEncoding.EncodeToString([]byte(value))
 	next["data"] = data
 	meta, _ := o.Value()["metadata"].(map[string]any)
-	_, err = m.Mutate(m.c.t.Context(), api.Mutation{Key: o.Key, UID: meta["uid"].(string), Old: opened.Value(), New: next})
+	_, err = m.Mutate(m.c.t.Context(), holonv1.Mutation{Key: o.Key, UID: meta["uid"].(string), Old: opened.Value(), New: next})
 	return err
 }
 

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 )
 
 // podOn is a pod that m sees on another node.
@@ -43,17 +43,17 @@ func TestTheOwnerJudgesToo(t *testing.T) {
 			t.Helper()
 			ask := []func() error{
 				func() error {
-					return entry.Logs(t.Context(), "default", far, api.LogOptions{Tail: -1, Actor: who}, &bytes.Buffer{})
+					return entry.Logs(t.Context(), "default", far, holonv1.LogOptions{Tail: -1, Actor: who}, &bytes.Buffer{})
 				},
 				func() error {
-					_, err := entry.Exec(t.Context(), "default", far, "app", []string{"id"}, api.Stream{Actor: who})
+					_, err := entry.Exec(t.Context(), "default", far, "app", []string{"id"}, holonv1.Stream{Actor: who})
 					return err
 				},
-				func() error { return entry.Attach(t.Context(), "default", far, "app", api.Stream{Actor: who}) },
-				func() error { return entry.PortForward(t.Context(), "default", far, 80, api.Stream{Actor: who}) },
+				func() error { return entry.Attach(t.Context(), "default", far, "app", holonv1.Stream{Actor: who}) },
+				func() error { return entry.PortForward(t.Context(), "default", far, 80, holonv1.Stream{Actor: who}) },
 			}
 			for _, f := range ask {
-				if err := f(); errors.Is(err, api.ErrDenied) {
+				if err := f(); errors.Is(err, holonv1.ErrDenied) {
 					refused++
 				}
 			}
@@ -76,7 +76,7 @@ func TestTheOwnerJudgesToo(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.await("the binding on both nodes", func() bool { return use(ann) == 0 })
-		_, err = entry.Mutate(t.Context(), api.Mutation{
+		_, err = entry.Mutate(t.Context(), holonv1.Mutation{
 			Key: cache.Key{Resource: state.Revocations, Name: "r"}, New: map[string]any{"spec": map[string]any{"serial": "5"}},
 		})
 		if err != nil {
@@ -91,7 +91,7 @@ func TestTheOwnerJudgesToo(t *testing.T) {
 		if got := use(ann); got != 0 {
 			t.Errorf("who acts as her is refused %d times", got)
 		}
-		_, err = entry.Mutate(t.Context(), api.Mutation{
+		_, err = entry.Mutate(t.Context(), holonv1.Mutation{
 			Key: cache.Key{Resource: state.Revocations, Name: "e"}, New: map[string]any{"spec": map[string]any{"user": "eve"}},
 		})
 		if err != nil {
@@ -121,14 +121,16 @@ func (m *member) openAll(pod string, who access.Actor) (ends map[string]chan err
 	ends = map[string]chan error{}
 	for what, open := range map[string]func() error{
 		"log": func() error {
-			return m.Logs(ctx, "default", pod, api.LogOptions{Tail: -1, Follow: true, Actor: who}, io.Discard)
+			return m.Logs(ctx, "default", pod, holonv1.LogOptions{Tail: -1, Follow: true, Actor: who}, io.Discard)
 		},
 		"exec": func() error {
-			_, err := m.Exec(ctx, "default", pod, "app", []string{"cat"}, api.Stream{Actor: who, Stdin: silent()})
+			_, err := m.Exec(ctx, "default", pod, "app", []string{"cat"}, holonv1.Stream{Actor: who, Stdin: silent()})
 			return err
 		},
-		"attach":      func() error { return m.Attach(ctx, "default", pod, "app", api.Stream{Actor: who, Stdin: silent()}) },
-		"portforward": func() error { return m.PortForward(ctx, "default", pod, 7, api.Stream{Actor: who, Stdin: silent()}) },
+		"attach": func() error { return m.Attach(ctx, "default", pod, "app", holonv1.Stream{Actor: who, Stdin: silent()}) },
+		"portforward": func() error {
+			return m.PortForward(ctx, "default", pod, 7, holonv1.Stream{Actor: who, Stdin: silent()})
+		},
 	} {
 		end := make(chan error, 1)
 		ends[what] = end
@@ -150,7 +152,7 @@ func TestTheOwnerEndsToo(t *testing.T) {
 		why   string
 	}{
 		{name: "revocation", why: "is revoked", news: func(n3 *member) error {
-			_, err := n3.Mutate(n3.c.t.Context(), api.Mutation{Key: revocation, New: map[string]any{"spec": map[string]any{"serial": "5"}}})
+			_, err := n3.Mutate(n3.c.t.Context(), holonv1.Mutation{Key: revocation, New: map[string]any{"spec": map[string]any{"serial": "5"}}})
 			return err
 		}},
 		{name: "right", why: `User "ann" cannot`, news: func(n3 *member) error { return n3.remove(binding.Resource, binding.Name) }},
@@ -196,7 +198,7 @@ func TestTheOwnerEndsToo(t *testing.T) {
 				}
 				c.await("their end at the owner", func() bool { return int(owner.mesh.(tappedMesh).sessions.Load()) == len(kept) })
 				for what, end := range ends {
-					if err := <-end; !errors.Is(err, api.ErrDenied) || !strings.Contains(err.Error(), x.why) {
+					if err := <-end; !errors.Is(err, holonv1.ErrDenied) || !strings.Contains(err.Error(), x.why) {
 						t.Errorf("%s ends with %v", what, err)
 					}
 				}
@@ -220,11 +222,11 @@ func TestSessionsHaveRoomAndSayWhenItIsFull(t *testing.T) {
 		entry, owner := c.nodes[0], c.nodes[1]
 		far := entry.podOn(owner)
 		logs := func(ctx context.Context, follow bool) error {
-			return entry.Logs(ctx, "default", far, api.LogOptions{Tail: -1, Follow: follow, Actor: access.Owner}, io.Discard)
+			return entry.Logs(ctx, "default", far, holonv1.LogOptions{Tail: -1, Follow: follow, Actor: access.Owner}, io.Discard)
 		}
 		refused := func(limit string) {
 			t.Helper()
-			if err := logs(t.Context(), false); !errors.Is(err, api.ErrBusy) || !strings.Contains(err.Error(), limit) {
+			if err := logs(t.Context(), false); !errors.Is(err, holonv1.ErrBusy) || !strings.Contains(err.Error(), limit) {
 				t.Errorf("one too many: %v; want %q", err, limit)
 			}
 		}

@@ -32,7 +32,7 @@ func (n *Node) ShutDown(ctx context.Context, progress func(string)) error {
 		ack, err := n.ask(ctx, core.ShutDown{Halt: true})
 		return ack.Remaining.Running, ack.Remaining.Blind, err
 	})
-	n.disks.AwaitUnmounted(ctx)
+	n.volume.Disks.AwaitUnmounted(ctx)
 	if n.lengthen(ctx, false); err != nil {
 		return fmt.Errorf("shut down: %w", err)
 	}

@@ -22,8 +22,8 @@ import (
 	"holon/crdt"
 	"holon/crdt/snapshot"
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/shell/datadir"
 	"holon/node/internal/shell/object"
 	"holon/runtime/runtimetest"
@@ -144,7 +144,7 @@ func TestSlowClientsHoldLittle(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		if err := n.Snapshot(t.Context(), io.Discard); !errors.Is(err, api.ErrBusy) {
+		if err := n.Snapshot(t.Context(), io.Discard); !errors.Is(err, holonv1.ErrBusy) {
 			t.Errorf("one more: %v, want ErrBusy", err)
 		}
 		if err := n.create(state.ConfigMaps, "a", configMap("v")); err != nil {

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/shell/object"
 )
 
@@ -41,7 +41,7 @@ func TestConditionsOfOthersAreEverywhere(t *testing.T) {
 			meta := old["metadata"].(map[string]any)
 			write := func(old, conditions []any) {
 				t.Helper()
-				m := api.Mutation{Key: key, UID: meta["uid"].(string), Status: true}
+				m := holonv1.Mutation{Key: key, UID: meta["uid"].(string), Status: true}
 				m.Old, m.New = map[string]any{"status": map[string]any{"conditions": old}}, map[string]any{"status": map[string]any{"conditions": conditions}}
 				if _, err := n1.Mutate(t.Context(), m); err != nil {
 					t.Fatal(err)

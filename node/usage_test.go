@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/runtime"
 	"holon/runtime/runtimetest"
@@ -34,7 +34,7 @@ func withUsage(cores float64) func(*member) {
 }
 
 // told is an answer in words.
-func told(usage []api.NodeUsage) (lines []string) {
+func told(usage []holonv1.NodeUsage) (lines []string) {
 	for _, u := range usage {
 		line := fmt.Sprintf("%s: %.2f cores, %d MiB", u.Node, float64(u.CPU)/1e9, u.Memory>>20)
 		for _, r := range u.Runs {
@@ -59,12 +59,12 @@ func TestEveryNodeTellsWhatAllUse(t *testing.T) {
 			pods = append(pods, name+": 1.50 cores, 512 MiB; app 0.25 cores, 8 MiB")
 		}
 		for _, n := range c.nodes {
-			usage, missing, err := n.Usage(t.Context(), api.UsageQuery{Pods: true})
+			usage, missing, err := n.Usage(t.Context(), holonv1.UsageQuery{Pods: true})
 			if got := told(usage); err != nil || len(missing) > 0 || !slices.Equal(got, pods) {
 				t.Errorf("%s says %q (missing %v, error %v), want %q", n.id.Name, got, missing, err, pods)
 			}
 		}
-		one, missing, err := c.nodes[0].Usage(t.Context(), api.UsageQuery{Node: "n3"})
+		one, missing, err := c.nodes[0].Usage(t.Context(), holonv1.UsageQuery{Node: "n3"})
 		if got := told(one); err != nil || len(missing) > 0 || !slices.Equal(got, []string{"n3: 1.50 cores, 512 MiB"}) {
 			t.Errorf("of n3 alone: %q, missing %v, error %v", got, missing, err)
 		}
@@ -73,11 +73,11 @@ func TestEveryNodeTellsWhatAllUse(t *testing.T) {
 		c.nodes[2].down()
 		c.nodes[1].host.Do(func(h *runtimetest.Host, _ time.Duration) { h.SetDown(true) })
 		time.Sleep(10 * time.Second) // for so long an answer is given again
-		usage, missing, err := c.nodes[0].Usage(t.Context(), api.UsageQuery{Pods: true})
+		usage, missing, err := c.nodes[0].Usage(t.Context(), holonv1.UsageQuery{Pods: true})
 		if got := told(usage); err != nil || strings.Join(missing, " ") != "n2 n3" || len(got) != 1 || !strings.HasPrefix(got[0], "n1") {
 			t.Errorf("with n2's runtime and n3 gone: %q, missing %v, error %v", got, missing, err)
 		}
-		usage, missing, err = c.nodes[0].Usage(t.Context(), api.UsageQuery{})
+		usage, missing, err = c.nodes[0].Usage(t.Context(), holonv1.UsageQuery{})
 		if got := told(usage); err != nil || strings.Join(missing, " ") != "n3" || len(got) != 2 {
 			t.Errorf("nodes with n2's runtime and n3 gone: %q, missing %v, error %v", got, missing, err)
 		}
@@ -93,7 +93,7 @@ func TestUsageHasAPodThatBeganAfterTheLastAnswer(t *testing.T) {
 		defer c.close()
 		expect := func(pods int) {
 			t.Helper()
-			usage, _, err := c.nodes[0].Usage(t.Context(), api.UsageQuery{Pods: true})
+			usage, _, err := c.nodes[0].Usage(t.Context(), holonv1.UsageQuery{Pods: true})
 			if err != nil || len(usage) != 1 || len(usage[0].Runs) != pods {
 				t.Fatalf("%q, error %v; want %d pods", told(usage), err, pods)
 			}
@@ -113,14 +113,14 @@ func TestUsageOverARestart(t *testing.T) {
 		c.runWeb(1)
 		n := c.nodes[0]
 		time.Sleep(time.Hour)
-		if _, _, err := n.Usage(t.Context(), api.UsageQuery{}); err != nil {
+		if _, _, err := n.Usage(t.Context(), holonv1.UsageQuery{}); err != nil {
 			t.Fatal(err)
 		}
 		n.host.Do(func(h *runtimetest.Host, now time.Duration) {
 			h.Kill(now, h.Statuses(now)[0].ID, "app")
 		})
 		time.Sleep(20 * time.Second)
-		usage, _, err := n.Usage(t.Context(), api.UsageQuery{Pods: true})
+		usage, _, err := n.Usage(t.Context(), holonv1.UsageQuery{Pods: true})
 		if err != nil || len(usage) != 1 || len(usage[0].Runs) != 1 || usage[0].Took != 20*time.Second {
 			t.Fatalf("%+v, error %v", usage, err)
 		}

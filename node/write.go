@@ -11,20 +11,20 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 )
 
 var (
-	errNotDurable = api.ErrNotDurable
+	errNotDurable = holonv1.ErrNotDurable
 	errBusy       = errors.New("this node has too many requests waiting for its disk; try again, or ask another node")
 )
 
 // Mutate performs one write of the API.
-func (n *Node) Mutate(ctx context.Context, m api.Mutation) (cache.Object, error) {
+func (n *Node) Mutate(ctx context.Context, m holonv1.Mutation) (cache.Object, error) {
 	if m.Resource == state.Events {
 		return n.events.Write(ctx, m)
 	}
@@ -32,11 +32,11 @@ func (n *Node) Mutate(ctx context.Context, m api.Mutation) (cache.Object, error)
 		m.Kind = n.cfg.Cache.Now().Kinds().Look(m.Resource)
 	}
 	op, err := n.mutation(m)
-	if errors.Is(err, api.ErrSealed) {
+	if errors.Is(err, holonv1.ErrSealed) {
 		return cache.Object{}, err
 	}
 	if err != nil {
-		return cache.Object{}, fmt.Errorf("%w: %v", api.ErrInvalid, err)
+		return cache.Object{}, fmt.Errorf("%w: %v", holonv1.ErrInvalid, err)
 	}
 	before, _ := n.cfg.Cache.Get(m.Key)
 	var request core.Op = op
@@ -72,7 +72,7 @@ func (n *Node) Mutate(ctx context.Context, m api.Mutation) (cache.Object, error)
 }
 
 // mutation translates a write of the API into registers.
-func (n *Node) mutation(m api.Mutation) (core.Mutate, error) {
+func (n *Node) mutation(m holonv1.Mutation) (core.Mutate, error) {
 	op := core.Mutate{Key: state.MakeKey(m.Resource, m.Namespace, m.Name), Create: m.Old == nil && m.UID == "", Delete: m.New == nil, Cascade: m.Cascade, Token: m.Token}
 	var err error
 	if m.UID != "" {
@@ -98,7 +98,7 @@ func (n *Node) mutation(m api.Mutation) (core.Mutate, error) {
 	if op.New, err = written(m.Kind, m.New); err != nil {
 		return op, err
 	}
-	if err := n.keys.Seal(&op); err != nil {
+	if err := n.security.Keys.Seal(&op); err != nil {
 		return op, err
 	}
 	if pod, _ := n.cfg.Cache.Get(m.Key); m.UID != "" && kinds.DerivedPod(pod) {
@@ -108,7 +108,7 @@ func (n *Node) mutation(m api.Mutation) (core.Mutate, error) {
 }
 
 // podMetaMutation turns a write to a derived pod into one of its state.Amendment.
-func podMetaMutation(op core.Mutate, m api.Mutation) (core.Mutate, error) {
+func podMetaMutation(op core.Mutate, m holonv1.Mutation) (core.Mutate, error) {
 	if m.New == nil {
 		return op, errors.New("a derived pod is deleted by DeletePod")
 	}
@@ -145,13 +145,13 @@ func (n *Node) DismissPod(ctx context.Context, namespace, name, uid string) erro
 // Settle answers one conflict.
 func (n *Node) Settle(ctx context.Context, k cache.Key, field string, loser int) error {
 	key := state.MakeKey(k.Resource, k.Namespace, k.Name)
-	for _, c := range n.explain.ConflictsOf(key) {
+	for _, c := range n.monitor.Explainer.ConflictsOf(key) {
 		if c.Field == field || c.Path == field {
 			_, err := n.ask(ctx, core.Settle{Key: key, Path: c.Path, Loser: loser})
 			return object.APIError(err)
 		}
 	}
-	return fmt.Errorf("%w: no conflict of %s at %q", api.ErrNotFound, key, field)
+	return fmt.Errorf("%w: no conflict of %s at %q", holonv1.ErrNotFound, key, field)
 }
 
 // Compact frees what removed fields hold of an object.

@@ -9,15 +9,15 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/backup/restic"
 	"holon/node/internal/backup/vault"
 	"holon/node/internal/shell/object"
 )
 
 // CheckBackups implements api.BackupInspector.
-func (c *Checker) CheckBackups(ctx context.Context, check api.BackupCheck, report func(api.BackupChecked)) error {
+func (c *Checker) CheckBackups(ctx context.Context, check holonv1.BackupCheck, report func(holonv1.BackupChecked)) error {
 	if err := c.checks.take("checks of backups"); err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (c *Checker) CheckBackups(ctx context.Context, check api.BackupCheck, repor
 		return err
 	}
 	for _, p := range places {
-		result := api.BackupChecked{Namespace: p.Namespace, Claim: p.Name, ClaimUID: p.UID}
+		result := holonv1.BackupChecked{Namespace: p.Namespace, Claim: p.Name, ClaimUID: p.UID}
 		report(result)
 		read, err := c.readBack(ctx, v, check.Target, p, func(done, total int64) {
 			result.Read, result.Total = done, total
@@ -50,7 +50,7 @@ func (c *Checker) CheckBackups(ctx context.Context, check api.BackupCheck, repor
 }
 
 // places are the repositories that the target has, and those that it should have.
-func (c *Checker) places(ctx context.Context, v *vault.Vault, check api.BackupCheck) ([]vault.Place, error) {
+func (c *Checker) places(ctx context.Context, v *vault.Vault, check holonv1.BackupCheck) ([]vault.Place, error) {
 	var within []string
 	places := []vault.Place{{Cluster: c.cfg.Cluster}}
 	if check.Claim != "" {

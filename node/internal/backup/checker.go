@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/backup/restic"
 	"holon/node/internal/backup/target"
 	"holon/node/internal/backup/vault"
@@ -40,7 +40,7 @@ type CheckerConfig struct {
 	Cache         *cache.Cache
 	Vaults        Vaults
 	Peers         *peers.Peers
-	Progress      func() api.BackupProgress // of this node's backup
+	Progress      func() holonv1.BackupProgress // of this node's backup
 }
 
 // Checker implements api.BackupInspector.
@@ -51,7 +51,7 @@ type Checker struct {
 
 // NewChecker returns a Checker, and registers its protocol.
 func NewChecker(cfg CheckerConfig) *Checker {
-	peers.Answer(cfg.Peers, progressProtocol, func(context.Context, struct{}) (api.BackupProgress, error) { return cfg.Progress(), nil })
+	progressCall(cfg.Progress).Serve(cfg.Peers)
 	return &Checker{cfg: cfg, probes: make(turns, probesMax), checks: make(turns, checksMax)}
 }
 
@@ -63,19 +63,19 @@ func (t turns) take(what string) error {
 	case t <- struct{}{}:
 		return nil
 	default:
-		return fmt.Errorf("%w with other %s; try again when they have ended, or ask another node", api.ErrBusy, what)
+		return fmt.Errorf("%w with other %s; try again when they have ended, or ask another node", holonv1.ErrBusy, what)
 	}
 }
 
 func (t turns) giveBack() { <-t }
 
 // LocateBackups implements api.BackupInspector.
-func (c *Checker) LocateBackups(ctx context.Context, typed string) (api.BackupPlace, error) {
+func (c *Checker) LocateBackups(ctx context.Context, typed string) (holonv1.BackupPlace, error) {
 	u, err := target.Parse(typed)
 	if err != nil {
-		return api.BackupPlace{}, err
+		return holonv1.BackupPlace{}, err
 	}
-	place := api.BackupPlace{URL: u.String(), Name: cmp.Or(u.Node, u.Bucket, (&url.URL{Host: u.Host}).Hostname())}
+	place := holonv1.BackupPlace{URL: u.String(), Name: cmp.Or(u.Node, u.Bucket, (&url.URL{Host: u.Host}).Hostname())}
 	if u.Kind != target.KindSFTP {
 		return place, nil
 	}
@@ -88,7 +88,7 @@ func (c *Checker) LocateBackups(ctx context.Context, typed string) (api.BackupPl
 }
 
 // ProbeBackups implements api.BackupInspector.
-func (c *Checker) ProbeBackups(ctx context.Context, access api.BackupAccess) (found api.BackupProbe, err error) {
+func (c *Checker) ProbeBackups(ctx context.Context, access holonv1.BackupAccess) (found holonv1.BackupProbe, err error) {
 	if err := c.probes.take("trials of targets"); err != nil {
 		return found, err
 	}

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/backup/restic"
 	"holon/node/internal/backup/vault"
 	"holon/node/internal/shell/peers"
@@ -68,21 +68,21 @@ func (s *site) files(pattern string) []string {
 
 func TestProbe(t *testing.T) {
 	s := newSite(t)
-	want := func(password string, want api.BackupProbe) {
+	want := func(password string, want holonv1.BackupProbe) {
 		t.Helper()
-		if got, err := s.ProbeBackups(t.Context(), api.BackupAccess(s.access(password))); err != nil || got != want {
+		if got, err := s.ProbeBackups(t.Context(), holonv1.BackupAccess(s.access(password))); err != nil || got != want {
 			t.Errorf("with the password %q: %+v, %v; want %+v", password, got, err, want)
 		}
 	}
-	want("any", api.BackupProbe{})
+	want("any", holonv1.BackupProbe{})
 	if left := s.files("*/*"); len(left) > 0 {
 		t.Errorf("the probe has left %q", left)
 	}
 	s.backUp(vault.Place{Cluster: "theirs"})
-	want("any", api.BackupProbe{Others: 1})
+	want("any", holonv1.BackupProbe{Others: 1})
 	s.backUp(vault.Place{Cluster: "ours"})
-	want("wrong", api.BackupProbe{Used: true, WrongPassword: true, Others: 1})
-	want("right", api.BackupProbe{Used: true, Others: 1})
+	want("wrong", holonv1.BackupProbe{Used: true, WrongPassword: true, Others: 1})
+	want("right", holonv1.BackupProbe{Used: true, Others: 1})
 }
 
 func TestCheckFindsWhatIsLost(t *testing.T) {
@@ -106,8 +106,8 @@ func TestCheckFindsWhatIsLost(t *testing.T) {
 	s.must(os.Remove(s.files("ours/volumes/shop/forgotten/u/snapshots/*")[0]))
 	s.must(os.RemoveAll(s.dir + "/ours/volumes/shop/removed"))
 
-	got := map[string]api.BackupChecked{}
-	s.must(s.CheckBackups(t.Context(), api.BackupCheck{Target: "nas"}, func(c api.BackupChecked) { got[c.Claim] = c }))
+	got := map[string]holonv1.BackupChecked{}
+	s.must(s.CheckBackups(t.Context(), holonv1.BackupCheck{Target: "nas"}, func(c holonv1.BackupChecked) { got[c.Claim] = c }))
 	if c := got[""]; !c.Ended || c.Problem != "" || c.Backups != 1 || c.Read == 0 {
 		t.Errorf("the objects: %+v", c)
 	}
@@ -116,7 +116,7 @@ func TestCheckFindsWhatIsLost(t *testing.T) {
 			t.Errorf("%s: %+v, want %q", claim, c, words)
 		}
 	}
-	if err := s.CheckBackups(t.Context(), api.BackupCheck{Target: "nas", Namespace: "shop", Claim: "typo"}, nil); err == nil {
+	if err := s.CheckBackups(t.Context(), holonv1.BackupCheck{Target: "nas", Namespace: "shop", Claim: "typo"}, nil); err == nil {
 		t.Error("a claim without backups passes")
 	}
 }
@@ -125,8 +125,8 @@ func TestOneCheckAtATime(t *testing.T) {
 	s := newSite(t)
 	for range 2 { // the turn is given back
 		ctx, cancel := context.WithCancel(t.Context())
-		err := s.CheckBackups(ctx, api.BackupCheck{Target: "nas"}, func(api.BackupChecked) {
-			if err := s.CheckBackups(ctx, api.BackupCheck{Target: "nas"}, func(api.BackupChecked) {}); !errors.Is(err, api.ErrBusy) {
+		err := s.CheckBackups(ctx, holonv1.BackupCheck{Target: "nas"}, func(holonv1.BackupChecked) {
+			if err := s.CheckBackups(ctx, holonv1.BackupCheck{Target: "nas"}, func(holonv1.BackupChecked) {}); !errors.Is(err, holonv1.ErrBusy) {
 				t.Errorf("a second check: %v", err)
 			}
 			cancel()

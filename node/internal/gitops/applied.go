@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 )
 
@@ -28,7 +28,7 @@ type rival struct {
 
 // applied finds the objects that have the source's mark. They are the only inventory: a list in the status would miss what a node
 // wrote just before it died.
-func (t *task) applied() (objects []api.GitObject, rivals []rival) {
+func (t *task) applied() (objects []holonv1.GitObject, rivals []rival) {
 	now := t.cfg.Cache.Now()
 	for kind := range kinds.In(now).Rows() {
 		if !kind.Shown() || kind.Source != state.Stored {
@@ -41,7 +41,7 @@ func (t *task) applied() (objects []api.GitObject, rivals []rival) {
 			}
 			conflicts := t.cfg.Conflicts(state.MakeKey(o.Resource, o.Namespace, o.Name))
 			lost := t.lostTexts(o, conflicts, mark)
-			objects = append(objects, api.GitObject{
+			objects = append(objects, holonv1.GitObject{
 				APIVersion: kind.APIVersion, Kind: kind.Kind, Resource: o.Resource, Namespace: o.Namespace, Name: o.Name, Lost: lost,
 			})
 			for i := range conflicts {
@@ -107,7 +107,7 @@ func (t *task) annotation(o cache.Object, register []byte) (text string, err err
 // settle drops the losing values of conflicts whose winners were right already, so that the run did not write them.
 func (t *task) settle(ctx context.Context, rivals []rival) {
 	for _, r := range rivals {
-		if err := t.cfg.Settle(ctx, r.key, r.path, api.KeepWinner); err != nil && !errors.Is(err, api.ErrNotFound) {
+		if err := t.cfg.Settle(ctx, r.key, r.path, holonv1.KeepWinner); err != nil && !errors.Is(err, holonv1.ErrNotFound) {
 			t.cfg.Log.Warn("cannot settle a conflict between two commits", "resource", r.key.Resource, "name", r.key.Name, "error", err)
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/rbac"
 )
 
@@ -27,9 +27,9 @@ const (
 	linesMax     = 8 // errors, and warnings, that are kept
 )
 
-func (t *task) order() *api.GitOrder {
+func (t *task) order() *holonv1.GitOrder {
 	g := t.source
-	return &api.GitOrder{
+	return &holonv1.GitOrder{
 		SourceUID: string(g.UID), User: rbac.AccountPrefix + g.Namespace + ":" + g.Spec.ServiceAccountName,
 		Namespace: g.Spec.TargetNamespace, Root: t.root(), Path: g.Spec.Path,
 	}
@@ -37,7 +37,7 @@ func (t *task) order() *api.GitOrder {
 
 // child runs this program on a checkout, so that files mean what they mean to `holon apply`, and one that crashes a parser cannot
 // take the node down. The child makes the jail its root before it reads anything: there it finds the checkout and the API's socket.
-func (t *task) child(ctx context.Context, commit string, order *api.GitOrder) (done api.GitOutcome, warnings []string, err error) {
+func (t *task) child(ctx context.Context, commit string, order *holonv1.GitOrder) (done holonv1.GitOutcome, warnings []string, err error) {
 	g, limit := t.source, applyTimeout
 	if _, there := t.cfg.Cache.Get(cache.Key{Resource: state.ServiceAccounts, Namespace: g.Namespace, Name: g.Spec.ServiceAccountName}); !there {
 		return done, nil, fmt.Errorf("there is no ServiceAccount %s in namespace %s", g.Spec.ServiceAccountName, g.Namespace)
@@ -51,7 +51,7 @@ func (t *task) child(ctx context.Context, commit string, order *api.GitOrder) (d
 	if err != nil {
 		return done, nil, err
 	}
-	socket := t.jail(commit) + api.GitSocket
+	socket := t.jail(commit) + holonv1.GitSocket
 	if err := os.Link(t.cfg.Socket, socket); err != nil {
 		return done, nil, err
 	}

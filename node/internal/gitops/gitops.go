@@ -17,11 +17,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/gitops/plan"
-	"holon/node/internal/shell/datadir"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/object"
 )
@@ -47,7 +46,7 @@ type Config struct {
 	View          func() *core.View
 	Cache         *cache.Cache
 	Open          func(cache.Object) (cache.Object, error)
-	Mutate        func(context.Context, api.Mutation) (cache.Object, error)
+	Mutate        func(context.Context, holonv1.Mutation) (cache.Object, error)
 	Conflicts     func(state.Key) []state.Conflict
 	Settle        func(ctx context.Context, k cache.Key, field string, loser int) error
 	Record        func(core.Fact)
@@ -76,7 +75,7 @@ func New(cfg Config) *Controller {
 	return &Controller{cfg: cfg, sources: map[string]*source{}, ended: make(chan func(), tasksMax)}
 }
 
-func (c *Controller) dir() string { return filepath.Join(c.cfg.DataDir, datadir.GitDir) }
+func (c *Controller) dir() string { return filepath.Join(c.cfg.DataDir, checkoutsDir) }
 
 // Run follows the sources until ctx ends.
 func (c *Controller) Run(ctx context.Context) {
@@ -241,7 +240,7 @@ func (c *Controller) store(ctx context.Context, g *state.GitSource, r *state.Git
 	if err := errors.Join(errOld, errNext); err != nil {
 		return err
 	}
-	_, err := c.cfg.Mutate(ctx, api.Mutation{
+	_, err := c.cfg.Mutate(ctx, holonv1.Mutation{
 		Key: cache.Key{Resource: state.GitSources, Namespace: g.Namespace, Name: g.Name}, UID: string(g.UID), Old: old, New: next, Status: true,
 	})
 	return err

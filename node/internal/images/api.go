@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/image"
 	"holon/node/image/auth"
 )
@@ -20,28 +20,28 @@ import (
 const copiesAtOnce = 4
 
 // Images asks the nodes for the images that they have.
-func (f *Fetcher) Images(ctx context.Context, node string) (api.ImageList, error) {
+func (f *Fetcher) Images(ctx context.Context, node string) (holonv1.ImageList, error) {
 	store, err := f.imageStore(ctx)
 	if err != nil {
-		return api.ImageList{}, err
+		return holonv1.ImageList{}, err
 	}
 	want := func(name string) bool { return node == "" || name == node }
 	silent, err := f.outOfReach(want)
 	if err != nil {
-		return api.ImageList{}, err
+		return holonv1.ImageList{}, err
 	}
 	found, err := store.List(ctx, want)
 	if err != nil {
-		return api.ImageList{}, err
+		return holonv1.ImageList{}, err
 	}
 	silent = append(silent, found.Silent...)
 	slices.Sort(silent)
-	byID, uses := map[string]*api.ImageInfo{}, usesOf(f.cfg.Cache.Now(), "")
+	byID, uses := map[string]*holonv1.ImageInfo{}, usesOf(f.cfg.Cache.Now(), "")
 	for _, name := range slices.Sorted(maps.Keys(found.Nodes)) {
 		for _, i := range found.Nodes[name] {
 			info := byID[i.ID]
 			if info == nil {
-				info = &api.ImageInfo{ID: i.ID, Names: []string{}, Size: i.Size}
+				info = &holonv1.ImageInfo{ID: i.ID, Names: []string{}, Size: i.Size}
 				byID[i.ID] = info
 			}
 			describeUse(info, i, uses)
@@ -50,7 +50,7 @@ func (f *Fetcher) Images(ctx context.Context, node string) (api.ImageList, error
 			info.Digests = append(info.Digests, i.Digests...)
 		}
 	}
-	list := api.ImageList{Items: []api.ImageInfo{}, Silent: silent}
+	list := holonv1.ImageList{Items: []holonv1.ImageInfo{}, Silent: silent}
 	for _, info := range byID {
 		slices.Sort(info.Names)
 		info.Names = slices.Compact(info.Names)
@@ -58,7 +58,7 @@ func (f *Fetcher) Images(ctx context.Context, node string) (api.ImageList, error
 		info.Digests = slices.Compact(info.Digests)
 		list.Items = append(list.Items, *info)
 	}
-	slices.SortFunc(list.Items, func(a, b api.ImageInfo) int {
+	slices.SortFunc(list.Items, func(a, b holonv1.ImageInfo) int {
 		if c := slices.Compare(a.Names, b.Names); c != 0 {
 			return c
 		}
@@ -81,31 +81,31 @@ func (f *Fetcher) outOfReach(want func(string) bool) (names []string, err error)
 		}
 	}
 	if !known {
-		return nil, fmt.Errorf("%w: there is no such node", api.ErrNotFound)
+		return nil, fmt.Errorf("%w: there is no such node", holonv1.ErrNotFound)
 	}
 	return names, nil
 }
 
 // FindImage tells what a name stands for on each node.
-func (f *Fetcher) FindImage(ctx context.Context, name string) (api.ImageHoldings, error) {
+func (f *Fetcher) FindImage(ctx context.Context, name string) (holonv1.ImageHoldings, error) {
 	store, err := f.imageStore(ctx)
 	if err != nil {
-		return api.ImageHoldings{}, err
+		return holonv1.ImageHoldings{}, err
 	}
 	away, err := f.outOfReach(func(string) bool { return true })
 	if err != nil {
-		return api.ImageHoldings{}, err
+		return holonv1.ImageHoldings{}, err
 	}
 	found, silent, err := store.Find(ctx, name)
-	all := api.ImageHoldings{Items: []api.ImageHolding{}, Silent: slices.Concat(away, silent)}
+	all := holonv1.ImageHoldings{Items: []holonv1.ImageHolding{}, Silent: slices.Concat(away, silent)}
 	for _, h := range found {
-		all.Items = append(all.Items, api.ImageHolding(h))
+		all.Items = append(all.Items, holonv1.ImageHolding(h))
 	}
 	return all, err
 }
 
 // PullImage makes a node ask the registry for an image.
-func (f *Fetcher) PullImage(ctx context.Context, pull api.ImagePull, progress func(string)) error {
+func (f *Fetcher) PullImage(ctx context.Context, pull holonv1.ImagePull, progress func(string)) error {
 	store, err := f.imageStore(ctx)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (f *Fetcher) PullImage(ctx context.Context, pull api.ImagePull, progress fu
 }
 
 // LoadImage takes an archive in on this node.
-func (f *Fetcher) LoadImage(ctx context.Context, archive io.Reader, sum func() string, progress func(string)) (infos []api.ImageInfo, err error) {
+func (f *Fetcher) LoadImage(ctx context.Context, archive io.Reader, sum func() string, progress func(string)) (infos []holonv1.ImageInfo, err error) {
 	store, err := f.imageStore(ctx)
 	if err != nil {
 		return nil, err
@@ -131,24 +131,24 @@ func (f *Fetcher) LoadImage(ctx context.Context, archive io.Reader, sum func() s
 	_, full := errors.AsType[*image.SpaceError](err)
 	switch {
 	case full:
-		return nil, fmt.Errorf("%w: %w", api.ErrNoRoom, err)
+		return nil, fmt.Errorf("%w: %w", holonv1.ErrNoRoom, err)
 	case errors.Is(err, image.ErrBusy):
-		return nil, fmt.Errorf("%w: %w", api.ErrBusy, err)
+		return nil, fmt.Errorf("%w: %w", holonv1.ErrBusy, err)
 	case errors.Is(err, image.ErrDamaged), errors.Is(err, image.ErrNoArchive):
-		return nil, fmt.Errorf("%w: %w", api.ErrInvalid, err)
+		return nil, fmt.Errorf("%w: %w", holonv1.ErrInvalid, err)
 	case err != nil:
 		return nil, err
 	}
 	for _, i := range loaded {
 		f.cfg.Log.Info("image loaded", "names", i.Names, "id", i.ID)
-		infos = append(infos, api.ImageInfo{ID: i.ID, Names: append([]string{}, i.Names...), Digests: i.Digests, Size: i.Size, Nodes: []string{f.cfg.Node}})
+		infos = append(infos, holonv1.ImageInfo{ID: i.ID, Names: append([]string{}, i.Names...), Digests: i.Digests, Size: i.Size, Nodes: []string{f.cfg.Node}})
 	}
 	return infos, nil
 }
 
 // CopyImage makes nodes get an image, a few at a time. All that can be done is done
 // before a failure is told.
-func (f *Fetcher) CopyImage(ctx context.Context, c api.ImageCopy, progress func(string)) error {
+func (f *Fetcher) CopyImage(ctx context.Context, c holonv1.ImageCopy, progress func(string)) error {
 	store, err := f.imageStore(ctx)
 	if err != nil {
 		return err

@@ -11,11 +11,10 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/image"
-	"holon/node/internal/shell/datadir"
 	"holon/node/internal/shell/peers"
 	"holon/p2p"
 	"holon/runtime"
@@ -66,9 +65,9 @@ func (f *Fetcher) Run(ctx context.Context) {
 	if f.cfg.Images == nil {
 		return
 	}
-	f.books = openBooks(f.cfg.Images, filepath.Join(f.cfg.DataDir, datadir.ImagesFile), f.cfg.Log)
+	f.books = openBooks(f.cfg.Images, filepath.Join(f.cfg.DataDir, booksFile), f.cfg.Log)
 	cfg := image.Config{
-		Images: f.books, Dir: filepath.Join(f.cfg.DataDir, datadir.ImagesDir), Self: f.cfg.Node, Arch: f.cfg.Arch,
+		Images: f.books, Dir: filepath.Join(f.cfg.DataDir, transferDir), Self: f.cfg.Node, Arch: f.cfg.Arch,
 		Peers: f.imagePeers, Open: f.cfg.Peers.Open, Log: f.cfg.Log, Free: f.cfg.DiskFree,
 	}
 	if cleaner, ok := f.cfg.Images.(runtime.ImageCleaner); ok {
@@ -96,7 +95,7 @@ func (f *Fetcher) Run(ctx context.Context) {
 // imageStore waits for Run. It fails if the runtime has no images.
 func (f *Fetcher) imageStore(ctx context.Context) (*image.Store, error) {
 	if f.cfg.Images == nil {
-		return nil, fmt.Errorf("%w: %s runs pods as plain host processes and has no images; ask a node with Podman", api.ErrInvalid, f.cfg.Node)
+		return nil, fmt.Errorf("%w: %s runs pods as plain host processes and has no images; ask a node with Podman", holonv1.ErrInvalid, f.cfg.Node)
 	}
 	select {
 	case <-f.ready:

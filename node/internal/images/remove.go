@@ -9,24 +9,24 @@ import (
 	"strings"
 	"sync"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/image"
 	"holon/node/internal/images/unused"
 	"holon/runtime"
 )
 
 // RemoveImage removes an image from all nodes in reach, or from one. It changes nothing if there is an objection.
-func (f *Fetcher) RemoveImage(ctx context.Context, ask api.ImageRemoval) (done api.ImageRemoved, err error) {
+func (f *Fetcher) RemoveImage(ctx context.Context, ask holonv1.ImageRemoval) (done holonv1.ImageRemoved, err error) {
 	store, err := f.imageStore(ctx)
 	if err != nil {
 		return done, err
 	}
 	if f.steward == nil {
-		return done, fmt.Errorf("%w: the runtime of %s cannot remove images", api.ErrInvalid, f.cfg.Node)
+		return done, fmt.Errorf("%w: the runtime of %s cannot remove images", holonv1.ErrInvalid, f.cfg.Node)
 	}
 	chosen := func(node string) bool { return ask.Node == "" || node == ask.Node }
 	if done.Silent, err = f.outOfReach(chosen); err != nil {
-		return done, fmt.Errorf("%w: there is no node %q", api.ErrInvalid, ask.Node)
+		return done, fmt.Errorf("%w: there is no node %q", holonv1.ErrInvalid, ask.Node)
 	}
 	all, err := store.List(ctx, func(string) bool { return true })
 	if err != nil {
@@ -39,11 +39,11 @@ func (f *Fetcher) RemoveImage(ctx context.Context, ask api.ImageRemoval) (done a
 	list, err := unused.Resolve(ask.Name, nodes)
 	switch {
 	case errors.Is(err, unused.ErrNoImage) && len(done.Silent) > 0:
-		return done, fmt.Errorf("%w: no answer from %s, and no node that answered has the image %s", api.ErrUnreachable, strings.Join(done.Silent, ", "), ask.Name)
+		return done, fmt.Errorf("%w: no answer from %s, and no node that answered has the image %s", holonv1.ErrUnreachable, strings.Join(done.Silent, ", "), ask.Name)
 	case errors.Is(err, unused.ErrNoImage):
-		return done, api.ErrNotFound
+		return done, holonv1.ErrNotFound
 	case err != nil:
-		return done, fmt.Errorf("%w: %w", api.ErrInvalid, err)
+		return done, fmt.Errorf("%w: %w", holonv1.ErrInvalid, err)
 	}
 	uses, inRegistry := usesOf(f.cfg.Cache.Now(), ""), map[string]bool{}
 	if !ask.Force {
@@ -53,7 +53,7 @@ func (f *Fetcher) RemoveImage(ctx context.Context, ask api.ImageRemoval) (done a
 		}
 	}
 	f.refuseSpares(ctx, list, slices.Collect(maps.Keys(nodes)), uses)
-	done.Items = make([]api.ImageRemovedFrom, len(list))
+	done.Items = make([]holonv1.ImageRemovedFrom, len(list))
 	inParallel(len(list), func(i int) {
 		done.Items[i] = f.removeFrom(ctx, list[i], !ask.Force && !inRegistry[list[i].Image.ID])
 	})
@@ -89,8 +89,8 @@ func (f *Fetcher) refuseSpares(ctx context.Context, list []unused.Removal, nodes
 	}
 }
 
-func (f *Fetcher) removeFrom(ctx context.Context, r unused.Removal, needCopy bool) api.ImageRemovedFrom {
-	item := api.ImageRemovedFrom{Node: r.Node, ID: r.Image.ID, Names: r.Names}
+func (f *Fetcher) removeFrom(ctx context.Context, r unused.Removal, needCopy bool) holonv1.ImageRemovedFrom {
+	item := holonv1.ImageRemovedFrom{Node: r.Node, ID: r.Image.ID, Names: r.Names}
 	switch {
 	case !r.Whole:
 		item.Stays = "it has other names"
@@ -128,15 +128,15 @@ func inParallel(n int, f func(i int)) {
 }
 
 // describeUse adds to info what one node knows of the image's origin and use.
-func describeUse(info *api.ImageInfo, i runtime.Image, uses unused.Uses) {
+func describeUse(info *holonv1.ImageInfo, i runtime.Image, uses unused.Uses) {
 	info.Containers += i.Used
 	switch {
-	case i.Note != nil && len(i.Note.Sources) > 0 && !i.Note.Shared && info.Origin != api.ImageOfHost:
-		info.Origin = api.ImageOfRegistry
+	case i.Note != nil && len(i.Note.Sources) > 0 && !i.Note.Shared && info.Origin != holonv1.ImageOfHost:
+		info.Origin = holonv1.ImageOfRegistry
 	case i.Note == nil || i.Note.Shared:
-		info.Origin = api.ImageOfHost
+		info.Origin = holonv1.ImageOfHost
 	case info.Origin == "":
-		info.Origin = api.ImageLoaded
+		info.Origin = holonv1.ImageLoaded
 	}
 	if i.Note != nil && i.Note.LastUsed.After(info.LastUsed) {
 		info.LastUsed = i.Note.LastUsed

@@ -16,7 +16,7 @@ import (
 	"holon/crdt/snapshot"
 	"holon/crdt/state"
 	"holon/internal/atomicfile"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/image"
 	"holon/node/internal/shell/datadir"
@@ -32,7 +32,7 @@ const (
 )
 
 func (a *Archive) copyPath(uid crdt.UID) string {
-	return filepath.Join(a.cfg.DataDir, datadir.SnapshotsDir, uid.String()+CopySuffix)
+	return filepath.Join(a.cfg.DataDir, Dir, uid.String()+CopySuffix)
 }
 
 // Run carries out what the core wants of the files of Snapshots, one order at a time.
@@ -64,7 +64,7 @@ func (a *Archive) Run(ctx context.Context) {
 
 // findCopies lists the copies that are there, and removes what a crash has left of others.
 func (a *Archive) findCopies() (found []state.SnapshotCopy, err error) {
-	dir := filepath.Join(a.cfg.DataDir, datadir.SnapshotsDir)
+	dir := filepath.Join(a.cfg.DataDir, Dir)
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -126,8 +126,8 @@ func (a *Archive) carryOutCopy(ctx context.Context, o core.CopyOrder) state.Snap
 	}
 	err := a.writeCopy(ctx, path, o)
 	switch {
-	case errors.Is(err, api.ErrNoRoom):
-		out.State, out.Message = state.CopyRefused, strings.TrimPrefix(err.Error(), api.ErrNoRoom.Error()+": ")
+	case errors.Is(err, holonv1.ErrNoRoom):
+		out.State, out.Message = state.CopyRefused, strings.TrimPrefix(err.Error(), holonv1.ErrNoRoom.Error()+": ")
 	case err != nil:
 		out.State, out.Message = state.CopyFailed, err.Error()
 	default:
@@ -164,7 +164,7 @@ func (a *Archive) writeCopy(ctx context.Context, path string, o core.CopyOrder) 
 	}
 	if room < need+copyReserve {
 		return fmt.Errorf("%w: the copy may need %s, %s is free, and %s must stay free",
-			api.ErrNoRoom, image.Bytes(int64(need)), image.Bytes(int64(room)), image.Bytes(copyReserve))
+			holonv1.ErrNoRoom, image.Bytes(int64(need)), image.Bytes(int64(room)), image.Bytes(copyReserve))
 	}
 	return atomicfile.Replace(path, atomicfile.Options{Mode: 0o600}, func(f *os.File) error {
 		out := bufio.NewWriterSize(f, 1<<20)

@@ -12,7 +12,7 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/snapshot"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/datadir"
 	"holon/node/internal/shell/host"
@@ -54,7 +54,7 @@ func (a *Archive) Snapshot(ctx context.Context, w io.Writer) error {
 	case a.copies <- struct{}{}:
 		defer func() { <-a.copies }()
 	default:
-		return fmt.Errorf("%w: it is already writing %d snapshots; try again in a moment, or ask another node", api.ErrBusy, copiesMax)
+		return fmt.Errorf("%w: it is already writing %d snapshots; try again in a moment, or ask another node", holonv1.ErrBusy, copiesMax)
 	}
 	ack, err := a.cfg.Ask(ctx, core.Copy{})
 	if err != nil {

@@ -4,26 +4,14 @@ import (
 	"net/netip"
 	"slices"
 
-	"holon/crdt/state"
 	"holon/node/api/cache"
-	"holon/node/api/kinds"
+	"holon/node/internal/traffic/ingresses"
 	"holon/node/network"
 )
 
-// Pools are the AddressPools by name, with their addresses.
-func Pools(now *cache.State) (all []*state.Pool) {
-	for _, o := range now.List(state.AddressPools, "") {
-		var pool state.AddressPool
-		if kinds.IntoGo(o.Value(), &pool) == nil {
-			all = append(all, &state.Pool{Name: o.Name, Addresses: pool.Spec.Floats(), AutoAssign: pool.Spec.AutoAssign == nil || *pool.Spec.AutoAssign})
-		}
-	}
-	return all
-}
-
 // PoolAddresses are the addresses of all AddressPools, in the order of the pools.
 func PoolAddresses(now *cache.State) (all []netip.Addr) {
-	for _, pool := range Pools(now) {
+	for _, pool := range ingresses.Pools(now) {
 		all = append(all, pool.Addresses...)
 	}
 	return all

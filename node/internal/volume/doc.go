@@ -1,8 +1,9 @@
-// Package volume is the shell's side of volumes. It lists, removes, promotes and undeletes the volumes of all nodes, and
-// binds a claim to other data. The core decides which volumes are in use: see storage and volume under node/core/internal.
+// Package volume is the shell's side of volumes. It lists, removes, promotes and undeletes the volumes of all nodes.
+// The core decides which volumes are in use: see storage and volume under node/core/internal.
 //
 // The packages below it move a volume to another node (move), change its class (convert), export and import its files
-// (archive), drive the disk process (replicated), mount NFS shares (nfs), and read and write the files themselves (tree).
+// (archive), bind a claim to other data (rebind), drive the disk process (replicated), mount NFS shares (nfs), and read and
+// write the files themselves (tree).
 //
 // # The life of a replicated volume
 //

@@ -10,17 +10,17 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
 )
 
 // ReplicaHosts implements api.ReplicaHost.
-func (s *Service) ReplicaHosts() api.ReplicaHosts {
+func (s *Service) ReplicaHosts() holonv1.ReplicaHosts {
 	view := s.cfg.View()
-	h := api.ReplicaHosts{TooOld: view.BeforeReplicas}
+	h := holonv1.ReplicaHosts{TooOld: view.BeforeReplicas}
 	for _, m := range view.Members {
 		if m.State == "left" {
 			continue
@@ -37,13 +37,13 @@ func (s *Service) ReplicaHosts() api.ReplicaHosts {
 }
 
 // addReplicated completes a list with what the view knows of replicated volumes, and with the copies on nodes that have not answered.
-func addReplicated(list *api.VolumeList, view *core.View) {
+func addReplicated(list *holonv1.VolumeList, view *core.View) {
 	for i := range view.Replicated {
 		r := object.Replicated(&view.Replicated[i])
 		list.Replicated = append(list.Replicated, r)
 		for _, image := range r.Images[1:] {
-			if !slices.ContainsFunc(list.Items, func(v api.VolumeInfo) bool { return v.Node == image.Node && v.Volume == r.Volume }) {
-				list.Items = append(list.Items, api.VolumeInfo{Node: image.Node, Volume: r.Volume, State: core.VolumeCopy, Namespace: r.Namespace, Claim: r.Claim, Bytes: -1})
+			if !slices.ContainsFunc(list.Items, func(v holonv1.VolumeInfo) bool { return v.Node == image.Node && v.Volume == r.Volume }) {
+				list.Items = append(list.Items, holonv1.VolumeInfo{Node: image.Node, Volume: r.Volume, State: core.VolumeCopy, Namespace: r.Namespace, Claim: r.Claim, Bytes: -1})
 			}
 		}
 	}
@@ -83,32 +83,37 @@ type promotion struct {
 }
 
 // PromoteVolume implements api.VolumePromoter.
-func (s *Service) PromoteVolume(ctx context.Context, namespace, name string, r api.VolumePromotionRequest) (api.VolumePromotion, error) {
+func (s *Service) PromoteVolume(ctx context.Context, namespace, name string, r holonv1.VolumePromotionRequest) (holonv1.VolumePromotion, error) {
 	if _, ok := s.cfg.Cache.Get(cache.Key{Resource: state.Claims, Namespace: namespace, Name: name}); !ok {
-		return api.VolumePromotion{}, api.ErrNotFound
+		return holonv1.VolumePromotion{}, holonv1.ErrNotFound
 	}
 	view, key := s.cfg.View(), state.MakeKey(state.Claims, namespace, name)
 	at := slices.IndexFunc(view.Replicated, func(v core.ReplicatedVolume) bool { return v.Claim == key })
 	if at < 0 {
-		return api.VolumePromotion{}, fmt.Errorf("%w: %s/%s has no replicated volume, so there is no copy to promote", api.ErrStays, namespace, name)
+		return holonv1.VolumePromotion{}, fmt.Errorf("%w: %s/%s has no replicated volume, so there is no copy to promote", holonv1.ErrStays, namespace, name)
 	}
 	v := &view.Replicated[at]
 	node := cmp.Or(r.Node, bestCopy(view, v))
 	if node == "" {
-		return api.VolumePromotion{}, fmt.Errorf("%w: no node in reach has a complete copy of %s/%s; see 'holon volume ls'", api.ErrStays, namespace, name)
+		return holonv1.VolumePromotion{}, fmt.Errorf("%w: no node in reach has a complete copy of %s/%s; see 'holon volume ls'", holonv1.ErrStays, namespace, name)
 	}
 	if !r.DryRun {
 		s.cfg.Log.Info("promotion of a volume requested", "claim", key, "node", node, "force", r.Force)
 	}
-	switch a, err := s.askToPromote(ctx, node, &promotion{key, r.Force, r.DryRun}); {
+	if !s.cfg.Peers.Knows(node) {
+		return holonv1.VolumePromotion{}, fmt.Errorf("%w: there is no member named %s", holonv1.ErrStays, node)
+	}
+	call := s.call()
+	call.Silent = lookUp("which node is the primary")
+	switch a, err := call.Ask(ctx, s.cfg.Peers, node, volumeQuestion{Promote: &promotion{key, r.Force, r.DryRun}}); {
 	case err != nil:
-		return api.VolumePromotion{}, err
+		return holonv1.VolumePromotion{}, err
 	case a.Promoted != nil:
 		p := *a.Promoted
 		p.Claim, p.Volume, p.From, p.Node = namespace+"/"+name, v.Name, v.Images[0].Node, node
 		return p, nil
 	default: // an earlier version takes the question for one about its volumes
-		return api.VolumePromotion{}, fmt.Errorf("%w: %s", api.ErrStays, cmp.Or(a.Stays, "the version of holon on "+node+" has no replicated volumes"))
+		return holonv1.VolumePromotion{}, fmt.Errorf("%w: the version of holon on %s has no replicated volumes", holonv1.ErrStays, node)
 	}
 }
 
@@ -137,39 +142,19 @@ func count(is bool) uint64 {
 	return 0
 }
 
-func (s *Service) askToPromote(ctx context.Context, node string, q *promotion) (volumeAnswer, error) {
-	if node == s.cfg.Node {
-		return s.promoteOwn(ctx, q)
-	}
-	if s.cfg.Peers.PeerOf(node) == "" {
-		return volumeAnswer{Stays: "there is no member named " + node}, nil
-	}
-	m, err := s.cfg.Peers.Reach(node)
-	if err != nil {
-		return volumeAnswer{}, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, volumesTimeout)
-	defer cancel()
-	a, err := peers.Ask[volumeAnswer](ctx, s.cfg.Peers, m.Peer, protocol, volumeQuestion{Promote: q})
-	if err != nil {
-		return a, fmt.Errorf("%w: %s: %v; 'holon volume ls' shows which node is the primary", api.ErrUnreachable, node, err)
-	}
-	return a, nil
-}
-
 func (s *Service) promoteOwn(ctx context.Context, q *promotion) (volumeAnswer, error) {
 	ack, err := s.cfg.Ask(ctx, core.PromoteVolume{Claim: q.Claim, Force: q.Force, DryRun: q.DryRun})
 	for _, refusal := range []error{core.ErrStays, core.ErrInvalid} {
 		if errors.Is(err, refusal) {
-			return volumeAnswer{Stays: strings.TrimPrefix(err.Error(), refusal.Error()+": ")}, nil
+			return volumeAnswer{Refusal: peers.Stays(strings.TrimPrefix(err.Error(), refusal.Error()+": "))}, nil
 		}
 	}
 	if errors.Is(err, core.ErrNotFound) {
-		return volumeAnswer{Stays: s.cfg.Node + " does not know the claim"}, nil
+		return volumeAnswer{Refusal: peers.Stays(s.cfg.Node + " does not know the claim")}, nil
 	} else if err != nil {
 		return volumeAnswer{}, err
 	}
-	p := &api.VolumePromotion{Safe: ack.Promotion.Safe, Why: ack.Promotion.Why, Written: ack.Promotion.Written.UTC()}
+	p := &holonv1.VolumePromotion{Safe: ack.Promotion.Safe, Why: ack.Promotion.Why, Written: ack.Promotion.Written.UTC()}
 	for _, key := range ack.Promotion.With {
 		_, namespace, name := key.Split()
 		p.With = append(p.With, namespace+"/"+name)

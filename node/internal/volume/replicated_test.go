@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 )
 
@@ -42,7 +42,7 @@ func TestTheBestCopyIsTheNewestInReach(t *testing.T) {
 }
 
 func TestCopiesOnSilentNodesAreListed(t *testing.T) {
-	list := api.VolumeList{Items: []api.VolumeInfo{{Node: "n2", Volume: image, State: core.VolumeCopy}}}
+	list := holonv1.VolumeList{Items: []holonv1.VolumeInfo{{Node: "n2", Volume: image, State: core.VolumeCopy}}}
 	addReplicated(&list, viewOf(state.Image{}, state.Image{Usable: true}, state.Image{}))
 	if len(list.Items) != 2 || list.Items[0].Incomplete || list.Items[1].Node != "n3" || !list.Items[1].Incomplete || list.ReplicatedOf("shop/data") == nil {
 		t.Errorf("%+v", list)
@@ -50,10 +50,10 @@ func TestCopiesOnSilentNodesAreListed(t *testing.T) {
 }
 
 func TestAReplacedPrimaryIsNotTakenForTheDataOfADeletedClaim(t *testing.T) {
-	view, list := viewOf(state.Image{Term: 1, Usable: true}, state.Image{Term: 2, Usable: true}), api.VolumeList{}
+	view, list := viewOf(state.Image{Term: 1, Usable: true}, state.Image{Term: 2, Usable: true}), holonv1.VolumeList{}
 	view.Replicated = nil
 	for _, node := range []string{"n1", "n2"} {
-		list.Items = append(list.Items, api.VolumeInfo{Node: node, Volume: image, Deleted: &api.DeletedVolume{WasBound: true}})
+		list.Items = append(list.Items, holonv1.VolumeInfo{Node: node, Volume: image, Deleted: &holonv1.DeletedVolume{WasBound: true}})
 	}
 	if addReplicated(&list, view); list.Items[0].Deleted.WasBound || !list.Items[1].Deleted.WasBound {
 		t.Errorf("had the data: n1 %v, n2 %v", list.Items[0].Deleted.WasBound, list.Items[1].Deleted.WasBound)

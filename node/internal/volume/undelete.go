@@ -9,8 +9,8 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
@@ -32,11 +32,16 @@ type undeletion struct {
 }
 
 // UndeleteVolume implements api.VolumeUndeleter.
-func (s *Service) UndeleteVolume(ctx context.Context, u api.VolumeUndeletion) (api.VolumeUndeleted, error) {
+func (s *Service) UndeleteVolume(ctx context.Context, u holonv1.VolumeUndeletion) (holonv1.VolumeUndeleted, error) {
 	s.cfg.Log.Info("undeletion of a volume requested", "node", u.Node, "volume", u.Volume, "namespace", u.Namespace, "claim", u.Claim)
 	if err := object.CheckFinishedPods(s.cfg.Cache, u.Namespace, u.Claim); err != nil {
-		return api.VolumeUndeleted{}, err
+		return holonv1.VolumeUndeleted{}, err
 	}
+	if !s.cfg.Peers.Knows(u.Node) {
+		return holonv1.VolumeUndeleted{}, holonv1.ErrNotFound
+	}
+	call := s.call()
+	call.Timeout, call.Anyway, call.Silent = 0, true, lookUp("whether the volume was undeleted")
 	ctx, cancel := context.WithTimeout(ctx, undeleteTimeout)
 	defer cancel()
 	key := cache.Key{Resource: state.Claims, Namespace: u.Namespace, Name: u.Claim}
@@ -45,42 +50,23 @@ func (s *Service) UndeleteVolume(ctx context.Context, u api.VolumeUndeletion) (a
 		if claim, ok := s.cfg.Cache.Get(key); ok {
 			q.UID = cache.MetaString(claim.Value(), "uid")
 		}
-		switch a, err := s.askHolder(ctx, u.Node, q); {
+		switch a, err := call.Ask(ctx, s.cfg.Peers, u.Node, volumeQuestion{Undelete: q}); {
 		case err != nil:
-			return api.VolumeUndeleted{}, err
+			return holonv1.VolumeUndeleted{}, err
 		case a.Undeleted != nil:
 			s.awaitBinding(ctx, key, a.Undeleted.Volume)
 			return *a.Undeleted, nil
-		case a.Absent:
-			return api.VolumeUndeleted{}, api.ErrNotFound
-		case a.Stays != "":
-			return api.VolumeUndeleted{}, fmt.Errorf("%w: %s", api.ErrStays, a.Stays)
 		case a.Behind == "": // it has taken the question for one about its volumes
-			return api.VolumeUndeleted{}, fmt.Errorf("%w: the version of holon on %s cannot undelete; update it there first, see holon status", api.ErrStays, u.Node)
+			return holonv1.VolumeUndeleted{}, fmt.Errorf("%w: the version of holon on %s cannot undelete; update it there first, see holon status", holonv1.ErrStays, u.Node)
 		case try == agreeTries:
-			return api.VolumeUndeleted{}, fmt.Errorf("%w: %s; nothing was changed, try again", api.ErrStays, a.Behind)
+			return holonv1.VolumeUndeleted{}, fmt.Errorf("%w: %s; nothing was changed, try again", holonv1.ErrStays, a.Behind)
 		}
 		select {
 		case <-ctx.Done():
-			return api.VolumeUndeleted{}, ctx.Err()
+			return holonv1.VolumeUndeleted{}, ctx.Err()
 		case <-time.After(agreePause):
 		}
 	}
-}
-
-func (s *Service) askHolder(ctx context.Context, node string, q *undeletion) (volumeAnswer, error) {
-	if node == s.cfg.Node {
-		return s.undeleteOwn(ctx, q)
-	}
-	peer := s.cfg.Peers.PeerOf(node)
-	if peer == "" {
-		return volumeAnswer{Absent: true}, nil
-	}
-	a, err := peers.Ask[volumeAnswer](ctx, s.cfg.Peers, peer, protocol, volumeQuestion{Undelete: q})
-	if err != nil {
-		return a, fmt.Errorf("%w: %s: %v; 'holon volume ls' shows whether the volume was undeleted", api.ErrUnreachable, node, err)
-	}
-	return a, nil
 }
 
 func (s *Service) undeleteOwn(ctx context.Context, q *undeletion) (a volumeAnswer, err error) {
@@ -96,13 +82,13 @@ func (s *Service) undeleteOwn(ctx context.Context, q *undeletion) (a volumeAnswe
 	ack, err := s.cfg.Ask(ctx, op)
 	switch {
 	case errors.Is(err, core.ErrNotFound):
-		return volumeAnswer{Absent: true}, nil
+		return volumeAnswer{Refusal: peers.Absent()}, nil
 	case errors.Is(err, core.ErrBehind):
 		return volumeAnswer{Behind: strings.TrimPrefix(err.Error(), core.ErrBehind.Error()+": ")}, nil
 	case err != nil:
-		return volumeAnswer{Stays: strings.TrimPrefix(err.Error(), core.ErrStays.Error()+": ")}, nil
+		return volumeAnswer{Refusal: peers.Stays(strings.TrimPrefix(err.Error(), core.ErrStays.Error()+": "))}, nil
 	}
-	a.Undeleted = &api.VolumeUndeleted{Volume: ack.Undeleted.Volume, Created: q.UID == ""}
+	a.Undeleted = &holonv1.VolumeUndeleted{Volume: ack.Undeleted.Volume, Created: q.UID == ""}
 	if old := ack.Undeleted.Replaced; old.Node != "" {
 		a.Undeleted.Replaced = old.Node + "/" + old.Volume
 	}

@@ -3,16 +3,14 @@ package volume
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
@@ -38,7 +36,7 @@ type Service struct{ cfg Config }
 // New returns a Service that answers other nodes.
 func New(cfg Config) *Service {
 	s := &Service{cfg}
-	peers.Answer(cfg.Peers, protocol, s.answerVolumes)
+	s.call().Serve(cfg.Peers)
 	return s
 }
 
@@ -52,27 +50,34 @@ type volumeQuestion struct {
 	Promote  *promotion  `json:"promote,omitempty"`
 }
 
-// volumeAnswer carries a refusal in words: a stream tells only that there is none.
 type volumeAnswer struct {
-	Volumes []api.VolumeInfo `json:"volumes,omitempty"`
-	Absent  bool             `json:"absent,omitempty"`
-	Stays   string           `json:"stays,omitempty"`
-	Behind  string           `json:"behind,omitempty"` // the two nodes know different claims; ask again
+	Volumes []holonv1.VolumeInfo `json:"volumes,omitempty"`
+	peers.Refusal
+	Behind string `json:"behind,omitempty"` // the two nodes know different claims; ask again
 
-	Undeleted *api.VolumeUndeleted `json:"undeleted,omitempty"`
-	Promoted  *api.VolumePromotion `json:"promoted,omitempty"`
+	Undeleted *holonv1.VolumeUndeleted `json:"undeleted,omitempty"`
+	Promoted  *holonv1.VolumePromotion `json:"promoted,omitempty"`
+}
+
+func (s *Service) call() peers.Call[volumeQuestion, volumeAnswer] {
+	return peers.Call[volumeQuestion, volumeAnswer]{Protocol: protocol, Here: s.answerVolumes, Timeout: volumesTimeout}
+}
+
+// lookUp is the Call.Silent of a change that may have been made all the same.
+func lookUp(what string) func(string, error) error {
+	return func(node string, err error) error {
+		return fmt.Errorf("%w; 'holon volume ls' shows %s", peers.Unreachable(node, err), what)
+	}
 }
 
 // Volumes lists what all nodes keep beyond pods, and what those have that did not answer,
 // as far as claims tell.
-func (s *Service) Volumes(ctx context.Context) (api.VolumeList, error) {
-	others, cancel := context.WithTimeout(ctx, volumesTimeout)
-	defer cancel()
-	theirs, missing := peers.Gather(s.cfg.Peers, func(m core.MemberView) ([]api.VolumeInfo, error) {
-		a, err := peers.Ask[volumeAnswer](others, s.cfg.Peers, m.Peer, protocol, volumeQuestion{})
-		return a.Volumes, err
-	})
-	list := api.VolumeList{Items: slices.Concat(theirs...), Missing: missing}
+func (s *Service) Volumes(ctx context.Context) (holonv1.VolumeList, error) {
+	theirs, missing := s.call().AskOthers(ctx, s.cfg.Peers, volumeQuestion{})
+	list := holonv1.VolumeList{Missing: missing}
+	for _, a := range theirs {
+		list.Items = append(list.Items, a.Volumes...)
+	}
 	ack, err := s.cfg.Ask(ctx, core.ListVolumes{})
 	if err != nil {
 		return list, object.APIError(err)
@@ -86,26 +91,26 @@ func (s *Service) Volumes(ctx context.Context) (api.VolumeList, error) {
 		}
 	}
 	addReplicated(&list, s.cfg.View())
-	slices.SortFunc(list.Items, func(a, b api.VolumeInfo) int {
+	slices.SortFunc(list.Items, func(a, b holonv1.VolumeInfo) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Claim, b.Claim), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Volume, b.Volume))
 	})
 	return list, nil
 }
 
-func volumeInfo(v core.KeptVolume) api.VolumeInfo {
+func volumeInfo(v core.KeptVolume) holonv1.VolumeInfo {
 	_, namespace, claim := v.Claim.Split()
-	info := api.VolumeInfo{
+	info := holonv1.VolumeInfo{
 		Node: v.Node, Volume: v.Name, State: v.State, Namespace: namespace, Claim: claim, Bytes: -1, InUse: v.InUse,
 		KeepSeconds: int64(v.Keep / time.Second),
 	}
 	if d := v.Deleted; d != nil {
-		info.Deleted = &api.DeletedVolume{SecondsLeft: int64(d.Left / time.Second), WasBound: d.Bound, ClaimUIDs: d.UIDs}
+		info.Deleted = &holonv1.DeletedVolume{SecondsLeft: int64(d.Left / time.Second), WasBound: d.Bound, ClaimUIDs: d.UIDs}
 	}
 	return info
 }
 
 // sized is a volume of this node, with the size of its files.
-func (s *Service) sized(ctx context.Context, v core.KeptVolume) api.VolumeInfo {
+func (s *Service) sized(ctx context.Context, v core.KeptVolume) holonv1.VolumeInfo {
 	info := volumeInfo(v)
 	if v.State == core.VolumeGone {
 		return info
@@ -129,14 +134,9 @@ func (s *Service) answerVolumes(ctx context.Context, q volumeQuestion) (a volume
 		return s.promoteOwn(ctx, q.Promote)
 	}
 	if q.Remove != "" {
-		err := s.removeOwn(ctx, q.Remove)
-		switch {
-		case errors.Is(err, api.ErrStays):
-			return volumeAnswer{Stays: strings.TrimPrefix(err.Error(), api.ErrStays.Error()+": ")}, nil
-		case errors.Is(err, api.ErrNotFound):
-			return volumeAnswer{Absent: true}, nil
-		}
-		return volumeAnswer{}, err
+		_, err := s.cfg.Ask(ctx, core.RemoveVolume{Name: q.Remove})
+		a.Refusal, err = peers.Refuse(err)
+		return a, object.EvictionError(err)
 	}
 	ack, err := s.cfg.Ask(ctx, core.ListVolumes{})
 	for _, v := range ack.Volumes {
@@ -147,33 +147,19 @@ func (s *Service) answerVolumes(ctx context.Context, q volumeQuestion) (a volume
 	return a, err
 }
 
-func (s *Service) removeOwn(ctx context.Context, volume string) error {
-	_, err := s.cfg.Ask(ctx, core.RemoveVolume{Name: volume})
-	return object.EvictionError(err)
-}
-
 // RemoveVolume removes an unused volume of a node.
 func (s *Service) RemoveVolume(ctx context.Context, node, volume string) error {
 	s.cfg.Log.Info("removal of a volume requested", "node", node, "volume", volume)
-	if node == s.cfg.Node {
-		return s.removeOwn(ctx, volume)
+	if !s.cfg.Peers.Knows(node) {
+		return fmt.Errorf("%w: there is no member named %s", holonv1.ErrNotFound, node)
 	}
-	peer := s.cfg.Peers.PeerOf(node)
-	if peer == "" {
-		return fmt.Errorf("%w: there is no member named %s", api.ErrNotFound, node)
+	call := s.call()
+	call.Anyway = true
+	a, err := call.Ask(ctx, s.cfg.Peers, node, volumeQuestion{Remove: volume})
+	if a.Absent {
+		return fmt.Errorf("%w: %s has no volume %s", err, node, volume)
 	}
-	ctx, cancel := context.WithTimeout(ctx, volumesTimeout)
-	defer cancel()
-	a, err := peers.Ask[volumeAnswer](ctx, s.cfg.Peers, peer, protocol, volumeQuestion{Remove: volume})
-	switch {
-	case err != nil:
-		return fmt.Errorf("%w: %s: %v", api.ErrUnreachable, node, err)
-	case a.Absent:
-		return fmt.Errorf("%w: %s has no volume %s", api.ErrNotFound, node, volume)
-	case a.Stays != "":
-		return fmt.Errorf("%w: %s", api.ErrStays, a.Stays)
-	}
-	return nil
+	return err
 }
 
 // AbandonVolume gives the data of a claim up.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/peers"
 	"holon/runtime"
@@ -35,7 +35,7 @@ func TestVolumesOfASilentNodeAreListedWithoutASize(t *testing.T) {
 	claim := state.MakeKey(state.Claims, "default", "data")
 	s := serviceOf(core.Ack{Volumes: []core.KeptVolume{{Node: "n2", Name: "b", Claim: claim}, {Node: "n1", Name: "a", Claim: claim}}}, nil)
 	got, err := s.Volumes(t.Context())
-	want := api.VolumeList{Missing: []string{"n2"}, Items: []api.VolumeInfo{
+	want := holonv1.VolumeList{Missing: []string{"n2"}, Items: []holonv1.VolumeInfo{
 		{Node: "n1", Volume: "a", Namespace: "default", Claim: "data", Bytes: 7, Path: "volumes/a"},
 		{Node: "n2", Volume: "b", Namespace: "default", Claim: "data", Bytes: -1},
 	}}
@@ -46,13 +46,13 @@ func TestVolumesOfASilentNodeAreListedWithoutASize(t *testing.T) {
 
 func TestARefusalToRemoveKeepsItsReason(t *testing.T) {
 	s := serviceOf(core.Ack{}, fmt.Errorf("%w: a pod uses it", core.ErrStays))
-	if err := s.RemoveVolume(t.Context(), "n1", "a"); !errors.Is(err, api.ErrStays) {
+	if err := s.RemoveVolume(t.Context(), "n1", "a"); !errors.Is(err, holonv1.ErrStays) {
 		t.Errorf("asked here: %v", err)
 	}
 	if a, err := s.answerVolumes(t.Context(), volumeQuestion{Remove: "a"}); err != nil || a.Stays != "a pod uses it" {
 		t.Errorf("asked by another node: %+v, %v", a, err)
 	}
-	if err := s.RemoveVolume(t.Context(), "n9", "a"); !errors.Is(err, api.ErrNotFound) {
+	if err := s.RemoveVolume(t.Context(), "n9", "a"); !errors.Is(err, holonv1.ErrNotFound) {
 		t.Errorf("of a node that is no member: %v", err)
 	}
 }

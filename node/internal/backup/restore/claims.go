@@ -17,7 +17,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/backup/restic"
 	"holon/node/internal/backup/vault"
@@ -34,13 +34,13 @@ type found struct {
 	ref valid.BackupRef
 }
 
-func (f *found) point() *api.RestorePoint {
-	return &api.RestorePoint{Ref: f.ref.String(), Time: f.Time, Bytes: f.Bytes}
+func (f *found) point() *holonv1.RestorePoint {
+	return &holonv1.RestorePoint{Ref: f.ref.String(), Time: f.Time, Bytes: f.Bytes}
 }
 
 // backupsIn lists the backups of a repository that a choice allows, the oldest first. A damaged one is an error unless the
 // user has chosen, since it may be the newest, and an older one must not silently take its place.
-func backupsIn(ctx context.Context, v *vault.Vault, p vault.Place, c api.BackupChoice) (*restic.Repository, []found, error) {
+func backupsIn(ctx context.Context, v *vault.Vault, p vault.Place, c holonv1.BackupChoice) (*restic.Repository, []found, error) {
 	r, err := v.Repository(ctx, p)
 	if gone(err) {
 		return nil, nil, nil
@@ -67,38 +67,38 @@ func backupsIn(ctx context.Context, v *vault.Vault, p vault.Place, c api.BackupC
 }
 
 // FindBackup implements api.Restorer.
-func (rs *Restorer) FindBackup(ctx context.Context, namespace, claim string, c api.BackupChoice) (api.RestorePoint, error) {
+func (rs *Restorer) FindBackup(ctx context.Context, namespace, claim string, c holonv1.BackupChoice) (holonv1.RestorePoint, error) {
 	leave, err := rs.admit(namespace)
 	if err != nil {
-		return api.RestorePoint{}, err
+		return holonv1.RestorePoint{}, err
 	}
 	defer leave()
 	c.Cluster = cmp.Or(c.Cluster, rs.cfg.Cluster)
 	for _, name := range []string{c.Cluster, namespace, claim} {
 		if !valid.IsBackupFolder(name) {
-			return api.RestorePoint{}, fmt.Errorf("%q is not the name of a cluster, a namespace or a claim", name)
+			return holonv1.RestorePoint{}, fmt.Errorf("%q is not the name of a cluster, a namespace or a claim", name)
 		}
 	}
 	targets, err := rs.cfg.targets(c.Target)
 	if err != nil {
-		return api.RestorePoint{}, err
+		return holonv1.RestorePoint{}, err
 	}
 	var newest *found
 	for _, name := range targets {
 		list, err := rs.backupsOfName(ctx, name, namespace, claim, c)
 		if err != nil {
-			return api.RestorePoint{}, aboutTarget(name, len(targets), err)
+			return holonv1.RestorePoint{}, aboutTarget(name, len(targets), err)
 		}
 		for i, f := range list {
 			if c.ID != "" && newest != nil && newest.ID != f.ID {
-				return api.RestorePoint{}, fmt.Errorf("the IDs of several backups begin with %q; give more of it", c.ID)
+				return holonv1.RestorePoint{}, fmt.Errorf("the IDs of several backups begin with %q; give more of it", c.ID)
 			} else if newest == nil || f.Time.After(newest.Time) {
 				newest = &list[i]
 			}
 		}
 	}
 	if newest == nil {
-		return api.RestorePoint{}, rs.noBackup(namespace, claim, c)
+		return holonv1.RestorePoint{}, rs.noBackup(namespace, claim, c)
 	}
 	point := newest.point()
 	point.Claim = claimOf(newest)
@@ -112,7 +112,7 @@ func aboutTarget(name string, of int, err error) error {
 	return fmt.Errorf("target %s: %w", name, err)
 }
 
-func (rs *Restorer) backupsOfName(ctx context.Context, target, namespace, claim string, c api.BackupChoice) (all []found, err error) {
+func (rs *Restorer) backupsOfName(ctx context.Context, target, namespace, claim string, c holonv1.BackupChoice) (all []found, err error) {
 	v, err := rs.cfg.Vaults.OpenTarget(target)
 	if err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func (rs *Restorer) backupsOfName(ctx context.Context, target, namespace, claim 
 	return all, err
 }
 
-func (rs *Restorer) noBackup(namespace, claim string, c api.BackupChoice) error {
+func (rs *Restorer) noBackup(namespace, claim string, c holonv1.BackupChoice) error {
 	text := fmt.Sprintf("there is no backup of the claim %s/%s%s; 'holon backup ls' shows what there is", namespace, claim, narrowed(c))
 	if now, _ := typed[corev1.PersistentVolumeClaim](rs.cfg.Cache, state.Claims, namespace, claim); now != nil {
 		if ref, err := valid.ParseBackupRef(now.Annotations[valid.RestoredFrom]); err == nil && ref.Cluster != c.Cluster {
@@ -139,7 +139,7 @@ func (rs *Restorer) noBackup(namespace, claim string, c api.BackupChoice) error 
 	return errors.New(text)
 }
 
-func narrowed(c api.BackupChoice) string {
+func narrowed(c holonv1.BackupChoice) string {
 	switch {
 	case c.ID != "":
 		return fmt.Sprintf(" whose ID begins with %q", c.ID)

@@ -14,7 +14,7 @@ import (
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // namedMax bounds how many things one sentence names.
@@ -22,7 +22,7 @@ const namedMax = 8
 
 // A planner turns saved objects into the steps of a recovery. It reaches the world only through its functions.
 type planner struct {
-	request api.RecoveryRequest
+	request holonv1.RecoveryRequest
 	saved   *saved
 	cluster string    // that made the backup
 	foreign bool      // that is not this one
@@ -31,11 +31,11 @@ type planner struct {
 	// present is an object of today; nil if there is none, or only the one that each namespace is given.
 	present func(state.Key) *unstructured.Unstructured
 	// lookUp finds the backup with a ref's ID, or without an ID the newest. It returns nil if there is none.
-	lookUp func(valid.BackupRef) (*api.RestorePoint, error)
+	lookUp func(valid.BackupRef) (*holonv1.RestorePoint, error)
 }
 
 // plan adds the steps for the saved objects to those that set up the BackupTarget.
-func (p *planner) plan(plan api.Recovery) (api.Recovery, error) {
+func (p *planner) plan(plan holonv1.Recovery) (holonv1.Recovery, error) {
 	plan.Cluster, plan.Time, plan.Notes = p.cluster, p.time, append(plan.Notes, p.saved.notes...)
 	if err := p.placeOnNodes(&plan); err != nil {
 		return plan, err
@@ -48,7 +48,7 @@ func (p *planner) plan(plan api.Recovery) (api.Recovery, error) {
 		if now != nil && now.GetDeletionTimestamp() != nil && (o.claim != nil || o.key.Resource() == state.Namespaces) {
 			return plan, fmt.Errorf("%s is still being deleted; repeat this when it is gone", o.key)
 		}
-		step := api.RecoveryStep{Object: o.Object, Exists: now != nil, Write: now == nil || p.request.Replace || p.foundation(o.key)}
+		step := holonv1.RecoveryStep{Object: o.Object, Exists: now != nil, Write: now == nil || p.request.Replace || p.foundation(o.key)}
 		switch {
 		case o.claim != nil:
 			lost, err := p.planClaim(&step, o, now)
@@ -111,7 +111,7 @@ func rank(key state.Key) int {
 	return 3
 }
 
-func (p *planner) placeOnNodes(plan *api.Recovery) error {
+func (p *planner) placeOnNodes(plan *holonv1.Recovery) error {
 	named := map[string]bool{}
 	for _, o := range p.saved.objects {
 		renameNodes(o.Unstructured, o.key, func(name string) string { named[name] = true; return name })
@@ -144,7 +144,7 @@ func (p *planner) placeOnNodes(plan *api.Recovery) error {
 }
 
 // planClaim says where a claim's data comes from. lost: it had data, has no backup, and would start empty.
-func (p *planner) planClaim(step *api.RecoveryStep, o savedObject, now *unstructured.Unstructured) (lost bool, err error) {
+func (p *planner) planClaim(step *holonv1.RecoveryStep, o savedObject, now *unstructured.Unstructured) (lost bool, err error) {
 	step.Write, step.Vital = now == nil, true
 	if o.claim.Written() && now != nil {
 		return false, nil // holon does not replace what is in a user's own directory
@@ -170,7 +170,7 @@ func (p *planner) planClaim(step *api.RecoveryStep, o savedObject, now *unstruct
 }
 
 // dataOf chooses the backup of a claim; nil if it has none.
-func (p *planner) dataOf(o savedObject) (*api.RestorePoint, error) {
+func (p *planner) dataOf(o savedObject) (*holonv1.RestorePoint, error) {
 	c := o.claim
 	own, err := p.lookUp(valid.BackupRef{Cluster: p.cluster, Namespace: c.Namespace, Claim: c.Name, UID: c.UID.String()})
 	if err != nil || own != nil && (!c.Restoring() || own.Time.After(p.time)) {

@@ -15,7 +15,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/internal/backup/restic"
 )
 
@@ -46,14 +46,14 @@ func newScene(t *testing.T) *scene {
 	s.planner = &planner{
 		saved: &saved{nodes: map[string]map[string]string{"n1": nil}}, cluster: "old", foreign: true, time: night, nodes: []string{"n1"},
 		present: func(key state.Key) *unstructured.Unstructured { return s.today[key] },
-		lookUp: func(ref valid.BackupRef) (*api.RestorePoint, error) {
+		lookUp: func(ref valid.BackupRef) (*holonv1.RestorePoint, error) {
 			at, backed := s.backed[ref.Claim]
 			switch ref.Target = "nas"; {
 			case ref.ID == earlierID:
-				return &api.RestorePoint{Ref: ref.String()}, nil
+				return &holonv1.RestorePoint{Ref: ref.String()}, nil
 			case ref.ID == "" && backed:
 				ref.ID = newestID
-				return &api.RestorePoint{Ref: ref.String(), Time: at}, nil
+				return &holonv1.RestorePoint{Ref: ref.String(), Time: at}, nil
 			}
 			return nil, nil
 		},
@@ -75,7 +75,7 @@ func (s *scene) has(resource, namespace, name, text string) {
 	s.today[state.MakeKey(resource, namespace, name)] = &unstructured.Unstructured{Object: parse(s.t, text)}
 }
 
-func (s *scene) steps(before api.Recovery) (api.Recovery, []string) {
+func (s *scene) steps(before holonv1.Recovery) (holonv1.Recovery, []string) {
 	s.t.Helper()
 	plan, err := s.plan(before)
 	if err != nil {
@@ -119,7 +119,7 @@ func TestClaimsComeBeforeWorkloadsAndNameTheirBackups(t *testing.T) {
 	s.saveClaim("defined", state.Binding{Node: "n1", Volume: "disk"}, "")
 	s.save(state.Namespaces, "", "shop", "{}")
 	s.backed = map[string]time.Time{"defined": night, "backed": night, "waiting": night.Add(-time.Hour), "has-waited": night.Add(time.Hour)}
-	_, steps := s.steps(api.Recovery{})
+	_, steps := s.steps(holonv1.Recovery{})
 	want(t, steps, "shop: write", "backed: write from f", "not-yet-backed: write from e", "waiting: write from e", "has-waited: write from f",
 		"never-used: write", "excluded: write", "defined: write from f", "set: write")
 }
@@ -127,11 +127,11 @@ func TestClaimsComeBeforeWorkloadsAndNameTheirBackups(t *testing.T) {
 func TestDataWithoutABackupStopsEverything(t *testing.T) {
 	s := newScene(t)
 	s.saveClaim("db", bound, valid.RestoredFrom+": "+earlier("bank")) // which its editor may not read
-	if _, err := s.plan(api.Recovery{}); err == nil || !strings.Contains(err.Error(), "shop/db") || !strings.Contains(err.Error(), "--allow-empty") {
+	if _, err := s.plan(holonv1.Recovery{}); err == nil || !strings.Contains(err.Error(), "shop/db") || !strings.Contains(err.Error(), "--allow-empty") {
 		t.Errorf("got %v", err)
 	}
 	s.request.AllowEmpty = true
-	plan, steps := s.steps(api.Recovery{})
+	plan, steps := s.steps(holonv1.Recovery{})
 	want(t, append(steps, plan.Notes...), "db: write", "these claims have no backup, and start empty: shop/db")
 }
 
@@ -149,15 +149,15 @@ func TestWhatExistsStaysUnlessItIsToBeReplaced(t *testing.T) {
 	}
 	s.save(state.Secrets, "shop", "secret", "{}")
 	s.has(state.Secrets, "shop", "secret", "{}")
-	_, steps := s.steps(api.Recovery{})
+	_, steps := s.steps(holonv1.Recovery{})
 	want(t, steps, "a-bound: keep", "b-blank: refill", "c-filling: keep", "secret: keep")
 	s.request.Replace = true
-	_, steps = s.steps(api.Recovery{})
+	_, steps = s.steps(holonv1.Recovery{})
 	want(t, steps, "a-bound: refill", "b-blank: refill", "c-filling: refill", "secret: write")
 
 	s.save(state.Namespaces, "", "shop", "{}")
 	s.has(state.Namespaces, "", "shop", "metadata: {deletionTimestamp: '2026-03-01T00:00:00Z'}")
-	if _, err := s.plan(api.Recovery{}); err == nil || !strings.Contains(err.Error(), "still being deleted") {
+	if _, err := s.plan(holonv1.Recovery{}); err == nil || !strings.Contains(err.Error(), "still being deleted") {
 		t.Errorf("into a namespace that is going: %v", err)
 	}
 }
@@ -180,7 +180,7 @@ spec: {template: {metadata: {labels: {nodeName: c}}, spec: {nodeName: c, nodeSel
 		s.nodes, s.request.Nodes = strings.Fields(c.today), c.given
 		s.saved.nodes = map[string]map[string]string{"a": {"disk": "ssd", "kubernetes.io/arch": "arm"}, "b": nil, "c": nil, "same": nil}
 		s.save(state.Deployments, "shop", "web", pinned)
-		plan, _ := s.steps(api.Recovery{})
+		plan, _ := s.steps(holonv1.Recovery{})
 		if got := fmt.Sprint(plan.Nodes, plan.Labels); got != c.want {
 			t.Errorf("onto %s: %s, want %s", c.today, got, c.want)
 		}
@@ -195,7 +195,7 @@ spec: {template: {metadata: {labels: {nodeName: c}}, spec: {nodeName: c, nodeSel
 }
 
 func TestTheTargetComesFirstAndWaits(t *testing.T) {
-	access := api.BackupAccess{URL: "dir:new:/b", Secret: map[string][]byte{state.BackupPassword: []byte("pw")}}
+	access := holonv1.BackupAccess{URL: "dir:new:/b", Secret: map[string][]byte{state.BackupPassword: []byte("pw")}}
 	withTarget := func() *scene {
 		s := newScene(t)
 		s.save(state.ConfigMaps, "shop", "settings", "{}")

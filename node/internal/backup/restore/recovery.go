@@ -16,8 +16,8 @@ import (
 
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/backup/restic"
 	"holon/node/internal/backup/vault"
 	"holon/node/internal/security/keys"
@@ -38,40 +38,40 @@ type history struct {
 func (h *history) last() time.Time { return h.backups[len(h.backups)-1].Time }
 
 // PlanRecovery implements api.Restorer.
-func (rs *Restorer) PlanRecovery(ctx context.Context, r api.RecoveryRequest, progress func(string)) (api.Recovery, error) {
+func (rs *Restorer) PlanRecovery(ctx context.Context, r holonv1.RecoveryRequest, progress func(string)) (holonv1.Recovery, error) {
 	leave, err := rs.admit("")
 	if err != nil {
-		return api.Recovery{}, err
+		return holonv1.Recovery{}, err
 	}
 	defer leave()
 	if r.ID != "" || r.Access != nil && r.Target != "" {
-		return api.Recovery{}, errors.New("a recovery is chosen by time and not by ID, and from either a URL or a target")
+		return holonv1.Recovery{}, errors.New("a recovery is chosen by time and not by ID, and from either a URL or a target")
 	}
 	v, err := rs.openPlace(&r)
 	if err != nil {
-		return api.Recovery{}, err
+		return holonv1.Recovery{}, err
 	}
 	defer v.Close()
 	h, notes, err := rs.chooseCluster(ctx, v, r, progress)
 	if err != nil {
-		return api.Recovery{}, err
+		return holonv1.Recovery{}, err
 	}
 	p := &planner{request: r, cluster: h.cluster, foreign: h.cluster != rs.cfg.Cluster, present: rs.present}
 	if p.saved, p.time, err = h.newestWith(ctx, r.Namespace, progress); err != nil {
-		return api.Recovery{}, err
+		return holonv1.Recovery{}, err
 	}
 	nodes, _ := rs.cfg.Cache.List(state.Nodes, "")
 	for _, n := range nodes {
 		p.nodes = append(p.nodes, n.Name)
 	}
-	var plan api.Recovery
+	var plan holonv1.Recovery
 	if r.Access != nil {
 		v.Name, plan = p.planTarget(*r.Access, rs.targetFor(*r.Access))
 	}
 	plan.Notes = append(plan.Notes, notes...)
-	p.lookUp = func(ref valid.BackupRef) (*api.RestorePoint, error) {
+	p.lookUp = func(ref valid.BackupRef) (*holonv1.RestorePoint, error) {
 		progress(fmt.Sprintf("looking for the backups of %s/%s", ref.Namespace, ref.Claim))
-		_, list, err := backupsIn(ctx, v, placeOf(ref), api.BackupChoice{ID: ref.ID, At: r.At})
+		_, list, err := backupsIn(ctx, v, placeOf(ref), holonv1.BackupChoice{ID: ref.ID, At: r.At})
 		if err != nil || len(list) == 0 {
 			return nil, err
 		}
@@ -81,7 +81,7 @@ func (rs *Restorer) PlanRecovery(ctx context.Context, r api.RecoveryRequest, pro
 }
 
 // openPlace opens the URL of a request, or else a target. Without a URL the backups are this cluster's own, unless it names another.
-func (rs *Restorer) openPlace(r *api.RecoveryRequest) (*vault.Vault, error) {
+func (rs *Restorer) openPlace(r *holonv1.RecoveryRequest) (*vault.Vault, error) {
 	if r.Access != nil {
 		return rs.cfg.Vaults.Open(vault.Access(*r.Access))
 	}
@@ -97,7 +97,7 @@ func (rs *Restorer) openPlace(r *api.RecoveryRequest) (*vault.Vault, error) {
 }
 
 // chooseCluster finds the cluster whose backups are meant, and names the others.
-func (rs *Restorer) chooseCluster(ctx context.Context, v *vault.Vault, r api.RecoveryRequest, progress func(string)) (h history, notes []string, err error) {
+func (rs *Restorer) chooseCluster(ctx context.Context, v *vault.Vault, r holonv1.RecoveryRequest, progress func(string)) (h history, notes []string, err error) {
 	ids, err := v.Clusters(ctx)
 	if err != nil {
 		return h, nil, err
@@ -201,7 +201,7 @@ func (rs *Restorer) present(key state.Key) *unstructured.Unstructured {
 }
 
 // targetFor names the BackupTarget that has a URL and its password; empty if there is none.
-func (rs *Restorer) targetFor(access api.BackupAccess) string {
+func (rs *Restorer) targetFor(access holonv1.BackupAccess) string {
 	list, _ := rs.cfg.Cache.List(state.BackupTargets, "")
 	targets, _ := object.Typed[state.BackupTarget](list)
 	for _, t := range targets {
@@ -218,6 +218,6 @@ func (rs *Restorer) targetFor(access api.BackupAccess) string {
 	return ""
 }
 
-func samePassword(password []byte, access api.BackupAccess) bool {
+func samePassword(password []byte, access holonv1.BackupAccess) bool {
 	return bytes.Equal(bytes.TrimRight(password, "\r\n"), bytes.TrimRight(access.Secret[state.BackupPassword], "\r\n"))
 }

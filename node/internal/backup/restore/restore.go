@@ -11,8 +11,8 @@ import (
 
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/backup/restic"
 	"holon/node/internal/backup/vault"
@@ -60,7 +60,7 @@ func (rs *Restorer) admit(namespace string) (leave func(), err error) {
 		all += n
 	}
 	if rs.readers[namespace] >= readersPerNamespaceMax || all >= readersMax && namespace != "" {
-		return nil, fmt.Errorf("%w: it is reading backups for others; try again in a moment, or ask another node", api.ErrBusy)
+		return nil, fmt.Errorf("%w: it is reading backups for others; try again in a moment, or ask another node", holonv1.ErrBusy)
 	}
 	rs.readers[namespace]++
 	return func() {
@@ -94,7 +94,7 @@ func placeOf(ref valid.BackupRef) vault.Place {
 // withBackup calls use with the repository that holds a backup.
 func (c *Config) withBackup(ctx context.Context, ref valid.BackupRef, use func(*restic.Repository, restic.Snapshot) error) error {
 	v, err := c.Vaults.OpenTarget(ref.Target)
-	if errors.Is(err, api.ErrNotFound) {
+	if errors.Is(err, holonv1.ErrNotFound) {
 		return fmt.Errorf("the BackupTarget %s does not exist; create it again, with the same name, URL and password", ref.Target)
 	} else if err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // Nodes fill volumes from a BackupTarget, so a restore from a URL begins by creating one. It is suspended until
@@ -18,10 +18,10 @@ import (
 // planTarget returns the name of the BackupTarget for a URL, and the steps that create it. existing is the one that
 // has this URL and password already, if any. If a whole cluster comes back, so does the target that it had at
 // that place, which then leaves the saved objects.
-func (p *planner) planTarget(access api.BackupAccess, existing string) (name string, plan api.Recovery) {
+func (p *planner) planTarget(access holonv1.BackupAccess, existing string) (name string, plan holonv1.Recovery) {
 	target, secret := p.takeSavedTarget(access)
 	if existing != "" {
-		if now := p.present(state.MakeKey(state.BackupTargets, "", existing)); now != nil && p.request.Namespace == "" && now.GetLabels()[api.RestoringLabel] != "" {
+		if now := p.present(state.MakeKey(state.BackupTargets, "", existing)); now != nil && p.request.Namespace == "" && now.GetLabels()[holonv1.RestoringLabel] != "" {
 			plan.Resume = existing
 		}
 		return existing, plan
@@ -40,14 +40,14 @@ func (p *planner) planTarget(access api.BackupAccess, existing string) (name str
 	}
 	// An interrupted restore may have left the Secret. Any other of that name is somebody else's.
 	secret.SetName(p.freeName(state.Secrets, secret.GetNamespace(), secret.GetName(), spare, func(now *unstructured.Unstructured) bool {
-		return now.GetLabels()[api.RestoringLabel] == p.cluster
+		return now.GetLabels()[holonv1.RestoringLabel] == p.cluster
 	}))
 	data := map[string]any{}
 	for key, value := range access.Secret {
 		data[key] = base64.StdEncoding.EncodeToString(value)
 	}
 	secret.Object["data"] = data
-	_ = unstructured.SetNestedField(secret.Object, p.cluster, "metadata", "labels", api.RestoringLabel)
+	_ = unstructured.SetNestedField(secret.Object, p.cluster, "metadata", "labels", holonv1.RestoringLabel)
 
 	spec, _ := target.Object["spec"].(map[string]any)
 	spec["url"], spec["suspend"] = access.URL, true
@@ -56,21 +56,21 @@ func (p *planner) planTarget(access api.BackupAccess, existing string) (name str
 		spec["hostKey"] = access.HostKey
 	}
 	if !suspended {
-		_ = unstructured.SetNestedField(target.Object, p.cluster, "metadata", "labels", api.RestoringLabel)
+		_ = unstructured.SetNestedField(target.Object, p.cluster, "metadata", "labels", holonv1.RestoringLabel)
 		plan.Resume = target.GetName()
 	}
 	home := state.MakeKey(state.Namespaces, "", secret.GetNamespace())
 	if i := p.indexOf(home); i >= 0 && p.present(home) == nil {
-		plan.Steps = append(plan.Steps, api.RecoveryStep{Object: p.take(i).Object, Write: true, Vital: true})
+		plan.Steps = append(plan.Steps, holonv1.RecoveryStep{Object: p.take(i).Object, Write: true, Vital: true})
 	}
 	plan.Steps = append(plan.Steps,
-		api.RecoveryStep{Object: secret.Object, Write: true, Vital: true}, api.RecoveryStep{Object: target.Object, Write: true, Vital: true})
+		holonv1.RecoveryStep{Object: secret.Object, Write: true, Vital: true}, holonv1.RecoveryStep{Object: target.Object, Write: true, Vital: true})
 	return target.GetName(), plan
 }
 
 // takeSavedTarget finds the target of a place among the saved objects, and its Secret. The URL may have
 // changed, as when a directory is on a node of another name, but the password cannot.
-func (p *planner) takeSavedTarget(access api.BackupAccess) (target, secret *unstructured.Unstructured) {
+func (p *planner) takeSavedTarget(access holonv1.BackupAccess) (target, secret *unstructured.Unstructured) {
 	var targetKey, secretKey state.Key
 	for _, o := range p.saved.objects {
 		var t state.BackupTarget

@@ -7,8 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/backup/target"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
@@ -53,7 +53,7 @@ func (o *Opener) Open(a Access) (*Vault, error) {
 func (o *Opener) OpenTarget(name string) (*Vault, error) {
 	stored, ok := o.cfg.Cache.Get(cache.Key{Resource: state.BackupTargets, Name: name})
 	if !ok {
-		return nil, fmt.Errorf("%w: there is no BackupTarget %s; 'holon get backuptargets' lists them", api.ErrNotFound, name)
+		return nil, fmt.Errorf("%w: there is no BackupTarget %s; 'holon get backuptargets' lists them", holonv1.ErrNotFound, name)
 	}
 	targets, err := object.Typed[state.BackupTarget]([]cache.Object{stored})
 	if err != nil {

@@ -41,11 +41,6 @@ func Of(k *kinds.Kind) *Version {
 // Deleting reports whether the definition is being deleted.
 func (v *Version) Deleting() bool { return v.of.deleting.Load() }
 
-// HasStatus reports whether the status is a subresource, and so no part of other writes.
-func (v *Version) HasStatus() bool {
-	return v.spec.Subresources != nil && v.spec.Subresources.Status != nil
-}
-
 func (v *Version) apiVersion() string { return v.of.Group + "/" + v.spec.Name }
 
 // published is the schema as its author wrote it.

@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/url"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // advertisedServer is the URL of an API at the host that its node advertises; empty if there is no such URL.
@@ -18,7 +18,7 @@ func advertisedServer(server, host string) string {
 }
 
 // sharedForwards names members that expect one port of one router.
-func sharedForwards(members []api.MemberInfo) (sentences []string) {
+func sharedForwards(members []holonv1.MemberInfo) (sentences []string) {
 	first := map[string]string{}
 	for _, m := range members {
 		if m.Advertised == "" || m.State == "left" {

@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 func TestMembersThatShareAForwardAreNamed(t *testing.T) {
-	said := sharedForwards([]api.MemberInfo{
+	said := sharedForwards([]holonv1.MemberInfo{
 		{Name: "n1", Advertised: advertisedServer("https://192.168.1.2:6443", "2001:db8::1")},
 		{Name: "n2", Advertised: advertisedServer("https://192.168.1.3:6444", "2001:db8::1")},
 		{Name: "n3", Advertised: advertisedServer("https://192.168.1.4:6443", "2001:db8::1")},

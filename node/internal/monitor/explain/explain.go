@@ -56,7 +56,7 @@ type Explainer struct {
 func New(cfg Config) *Explainer {
 	x := &Explainer{cfg: cfg}
 	x.feed.Node, x.feed.Sections = cfg.Node, x.sections()
-	peers.Answer(cfg.Peers, reachProtocol, x.ownReach)
+	x.reachCall().Serve(cfg.Peers)
 	return x
 }
 

@@ -9,20 +9,20 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/core"
 	"holon/node/internal/monitor/problems"
 )
 
 // Quorum is who votes, and which pods hold a lease or wait for one.
-func (x *Explainer) Quorum() api.Quorum { return quorumOf(x.cfg.Node, x.cfg.View(), x.cfg.Now()) }
+func (x *Explainer) Quorum() holonv1.Quorum { return quorumOf(x.cfg.Node, x.cfg.View(), x.cfg.Now()) }
 
-func quorumOf(node string, v *core.View, now core.Instant) api.Quorum {
-	q := api.Quorum{
+func quorumOf(node string, v *core.View, now core.Instant) holonv1.Quorum {
+	q := holonv1.Quorum{
 		Node: node, Members: problems.MemberCount(v), Voters: votersOf(v, v.Quorum.Voters), Next: votersOf(v, v.Quorum.Next),
 		InReach: v.Quorum.InReach, LostForGood: problems.VotersLost(&v.Quorum), Awaits: v.Quorum.Awaits, Recoveries: v.Quorum.Recoveries,
-		Pods: []api.LeasedPod{},
+		Pods: []holonv1.LeasedPod{},
 	}
 	if v.Quorum.Calm > now {
 		q.CalmSeconds = int64((v.Quorum.Calm - now + time.Second - 1) / time.Second)
@@ -30,17 +30,17 @@ func quorumOf(node string, v *core.View, now core.Instant) api.Quorum {
 	for _, p := range leasedPods(v) {
 		q.Pods = append(q.Pods, p)
 	}
-	slices.SortFunc(q.Pods, func(a, b api.LeasedPod) int {
+	slices.SortFunc(q.Pods, func(a, b holonv1.LeasedPod) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node))
 	})
 	return q
 }
 
-func votersOf(v *core.View, voters []core.VoterView) []api.Voter {
-	list := []api.Voter{}
+func votersOf(v *core.View, voters []core.VoterView) []holonv1.Voter {
+	list := []holonv1.Voter{}
 	for _, voter := range voters {
 		witness := slices.ContainsFunc(v.Members, func(m core.MemberView) bool { return m.Name == voter.Name && isWitness(m) })
-		list = append(list, api.Voter{Name: voter.Name, InReach: voter.InReach, Lost: voter.Lost, Witness: witness})
+		list = append(list, holonv1.Voter{Name: voter.Name, InReach: voter.InReach, Lost: voter.Lost, Witness: witness})
 	}
 	return list
 }
@@ -54,8 +54,8 @@ func isVoter(q *core.QuorumView, member string) bool {
 }
 
 // leasedPods yields the runs that hold the lease of their slot or wait for it, by what their nodes said last.
-func leasedPods(v *core.View) iter.Seq2[state.SlotID, api.LeasedPod] {
-	return func(yield func(state.SlotID, api.LeasedPod) bool) {
+func leasedPods(v *core.View) iter.Seq2[state.SlotID, holonv1.LeasedPod] {
+	return func(yield func(state.SlotID, holonv1.LeasedPod) bool) {
 		for i := range v.Members {
 			m := &v.Members[i]
 			if m.Status == nil || m.State == "left" {
@@ -63,7 +63,7 @@ func leasedPods(v *core.View) iter.Seq2[state.SlotID, api.LeasedPod] {
 			}
 			for j := range m.Status.Runs {
 				r := &m.Status.Runs[j]
-				p := api.LeasedPod{Namespace: r.Namespace, Name: r.Name, Slot: r.Slot.Index, Node: m.Name, Fence: r.Fence, Unheard: !m.InReach()}
+				p := holonv1.LeasedPod{Namespace: r.Namespace, Name: r.Name, Slot: r.Slot.Index, Node: m.Name, Fence: r.Fence, Unheard: !m.InReach()}
 				if p.Fence == 0 {
 					p.Waits = cmp.Or(awaited(r.Init), awaited(r.Containers))
 				}
@@ -135,7 +135,7 @@ func votersInWords(v *core.View) string {
 
 // whyLeased adds who votes and who holds each slot's lease to the explanation of a workload that runs at most once.
 // slots are those of why, in the same order.
-func whyLeased(why *api.Why, slots []core.SlotExplanation, term time.Duration, v *core.View) {
+func whyLeased(why *holonv1.Why, slots []core.SlotExplanation, term time.Duration, v *core.View) {
 	why.Reasons = append(why.Reasons, fmt.Sprintf("it runs at most once: each slot needs a lease of %v from a majority of the voters", term))
 	switch q := &v.Quorum; {
 	case len(q.Voters) > 0:
@@ -145,7 +145,7 @@ func whyLeased(why *api.Why, slots []core.SlotExplanation, term time.Duration, v
 	default:
 		why.Reasons = append(why.Reasons, "there are no voters yet")
 	}
-	bySlot := map[state.SlotID][]api.LeasedPod{}
+	bySlot := map[state.SlotID][]holonv1.LeasedPod{}
 	for slot, p := range leasedPods(v) {
 		bySlot[slot] = append(bySlot[slot], p)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 )
 
@@ -31,7 +31,7 @@ func failover() *core.View {
 
 func TestTheQuorumListsHoldersAndThoseWhoWait(t *testing.T) {
 	q := quorumOf("n1", failover(), 1500*time.Millisecond)
-	want := []api.LeasedPod{
+	want := []holonv1.LeasedPod{
 		{Namespace: "shop", Name: "db-0", Node: "n1", Fence: 7},
 		{Namespace: "shop", Name: "db-1", Slot: 1, Node: "n1", Waits: "n2 has it"},
 		{Namespace: "shop", Name: "db-1", Slot: 1, Node: "n2", Fence: 3, Unheard: true},
@@ -43,7 +43,7 @@ func TestTheQuorumListsHoldersAndThoseWhoWait(t *testing.T) {
 }
 
 func TestWhySaysWhoHoldsEachLease(t *testing.T) {
-	slots, why := make([]core.SlotExplanation, 2), api.Why{Slots: make([]api.WhySlot, 2)}
+	slots, why := make([]core.SlotExplanation, 2), holonv1.Why{Slots: make([]holonv1.WhySlot, 2)}
 	for i := range slots {
 		slots[i].Slot.ID = state.SlotID{Workload: crdt.UID{1}, Index: state.SlotIndex(i)}
 	}

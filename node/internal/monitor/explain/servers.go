@@ -7,16 +7,16 @@ import (
 	"strconv"
 
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/traffic"
 )
 
 // Servers is the part of the status that says where the API answers. It is cheap enough to ask for often.
-func (x *Explainer) Servers() (s api.ClusterStatus) {
+func (x *Explainer) Servers() (s holonv1.ClusterStatus) {
 	v := x.cfg.View()
 	for _, m := range v.Members {
-		info := api.MemberInfo{Name: m.Name, State: m.State}
+		info := holonv1.MemberInfo{Name: m.Name, State: m.State}
 		if m.Status != nil {
 			info.Server = m.Status.Server
 			info.Advertised = advertisedServer(info.Server, x.cfg.Peers.Advertised(m.Peer))

@@ -10,19 +10,18 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/core"
 	"holon/node/internal/monitor/problems"
-	"holon/node/internal/shell/datadir"
 	"holon/node/internal/snapshot"
 )
 
 // Status is this node's view of the cluster, with the sentences an operator
 // should read first.
-func (x *Explainer) Status(context.Context) (api.ClusterStatus, error) {
+func (x *Explainer) Status(context.Context) (holonv1.ClusterStatus, error) {
 	v := x.cfg.View()
-	s := api.ClusterStatus{Cluster: x.cfg.Cluster, Node: x.cfg.Node, Peer: string(x.cfg.Peer), Majority: v.Majority, Counted: v.Counted, Reached: v.CountedThere, Awaited: v.Awaited, Records: v.Records, Members: []api.MemberInfo{}}
+	s := holonv1.ClusterStatus{Cluster: x.cfg.Cluster, Node: x.cfg.Node, Peer: string(x.cfg.Peer), Majority: v.Majority, Counted: v.Counted, Reached: v.CountedThere, Awaited: v.Awaited, Records: v.Records, Members: []holonv1.MemberInfo{}}
 	rt := x.cfg.Host.Current().Runtime
 	s.Runtime = strings.TrimSpace(rt.Name + " " + rt.Version)
 	s.ServicePath = x.cfg.Traffic.Path()
@@ -33,7 +32,7 @@ func (x *Explainer) Status(context.Context) (api.ClusterStatus, error) {
 	}
 	lost := []string{}
 	for _, m := range v.Members {
-		info := api.MemberInfo{Name: m.Name, Peer: string(m.Peer), State: m.State, Since: (x.cfg.Now() - m.Since).Round(time.Second).String(), Addrs: m.Addrs}
+		info := holonv1.MemberInfo{Name: m.Name, Peer: string(m.Peer), State: m.State, Since: (x.cfg.Now() - m.Since).Round(time.Second).String(), Addrs: m.Addrs}
 		info.ShutOut = m.ShutOut
 		info.SinceTime, info.LastHeard = x.history.Member(m.Name)
 		if m.Status != nil {
@@ -74,10 +73,10 @@ func reachNotes(lost []string, listed []view.Problem) []string {
 }
 
 // Unheard lists the members that are out of reach.
-func (x *Explainer) Unheard() (list []api.Unheard) {
+func (x *Explainer) Unheard() (list []holonv1.Unheard) {
 	for _, m := range x.cfg.View().Members {
 		if m.State == "unreachable" {
-			list = append(list, api.Unheard{Node: m.Name, For: x.cfg.Now() - m.Since})
+			list = append(list, holonv1.Unheard{Node: m.Name, For: x.cfg.Now() - m.Since})
 		}
 	}
 	return list
@@ -235,7 +234,7 @@ func strayCopies(v *core.View) (say []string) {
 		}
 		say = append(say, fmt.Sprintf("%s has copies of unknown Snapshots: %d in %s/ of its data directory, such as %s%s. They are kept, "+
 			"because they may be all that is left. To delete them, stop the node and remove the files.",
-			first.Node, count, datadir.SnapshotsDir, first.UID, snapshot.CopySuffix))
+			first.Node, count, snapshot.Dir, first.UID, snapshot.CopySuffix))
 	}
 	return say
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/api/view"
 	"holon/node/core"
@@ -89,7 +89,7 @@ func (x *Explainer) sections() []view.Section {
 
 func (x *Explainer) statusEntries(view.Entries) view.Entries {
 	status, _ := x.Status(context.Background()) // never fails
-	status.Members = []api.MemberInfo{}         // they have a section, so that one can change alone
+	status.Members = []holonv1.MemberInfo{}     // they have a section, so that one can change alone
 	status.Problems = nil                       // so have they, with their own rights
 	return view.Entries{"cluster": view.NewEntry(view.StatusRight, status)}
 }
@@ -187,14 +187,14 @@ func (x *Explainer) ownReach(context.Context, struct{}) (view.Reach, error) {
 	return reach, nil
 }
 
+func (x *Explainer) reachCall() peers.Call[struct{}, view.Reach] {
+	return peers.Call[struct{}, view.Reach]{Protocol: reachProtocol, Here: x.ownReach, Timeout: peers.AnswerTimeout}
+}
+
 // Reach asks every member whom it reaches.
 func (x *Explainer) Reach(ctx context.Context) view.ReachList {
-	ctx, cancel := context.WithTimeout(ctx, peers.AnswerTimeout)
-	defer cancel()
 	own, _ := x.ownReach(ctx, struct{}{}) // never fails
-	items, missing := peers.Gather(x.cfg.Peers, func(m core.MemberView) (view.Reach, error) {
-		return peers.Ask[view.Reach](ctx, x.cfg.Peers, m.Peer, reachProtocol, struct{}{})
-	})
+	items, missing := x.reachCall().AskOthers(ctx, x.cfg.Peers, struct{}{})
 	items = append(items, own)
 	slices.SortFunc(items, func(a, b view.Reach) int { return strings.Compare(a.Node, b.Node) })
 	return view.ReachList{Items: items, Missing: missing}

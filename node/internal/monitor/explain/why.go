@@ -6,15 +6,15 @@ import (
 	"strings"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 )
 
 // Why explains a placement from what the core published with its last plan.
-func (x *Explainer) Why(_ context.Context, k cache.Key) (api.Why, error) {
+func (x *Explainer) Why(_ context.Context, k cache.Key) (holonv1.Why, error) {
 	asked, there := x.cfg.Cache.Get(k)
 	switch {
 	case k.Resource == state.Services:
@@ -36,14 +36,14 @@ func (x *Explainer) Why(_ context.Context, k cache.Key) (api.Why, error) {
 	}
 	workload, exists := x.cfg.Cache.Get(owner)
 	if !ok || !exists {
-		return api.Why{}, fmt.Errorf("%w: no workload %s %s/%s", api.ErrNotFound, k.Resource, k.Namespace, k.Name)
+		return holonv1.Why{}, fmt.Errorf("%w: no workload %s %s/%s", holonv1.ErrNotFound, k.Resource, k.Namespace, k.Name)
 	}
 	e := said.(core.Explanation)
 	kind := x.cfg.Cache.Now().Kinds().Look(owner.Resource).Kind
 	order := e.Order()
-	why := api.Why{
+	why := holonv1.Why{
 		Kind: kind, Namespace: owner.Namespace, Name: owner.Name, Node: x.cfg.Node,
-		Scheduler: order[0], Standbys: order[1:], Majority: e.Majority, Slots: []api.WhySlot{},
+		Scheduler: order[0], Standbys: order[1:], Majority: e.Majority, Slots: []holonv1.WhySlot{},
 		Reasons: []string{fmt.Sprintf("%s schedules this workload: it is first in line among the reachable nodes", order[0])},
 	}
 	why.Reasons = append(why.Reasons, awaits(e.TooOld)...)
@@ -53,7 +53,7 @@ func (x *Explainer) Why(_ context.Context, k cache.Key) (api.Why, error) {
 	why.Volumes = x.volumesOf(owner)
 	runs := x.runsOf(owner)
 	for _, s := range e.Slots {
-		why.Slots = append(why.Slots, api.WhySlot{
+		why.Slots = append(why.Slots, holonv1.WhySlot{
 			Index: s.Slot.ID.Index, Home: s.Slot.Home.Node, Term: s.Slot.Home.Term, StandIn: s.StandIn, Reasons: s.Reasons, Runs: runs[s.Slot.ID],
 		})
 	}
@@ -64,11 +64,11 @@ func (x *Explainer) Why(_ context.Context, k cache.Key) (api.Why, error) {
 }
 
 // whyIn is the answer about an object that has no pods of its own.
-func (x *Explainer) whyIn(k cache.Key, reasons ...string) api.Why {
+func (x *Explainer) whyIn(k cache.Key, reasons ...string) holonv1.Why {
 	kind := x.cfg.Cache.Now().Kinds().Look(k.Resource).Kind
-	return api.Why{
+	return holonv1.Why{
 		Kind: kind, Namespace: k.Namespace, Name: k.Name, Node: x.cfg.Node, Majority: x.cfg.View().Majority,
-		Reasons: reasons, Standbys: []string{}, Slots: []api.WhySlot{},
+		Reasons: reasons, Standbys: []string{}, Slots: []holonv1.WhySlot{},
 	}
 }
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/peers"
@@ -72,7 +72,7 @@ func TestWhyAnIngress(t *testing.T) {
 			t.Errorf("%s: %s, %v", key, got, err)
 		}
 	}
-	if _, err := ask(state.Ingresses, "none"); !errors.Is(err, api.ErrNotFound) {
+	if _, err := ask(state.Ingresses, "none"); !errors.Is(err, holonv1.ErrNotFound) {
 		t.Error(err)
 	}
 	n = nodeWith(t, map[[2]string]map[string]any{{state.Ingresses, "web"}: leadsTo("web.example", "web")}, network.Problem{Ingress: true, Text: "port 80 is taken"})

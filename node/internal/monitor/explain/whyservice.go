@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/shell/object"
 	"holon/node/network"
 	"holon/node/network/policy"
@@ -19,24 +19,24 @@ import (
 
 // whyService says where a Service leads from this node, and of each pod that it selects why it gets
 // connections or does not.
-func (x *Explainer) whyService(k cache.Key) (api.Why, error) {
+func (x *Explainer) whyService(k cache.Key) (holonv1.Why, error) {
 	now := x.cfg.Cache.Now()
 	found := now.Find(k)
 	if found == nil {
-		return api.Why{}, fmt.Errorf("%w: no service %s/%s", api.ErrNotFound, k.Namespace, k.Name)
+		return holonv1.Why{}, fmt.Errorf("%w: no service %s/%s", holonv1.ErrNotFound, k.Namespace, k.Name)
 	}
 	services, err := object.Typed[corev1.Service]([]cache.Object{*found})
 	if err != nil {
-		return api.Why{}, err
+		return holonv1.Why{}, err
 	}
 	all, err := object.Typed[discoveryv1.EndpointSlice](now.List(state.EndpointSlices, k.Namespace))
 	if err != nil {
-		return api.Why{}, err
+		return holonv1.Why{}, err
 	}
 	behind := slices.DeleteFunc(all, func(s *discoveryv1.EndpointSlice) bool { return s.Labels[discoveryv1.LabelServiceName] != k.Name })
-	why := api.Why{
+	why := holonv1.Why{
 		Kind: "Service", Namespace: k.Namespace, Name: k.Name, Node: x.cfg.Node, Majority: x.cfg.View().Majority,
-		Standbys: []string{}, Slots: []api.WhySlot{},
+		Standbys: []string{}, Slots: []holonv1.WhySlot{},
 	}
 	if !x.cfg.Traffic.HasDataPath() {
 		why.Reasons = append(why.Reasons, "this node has no addresses and names for Services: only root can have them. 'kubectl port-forward' works")

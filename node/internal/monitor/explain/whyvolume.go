@@ -4,15 +4,15 @@ import (
 	"fmt"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 )
 
 // whyClaim says where the data of a claim is.
-func (x *Explainer) whyClaim(claim *cache.Object) api.Why {
+func (x *Explainer) whyClaim(claim *cache.Object) holonv1.Why {
 	why, v, value := x.whyIn(claim.Key), x.cfg.View(), claim.Value()
 	why.Volumes = replicatedOf(v, claim.Namespace, map[string]bool{claim.Name: true})
 	status, _ := value["status"].(map[string]any)

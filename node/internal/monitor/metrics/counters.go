@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // requestKindsMax bounds the label sets of requests. Further ones keep only their verb and code.
@@ -26,13 +26,13 @@ type counters struct {
 	changes   prometheus.Counter
 
 	mu    sync.Mutex
-	kinds map[api.CountedRequest]bool
+	kinds map[holonv1.CountedRequest]bool
 }
 
 func newCounters() *counters {
 	labels := []string{"verb", "group", "version", "resource", "subresource", "code"}
 	c := &counters{
-		registry: prometheus.NewRegistry(), kinds: map[api.CountedRequest]bool{},
+		registry: prometheus.NewRegistry(), kinds: map[holonv1.CountedRequest]bool{},
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "apiserver_request_total", Help: "Requests that this node's API has answered."}, labels),
 		durations: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "apiserver_request_duration_seconds", Help: "Time to answer a request, without watches and sessions.", Buckets: secondsBuckets,
@@ -52,7 +52,7 @@ func newCounters() *counters {
 func (e *Exporter) Scraped() bool { return e.counters.Load() != nil }
 
 // CountRequest implements api.Exporter.
-func (e *Exporter) CountRequest(r api.CountedRequest, took time.Duration) {
+func (e *Exporter) CountRequest(r holonv1.CountedRequest, took time.Duration) {
 	c := e.counters.Load()
 	if c == nil {
 		return

@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/common/expfmt"
 
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/core"
 	"holon/node/internal/monitor/usage"
@@ -64,11 +64,21 @@ type (
 // New returns an Exporter that answers other nodes.
 func New(cfg Config) *Exporter {
 	e := &Exporter{cfg: cfg, scrapes: make(chan struct{}, scrapesMax)}
-	peers.Answer(cfg.Peers, metricsProtocol, func(ctx context.Context, q question) (answer, error) {
-		text, err := e.Metrics(ctx, cfg.Node, q.Page)
-		return answer{string(text)}, err
-	})
+	e.call().Serve(cfg.Peers)
 	return e
+}
+
+func (e *Exporter) call() peers.Call[question, answer] {
+	return peers.Call[question, answer]{
+		Protocol: metricsProtocol, Timeout: scrapeTimeout,
+		Here: func(ctx context.Context, q question) (answer, error) {
+			text, err := e.Metrics(ctx, e.cfg.Node, q.Page)
+			return answer{string(text)}, err
+		},
+		Silent: func(node string, err error) error {
+			return fmt.Errorf("%w: %s did not send its metrics (%v); update it if it is older than 0.3.0", holonv1.ErrUnreachable, node, err)
+		},
+	}
 }
 
 // NodeName implements api.Exporter.
@@ -76,20 +86,13 @@ func (e *Exporter) NodeName() string { return e.cfg.Node }
 
 // Metrics implements api.Exporter.
 func (e *Exporter) Metrics(ctx context.Context, node, page string) ([]byte, error) {
+	if node != e.cfg.Node {
+		a, err := e.call().Ask(ctx, e.cfg.Peers, node, question{page})
+		return []byte(a.Text), err
+	}
 	ctx, cancel := context.WithTimeout(ctx, scrapeTimeout)
 	defer cancel()
-	if node == e.cfg.Node {
-		return e.scrape(ctx, page)
-	}
-	member, err := e.cfg.Peers.Reach(node)
-	if err != nil {
-		return nil, err
-	}
-	a, err := peers.Ask[answer](ctx, e.cfg.Peers, member.Peer, metricsProtocol, question{page})
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s did not send its metrics (%v); update it if it is older than 0.3.0", api.ErrUnreachable, node, err)
-	}
-	return []byte(a.Text), nil
+	return e.scrape(ctx, page) // not through the call, which would copy the page twice
 }
 
 func (e *Exporter) scrape(ctx context.Context, page string) ([]byte, error) {
@@ -103,22 +106,22 @@ func (e *Exporter) scrape(ctx context.Context, page string) ([]byte, error) {
 	registry := prometheus.NewRegistry()
 	sources := prometheus.Gatherers{registry}
 	switch page {
-	case api.OwnMetrics:
+	case holonv1.OwnMetrics:
 		e.begin.Do(func() { e.counters.Store(newCounters()) })
 		sources = append(sources, e.counters.Load().registry)
 		e.own(values)
-	case api.ResourceMetrics, api.CAdvisorMetrics:
-		sample, err := e.cfg.Usage.Sample(ctx, page == api.CAdvisorMetrics)
+	case holonv1.ResourceMetrics, holonv1.CAdvisorMetrics:
+		sample, err := e.cfg.Usage.Sample(ctx, page == holonv1.CAdvisorMetrics)
 		if err != nil {
 			return nil, err
 		}
-		if page == api.ResourceMetrics {
+		if page == holonv1.ResourceMetrics {
 			resource(values, sample)
 		} else {
 			cadvisor(values, sample, e.cfg.Cache.Now())
 		}
 	default:
-		return nil, api.ErrNotFound
+		return nil, holonv1.ErrNotFound
 	}
 	registry.MustRegister(values)
 	families, err := sources.Gather()

@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/core"
 	"holon/node/internal/monitor/usage"
@@ -100,14 +100,14 @@ func TestThePages(t *testing.T) {
 	if e.CountCommit(5, time.Second, nil); e.Scraped() {
 		t.Error("it counts before the first scrape")
 	}
-	scrape(t, e, api.OwnMetrics)
+	scrape(t, e, holonv1.OwnMetrics)
 	e.CountCommit(2, time.Second, nil)
 	e.CountCommit(2, time.Second, errors.New("full"))
-	e.CountRequest(api.CountedRequest{Verb: "WATCH", Version: "v1", Resource: "pods", Code: 200, Lasts: true}, time.Hour)
+	e.CountRequest(holonv1.CountedRequest{Verb: "WATCH", Version: "v1", Resource: "pods", Code: 200, Lasts: true}, time.Hour)
 	const db = `namespace="shop",persistentvolumeclaim="db"`
 	const app = `id="/libpod-abc",image="web:\"1\"\n",name="abc",namespace="shop",pod="web-0"}`
 	for page, want := range map[string][]string{
-		api.OwnMetrics: {
+		holonv1.OwnMetrics: {
 			`holon_members{state="unreachable"} 1`, `holon_members{state="suspect"} 0`, `holon_member_reachable{member="n2"} 0`, `holon_majority 0`,
 			`holon_problems{severity="critical"} 0`, `holon_problems_by_reason{reason="NodeUnreachable",severity="warning"} 1`,
 			`holon_pods{phase="Running"} 1`, `holon_pods_ready 1`, `kubelet_running_containers{container_state="running"} 2`,
@@ -121,11 +121,11 @@ func TestThePages(t *testing.T) {
 			`apiserver_request_total{code="200",group="",resource="pods",subresource="",verb="WATCH",version="v1"} 1`,
 			`# TYPE go_goroutines gauge`, `# TYPE process_resident_memory_bytes gauge`,
 		},
-		api.ResourceMetrics: {
+		holonv1.ResourceMetrics: {
 			`node_cpu_usage_seconds_total 60`, `node_memory_working_set_bytes 2000`, `pod_cpu_usage_seconds_total{namespace="shop",pod="web-0"} 1.5`,
 			`container_memory_working_set_bytes{container="app",namespace="shop",pod="web-0"} 4096`, `resource_scrape_error 0`,
 		},
-		api.CAdvisorMetrics: {
+		holonv1.CAdvisorMetrics: {
 			`container_cpu_usage_seconds_total{container="app",cpu="total",` + app + ` 1.5`, `container_memory_rss{container="app",` + app + ` 2048`,
 			`container_spec_cpu_quota{container="app",` + app + ` 50000`, `container_spec_memory_limit_bytes{container="app",` + app + ` 1024`,
 			`container_cpu_cfs_throttled_seconds_total{container="app",` + app + ` 0.5`, `machine_memory_bytes 3000`,
@@ -146,18 +146,18 @@ func TestThePages(t *testing.T) {
 			}
 		}
 	}
-	if _, err := e.Metrics(t.Context(), "n2", api.OwnMetrics); !errors.Is(err, api.ErrUnreachable) {
+	if _, err := e.Metrics(t.Context(), "n2", holonv1.OwnMetrics); !errors.Is(err, holonv1.ErrUnreachable) {
 		t.Errorf("of a node out of reach: %v", err)
 	}
 }
 
 func TestTheSeriesOfRequestsAreBounded(t *testing.T) {
 	e := exporter(t)
-	scrape(t, e, api.OwnMetrics)
+	scrape(t, e, holonv1.OwnMetrics)
 	for i := range 2 * requestKindsMax {
-		e.CountRequest(api.CountedRequest{Verb: "GET", Resource: fmt.Sprint("r", i), Code: 200}, 0)
+		e.CountRequest(holonv1.CountedRequest{Verb: "GET", Resource: fmt.Sprint("r", i), Code: 200}, 0)
 	}
-	text := scrape(t, e, api.OwnMetrics)
+	text := scrape(t, e, holonv1.OwnMetrics)
 	if n := strings.Count(text, "\napiserver_request_total{"); n != requestKindsMax+1 || !strings.Contains(text, fmt.Sprint(`"other",subresource="",verb="GET",version=""} `, requestKindsMax)) {
 		t.Errorf("%d series", n)
 	}

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/core"
 	"holon/node/internal/monitor/alerts"
@@ -34,7 +34,7 @@ type Config struct {
 	Peers         *peers.Peers
 	DiskError     func() string
 	OpenSecret    func(cache.Object) (cache.Object, error)
-	Mutate        func(context.Context, api.Mutation) (cache.Object, error)
+	Mutate        func(context.Context, holonv1.Mutation) (cache.Object, error)
 	Problems      func() []view.Problem
 	AwaitProblems func(context.Context, []view.Problem) ([]view.Problem, error)
 }
@@ -49,7 +49,7 @@ type Notifier struct {
 // New makes a Notifier, and registers its protocol.
 func New(cfg Config) *Notifier {
 	n := &Notifier{cfg: cfg, attempts: make(chan struct{}, 2*problems.ReceiversMax)}
-	peers.Answer(cfg.Peers, relayProtocol, n.answerRelay)
+	n.relay().Serve(cfg.Peers)
 	return n
 }
 

@@ -9,8 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/monitor/alerts"
 	"holon/node/internal/shell/object"
 )
@@ -123,7 +123,7 @@ func (p *post) write(ctx context.Context, ready *alerts.Ready) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	_, err = p.cfg.Mutate(ctx, api.Mutation{Key: p.stored.Key, UID: p.uid, Old: with(old), New: with(next), Status: true})
+	_, err = p.cfg.Mutate(ctx, holonv1.Mutation{Key: p.stored.Key, UID: p.uid, Old: with(old), New: with(next), Status: true})
 	return err
 }
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/monitor/alerts"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
@@ -25,18 +25,16 @@ type relayAnswer struct {
 	Error string `json:"error,omitempty"`
 }
 
+func (n *Notifier) relay() peers.Call[delivery, relayAnswer] {
+	return peers.Call[delivery, relayAnswer]{Protocol: relayProtocol, Here: n.answerRelay, Timeout: deliveryTimeout + 5*time.Second, Silent: peers.AsItIs}
+}
+
 // send makes one attempt from this node or from another.
 func (n *Notifier) send(ctx context.Context, via string, d *delivery) error {
 	if via == n.cfg.Node {
 		return d.deliver(ctx, n.cfg.Cluster, n.moment().Time)
 	}
-	member, err := n.cfg.Peers.Reach(via)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout+5*time.Second)
-	defer cancel()
-	answer, err := peers.Ask[relayAnswer](ctx, n.cfg.Peers, member.Peer, relayProtocol, d)
+	answer, err := n.relay().Ask(ctx, n.cfg.Peers, via, *d)
 	if err == nil && answer.Error != "" {
 		err = errors.New(answer.Error)
 	}
@@ -50,7 +48,7 @@ func (n *Notifier) bounded(do func() error) error {
 		defer func() { <-n.attempts }()
 		return do()
 	default:
-		return api.ErrBusy
+		return holonv1.ErrBusy
 	}
 }
 
@@ -62,7 +60,7 @@ func (n *Notifier) answerRelay(ctx context.Context, d delivery) (answer relayAns
 }
 
 // TestReceiver implements api.ReceiverTester.
-func (n *Notifier) TestReceiver(ctx context.Context, test api.ReceiverTest) (result api.ReceiverTested, err error) {
+func (n *Notifier) TestReceiver(ctx context.Context, test holonv1.ReceiverTest) (result holonv1.ReceiverTested, err error) {
 	d := &delivery{Spec: test.Spec, Secret: test.Secret}
 	if test.Name != "" {
 		stored, ok := n.cfg.Cache.Get(cache.Key{Resource: state.Receivers, Name: test.Name})

@@ -27,6 +27,10 @@ type question struct {
 	Until int64 `json:"until"`
 }
 
+func (r *Recorder) call() peers.Call[question, view.Usage] {
+	return peers.Call[question, view.Usage]{Protocol: historyProtocol, Here: r.own}
+}
+
 // Recorded adds up the answers of the nodes that a query is about.
 func (r *Recorder) Recorded(ctx context.Context, query view.UsageQuery) view.Usage {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
@@ -47,7 +51,7 @@ func (r *Recorder) Recorded(ctx context.Context, query view.UsageQuery) view.Usa
 		if !wanted(m.Name) {
 			return view.Usage{}, nil
 		}
-		return peers.Ask[view.Usage](ctx, r.cfg.Peers, m.Peer, historyProtocol, q)
+		return r.call().AskPeer(ctx, r.cfg.Peers, m.Peer, q)
 	})
 	all := sum(append(answers, theirs...))
 	all.Node, all.Time = r.cfg.Node, now.UTC().Truncate(time.Millisecond)

@@ -15,6 +15,9 @@ import (
 	"holon/node/internal/shell/datadir"
 )
 
+// File has the history, in the data directory.
+const File = "usage"
+
 const fileVersion = 1
 
 // saved is the file that carries the history over a restart.
@@ -57,7 +60,7 @@ func (s series) valid() bool {
 
 // load starts with an empty history if the file is of no use: it only feeds charts.
 func (r *Recorder) load() {
-	path := filepath.Join(r.cfg.DataDir, datadir.UsageFile)
+	path := filepath.Join(r.cfg.DataDir, File)
 	var s saved
 	data, err := os.ReadFile(path)
 	if err == nil {
@@ -80,7 +83,7 @@ func (r *Recorder) save() {
 	data, err := saved{fileVersion, r.cfg.Cluster, r.history}.encode()
 	r.turn <- struct{}{}
 	if err == nil && !empty {
-		err = datadir.WriteFile(filepath.Join(r.cfg.DataDir, datadir.UsageFile), data, 0o600)
+		err = datadir.WriteFile(filepath.Join(r.cfg.DataDir, File), data, 0o600)
 	}
 	if err != nil {
 		r.cfg.Log.Debug("cannot save the history of usage", "error", err) // a full disk is reported elsewhere

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"holon/node/internal/shell/datadir"
 	"holon/runtime"
 	"holon/testnet/golden"
 )
@@ -134,7 +133,7 @@ func TestAFileOfNoUseBeginsANewHistory(t *testing.T) {
 		"good": {good, "c", true}, "cut": {good[:len(good)/2], "c", false}, "later": {sampleFile(t, fileVersion+1), "c", false}, "foreign": {good, "d", false},
 	} {
 		r := Recorder{cfg: Config{Cluster: c.cluster, DataDir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}}
-		if err := os.WriteFile(filepath.Join(r.cfg.DataDir, datadir.UsageFile), c.data, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(r.cfg.DataDir, File), c.data, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if r.load(); len(r.history.Node) > 0 != c.kept || r.history.Workloads == nil {

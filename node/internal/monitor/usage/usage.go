@@ -51,7 +51,7 @@ func New(cfg Config) *Recorder {
 	r := &Recorder{cfg: cfg, turn: make(chan struct{}, 1)}
 	r.load()
 	r.turn <- struct{}{}
-	peers.Answer(cfg.Peers, historyProtocol, r.own)
+	r.call().Serve(cfg.Peers)
 	return r
 }
 

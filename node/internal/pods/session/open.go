@@ -10,14 +10,14 @@ import (
 	"sync"
 	"time"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/p2p"
 	"holon/runtime"
 )
 
 // session runs a request on the node that owns the container.
-func (b *Broker) session(ctx context.Context, owner string, req sessionRequest, s api.Stream) (int, error) {
+func (b *Broker) session(ctx context.Context, owner string, req sessionRequest, s holonv1.Stream) (int, error) {
 	if owner == b.cfg.Node {
 		result := b.runSession(ctx, req, s.Stdin, orDiscard(s.Stdout), orDiscard(s.Stderr), sizes(ctx, s.Resize))
 		return result.ExitCode, result.err()
@@ -43,10 +43,10 @@ func (b *Broker) session(ctx context.Context, owner string, req sessionRequest, 
 	}
 	if len(line) >= requestMax {
 		return 0, fmt.Errorf("%w: the command has %d bytes, and a node only forwards less than %d; send it through stdin, or ask %s directly",
-			api.ErrInvalid, len(line), requestMax, owner)
+			holonv1.ErrInvalid, len(line), requestMax, owner)
 	}
 	if _, err := stream.Write(append(line, '\n')); err != nil {
-		return 0, fmt.Errorf("%w: %s: %v", api.ErrUnreachable, owner, err)
+		return 0, fmt.Errorf("%w: %s: %v", holonv1.ErrUnreachable, owner, err)
 	}
 	go sendInput(ctx, stream, s) // ends with the stream: every write and read of it fails then
 	return receiveOutput(stream, s, owner)
@@ -66,7 +66,7 @@ func (b *Broker) openSession(ctx context.Context, m *core.MemberView) (p2p.Strea
 		return nil, ctx.Err()
 	case opening.Err() != nil, errors.Is(err, p2p.ErrUnreachable):
 		b.cfg.Log.Warn("cannot open a session", "node", m.Name, "error", err) // a page of addresses that were tried
-		return nil, fmt.Errorf("%w: %s does not answer", api.ErrUnreachable, m.Name)
+		return nil, fmt.Errorf("%w: %s does not answer", holonv1.ErrUnreachable, m.Name)
 	}
 	return nil, fmt.Errorf("cannot ask %s: %w", m.Name, err)
 }
@@ -79,7 +79,7 @@ func orDiscard(w io.Writer) io.Writer {
 }
 
 // sizes turns the API's terminal sizes into the runtime's.
-func sizes(ctx context.Context, from <-chan api.TerminalSize) <-chan runtime.Size {
+func sizes(ctx context.Context, from <-chan holonv1.TerminalSize) <-chan runtime.Size {
 	if from == nil {
 		return nil
 	}
@@ -105,7 +105,7 @@ func sizes(ctx context.Context, from <-chan api.TerminalSize) <-chan runtime.Siz
 	return to
 }
 
-func sendInput(ctx context.Context, w io.Writer, s api.Stream) {
+func sendInput(ctx context.Context, w io.Writer, s holonv1.Stream) {
 	var mu sync.Mutex
 	if s.Resize != nil {
 		go func() {
@@ -122,12 +122,12 @@ func sendInput(ctx context.Context, w io.Writer, s api.Stream) {
 	}
 }
 
-func receiveOutput(r io.Reader, s api.Stream, owner string) (int, error) {
+func receiveOutput(r io.Reader, s holonv1.Stream, owner string) (int, error) {
 	in := bufio.NewReader(r)
 	for {
 		kind, payload, err := readFrame(in)
 		if err != nil {
-			return 0, fmt.Errorf("%w: lost the connection to %s: %v", api.ErrUnreachable, owner, err)
+			return 0, fmt.Errorf("%w: lost the connection to %s: %v", holonv1.ErrUnreachable, owner, err)
 		}
 		switch kind {
 		case frameStdout:

@@ -9,9 +9,9 @@ import (
 	"log/slog"
 	"slices"
 
-	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
@@ -81,19 +81,19 @@ func namesIn(containers any) (names []string) {
 func (p placed) container(name string) (string, error) {
 	switch {
 	case p.Node == "":
-		return "", fmt.Errorf("%w: the pod is not placed on a node yet", api.ErrInvalid)
+		return "", fmt.Errorf("%w: the pod is not placed on a node yet", holonv1.ErrInvalid)
 	case name == "" && len(p.containers) == 1:
 		return p.containers[0], nil
 	case name == "":
-		return "", fmt.Errorf("%w: a container name must be specified, choose one of: %v", api.ErrInvalid, p.containers)
+		return "", fmt.Errorf("%w: a container name must be specified, choose one of: %v", holonv1.ErrInvalid, p.containers)
 	case !slices.Contains(p.containers, name) && !slices.Contains(p.inits, name):
-		return "", fmt.Errorf("%w: container %s is not valid for this pod, choose one of: %v", api.ErrInvalid, name, append(slices.Clone(p.containers), p.inits...))
+		return "", fmt.Errorf("%w: container %s is not valid for this pod, choose one of: %v", holonv1.ErrInvalid, name, append(slices.Clone(p.containers), p.inits...))
 	}
 	return name, nil
 }
 
 // Logs streams a container's log from the node that runs the pod.
-func (b *Broker) Logs(ctx context.Context, namespace, pod string, opts api.LogOptions, w io.Writer) error {
+func (b *Broker) Logs(ctx context.Context, namespace, pod string, opts holonv1.LogOptions, w io.Writer) error {
 	p, err := b.pod(namespace, pod)
 	if err != nil {
 		return err
@@ -106,13 +106,13 @@ func (b *Broker) Logs(ctx context.Context, namespace, pod string, opts api.LogOp
 	req.Logs = &runtime.LogOptions{
 		Follow: opts.Follow, Previous: opts.Previous, Timestamps: opts.Timestamps, Tail: opts.Tail, Since: opts.Since,
 	}
-	_, err = b.session(ctx, p.Node, req, api.Stream{Stdout: w})
+	_, err = b.session(ctx, p.Node, req, holonv1.Stream{Stdout: w})
 	return err
 }
 
 // Exec runs a command in a container on the node that runs the pod. Both this
 // node and that one log who asked, but not the command: it may hold secrets.
-func (b *Broker) Exec(ctx context.Context, namespace, pod, container string, command []string, s api.Stream) (int, error) {
+func (b *Broker) Exec(ctx context.Context, namespace, pod, container string, command []string, s holonv1.Stream) (int, error) {
 	p, err := b.pod(namespace, pod)
 	if err != nil {
 		return 0, err
@@ -127,7 +127,7 @@ func (b *Broker) Exec(ctx context.Context, namespace, pod, container string, com
 }
 
 // Attach connects to the streams of a container on the node that runs the pod.
-func (b *Broker) Attach(ctx context.Context, namespace, pod, container string, s api.Stream) error {
+func (b *Broker) Attach(ctx context.Context, namespace, pod, container string, s holonv1.Stream) error {
 	p, err := b.pod(namespace, pod)
 	if err != nil {
 		return err
@@ -143,7 +143,7 @@ func (b *Broker) Attach(ctx context.Context, namespace, pod, container string, s
 }
 
 // PortForward carries a connection to a port of a pod, on the node that runs it.
-func (b *Broker) PortForward(ctx context.Context, namespace, pod string, port int, s api.Stream) error {
+func (b *Broker) PortForward(ctx context.Context, namespace, pod string, port int, s holonv1.Stream) error {
 	p, err := b.pod(namespace, pod)
 	if err != nil {
 		return err

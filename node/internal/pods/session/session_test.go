@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
@@ -69,11 +69,11 @@ func TestTheOwnerServesOnlyTheRunOfThePod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		entry, _ := twoNodes(t)
 		var log bytes.Buffer
-		if err := entry.Logs(t.Context(), "default", "web", api.LogOptions{Actor: access.Owner}, &log); err != nil || log.String() != "log of r1" {
+		if err := entry.Logs(t.Context(), "default", "web", holonv1.LogOptions{Actor: access.Owner}, &log); err != nil || log.String() != "log of r1" {
 			t.Errorf("the pod's own run: %q, %v", &log, err)
 		}
 		run := sessionRequest{Run: "another", Namespace: "default", Pod: "web", Container: "app", Actor: access.Owner, Logs: &runtime.LogOptions{}}
-		if _, err := entry.session(t.Context(), "n2", run, api.Stream{}); !errors.Is(err, api.ErrDenied) {
+		if _, err := entry.session(t.Context(), "n2", run, holonv1.Stream{}); !errors.Is(err, holonv1.ErrDenied) {
 			t.Errorf("a run that is not the pod's: %v", err)
 		}
 	})
@@ -87,8 +87,8 @@ func TestAFullOwnerNamesItsLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		err := entry.Logs(t.Context(), "default", "web", api.LogOptions{Actor: access.Owner}, io.Discard)
-		if !errors.Is(err, api.ErrBusy) || !strings.Contains(err.Error(), "at most 1024") {
+		err := entry.Logs(t.Context(), "default", "web", holonv1.LogOptions{Actor: access.Owner}, io.Discard)
+		if !errors.Is(err, holonv1.ErrBusy) || !strings.Contains(err.Error(), "at most 1024") {
 			t.Errorf("one too many: %v", err)
 		}
 	})
@@ -99,7 +99,7 @@ func TestANodeSendsItsOwnCopyIfItHasOne(t *testing.T) {
 		entry, _ := twoNodes(t)
 		for want, nodes := range map[string][]string{"copy of n1": {"n2", "n1"}, "copy of n2": {"gone", "n2"}} {
 			var got bytes.Buffer
-			if err := entry.SnapshotData(t.Context(), api.SnapshotQuery{Name: "s", UID: "1", Nodes: nodes, Actor: access.Owner}, &got); err != nil || got.String() != want {
+			if err := entry.SnapshotData(t.Context(), holonv1.SnapshotQuery{Name: "s", UID: "1", Nodes: nodes, Actor: access.Owner}, &got); err != nil || got.String() != want {
 				t.Errorf("kept by %q: %q, %v", nodes, &got, err)
 			}
 		}

@@ -6,8 +6,8 @@ import (
 	"io"
 	"sync"
 
-	"holon/node/api"
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 	"holon/p2p"
 	"holon/runtime"
 )
@@ -113,13 +113,13 @@ func (r sessionResult) err() error {
 		return nil
 	}
 	if r.Denied {
-		return fmt.Errorf("%w: %s", api.ErrDenied, r.Error)
+		return fmt.Errorf("%w: %s", holonv1.ErrDenied, r.Error)
 	}
 	if r.Busy {
-		return fmt.Errorf("%w: %s", api.ErrBusy, r.Error)
+		return fmt.Errorf("%w: %s", holonv1.ErrBusy, r.Error)
 	}
 	if r.Kind == runtime.NotFound {
-		return fmt.Errorf("%w: %s", api.ErrNotFound, r.Error)
+		return fmt.Errorf("%w: %s", holonv1.ErrNotFound, r.Error)
 	}
 	return errors.New(r.Error)
 }

@@ -11,9 +11,9 @@ import (
 
 	"holon/crdt/seal"
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/datadir"
 	"holon/node/internal/shell/object"
@@ -196,7 +196,7 @@ func (k *Keeper) doKeyDuty(ctx context.Context, d keyDuty, members []p2p.PeerID)
 func (k *Keeper) RotateDataKey(ctx context.Context) (string, error) {
 	members, _ := k.keyMembers()
 	if len(members) == 0 {
-		return "", fmt.Errorf("%w: this node does not know the cluster's members yet; try again in a moment", api.ErrUnreachable)
+		return "", fmt.Errorf("%w: this node does not know the cluster's members yet; try again in a moment", holonv1.ErrUnreachable)
 	}
 	id, err := k.rotate(ctx, members)
 	if err != nil {
@@ -209,7 +209,7 @@ func (k *Keeper) RotateDataKey(ctx context.Context) (string, error) {
 // record brings it to every member, however late.
 func (k *Keeper) rotate(ctx context.Context, members []p2p.PeerID) (seal.ID, error) {
 	if known := len(k.ring.bytes()); known >= DataKeysMax {
-		return seal.ID{}, fmt.Errorf("%w: the cluster already has %d data keys, which is the limit", api.ErrInvalid, known)
+		return seal.ID{}, fmt.Errorf("%w: the cluster already has %d data keys, which is the limit", holonv1.ErrInvalid, known)
 	}
 	random, err := datadir.NewDataKey()
 	if err != nil {
@@ -254,7 +254,7 @@ func wrapFor(key seal.Key, peers []p2p.PeerID) (map[string][]byte, error) {
 }
 
 // DataKeys implements api.Keys.
-func (k *Keeper) DataKeys(context.Context) ([]api.DataKeyInfo, error) {
+func (k *Keeper) DataKeys(context.Context) ([]holonv1.DataKeyInfo, error) {
 	uses := map[seal.ID]int{}
 	secrets, _ := k.cfg.Cache.List(state.Secrets, "")
 	for _, o := range secrets {

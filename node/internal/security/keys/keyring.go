@@ -11,7 +11,7 @@ import (
 	"holon/crdt"
 	"holon/crdt/seal"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/datadir"
 	"holon/p2p"
@@ -238,7 +238,7 @@ func cutPrefix(path, prefix string) (string, bool) {
 	return rest, ok && rest != "" && !strings.Contains(rest, "/")
 }
 
-func (k *keyring) describe(newest seal.ID, uses map[seal.ID]int, names map[p2p.PeerID]string) []api.DataKeyInfo {
+func (k *keyring) describe(newest seal.ID, uses map[seal.ID]int, names map[p2p.PeerID]string) []holonv1.DataKeyInfo {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	var ids []seal.ID
@@ -256,10 +256,10 @@ func (k *keyring) describe(newest seal.ID, uses map[seal.ID]int, names map[p2p.P
 		}
 		return slices.Compare(a[:], b[:])
 	})
-	infos := make([]api.DataKeyInfo, 0, len(ids))
+	infos := make([]holonv1.DataKeyInfo, 0, len(ids))
 	for _, id := range ids {
 		_, here := k.held[id]
-		info := api.DataKeyInfo{ID: id.String(), Here: here, Newest: here && id == newest, Sealed: uses[id]}
+		info := holonv1.DataKeyInfo{ID: id.String(), Here: here, Newest: here && id == newest, Sealed: uses[id]}
 		for peer, name := range names {
 			if _, done := k.known[id].wrapped[string(peer)]; !done {
 				info.Lacking = append(info.Lacking, name)

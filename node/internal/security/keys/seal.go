@@ -7,8 +7,8 @@ import (
 	"holon/crdt"
 	"holon/crdt/seal"
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 )
 
@@ -22,7 +22,7 @@ func (k *Keeper) Seal(op *core.Mutate) error {
 	key, ok := k.ring.newest()
 	if !ok {
 		return fmt.Errorf("%w: it has no data key yet and gets one within seconds of reaching another member; see 'holon secrets keys'",
-			api.ErrSealed)
+			holonv1.ErrSealed)
 	}
 	uid := op.UID
 	if op.Create {
@@ -63,5 +63,5 @@ func (k *Keeper) sealedError(key state.Key, err error) error {
 			"nodes that do not); "+
 			"if all have lost it, restore the identity.json of one from a copy. The object is kept as it is", k.cfg.Identity.Name)
 	}
-	return fmt.Errorf("%w: %s %s/%s, %w; %s", api.ErrSealed, resource, namespace, name, err, next)
+	return fmt.Errorf("%w: %s %s/%s, %w; %s", holonv1.ErrSealed, resource, namespace, name, err, next)
 }

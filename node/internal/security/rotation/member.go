@@ -37,10 +37,12 @@ type answer struct {
 	Refused    string `json:"refused,omitempty"` // why the offer is not on its disk
 }
 
+func (r *Rotator) call() peers.Call[question, answer] {
+	return peers.Call[question, answer]{Protocol: protocol, Here: r.answer, Timeout: askTimeout}
+}
+
 func (r *Rotator) ask(ctx context.Context, peer p2p.PeerID, q question) (answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	return peers.Ask[answer](ctx, r.cfg.Peers, peer, protocol, q)
+	return r.call().AskPeer(ctx, r.cfg.Peers, peer, q)
 }
 
 func (r *Rotator) answer(ctx context.Context, q question) (answer, error) {

@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/datadir"
 	"holon/node/internal/shell/host"
@@ -49,8 +49,8 @@ type Config struct {
 	Access   *access.Access
 	Peers    *peers.Peers
 	Ask      func(context.Context, core.Op) (core.Ack, error)
-	Mutate   func(context.Context, api.Mutation) (cache.Object, error)
-	Tokens   func(context.Context) ([]api.TokenInfo, error)
+	Mutate   func(context.Context, holonv1.Mutation) (cache.Object, error)
+	Tokens   func(context.Context) ([]holonv1.TokenInfo, error)
 	Restart  func() // asks for a restart of the daemon, and returns at once; nil: it cannot, and takes no keys
 }
 
@@ -73,7 +73,7 @@ func New(cfg Config) *Rotator {
 	r := &Rotator{cfg: cfg}
 	r.stopped, r.stop = context.WithCancel(context.Background())
 	if cfg.Restart != nil {
-		peers.Answer(cfg.Peers, protocol, r.answer)
+		r.call().Serve(cfg.Peers)
 	}
 	return r
 }
@@ -85,35 +85,35 @@ func (r *Rotator) Run(ctx context.Context) {
 }
 
 // RotationPlan implements api.KeyRotator.
-func (r *Rotator) RotationPlan(ctx context.Context) (api.RotationPlan, error) {
+func (r *Rotator) RotationPlan(ctx context.Context) (holonv1.RotationPlan, error) {
 	id := &r.cfg.Identity
-	plan := api.RotationPlan{Key: cert.KeyID(id.ClusterKey)}
-	plan.Members, _ = peers.Gather(r.cfg.Peers, func(m core.MemberView) (api.RotationMember, error) {
+	plan := holonv1.RotationPlan{Key: cert.KeyID(id.ClusterKey)}
+	plan.Members, _ = peers.Gather(r.cfg.Peers, func(m core.MemberView) (holonv1.RotationMember, error) {
 		a, err := r.ask(ctx, m.Peer, question{})
-		return api.RotationMember{Name: m.Name, Peer: string(m.Peer), Fate: fateOf(m, err), Key: a.Key, Barred: m.ShutOut}, nil
+		return holonv1.RotationMember{Name: m.Name, Peer: string(m.Peer), Fate: fateOf(m, err), Key: a.Key, Barred: m.ShutOut}, nil
 	})
 	for _, m := range r.cfg.View().Members {
-		listed := slices.ContainsFunc(plan.Members, func(o api.RotationMember) bool { return o.Name == m.Name })
+		listed := slices.ContainsFunc(plan.Members, func(o holonv1.RotationMember) bool { return o.Name == m.Name })
 		switch {
 		case m.Peer == id.Peer():
-			plan.Members = append(plan.Members, api.RotationMember{Name: m.Name, Peer: string(m.Peer), Fate: api.GetsKeys, Key: plan.Key, Self: true})
+			plan.Members = append(plan.Members, holonv1.RotationMember{Name: m.Name, Peer: string(m.Peer), Fate: holonv1.GetsKeys, Key: plan.Key, Self: true})
 		case !listed && m.State != "left":
-			plan.Members = append(plan.Members, api.RotationMember{Name: m.Name, Peer: string(m.Peer), Fate: api.IsShutOut, Barred: m.ShutOut})
+			plan.Members = append(plan.Members, holonv1.RotationMember{Name: m.Name, Peer: string(m.Peer), Fate: holonv1.IsShutOut, Barred: m.ShutOut})
 		}
 	}
-	slices.SortFunc(plan.Members, func(a, b api.RotationMember) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(plan.Members, func(a, b holonv1.RotationMember) int { return strings.Compare(a.Name, b.Name) })
 	return plan, nil
 }
 
 // fateOf judges a member that seems to be in reach by how it answered.
-func fateOf(m core.MemberView, answered error) api.RotationFate {
+func fateOf(m core.MemberView, answered error) holonv1.RotationFate {
 	switch {
 	case answered == nil && !m.ShutOut:
-		return api.GetsKeys
+		return holonv1.GetsKeys
 	case errors.Is(answered, p2p.ErrNoHandler):
-		return api.TooOld
+		return holonv1.TooOld
 	}
-	return api.IsShutOut
+	return holonv1.IsShutOut
 }
 
 // RotateKeys implements api.KeyRotator.
@@ -222,7 +222,7 @@ func (t *turn) forget(ctx context.Context, issued access.Ledger) {
 		if c.Spec.Owner {
 			continue
 		}
-		m := api.Mutation{Key: cache.Key{Resource: state.IssuedCredentials, Name: c.Name}, UID: string(c.UID), Actor: access.NameOf(ctx)}
+		m := holonv1.Mutation{Key: cache.Key{Resource: state.IssuedCredentials, Name: c.Name}, UID: string(c.UID), Actor: access.NameOf(ctx)}
 		if _, err := t.cfg.Mutate(ctx, m); err != nil {
 			t.cfg.Log.Warn("a credential of the old CA stays on the list", "serial", c.Name, "error", err)
 		}

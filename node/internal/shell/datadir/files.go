@@ -14,25 +14,9 @@ import (
 // StateDir is the database's directory inside the data directory.
 const StateDir = "state"
 
-// SnapshotsDir is where in the data directory the copies for Snapshots are, each in a file
-// named after the object's UID.
-const SnapshotsDir = "snapshots"
-
-// ImagesDir is where archives of images lie while they are transferred.
-const ImagesDir = "images"
-
-// ImagesFile says which images holon brought, and in which order they were last used.
-const ImagesFile = "images.json"
-
-// GitDir has the checkouts of followed repositories. Every start empties it.
-const GitDir = "git"
-
-// UsageFile has the history of what the node and its workloads use.
-const UsageFile = "usage"
-
-// Files names what a node itself keeps in its data directory, the identity last.
+// Files names what a node keeps in its data directory apart from the files of its features, the identity last.
 func Files() []string {
-	names := []string{SnapshotsDir, ImagesDir, ImagesFile, GitDir, SharesDir, UsageFile, ChoiceFile}
+	names := []string{ChoiceFile}
 	for _, name := range membershipFiles {
 		names = append(names, name+retired, name)
 	}
@@ -55,6 +39,3 @@ func RemoveSynced(path string) error {
 	}
 	return nil
 }
-
-// SharesDir has the mount points of NFS volumes.
-const SharesDir = "nfs-mounts"

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
@@ -45,10 +45,8 @@ type Journal struct {
 // New returns an empty Journal that answers other nodes.
 func New(cfg Config) *Journal {
 	j := &Journal{cfg: cfg}
-	peers.Answer(cfg.Peers, protocol, j.answerEvents)
-	peers.Answer(cfg.Peers, oldProtocol, func(_ context.Context, namespace string) ([]map[string]any, error) {
-		return j.ring.list(cfg.Now(), namespace), nil
-	})
+	j.call().Serve(cfg.Peers)
+	j.oldCall().Serve(cfg.Peers)
 	return j
 }
 
@@ -77,11 +75,21 @@ func (j *Journal) answerEvents(_ context.Context, q eventsQuestion) (eventsAnswe
 	return eventsAnswer{Own: j.ring.list(j.cfg.Now(), q.Namespace), Clients: j.notes.list(j.cfg.Now(), q.Namespace)}, nil
 }
 
+func (j *Journal) call() peers.Call[eventsQuestion, eventsAnswer] {
+	return peers.Call[eventsQuestion, eventsAnswer]{Protocol: protocol, Here: j.answerEvents}
+}
+
+func (j *Journal) oldCall() peers.Call[string, []map[string]any] {
+	return peers.Call[string, []map[string]any]{Protocol: oldProtocol, Here: func(_ context.Context, namespace string) ([]map[string]any, error) {
+		return j.ring.list(j.cfg.Now(), namespace), nil
+	}}
+}
+
 // askEvents puts a question to a node. An earlier version has no Events of clients.
 func (j *Journal) askEvents(ctx context.Context, peer p2p.PeerID, q eventsQuestion) (eventsAnswer, error) {
-	a, err := peers.Ask[eventsAnswer](ctx, j.cfg.Peers, peer, protocol, q)
+	a, err := j.call().AskPeer(ctx, j.cfg.Peers, peer, q)
 	if errors.Is(err, p2p.ErrNoHandler) && q.Forget == nil {
-		a.Own, err = peers.Ask[[]map[string]any](ctx, j.cfg.Peers, peer, oldProtocol, q.Namespace)
+		a.Own, err = j.oldCall().AskPeer(ctx, j.cfg.Peers, peer, q.Namespace)
 	}
 	return a, err
 }
@@ -139,13 +147,13 @@ func lastSeen(e map[string]any) time.Time {
 
 // Write performs a client's write of an Event: this node keeps it then, whoever had it
 // before.
-func (j *Journal) Write(ctx context.Context, m api.Mutation) (cache.Object, error) {
+func (j *Journal) Write(ctx context.Context, m holonv1.Mutation) (cache.Object, error) {
 	before, there := j.cfg.Cache.Get(m.Key)
 	switch {
 	case m.UID == "" && there:
-		return cache.Object{}, api.ErrExists
+		return cache.Object{}, holonv1.ErrExists
 	case m.UID != "" && !there:
-		return cache.Object{}, api.ErrNotFound
+		return cache.Object{}, holonv1.ErrNotFound
 	case m.New == nil:
 		j.forgetAll(ctx, before.Value())
 		return before, j.cfg.Cache.Apply(nil, []cache.Key{m.Key})

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 )
 
@@ -46,7 +46,7 @@ func (n *notes) keep(now core.Instant, key cache.Key, value map[string]any) (kno
 	}
 	if len(text) > noteBytesMax {
 		return false, nil, fmt.Errorf("%w: an Event can have at most %d bytes, and this one has %d; shorten its message or annotations",
-			api.ErrInvalid, noteBytesMax, len(text))
+			holonv1.ErrInvalid, noteBytesMax, len(text))
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 )
 
@@ -45,7 +45,7 @@ func TestTheLoudestClientLosesFirst(t *testing.T) {
 	}
 	key, value := noteOf("long", "loop")
 	value["message"] = strings.Repeat("x", noteBytesMax)
-	if _, _, err := n.keep(0, key, value); !errors.Is(err, api.ErrInvalid) {
+	if _, _, err := n.keep(0, key, value); !errors.Is(err, holonv1.ErrInvalid) {
 		t.Errorf("a message of %d bytes: %v", noteBytesMax, err)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/peers"
 	"holon/runtime"
@@ -63,7 +63,7 @@ type usageSample struct {
 
 // usageWindow is what has been used between two samples.
 type usageWindow struct {
-	api.NodeUsage
+	holonv1.NodeUsage
 	err error // why its Runs are not known
 }
 
@@ -71,7 +71,7 @@ type usageWindow struct {
 func NewMeter(cfg MeterConfig) *Meter {
 	m := &Meter{cfg: cfg, turn: make(chan struct{}, 1)}
 	m.turn <- struct{}{}
-	peers.Answer(cfg.Peers, usageProtocol, m.ownUsage)
+	m.call().Serve(cfg.Peers)
 	return m
 }
 
@@ -154,7 +154,7 @@ func (m *Meter) sample(ctx context.Context) error {
 
 // usageBetween is the usage in the window between two samples. An attempt that is not
 // in the first one has begun in the window.
-func usageBetween(a, b *usageSample) api.NodeUsage {
+func usageBetween(a, b *usageSample) holonv1.NodeUsage {
 	type attempt struct {
 		run    runtime.RunID
 		name   string
@@ -167,12 +167,12 @@ func usageBetween(a, b *usageSample) api.NodeUsage {
 		}
 	}
 	took := b.at - a.at
-	u := api.NodeUsage{End: b.wall, Took: took, Usage: api.Usage{CPU: rate(b.host.CPU-a.host.CPU, took), Memory: b.host.Memory}}
+	u := holonv1.NodeUsage{End: b.wall, Took: took, Usage: holonv1.Usage{CPU: rate(b.host.CPU-a.host.CPU, took), Memory: b.host.Memory}}
 	for _, p := range b.pods {
-		run := api.RunUsage{Run: string(p.ID)}
+		run := holonv1.RunUsage{Run: string(p.ID)}
 		for _, c := range p.Containers {
 			cpu := rate(time.Duration(c.CPU-before[attempt{p.ID, c.Name, c.Attempt}]), took)
-			run.Containers = append(run.Containers, api.ContainerUsage{Name: c.Name, Usage: api.Usage{CPU: cpu, Memory: c.Memory}})
+			run.Containers = append(run.Containers, holonv1.ContainerUsage{Name: c.Name, Usage: holonv1.Usage{CPU: cpu, Memory: c.Memory}})
 		}
 		u.Runs = append(u.Runs, run)
 	}

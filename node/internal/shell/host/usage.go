@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/peers"
 	"holon/runtime"
@@ -17,18 +17,22 @@ const usageProtocol = "/holon/usage/1"
 // runtime that has much else to do.
 const usageTimeout = 5 * time.Second
 
+func (m *Meter) call() peers.Call[holonv1.UsageQuery, holonv1.NodeUsage] {
+	return peers.Call[holonv1.UsageQuery, holonv1.NodeUsage]{Protocol: usageProtocol, Here: m.ownUsage}
+}
+
 // Usage measures this node and asks the others that a query is about.
-func (m *Meter) Usage(ctx context.Context, q api.UsageQuery) (usage []api.NodeUsage, missing []string, err error) {
+func (m *Meter) Usage(ctx context.Context, q holonv1.UsageQuery) (usage []holonv1.NodeUsage, missing []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
 	wanted := func(name string) bool { return q.Node == "" || q.Node == name }
-	answers, missing := peers.Gather(m.cfg.Peers, func(other core.MemberView) ([]api.NodeUsage, error) {
+	answers, missing := peers.Gather(m.cfg.Peers, func(other core.MemberView) ([]holonv1.NodeUsage, error) {
 		if !wanted(other.Name) {
 			return nil, nil
 		}
-		theirs, err := peers.Ask[api.NodeUsage](ctx, m.cfg.Peers, other.Peer, usageProtocol, q)
+		theirs, err := m.call().AskPeer(ctx, m.cfg.Peers, other.Peer, q)
 		theirs.Node = other.Name
-		return []api.NodeUsage{theirs}, err
+		return []holonv1.NodeUsage{theirs}, err
 	})
 	usage = slices.Concat(answers...)
 	if wanted(m.cfg.Node) {
@@ -44,15 +48,15 @@ func (m *Meter) Usage(ctx context.Context, q api.UsageQuery) (usage []api.NodeUs
 }
 
 // ownUsage measures this node. Its pods are not known while the runtime does not answer.
-func (m *Meter) ownUsage(ctx context.Context, q api.UsageQuery) (api.NodeUsage, error) {
+func (m *Meter) ownUsage(ctx context.Context, q holonv1.UsageQuery) (holonv1.NodeUsage, error) {
 	w, err := m.measure(ctx)
 	switch {
 	case err != nil:
-		return api.NodeUsage{}, err
+		return holonv1.NodeUsage{}, err
 	case !q.Pods:
 		w.Runs = nil
 	case w.err != nil:
-		return api.NodeUsage{}, w.err
+		return holonv1.NodeUsage{}, w.err
 	}
 	return w.NodeUsage, nil
 }
@@ -60,7 +64,7 @@ func (m *Meter) ownUsage(ctx context.Context, q api.UsageQuery) (api.NodeUsage, 
 // Survey tells the core what pods use, as far as the nodes answer.
 func (m *Meter) Survey(ctx context.Context) {
 	ev := core.Surveyed{Runs: map[runtime.RunID][]core.Used{}}
-	usage, _, err := m.Usage(ctx, api.UsageQuery{Pods: true})
+	usage, _, err := m.Usage(ctx, holonv1.UsageQuery{Pods: true})
 	if err != nil {
 		m.cfg.Log.Debug("pods cannot be measured", "error", err)
 	}

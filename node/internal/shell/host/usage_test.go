@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/peers"
 	"holon/runtime"
@@ -90,7 +90,7 @@ func TestWindowsOfUsage(t *testing.T) {
 		} {
 			time.Sleep(ask.after)
 			begin := time.Now()
-			usage, _, err := n.Usage(t.Context(), api.UsageQuery{})
+			usage, _, err := n.Usage(t.Context(), holonv1.UsageQuery{})
 			if err != nil || len(usage) != 1 {
 				t.Fatalf("%+v, error %v", usage, err)
 			}

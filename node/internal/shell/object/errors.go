@@ -6,21 +6,21 @@ import (
 	"strings"
 
 	"holon/crdt"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 )
 
 // APIError gives the API's word for what the core says.
 func APIError(err error) error {
 	if text, ok := strings.CutPrefix(fmt.Sprint(err), core.ErrInvalid.Error()+": "); ok && errors.Is(err, core.ErrInvalid) {
-		return fmt.Errorf("%w: %s", api.ErrInvalid, text)
+		return fmt.Errorf("%w: %s", holonv1.ErrInvalid, text)
 	}
-	if known := translate(err, map[error]error{core.ErrNoQuorum: api.ErrNoQuorum, core.ErrUnknown: api.ErrUnknown}); known != nil {
+	if known := translate(err, map[error]error{core.ErrNoQuorum: holonv1.ErrNoQuorum, core.ErrUnknown: holonv1.ErrUnknown}); known != nil {
 		return known
 	}
 	for from, to := range map[error]error{
-		core.ErrNotFound: api.ErrNotFound, core.ErrExists: api.ErrExists, core.ErrConflict: api.ErrConflict,
-		crdt.ErrTooLarge: api.ErrInvalid, crdt.ErrDead: api.ErrNotFound,
+		core.ErrNotFound: holonv1.ErrNotFound, core.ErrExists: holonv1.ErrExists, core.ErrConflict: holonv1.ErrConflict,
+		crdt.ErrTooLarge: holonv1.ErrInvalid, crdt.ErrDead: holonv1.ErrNotFound,
 	} {
 		if errors.Is(err, from) {
 			return fmt.Errorf("%w: %v", to, err)
@@ -34,9 +34,9 @@ func EvictionError(err error) error {
 	var budget *core.BudgetError
 	if errors.As(err, &budget) {
 		_, _, name := budget.Budget.Split()
-		return &api.BudgetError{Budget: name, Needs: budget.Needs, Has: budget.Has}
+		return &holonv1.BudgetError{Budget: name, Needs: budget.Needs, Has: budget.Has}
 	}
-	if known := translate(err, map[error]error{core.ErrStays: api.ErrStays, core.ErrTwice: api.ErrTwice}); known != nil {
+	if known := translate(err, map[error]error{core.ErrStays: holonv1.ErrStays, core.ErrTwice: holonv1.ErrTwice}); known != nil {
 		return known
 	}
 	return APIError(err)

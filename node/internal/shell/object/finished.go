@@ -8,8 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 )
 
 // CheckFinishedPods refuses to give a claim other data while a bare Pod that has finished names it. Only its containers say
@@ -23,7 +23,7 @@ func CheckFinishedPods(c *cache.Cache, namespace, claim string) error {
 		})
 		if finished && names && metav1.GetControllerOf(pod) == nil {
 			return fmt.Errorf("%w: pod %s has finished, and would run again with this data; remove it first: holon delete pod -n %s %[2]s",
-				api.ErrStays, pod.Name, namespace)
+				holonv1.ErrStays, pod.Name, namespace)
 		}
 	}
 	return err

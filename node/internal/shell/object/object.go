@@ -10,8 +10,8 @@ import (
 	apiruntime "k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/core"
 )
@@ -36,11 +36,11 @@ func PodRef(pod cache.Object) (ref core.PodRef) {
 	return ref
 }
 
-// FindPod looks a pod up, or fails with api.ErrNotFound.
+// FindPod looks a pod up, or fails with holonv1.ErrNotFound.
 func FindPod(c *cache.Cache, namespace, name string) (cache.Object, error) {
 	pod, ok := c.Get(cache.Key{Resource: state.Pods, Namespace: namespace, Name: name})
 	if !ok {
-		return pod, fmt.Errorf("%w: pod %s/%s", api.ErrNotFound, namespace, name)
+		return pod, fmt.Errorf("%w: pod %s/%s", holonv1.ErrNotFound, namespace, name)
 	}
 	return pod, nil
 }

@@ -11,8 +11,8 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 )
 
@@ -33,8 +33,8 @@ func TestRegistersLeaveOutWhatIsNotStored(t *testing.T) {
 
 func TestErrorsOfTheCoreBecomeThoseOfTheAPI(t *testing.T) {
 	for from, to := range map[error]error{
-		core.ErrNotFound: api.ErrNotFound, core.ErrConflict: api.ErrConflict, core.ErrInvalid: api.ErrInvalid,
-		crdt.ErrTooLarge: api.ErrInvalid, core.ErrStays: api.ErrStays, io.EOF: io.EOF,
+		core.ErrNotFound: holonv1.ErrNotFound, core.ErrConflict: holonv1.ErrConflict, core.ErrInvalid: holonv1.ErrInvalid,
+		crdt.ErrTooLarge: holonv1.ErrInvalid, core.ErrStays: holonv1.ErrStays, io.EOF: io.EOF,
 	} {
 		if got := EvictionError(fmt.Errorf("%w: detail", from)); !errors.Is(got, to) || !strings.HasSuffix(got.Error(), ": detail") {
 			t.Errorf("%v became %v, want %v", from, got, to)

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/p2p"
 )
@@ -62,7 +62,7 @@ func Gather[A any](p *Peers, ask func(core.MemberView) (A, error)) (answers []A,
 			continue
 		}
 		all.Go(func() {
-			answer, err := *new(A), api.ErrUnreachable
+			answer, err := *new(A), holonv1.ErrUnreachable
 			if m.InReach() {
 				answer, err = ask(m)
 			}

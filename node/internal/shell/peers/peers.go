@@ -1,5 +1,5 @@
 // Package peers carries streams between nodes, outside the core. Each part of the shell registers its own
-// protocols: raw streams with Handle, questions with Answer. docs/formats.md lists them.
+// protocols: raw streams with Handle, questions with a Call. docs/formats.md lists them.
 package peers
 
 import (
@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/p2p"
 )
@@ -89,10 +89,10 @@ func (p *Peers) Reach(name string) (*core.MemberView, error) {
 	members := p.cfg.View().Members
 	at := slices.IndexFunc(members, func(m core.MemberView) bool { return m.Name == name })
 	if at < 0 {
-		return nil, fmt.Errorf("%w: %s is no longer a member", api.ErrUnreachable, name)
+		return nil, fmt.Errorf("%w: %s is no longer a member", holonv1.ErrUnreachable, name)
 	}
 	if m := &members[at]; !m.InReach() {
-		return nil, fmt.Errorf("%w: %s has been unreachable for %s", api.ErrUnreachable, name, (p.cfg.Now() - m.Since).Round(time.Second))
+		return nil, fmt.Errorf("%w: %s has been unreachable for %s", holonv1.ErrUnreachable, name, (p.cfg.Now() - m.Since).Round(time.Second))
 	}
 	return &members[at], nil
 }
@@ -118,3 +118,6 @@ func (p *Peers) Advertised(peer p2p.PeerID) string {
 	}
 	return ""
 }
+
+// Knows reports whether a name is that of this node or of another member.
+func (p *Peers) Knows(name string) bool { return name == p.cfg.Node || p.PeerOf(name) != "" }

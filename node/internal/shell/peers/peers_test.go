@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/p2p"
 	"holon/p2p/p2ptest"
@@ -56,7 +56,7 @@ func TestGatherNamesWhoDoesNotAnswer(t *testing.T) {
 			t.Errorf("answers %q, missing %q", answers, missing)
 		}
 		for name, want := range map[string]string{"away": "unreachable for 1m0s", "nobody": "no longer a member"} {
-			if _, err := self.Reach(name); !errors.Is(err, api.ErrUnreachable) || !strings.Contains(err.Error(), want) {
+			if _, err := self.Reach(name); !errors.Is(err, holonv1.ErrUnreachable) || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v, want %q", name, err, want)
 			}
 		}

@@ -9,9 +9,9 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/kinds"
 	"holon/node/core"
 	"holon/node/internal/lib/localnames"
-	"holon/node/internal/traffic"
 	"holon/node/network"
 )
 
@@ -34,7 +34,7 @@ type float struct {
 
 // vacant are the floating addresses at which Ingresses can be found, the best first.
 func (ic *Controller) vacant(now *cache.State) []netip.Addr {
-	return ic.cfg.Traffic.Vacant(candidates(traffic.Pools(now)), 80, 443)
+	return ic.cfg.Traffic.Vacant(candidates(Pools(now)), 80, 443)
 }
 
 // candidates begin with the addresses whose web ports the core keeps for Ingresses. The others matter if a Service had
@@ -103,7 +103,7 @@ func (ic *Controller) whereItIsFound(now *cache.State, i *network.Ingress) (say 
 	}
 	const add = "give holon a free address of the LAN with 'holon address add ADDRESS'"
 	lack := ""
-	switch pooled := len(traffic.PoolAddresses(now)) > 0; {
+	switch pooled := slices.ContainsFunc(Pools(now), func(p *state.Pool) bool { return len(p.Addresses) > 0 }); {
 	case len(floats) > 0 && len(names) > 0 && floats[0].address.IsLoopback():
 		lack = "a testnet is on no LAN"
 	case len(floats) > 0 && len(names) > 0:
@@ -121,4 +121,15 @@ func (ic *Controller) whereItIsFound(now *cache.State, i *network.Ingress) (say 
 		return append(say, "it is reached only at the nodes' own addresses, because "+lack)
 	}
 	return append(say, "mDNS does not answer for "+strings.Join(names, ", ")+", because "+lack)
+}
+
+// Pools are the AddressPools by name, with their addresses.
+func Pools(now *cache.State) (all []*state.Pool) {
+	for _, o := range now.List(state.AddressPools, "") {
+		var pool state.AddressPool
+		if kinds.IntoGo(o.Value(), &pool) == nil {
+			all = append(all, &state.Pool{Name: o.Name, Addresses: pool.Spec.Floats(), AutoAssign: pool.Spec.AutoAssign == nil || *pool.Spec.AutoAssign})
+		}
+	}
+	return all
 }

@@ -15,8 +15,8 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/acme"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/object"
@@ -152,7 +152,7 @@ func (ic *Controller) obtain(ctx context.Context, task *acme.Task) error {
 	}
 	at := cache.Key{Resource: state.Secrets, Namespace: task.Namespace, Name: task.Secret}
 	data := map[string][]byte{corev1.TLSCertKey: chain, corev1.TLSPrivateKeyKey: key}
-	m := api.Mutation{Key: at, New: secretWith(at, corev1.SecretTypeTLS)}
+	m := holonv1.Mutation{Key: at, New: secretWith(at, corev1.SecretTypeTLS)}
 	if old := ic.cfg.Cache.Now().Find(at); old != nil {
 		held, err := ic.dataOf(old)
 		if err != nil {
@@ -189,7 +189,7 @@ func (ic *Controller) accountOf(ctx context.Context, namespace string) ([]byte, 
 		if err := putData(made, map[string][]byte{accountKey: key}); err != nil {
 			return nil, err
 		}
-		if _, err := ic.cfg.Mutate(ctx, api.Mutation{Key: at, New: made}); err != nil && !errors.Is(err, api.ErrExists) {
+		if _, err := ic.cfg.Mutate(ctx, holonv1.Mutation{Key: at, New: made}); err != nil && !errors.Is(err, holonv1.ErrExists) {
 			return nil, err
 		}
 		if !host.Sleep(ctx, heardIn) {

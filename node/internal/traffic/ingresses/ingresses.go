@@ -18,17 +18,26 @@ import (
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
 	"holon/node/acme"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/core"
 	"holon/node/ingress"
 	adoption "holon/node/internal/kube/defaults"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/object"
-	"holon/node/internal/traffic"
 	"holon/node/network"
 )
+
+// Carrier is what Ingresses need of traffic.Carrier.
+type Carrier interface {
+	HasDataPath() bool
+	AwaitServices(context.Context) bool
+	Service(namespace, name string) *network.Service
+	Vacant(floats []netip.Addr, ports ...int32) []netip.Addr
+	Problems() []network.Problem
+	Tell(*network.Update)
+}
 
 // Config is what a Controller needs of its node.
 type Config struct {
@@ -38,9 +47,9 @@ type Config struct {
 	View    func() *core.View
 	Cache   *cache.Cache
 	Host    *host.Monitor
-	Traffic *traffic.Carrier
+	Traffic Carrier
 	Open    func(cache.Object) (cache.Object, error) // opens a Secret
-	Mutate  func(context.Context, api.Mutation) (cache.Object, error)
+	Mutate  func(context.Context, holonv1.Mutation) (cache.Object, error)
 	Record  func(core.Fact)
 }
 

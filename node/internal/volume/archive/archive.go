@@ -14,13 +14,13 @@ import (
 	"sync"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
-	"holon/node/internal/volume"
+	"holon/node/internal/volume/rebind"
 	"holon/runtime"
 )
 
@@ -32,7 +32,7 @@ type Config struct {
 	Access *access.Access
 	Store  runtime.VolumeStore
 	Peers  *peers.Peers
-	Binder *volume.Binder
+	Binder *rebind.Binder
 	Ask    func(context.Context, core.Op) (core.Ack, error)
 	Record func(core.Fact)
 }
@@ -65,24 +65,24 @@ type transfer struct {
 	request
 	in   io.Reader // the archive of an import
 	out  io.Writer // takes the archive of an export
-	note func(api.ArchiveNote)
+	note func(holonv1.ArchiveNote)
 }
 
 func (r *request) key() state.Key { return state.MakeKey(state.Claims, r.Namespace, r.Claim) }
 func (r *request) name() string   { return r.Namespace + "/" + r.Claim }
 
 // ExportVolume implements api.VolumeArchiver.
-func (p *Porter) ExportVolume(ctx context.Context, r api.ArchiveRequest, archive io.Writer, note func(api.ArchiveNote)) (api.ArchiveNote, error) {
+func (p *Porter) ExportVolume(ctx context.Context, r holonv1.ArchiveRequest, archive io.Writer, note func(holonv1.ArchiveNote)) (holonv1.ArchiveNote, error) {
 	return p.authorized(ctx, &transfer{request: request{ArchiveRequest: r}, out: archive, note: note}, p.route)
 }
 
 // ImportVolume implements api.VolumeArchiver.
-func (p *Porter) ImportVolume(ctx context.Context, r api.ArchiveRequest, archive io.Reader, note func(api.ArchiveNote)) (api.ArchiveNote, error) {
+func (p *Porter) ImportVolume(ctx context.Context, r holonv1.ArchiveRequest, archive io.Reader, note func(holonv1.ArchiveNote)) (holonv1.ArchiveNote, error) {
 	return p.authorized(ctx, &transfer{request: request{ArchiveRequest: r, Import: true}, in: archive, note: note}, p.route)
 }
 
 // authorized calls do with a context that ends when the user loses the right to the files.
-func (p *Porter) authorized(ctx context.Context, t *transfer, do func(context.Context, *transfer) (api.ArchiveNote, error)) (last api.ArchiveNote, err error) {
+func (p *Porter) authorized(ctx context.Context, t *transfer, do func(context.Context, *transfer) (holonv1.ArchiveNote, error)) (last holonv1.ArchiveNote, err error) {
 	ctx, over, denied := p.cfg.Access.Files(ctx, t.Actor, t.Namespace, t.Claim, t.Import)
 	defer over()
 	if denied == nil {
@@ -92,22 +92,22 @@ func (p *Porter) authorized(ctx context.Context, t *transfer, do func(context.Co
 		denied = access.Over(ctx)
 	}
 	if denied != nil {
-		err = fmt.Errorf("%w: %v", api.ErrDenied, denied)
+		err = fmt.Errorf("%w: %v", holonv1.ErrDenied, denied)
 	}
 	p.cfg.Log.Warn("archive of a volume failed", "claim", t.name(), "import", t.Import, "user", t.Actor.User, "error", err)
-	return api.ArchiveNote{}, err
+	return holonv1.ArchiveNote{}, err
 }
 
 // route runs a transfer on the node that has the data, or is to get it.
-func (p *Porter) route(ctx context.Context, t *transfer) (api.ArchiveNote, error) {
+func (p *Porter) route(ctx context.Context, t *transfer) (holonv1.ArchiveNote, error) {
 	held, err := p.volumeOf(ctx, &t.request)
 	if err != nil {
-		return api.ArchiveNote{}, err
+		return holonv1.ArchiveNote{}, err
 	}
 	node := held.Node
 	if t.Import {
 		if node, err = p.receiver(&t.request, held); err != nil {
-			return api.ArchiveNote{}, err
+			return holonv1.ArchiveNote{}, err
 		}
 	}
 	p.cfg.Log.Info("archive of a volume requested", "claim", t.name(), "import", t.Import, "owner", node, "user", t.Actor.User)
@@ -121,10 +121,10 @@ func (p *Porter) route(ctx context.Context, t *transfer) (api.ArchiveNote, error
 // for an import into a claim without data.
 func (p *Porter) volumeOf(ctx context.Context, r *request) (held core.KeptVolume, err error) {
 	switch err := p.cfg.Binder.Check(ctx, r.key()); {
-	case errors.Is(err, api.ErrNotFound) && r.Await:
+	case errors.Is(err, holonv1.ErrNotFound) && r.Await:
 		return held, nil
-	case errors.Is(err, api.ErrStays) && !r.Import:
-		return held, fmt.Errorf("%w: %s uses a PersistentVolume that you define; run tar in that directory", api.ErrStays, r.name())
+	case errors.Is(err, holonv1.ErrStays) && !r.Import:
+		return held, fmt.Errorf("%w: %s uses a PersistentVolume that you define; run tar in that directory", holonv1.ErrStays, r.name())
 	case err != nil:
 		return held, err
 	}
@@ -133,20 +133,20 @@ func (p *Porter) volumeOf(ctx context.Context, r *request) (held core.KeptVolume
 		return held, object.APIError(err)
 	}
 	for _, v := range ack.Volumes {
-		if v.Claim == r.key() && (api.VolumeInfo{State: v.State}).HoldsClaim() {
+		if v.Claim == r.key() && (holonv1.VolumeInfo{State: v.State}).HoldsClaim() {
 			held = v
 		}
 	}
 	switch {
 	case r.Import && held.Node != "" && !r.Replace:
 		return held, fmt.Errorf("%w: %s has data on %s; with --replace its pods start again on the imported data, and that volume is kept",
-			api.ErrStays, r.name(), held.Node)
+			holonv1.ErrStays, r.name(), held.Node)
 	case r.Import:
 		return held, object.CheckFinishedPods(p.cfg.Cache, r.Namespace, r.Claim)
 	case held.Node == "":
-		return held, fmt.Errorf("%w: %s has no data yet, because no pod has used it", api.ErrStays, r.name())
+		return held, fmt.Errorf("%w: %s has no data yet, because no pod has used it", holonv1.ErrStays, r.name())
 	case held.State == core.VolumeLost || held.State == core.VolumeGone:
-		return held, fmt.Errorf("%w: the volume of %s on %s is %s; see 'holon volume ls'", api.ErrStays, r.name(), held.Node, held.State)
+		return held, fmt.Errorf("%w: the volume of %s on %s is %s; see 'holon volume ls'", holonv1.ErrStays, r.name(), held.Node, held.State)
 	}
 	return held, nil
 }
@@ -156,7 +156,7 @@ func (p *Porter) receiver(r *request, held core.KeptVolume) (string, error) {
 	if held.Node == "" {
 		node := cmp.Or(r.Node, p.cfg.Node)
 		if r.Node == "" && p.cordoned() {
-			return "", fmt.Errorf("%w: %s takes no new pods; name another node for the data with --node", api.ErrStays, node)
+			return "", fmt.Errorf("%w: %s takes no new pods; name another node for the data with --node", holonv1.ErrStays, node)
 		}
 		return node, nil
 	}
@@ -165,12 +165,12 @@ func (p *Porter) receiver(r *request, held core.KeptVolume) (string, error) {
 	case held.State == core.VolumeLost || away != nil:
 		if r.Node == "" {
 			return "", fmt.Errorf("%w: the data of %s is on %s, which is out of reach; to give that up, name another node with --node",
-				api.ErrStays, r.name(), held.Node)
+				holonv1.ErrStays, r.name(), held.Node)
 		}
 		return r.Node, nil
 	case r.Node != "" && r.Node != held.Node:
 		return "", fmt.Errorf("%w: the data of %s is on %s; import it there, without --node, and then use 'holon volume move'",
-			api.ErrStays, r.name(), held.Node)
+			holonv1.ErrStays, r.name(), held.Node)
 	}
 	return held.Node, nil
 }

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"holon/crdt"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/object"
-	"holon/node/internal/volume"
+	"holon/node/internal/volume/rebind"
 	"holon/node/internal/volume/tree"
 )
 
@@ -63,11 +63,11 @@ func (p *places) take(user string) (release func(), ok bool) {
 }
 
 // here runs a transfer on this node's disk.
-func (p *Porter) here(ctx context.Context, t *transfer) (api.ArchiveNote, error) {
+func (p *Porter) here(ctx context.Context, t *transfer) (holonv1.ArchiveNote, error) {
 	release, ok := p.places.take(cmp.Or(t.Actor.By, t.Actor.User))
 	if !ok {
-		return api.ArchiveNote{}, fmt.Errorf("%w: %s exports and imports at most %d volumes at a time, and %d for one user; try again when one has ended",
-			api.ErrBusy, p.cfg.Node, transfersMax, transfersMax/2)
+		return holonv1.ArchiveNote{}, fmt.Errorf("%w: %s exports and imports at most %d volumes at a time, and %d for one user; try again when one has ended",
+			holonv1.ErrBusy, p.cfg.Node, transfersMax, transfersMax/2)
 	}
 	defer release()
 	if t.Import && !t.Await {
@@ -75,7 +75,7 @@ func (p *Porter) here(ctx context.Context, t *transfer) (api.ArchiveNote, error)
 	}
 	held, err := p.volumeOf(ctx, &t.request)
 	if err != nil {
-		return api.ArchiveNote{}, err
+		return holonv1.ArchiveNote{}, err
 	}
 	if t.Import {
 		return p.load(ctx, t, held)
@@ -84,7 +84,7 @@ func (p *Porter) here(ctx context.Context, t *transfer) (api.ArchiveNote, error)
 }
 
 // begin sends the first note of a transfer, and heartbeats until end is called.
-func begin(t *transfer, first api.ArchiveNote) (end func()) {
+func begin(t *transfer, first holonv1.ArchiveNote) (end func()) {
 	t.note(first)
 	done := make(chan struct{})
 	var beating sync.WaitGroup
@@ -94,7 +94,7 @@ func begin(t *transfer, first api.ArchiveNote) (end func()) {
 		for {
 			select {
 			case <-tick.C:
-				t.note(api.ArchiveNote{})
+				t.note(holonv1.ArchiveNote{})
 			case <-done:
 				return
 			}
@@ -106,29 +106,29 @@ func begin(t *transfer, first api.ArchiveNote) (end func()) {
 	}
 }
 
-func (p *Porter) export(ctx context.Context, t *transfer, held core.KeptVolume) (last api.ArchiveNote, err error) {
+func (p *Porter) export(ctx context.Context, t *transfer, held core.KeptVolume) (last holonv1.ArchiveNote, err error) {
 	if held.Node != p.cfg.Node {
-		return last, fmt.Errorf("%w: the data of %s has just moved to %s; try again", api.ErrStays, t.name(), held.Node)
+		return last, fmt.Errorf("%w: the data of %s has just moved to %s; try again", holonv1.ErrStays, t.name(), held.Node)
 	}
 	dir, err := p.cfg.Store.Locate(ctx, held.Name)
 	if err != nil {
 		return last, err
 	}
 	before, _ := p.users(&t.request, held.Name)
-	defer begin(t, api.ArchiveNote{Node: p.cfg.Node, Pods: before})()
+	defer begin(t, holonv1.ArchiveNote{Node: p.cfg.Node, Pods: before})()
 	// The last block is held back, so that an archive only gets its end once the volume is known to be still there.
 	out := &lastBlock{w: t.out}
 	stats, err := tree.Export(ctx, dir, out)
 	if err != nil {
-		return last, fmt.Errorf("%w: cannot export %s on %s: %v", api.ErrStays, t.name(), p.cfg.Node, err)
+		return last, fmt.Errorf("%w: cannot export %s on %s: %v", holonv1.ErrStays, t.name(), p.cfg.Node, err)
 	}
 	// A volume is renamed before it is removed. The walk takes files that vanish for ones that the pod has deleted.
 	if _, err := p.cfg.Store.Locate(ctx, held.Name); err != nil {
-		return last, fmt.Errorf("%w: the volume of %s was moved or removed while it was read; try again", api.ErrStays, t.name())
+		return last, fmt.Errorf("%w: the volume of %s was moved or removed while it was read; try again", holonv1.ErrStays, t.name())
 	}
 	after, _ := p.users(&t.request, held.Name)
 	p.cfg.Record(core.Fact{About: t.key(), Reason: "VolumeExported", Message: "its files were exported by " + t.Actor.User})
-	return api.ArchiveNote{
+	return holonv1.ArchiveNote{
 		Node: p.cfg.Node, Pods: fewNames(slices.Concat(before, after)), Done: true, Entries: stats.Entries, Bytes: stats.Bytes, Volume: held.Name,
 	}, out.flush()
 }
@@ -159,11 +159,11 @@ func (l *lastBlock) flush() error {
 }
 
 // load unpacks an archive into a staged volume, which the claim gets when it is complete.
-func (p *Porter) load(ctx context.Context, t *transfer, held core.KeptVolume) (last api.ArchiveNote, err error) {
+func (p *Porter) load(ctx context.Context, t *transfer, held core.KeptVolume) (last holonv1.ArchiveNote, err error) {
 	pods, lent := p.users(&t.request, held.Name)
 	if lent {
 		return last, fmt.Errorf("%w: a pod mounts the directory of %s as a hostPath, as another Compose project does, and would stay on the old data; "+
-			"take it down first", api.ErrStays, t.name())
+			"take it down first", holonv1.ErrStays, t.name())
 	}
 	uid, _ := p.claimUID(&t.request)
 	staged := p.prefix + randomName()
@@ -172,27 +172,27 @@ func (p *Porter) load(ctx context.Context, t *transfer, held core.KeptVolume) (l
 	if err != nil {
 		return last, err
 	}
-	defer begin(t, api.ArchiveNote{Node: p.cfg.Node, Pods: pods})()
+	defer begin(t, holonv1.ArchiveNote{Node: p.cfg.Node, Pods: pods})()
 	stats, err := tree.Import(ctx, dir, t.in)
 	switch {
 	case errors.Is(err, tree.ErrFull) || errors.Is(err, syscall.ENOSPC):
-		return last, fmt.Errorf("%w: nothing was imported on %s: %v", api.ErrStays, p.cfg.Node, err)
+		return last, fmt.Errorf("%w: nothing was imported on %s: %v", holonv1.ErrStays, p.cfg.Node, err)
 	case err != nil:
-		return last, fmt.Errorf("%w: nothing was imported: %v", api.ErrInvalid, err)
+		return last, fmt.Errorf("%w: nothing was imported: %v", holonv1.ErrInvalid, err)
 	}
-	t.note(api.ArchiveNote{Staged: true})
+	t.note(holonv1.ArchiveNote{Staged: true})
 	if uid == (crdt.UID{}) {
 		uid = p.awaitClaim(ctx, &t.request)
 	}
 	if err := ctx.Err(); err != nil {
 		return last, err
 	}
-	what := volume.BindRequest{Claim: t.key(), UID: uid, Reason: "VolumeImported", Why: "an archive that " + t.Actor.User + " has imported"}
+	what := rebind.Request{Claim: t.key(), UID: uid, Reason: "VolumeImported", Why: "an archive that " + t.Actor.User + " has imported"}
 	bound, err := p.cfg.Binder.Bind(ctx, what, func(volume string) error { return p.cfg.Store.Commit(ctx, staged, volume) })
 	if err != nil {
 		return last, err
 	}
-	return api.ArchiveNote{
+	return holonv1.ArchiveNote{
 		Node: p.cfg.Node, Pods: pods, Done: true, Entries: stats.Entries, Bytes: stats.Bytes, Volume: bound.Volume, Replaced: bound.Replaced,
 	}, nil
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 	"holon/p2p"
 )
 
@@ -40,18 +40,18 @@ const (
 )
 
 type request struct {
-	api.ArchiveRequest
+	holonv1.ArchiveRequest
 	Import bool `json:"import,omitempty"`
 }
 
 type wireNote struct {
-	api.ArchiveNote
+	holonv1.ArchiveNote
 	Kind string `json:"kind,omitempty"` // of the Error
 }
 
 // errorKinds are the errors that keep their meaning on the wire.
 var errorKinds = map[string]error{
-	"notFound": api.ErrNotFound, "stays": api.ErrStays, "invalid": api.ErrInvalid, "denied": api.ErrDenied, "busy": api.ErrBusy,
+	"notFound": holonv1.ErrNotFound, "stays": holonv1.ErrStays, "invalid": holonv1.ErrInvalid, "denied": holonv1.ErrDenied, "busy": holonv1.ErrBusy,
 }
 
 func noteOfError(err error) (n wireNote) {
@@ -95,7 +95,7 @@ func readRequest(r io.Reader) (req request, err error) {
 var errBroken = errors.New("the connection broke")
 
 // readAnswer passes on notes and data, and returns the last note.
-func readAnswer(r io.Reader, out io.Writer, note func(api.ArchiveNote)) (api.ArchiveNote, error) {
+func readAnswer(r io.Reader, out io.Writer, note func(holonv1.ArchiveNote)) (holonv1.ArchiveNote, error) {
 	room := make([]byte, partMax)
 	for {
 		var n wireNote
@@ -105,16 +105,16 @@ func readAnswer(r io.Reader, out io.Writer, note func(api.ArchiveNote)) (api.Arc
 		}
 		switch {
 		case err != nil:
-			return api.ArchiveNote{}, fmt.Errorf("%w: %v", errBroken, err)
+			return holonv1.ArchiveNote{}, fmt.Errorf("%w: %v", errBroken, err)
 		case n.Error != "":
-			return api.ArchiveNote{}, n.err()
+			return holonv1.ArchiveNote{}, n.err()
 		case n.Done:
 			return n.ArchiveNote, nil
 		case kind == partNote:
 			note(n.ArchiveNote)
 		case kind == partData && out != nil:
 			if _, err := out.Write(payload); err != nil {
-				return api.ArchiveNote{}, err
+				return holonv1.ArchiveNote{}, err
 			}
 		}
 	}
@@ -134,7 +134,7 @@ func (w watched) Write(p []byte) (int, error) {
 }
 
 // relay has another node run a transfer.
-func (p *Porter) relay(ctx context.Context, t *transfer, node string) (last api.ArchiveNote, err error) {
+func (p *Porter) relay(ctx context.Context, t *transfer, node string) (last holonv1.ArchiveNote, err error) {
 	s, err := p.open(ctx, node)
 	if err != nil {
 		return last, err
@@ -147,7 +147,7 @@ func (p *Porter) relay(ctx context.Context, t *transfer, node string) (last api.
 		defer close(ended)
 		defer s.Reset() // ends the sending below
 		begin := sync.OnceFunc(func() { close(begun) })
-		last, err = readAnswer(bufio.NewReader(s), t.out, func(n api.ArchiveNote) {
+		last, err = readAnswer(bufio.NewReader(s), t.out, func(n holonv1.ArchiveNote) {
 			staged = staged || n.Staged
 			t.note(n)
 			begin()
@@ -166,11 +166,11 @@ func (p *Porter) relay(ctx context.Context, t *transfer, node string) (last api.
 	case !errors.Is(err, errBroken):
 		return last, err
 	case unread != nil:
-		return last, fmt.Errorf("%w: nothing was imported: %v", api.ErrInvalid, unread)
+		return last, fmt.Errorf("%w: nothing was imported: %v", holonv1.ErrInvalid, unread)
 	case staged:
-		return last, fmt.Errorf("%w: %s had the whole archive, and then %v; see in 'holon volume ls' whether the claim got it", api.ErrUnreachable, node, err)
+		return last, fmt.Errorf("%w: %s had the whole archive, and then %v; see in 'holon volume ls' whether the claim got it", holonv1.ErrUnreachable, node, err)
 	}
-	return last, fmt.Errorf("%w: %s: %v; nothing was changed, try again when it is back", api.ErrUnreachable, node, err)
+	return last, fmt.Errorf("%w: %s: %v; nothing was changed, try again when it is back", holonv1.ErrUnreachable, node, err)
 }
 
 // send copies the archive of an import. It returns only the errors of reading that; the answer tells of the others.
@@ -194,21 +194,21 @@ func send(s p2p.Stream, archive io.Reader) error {
 
 func (p *Porter) open(ctx context.Context, node string) (p2p.Stream, error) {
 	if p.cfg.Peers.PeerOf(node) == "" {
-		return nil, fmt.Errorf("%w: there is no member named %q; see 'holon get nodes'", api.ErrInvalid, node)
+		return nil, fmt.Errorf("%w: there is no member named %q; see 'holon get nodes'", holonv1.ErrInvalid, node)
 	}
 	m, err := p.cfg.Peers.Reach(node)
 	if err != nil {
 		return nil, err
 	}
 	if m.Status != nil && m.Status.Level < state.DataLevel {
-		return nil, fmt.Errorf("%w: the version of holon on %s cannot export or import volumes; update it there first", api.ErrStays, node)
+		return nil, fmt.Errorf("%w: the version of holon on %s cannot export or import volumes; update it there first", holonv1.ErrStays, node)
 	}
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	s, err := p.cfg.Peers.Open(ctx, m.Peer, protocol)
 	if err != nil {
 		p.cfg.Log.Warn("cannot open a stream for an archive", "node", node, "error", err) // a page of addresses that were tried
-		return nil, fmt.Errorf("%w: %s does not answer", api.ErrUnreachable, node)
+		return nil, fmt.Errorf("%w: %s does not answer", holonv1.ErrUnreachable, node)
 	}
 	return watched{s}, nil
 }
@@ -256,8 +256,8 @@ func (p *Porter) serve(ctx context.Context, from p2p.PeerID, stream p2p.Stream) 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answer := answerWriter{make(chan struct{}, 1), s, cancel}
-	t := &transfer{request: req, in: s, out: answer, note: func(n api.ArchiveNote) { answer.note(wireNote{ArchiveNote: n}) }}
-	last, err := p.authorized(ctx, t, func(ctx context.Context, t *transfer) (api.ArchiveNote, error) {
+	t := &transfer{request: req, in: s, out: answer, note: func(n holonv1.ArchiveNote) { answer.note(wireNote{ArchiveNote: n}) }}
+	last, err := p.authorized(ctx, t, func(ctx context.Context, t *transfer) (holonv1.ArchiveNote, error) {
 		defer access.Farewell(ctx, s.Reset)()
 		return p.here(ctx, t)
 	})

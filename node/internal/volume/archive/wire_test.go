@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"holon/node/api"
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 	"holon/p2p"
 	"holon/testnet/golden"
 )
@@ -17,12 +17,12 @@ import (
 // conversation is a request, and the answer of an export.
 func conversation() []byte {
 	var b bytes.Buffer
-	ask := api.ArchiveRequest{Actor: access.Actor{User: "ann"}, Namespace: "shop", Claim: "db", Node: "n2", Replace: true, Await: true}
+	ask := holonv1.ArchiveRequest{Actor: access.Actor{User: "ann"}, Namespace: "shop", Claim: "db", Node: "n2", Replace: true, Await: true}
 	_ = writeJSON(&b, partRequest, request{ask, true})
-	_ = writeJSON(&b, partNote, api.ArchiveNote{Node: "n2", Pods: []string{"pod db-0"}})
+	_ = writeJSON(&b, partNote, holonv1.ArchiveNote{Node: "n2", Pods: []string{"pod db-0"}})
 	_ = p2p.WritePart(&b, partData, []byte("files"))
-	_ = writeJSON(&b, partNote, api.ArchiveNote{Staged: true})
-	_ = writeJSON(&b, partNote, api.ArchiveNote{Done: true, Entries: 2, Bytes: 5, Volume: "pvc-2", Replaced: "n2/pvc-1"})
+	_ = writeJSON(&b, partNote, holonv1.ArchiveNote{Staged: true})
+	_ = writeJSON(&b, partNote, holonv1.ArchiveNote{Done: true, Entries: 2, Bytes: 5, Volume: "pvc-2", Replaced: "n2/pvc-1"})
 	return b.Bytes()
 }
 
@@ -34,7 +34,7 @@ func overhear(b []byte) (string, error) {
 		return "", err
 	}
 	fmt.Fprintln(&said, r.Actor.User, r.name(), r.Node, r.Replace, r.Await, r.Import)
-	note := func(n api.ArchiveNote) {
+	note := func(n holonv1.ArchiveNote) {
 		fmt.Fprintln(&said, n.Node, n.Pods, n.Staged, n.Done, n.Entries, n.Bytes, n.Volume, n.Replaced, "|")
 	}
 	last, err := readAnswer(in, &said, note)
@@ -70,7 +70,7 @@ func FuzzStream(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		in := bytes.NewReader(b)
 		_, _ = readRequest(in)
-		if last, err := readAnswer(in, io.Discard, func(api.ArchiveNote) {}); err == nil && !last.Done {
+		if last, err := readAnswer(in, io.Discard, func(holonv1.ArchiveNote) {}); err == nil && !last.Done {
 			t.Fatalf("it ends without an error at %+v", last)
 		}
 	})

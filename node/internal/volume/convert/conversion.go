@@ -15,12 +15,12 @@ import (
 
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
-	"holon/node/internal/volume"
+	"holon/node/internal/volume/rebind"
 	"holon/runtime"
 )
 
@@ -39,7 +39,7 @@ type Config struct {
 	Store   runtime.VolumeStore
 	Peers   *peers.Peers
 	Cache   *cache.Cache
-	Binder  *volume.Binder
+	Binder  *rebind.Binder
 	Ask     func(context.Context, core.Op) (core.Ack, error)
 	Record  func(core.Fact)
 }
@@ -55,7 +55,7 @@ type Converter struct {
 
 type job struct {
 	op        core.ConvertVolume
-	status    api.VolumeConversion
+	status    holonv1.VolumeConversion
 	cancelled context.Context
 	cancel    context.CancelFunc
 }
@@ -63,7 +63,7 @@ type job struct {
 // New returns a Converter that answers other nodes.
 func New(cfg Config) *Converter {
 	c := &Converter{cfg: cfg, next: make(chan *job, 1)}
-	peers.Answer(cfg.Peers, protocol, c.answer)
+	c.call().Serve(cfg.Peers)
 	return c
 }
 
@@ -75,58 +75,35 @@ type question struct {
 	Cancel bool      `json:"cancel,omitempty"`
 }
 
-// reply carries a refusal in words, since a stream only tells that there is no answer.
 type reply struct {
-	Conversion api.VolumeConversion `json:"conversion"`
-	Absent     bool                 `json:"absent,omitempty"`
-	Stays      string               `json:"stays,omitempty"`
+	Conversion holonv1.VolumeConversion `json:"conversion"`
+	peers.Refusal
 }
 
 // ConvertVolume asks the node that has the data of a claim to convert it.
-func (c *Converter) ConvertVolume(ctx context.Context, namespace, name string, r api.VolumeConversionRequest) (api.VolumeConversion, error) {
+func (c *Converter) ConvertVolume(ctx context.Context, namespace, name string, r holonv1.VolumeConversionRequest) (holonv1.VolumeConversion, error) {
 	claim, ok := c.cfg.Cache.Get(cache.Key{Resource: state.Claims, Namespace: namespace, Name: name})
 	if !ok {
-		return api.VolumeConversion{}, api.ErrNotFound
+		return holonv1.VolumeConversion{}, holonv1.ErrNotFound
 	}
 	node := state.DataNode(cache.MetaMap(claim.Value(), "annotations"))
 	return c.ask(ctx, cmp.Or(node, c.cfg.Node), question{Claim: state.MakeKey(state.Claims, namespace, name), Class: r.Class, DryRun: r.DryRun})
 }
 
 // VolumeConversion asks a node how its latest conversion of a claim is, and cancels that if asked to.
-func (c *Converter) VolumeConversion(ctx context.Context, node, namespace, name string, cancel bool) (api.VolumeConversion, error) {
+func (c *Converter) VolumeConversion(ctx context.Context, node, namespace, name string, cancel bool) (holonv1.VolumeConversion, error) {
 	return c.ask(ctx, node, question{Claim: state.MakeKey(state.Claims, namespace, name), Cancel: cancel})
 }
 
-func (c *Converter) ask(ctx context.Context, node string, q question) (api.VolumeConversion, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	r, err := c.askNode(ctx, node, q)
-	switch {
-	case err != nil:
-	case r.Absent:
-		err = api.ErrNotFound
-	case r.Stays != "":
-		err = fmt.Errorf("%w: %s", api.ErrStays, r.Stays)
-	}
-	return r.Conversion, err
+func (c *Converter) call() peers.Call[question, reply] {
+	return peers.Call[question, reply]{Protocol: protocol, Here: c.answer, Level: state.ReplicasLevel, Subject: "replicated volumes are", Away: ", and the data is there"}
 }
 
-func (c *Converter) askNode(ctx context.Context, node string, q question) (reply, error) {
-	if node == c.cfg.Node {
-		return c.answer(ctx, q)
-	}
-	member, err := c.cfg.Peers.Reach(node)
-	switch {
-	case err != nil:
-		return reply{}, fmt.Errorf("%w, and the data is there", err)
-	case member.Status != nil && member.Status.Level < state.ReplicasLevel:
-		return reply{Stays: "replicated volumes are not supported by the version of holon on " + node + "; update it there first"}, nil
-	}
-	r, err := peers.Ask[reply](ctx, c.cfg.Peers, member.Peer, protocol, q)
-	if err != nil {
-		return r, fmt.Errorf("%w: %s: %v", api.ErrUnreachable, node, err)
-	}
-	return r, nil
+func (c *Converter) ask(ctx context.Context, node string, q question) (holonv1.VolumeConversion, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	r, err := c.call().Ask(ctx, c.cfg.Peers, node, q)
+	return r.Conversion, err
 }
 
 // answer answers for the claims whose data is on this node.
@@ -137,15 +114,15 @@ func (c *Converter) answer(ctx context.Context, q question) (reply, error) {
 	}
 	status, err := c.begin(ctx, q)
 	switch {
-	case errors.Is(err, api.ErrNotFound):
-		return reply{Absent: true}, nil
+	case errors.Is(err, holonv1.ErrNotFound):
+		return reply{Refusal: peers.Absent()}, nil
 	case err != nil:
-		return reply{Stays: words(err)}, nil
+		return reply{Refusal: peers.Stays(words(err))}, nil
 	}
 	return reply{Conversion: status}, nil
 }
 
-func words(err error) string { return strings.TrimPrefix(err.Error(), api.ErrStays.Error()+": ") }
+func words(err error) string { return strings.TrimPrefix(err.Error(), holonv1.ErrStays.Error()+": ") }
 
 func (c *Converter) look(q question) reply {
 	c.mu.Lock()
@@ -158,11 +135,11 @@ func (c *Converter) look(q question) reply {
 			return reply{Conversion: j.status}
 		}
 	}
-	return reply{Absent: true}
+	return reply{Refusal: peers.Absent()}
 }
 
 // begin checks all that can be known before a pod stops, and hands the conversion to Run.
-func (c *Converter) begin(ctx context.Context, q question) (status api.VolumeConversion, err error) {
+func (c *Converter) begin(ctx context.Context, q question) (status holonv1.VolumeConversion, err error) {
 	op := core.ConvertVolume{Rebinding: core.Rebinding{Claim: q.Claim}, Replicated: q.Class == valid.ReplicatedClass}
 	ack, err := c.cfg.Ask(ctx, op)
 	if err != nil {
@@ -170,7 +147,7 @@ func (c *Converter) begin(ctx context.Context, q question) (status api.VolumeCon
 	}
 	op.Rebinding = ack.Converting.Rebinding
 	_, namespace, name := q.Claim.Split()
-	status = api.VolumeConversion{Claim: namespace + "/" + name, Node: c.cfg.Node, Class: q.Class, Phase: api.ConversionCopying, From: op.Converts.Volume}
+	status = holonv1.VolumeConversion{Claim: namespace + "/" + name, Node: c.cfg.Node, Class: q.Class, Phase: holonv1.ConversionCopying, From: op.Converts.Volume}
 	if status.TotalBytes, err = c.measure(ctx, op, ack.Converting.Size); err != nil {
 		return status, err
 	}

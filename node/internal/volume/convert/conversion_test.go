@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
-	"holon/node/internal/volume"
+	"holon/node/internal/volume/rebind"
 	"holon/runtime"
 )
 
@@ -68,7 +68,7 @@ func newBench(t *testing.T) *bench {
 	b := &bench{t: t, size: 64 << 20, bound: "old", stopping: func() error { return nil }, DirStore: runtime.DirStore{Dir: runtime.Kept(t.TempDir())}}
 	b.Converter = &Converter{next: make(chan *job, 1), cfg: Config{
 		Node: "n1", Scratch: t.TempDir(), Log: slog.New(slog.DiscardHandler), Store: b, Ask: b.ask, Record: func(core.Fact) {},
-		Binder: volume.NewBinder(volume.BinderConfig{Ask: b.ask, Observe: func(context.Context) {}}),
+		Binder: rebind.New(rebind.Config{Ask: b.ask, Observe: func(context.Context) {}}),
 	}}
 	if err := b.Create(t.Context(), "old"); err != nil {
 		t.Fatal(err)
@@ -80,7 +80,7 @@ func newBench(t *testing.T) *bench {
 }
 
 // play converts the claim, and checks that its pod may run again and that nothing is left staged.
-func (b *bench) play() api.VolumeConversion {
+func (b *bench) play() holonv1.VolumeConversion {
 	b.t.Helper()
 	if r, err := b.answer(b.t.Context(), question{Claim: data, Class: "replicated"}); err != nil || r.Stays != "" {
 		b.t.Fatalf("%+v, %v", r, err)
@@ -95,7 +95,7 @@ func (b *bench) play() api.VolumeConversion {
 func TestTheNewVolumeHasWhatThePodsWroteLast(t *testing.T) {
 	b := newBench(t)
 	status := b.play()
-	if got, err := os.ReadFile(b.file(b.bound)); status.Phase != api.ConversionDone || b.bound != "new" || string(got) != "first\nlast\n" {
+	if got, err := os.ReadFile(b.file(b.bound)); status.Phase != holonv1.ConversionDone || b.bound != "new" || string(got) != "first\nlast\n" {
 		t.Errorf("%+v; %s has %q (%v)", status, b.bound, got, err)
 	}
 }
@@ -108,7 +108,7 @@ func TestAFailureLeavesTheClaimItsVolume(t *testing.T) {
 	} {
 		b := newBench(t)
 		plant(b)
-		if status := b.play(); status.Phase != api.ConversionFailed || !strings.Contains(status.Message, says) || b.bound != "old" {
+		if status := b.play(); status.Phase != holonv1.ConversionFailed || !strings.Contains(status.Message, says) || b.bound != "old" {
 			t.Errorf("%s: %+v, and the claim has %s", says, status, b.bound)
 		}
 	}

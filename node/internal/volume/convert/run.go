@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/object"
-	"holon/node/internal/volume"
+	"holon/node/internal/volume/rebind"
 	"holon/node/internal/volume/tree"
 )
 
@@ -46,14 +46,14 @@ func (c *Converter) discard(ctx context.Context) {
 	}
 }
 
-func (c *Converter) update(j *job, change func(*api.VolumeConversion)) {
+func (c *Converter) update(j *job, change func(*holonv1.VolumeConversion)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	change(&j.status)
 }
 
 func (c *Converter) enter(j *job, phase string) {
-	c.update(j, func(s *api.VolumeConversion) { s.Phase, s.DoneBytes = phase, 0 })
+	c.update(j, func(s *holonv1.VolumeConversion) { s.Phase, s.DoneBytes = phase, 0 })
 }
 
 func (c *Converter) run(ctx context.Context, j *job) {
@@ -63,9 +63,9 @@ func (c *Converter) run(ctx context.Context, j *job) {
 	if err != nil {
 		c.cfg.Record(core.Fact{Warning: true, About: j.op.Claim, Reason: "VolumeConversionFailed", Message: "its conversion has ended: " + words(err)})
 	}
-	c.update(j, func(s *api.VolumeConversion) {
-		if s.Phase, s.Volume = api.ConversionDone, volume; err != nil {
-			s.Phase, s.Message = api.ConversionFailed, words(err)
+	c.update(j, func(s *holonv1.VolumeConversion) {
+		if s.Phase, s.Volume = holonv1.ConversionDone, volume; err != nil {
+			s.Phase, s.Message = holonv1.ConversionFailed, words(err)
 		}
 	})
 }
@@ -84,8 +84,8 @@ func (c *Converter) convert(ctx context.Context, j *job) (string, error) {
 	if err := c.stage(ctx, j); err != nil {
 		return "", err
 	}
-	c.enter(j, api.ConversionBinding)
-	r := volume.BindRequest{Claim: j.op.Claim, UID: j.op.UID, Converts: j.op.Converts, Reason: "VolumeConverted", Why: j.status.Class}
+	c.enter(j, holonv1.ConversionBinding)
+	r := rebind.Request{Claim: j.op.Claim, UID: j.op.UID, Converts: j.op.Converts, Reason: "VolumeConverted", Why: j.status.Class}
 	bound, err := c.cfg.Binder.Bind(ctx, r, func(name string) error { return c.cfg.Store.Commit(ctx, staged, name) })
 	return bound.Volume, err
 }
@@ -114,15 +114,15 @@ func (c *Converter) stage(ctx context.Context, j *job) error {
 	})
 	sender := tree.NewSender(near, from, c.cfg.Scratch)
 	defer sender.Close()
-	report := func(p tree.Progress) { c.update(j, func(s *api.VolumeConversion) { s.DoneBytes = p.Bytes }) }
+	report := func(p tree.Progress) { c.update(j, func(s *holonv1.VolumeConversion) { s.DoneBytes = p.Bytes }) }
 	if _, err := sender.Pass(ctx, report); err != nil {
 		return cmp.Or(context.Cause(ctx), fmt.Errorf("cannot copy its files: %w", err))
 	}
-	c.enter(j, api.ConversionStopping)
+	c.enter(j, holonv1.ConversionStopping)
 	if err := c.stopPods(ctx, j.op); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
-	c.enter(j, api.ConversionFinishing)
+	c.enter(j, holonv1.ConversionFinishing)
 	if _, err := sender.Finish(ctx, report); err != nil {
 		return cmp.Or(context.Cause(ctx), fmt.Errorf("cannot copy its files: %w", err))
 	}

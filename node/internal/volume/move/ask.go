@@ -3,15 +3,13 @@ package move
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/shell/peers"
 )
@@ -36,25 +34,23 @@ const (
 	verbCancel = "cancel"
 )
 
-// reply carries a refusal in words, since a stream only tells that there is no answer.
 type reply struct {
-	Move   api.VolumeMove `json:"move"`
-	Absent bool           `json:"absent,omitempty"`
-	Stays  string         `json:"stays,omitempty"`
+	Move holonv1.VolumeMove `json:"move"`
+	peers.Refusal
 }
 
 // MoveVolume asks the node that has the data of a claim to move it.
-func (m *Mover) MoveVolume(ctx context.Context, namespace, name string, r api.VolumeMoveRequest) (api.VolumeMove, error) {
+func (m *Mover) MoveVolume(ctx context.Context, namespace, name string, r holonv1.VolumeMoveRequest) (holonv1.VolumeMove, error) {
 	claim, ok := m.cfg.Cache.Get(cache.Key{Resource: state.Claims, Namespace: namespace, Name: name})
 	if !ok {
-		return api.VolumeMove{}, api.ErrNotFound
+		return holonv1.VolumeMove{}, holonv1.ErrNotFound
 	}
 	source := state.DataNode(cache.MetaMap(claim.Value(), "annotations"))
 	return m.ask(ctx, cmp.Or(source, m.cfg.Node), question{state.MakeKey(state.Claims, namespace, name), verbBegin, r.To, r.DryRun})
 }
 
 // VolumeMove asks a node how its latest move of a claim is, and cancels that if asked to.
-func (m *Mover) VolumeMove(ctx context.Context, source, namespace, name string, cancel bool) (api.VolumeMove, error) {
+func (m *Mover) VolumeMove(ctx context.Context, source, namespace, name string, cancel bool) (holonv1.VolumeMove, error) {
 	q := question{Claim: state.MakeKey(state.Claims, namespace, name), Verb: verbLook}
 	if cancel {
 		q.Verb = verbCancel
@@ -62,36 +58,15 @@ func (m *Mover) VolumeMove(ctx context.Context, source, namespace, name string, 
 	return m.ask(ctx, source, q)
 }
 
-func (m *Mover) ask(ctx context.Context, source string, q question) (api.VolumeMove, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	r, err := m.askNode(ctx, source, q)
-	switch {
-	case err != nil:
-	case r.Absent:
-		err = api.ErrNotFound
-	case r.Stays != "":
-		err = fmt.Errorf("%w: %s", api.ErrStays, r.Stays)
-	}
-	return r.Move, err
+func (m *Mover) call() peers.Call[question, reply] {
+	return peers.Call[question, reply]{Protocol: askProtocol, Here: m.answer, Level: state.DataLevel, Subject: "moving volumes is", Away: ", and the data is there"}
 }
 
-func (m *Mover) askNode(ctx context.Context, source string, q question) (reply, error) {
-	if source == m.cfg.Node {
-		return m.answer(ctx, q)
-	}
-	member, err := m.cfg.Peers.Reach(source)
-	switch {
-	case err != nil:
-		return reply{}, fmt.Errorf("%w, and the data is there", err)
-	case member.Status != nil && member.Status.Level < state.DataLevel:
-		return reply{Stays: "moving volumes is not supported by the version of holon on " + source + "; update it there first"}, nil
-	}
-	r, err := peers.Ask[reply](ctx, m.cfg.Peers, member.Peer, askProtocol, q)
-	if err != nil {
-		return r, fmt.Errorf("%w: %s: %v", api.ErrUnreachable, source, err)
-	}
-	return r, nil
+func (m *Mover) ask(ctx context.Context, source string, q question) (holonv1.VolumeMove, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	r, err := m.call().Ask(ctx, m.cfg.Peers, source, q)
+	return r.Move, err
 }
 
 // answer answers for the moves of which this node is the source.
@@ -105,19 +80,15 @@ func (m *Mover) answer(ctx context.Context, q question) (reply, error) {
 		return reply{}, fmt.Errorf("unknown verb %q", q.Verb)
 	}
 	ack, err := m.cfg.Ask(ctx, op)
-	switch {
-	case errors.Is(err, core.ErrNotFound):
-		return reply{Absent: true}, nil
-	case errors.Is(err, core.ErrStays):
-		return reply{Stays: strings.TrimPrefix(err.Error(), core.ErrStays.Error()+": ")}, nil
-	case err != nil:
-		return reply{}, err
+	if err != nil {
+		refusal, err := peers.Refuse(err)
+		return reply{Refusal: refusal}, err
 	}
 	return reply{Move: m.describe(ack.Moving)}, nil
 }
 
-func (m *Mover) describe(s *core.VolumeMove) api.VolumeMove {
-	move := api.VolumeMove{From: m.cfg.Node, To: s.To, Phase: string(s.Phase), Pass: s.Pass, Message: s.Message}
+func (m *Mover) describe(s *core.VolumeMove) holonv1.VolumeMove {
+	move := holonv1.VolumeMove{From: m.cfg.Node, To: s.To, Phase: string(s.Phase), Pass: s.Pass, Message: s.Message}
 	for _, key := range s.Claims {
 		_, namespace, name := key.Split()
 		move.Claims = append(move.Claims, namespace+"/"+name)
@@ -132,7 +103,7 @@ func (m *Mover) describe(s *core.VolumeMove) api.VolumeMove {
 }
 
 // addCopies says how far the copies of a move's replicated volumes are on its target. The passes over other volumes come after that.
-func addCopies(move *api.VolumeMove, s *core.VolumeMove, all []core.ReplicatedVolume) {
+func addCopies(move *holonv1.VolumeMove, s *core.VolumeMove, all []core.ReplicatedVolume) {
 	count, building := 0, s.Phase == core.MoveCopying && move.TotalBytes == 0
 	for _, v := range all {
 		if !slices.Contains(s.Claims, v.Claim) {

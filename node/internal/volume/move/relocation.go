@@ -47,7 +47,7 @@ type Mover struct {
 func New(cfg Config) *Mover {
 	m := &Mover{cfg: cfg, outgoing: map[uint64]*outgoing{}, incoming: incoming{byName: map[string]*reception{}}}
 	cfg.Peers.Handle(dataProtocol, m.receive)
-	peers.Answer(cfg.Peers, askProtocol, m.answer)
+	m.call().Serve(cfg.Peers)
 	return m
 }
 

@@ -1,4 +1,6 @@
-package volume
+// Package rebind gives a claim other data, which is complete on this node: an import, or a converted volume. The claim's pods
+// start again on that data, and the volume that it had stays as an unused one.
+package rebind
 
 import (
 	"cmp"
@@ -14,8 +16,8 @@ import (
 // bindTimeout bounds what a Bind does before the rename, and after it. The rename takes long if it has to fill an image.
 const bindTimeout = time.Minute
 
-// BinderConfig is what a Binder needs of its node.
-type BinderConfig struct {
+// Config is what a Binder needs of its node.
+type Config struct {
 	Ask     func(context.Context, core.Op) (core.Ack, error)
 	Observe func(context.Context) // tells the core which volumes there are now
 }
@@ -24,15 +26,15 @@ type BinderConfig struct {
 // deleted claim. The claim's pods start again on that data, and the volume that it had stays as an unused one.
 // It binds one claim at a time.
 type Binder struct {
-	cfg  BinderConfig
+	cfg  Config
 	turn chan struct{}
 }
 
-// NewBinder returns a Binder.
-func NewBinder(cfg BinderConfig) *Binder { return &Binder{cfg, make(chan struct{}, 1)} }
+// New returns a Binder.
+func New(cfg Config) *Binder { return &Binder{cfg, make(chan struct{}, 1)} }
 
-// BindRequest names a claim, and says for its Event what the data is.
-type BindRequest struct {
+// Request names a claim, and says for its Event what the data is.
+type Request struct {
 	Claim  state.Key
 	UID    crdt.UID // zero: whichever claim has that name
 	Reason string   // such as VolumeImported
@@ -41,13 +43,13 @@ type BindRequest struct {
 	Converts state.Binding
 }
 
-// BindResult says which volume a claim has got.
-type BindResult struct {
+// Result says which volume a claim has got.
+type Result struct {
 	Volume   string
 	Replaced string // NODE/VOLUME; empty if the claim had no data
 }
 
-// Check fails as Bind would now, with api.ErrNotFound or api.ErrStays. Call it before you fetch the data.
+// Check fails as Bind would now, with holonv1.ErrNotFound or holonv1.ErrStays. Call it before you fetch the data.
 func (b *Binder) Check(ctx context.Context, claim state.Key) error {
 	_, err := b.cfg.Ask(ctx, core.CheckRebind{Claim: claim})
 	return object.EvictionError(err)
@@ -55,12 +57,12 @@ func (b *Binder) Check(ctx context.Context, claim state.Key) error {
 
 // Bind calls rename, which must durably give the data that name in the node's VolumeStore, and binds the claim to it.
 // Once rename has succeeded, the claim gets the volume even if this daemon is killed.
-func (b *Binder) Bind(ctx context.Context, r BindRequest, rename func(volume string) error) (BindResult, error) {
+func (b *Binder) Bind(ctx context.Context, r Request, rename func(volume string) error) (Result, error) {
 	select {
 	case b.turn <- struct{}{}:
 		defer func() { <-b.turn }()
 	case <-ctx.Done():
-		return BindResult{}, ctx.Err()
+		return Result{}, ctx.Err()
 	}
 	// A client that goes away now must not leave the core waiting for the second half.
 	before, cancel := context.WithTimeout(context.WithoutCancel(ctx), bindTimeout)
@@ -68,16 +70,16 @@ func (b *Binder) Bind(ctx context.Context, r BindRequest, rename func(volume str
 	which := core.Rebinding{Claim: r.Claim, UID: r.UID, Converts: r.Converts}
 	begun, err := b.cfg.Ask(before, core.BeginRebind(which))
 	if err != nil {
-		return BindResult{}, object.EvictionError(err)
+		return Result{}, object.EvictionError(err)
 	}
-	result := BindResult{Volume: begun.Binding.Volume}
+	result := Result{Volume: begun.Binding.Volume}
 	failed := rename(result.Volume)
 	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), bindTimeout)
 	defer cancel()
 	b.cfg.Observe(ctx)
 	ended, err := b.cfg.Ask(ctx, core.EndRebind{Rebinding: which, Reason: r.Reason, What: r.Why})
 	if err := cmp.Or(failed, object.EvictionError(err)); err != nil {
-		return BindResult{}, err
+		return Result{}, err
 	}
 	if was := ended.Binding; was.Node != "" {
 		result.Replaced = was.Node + "/" + was.Volume
