@@ -8,20 +8,20 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 )
 
 // The places of a fake node: one whose URL has "gone" cannot be reached, and one with "used" has backups whose
 // password is "right". An SFTP server has another key once the ConfigMap new-key exists. A claim named "broken" fails.
 
-func (f *fakeNode) LocateBackups(_ context.Context, url string) (api.BackupPlace, error) {
+func (f *fakeNode) LocateBackups(_ context.Context, url string) (holonv1.BackupPlace, error) {
 	words := strings.FieldsFunc(url, func(r rune) bool { return strings.ContainsRune(":/@", r) })
 	if len(words) < 3 {
-		return api.BackupPlace{}, errors.New("that is no URL")
+		return holonv1.BackupPlace{}, errors.New("that is no URL")
 	}
-	place := api.BackupPlace{URL: strings.TrimSuffix(url, "/"), Name: words[1]}
+	place := holonv1.BackupPlace{URL: strings.TrimSuffix(url, "/"), Name: words[1]}
 	if words[0] != "dir" {
 		place.Name = words[2]
 	}
@@ -34,16 +34,16 @@ func (f *fakeNode) LocateBackups(_ context.Context, url string) (api.BackupPlace
 	return place, nil
 }
 
-func (f *fakeNode) ProbeBackups(_ context.Context, access api.BackupAccess) (api.BackupProbe, error) {
+func (f *fakeNode) ProbeBackups(_ context.Context, access holonv1.BackupAccess) (holonv1.BackupProbe, error) {
 	if strings.Contains(access.URL, "gone") {
-		return api.BackupProbe{}, errors.New("the target does not answer")
+		return holonv1.BackupProbe{}, errors.New("the target does not answer")
 	}
 	used := strings.Contains(access.URL, "used")
-	return api.BackupProbe{Used: used, WrongPassword: used && string(access.Secret[state.BackupPassword]) != "right"}, nil
+	return holonv1.BackupProbe{Used: used, WrongPassword: used && string(access.Secret[state.BackupPassword]) != "right"}, nil
 }
 
-func (f *fakeNode) CheckBackups(_ context.Context, check api.BackupCheck, report func(api.BackupChecked)) error {
-	result := api.BackupChecked{Namespace: check.Namespace, Claim: check.Claim, Read: 1024, Total: 2048}
+func (f *fakeNode) CheckBackups(_ context.Context, check holonv1.BackupCheck, report func(holonv1.BackupChecked)) error {
+	result := holonv1.BackupChecked{Namespace: check.Namespace, Claim: check.Claim, Read: 1024, Total: 2048}
 	report(result)
 	result.Read, result.Ended, result.Backups = 2048, true, 2
 	if check.Claim == "broken" {
@@ -53,8 +53,8 @@ func (f *fakeNode) CheckBackups(_ context.Context, check api.BackupCheck, report
 	return nil
 }
 
-func (f *fakeNode) BackupProgress(context.Context, string) (api.BackupProgress, error) {
-	return api.BackupProgress{}, nil
+func (f *fakeNode) BackupProgress(context.Context, string) (holonv1.BackupProgress, error) {
+	return holonv1.BackupProgress{}, nil
 }
 
 func fakeBackup(target, claim string) state.BackupState {

@@ -7,14 +7,14 @@ import (
 	"sync"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 )
 
 // fakeMove is the move of default/data, which goes one phase further with each look. One to n3 fails.
 type fakeMove struct {
 	mu   sync.Mutex
-	move api.VolumeMove
+	move holonv1.VolumeMove
 }
 
 // node is where the data is.
@@ -28,13 +28,13 @@ func (m *fakeMove) node() string {
 }
 
 // MoveVolume needs a claim that the script has made.
-func (f *fakeNode) MoveVolume(_ context.Context, namespace, claim string, r api.VolumeMoveRequest) (api.VolumeMove, error) {
-	move := api.VolumeMove{Claims: []string{namespace + "/" + claim}, From: f.moving.node(), To: cmp.Or(r.To, "n2"), Phase: "Copying", Pass: 1}
+func (f *fakeNode) MoveVolume(_ context.Context, namespace, claim string, r holonv1.VolumeMoveRequest) (holonv1.VolumeMove, error) {
+	move := holonv1.VolumeMove{Claims: []string{namespace + "/" + claim}, From: f.moving.node(), To: cmp.Or(r.To, "n2"), Phase: "Copying", Pass: 1}
 	if _, ok := f.cache.Get(cache.Key{Resource: state.Claims, Namespace: namespace, Name: claim}); !ok {
-		return move, api.ErrNotFound
+		return move, holonv1.ErrNotFound
 	}
 	if move.From == move.To {
-		return move, fmt.Errorf("%w: the data is on %s already", api.ErrStays, move.To)
+		return move, fmt.Errorf("%w: the data is on %s already", holonv1.ErrStays, move.To)
 	}
 	f.moving.mu.Lock()
 	defer f.moving.mu.Unlock()
@@ -44,7 +44,7 @@ func (f *fakeNode) MoveVolume(_ context.Context, namespace, claim string, r api.
 	return move, nil
 }
 
-func (f *fakeNode) VolumeMove(context.Context, string, string, string, bool) (api.VolumeMove, error) {
+func (f *fakeNode) VolumeMove(context.Context, string, string, string, bool) (holonv1.VolumeMove, error) {
 	f.moving.mu.Lock()
 	defer f.moving.mu.Unlock()
 	move := &f.moving.move

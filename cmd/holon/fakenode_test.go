@@ -24,6 +24,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/api/view"
 	"holon/p2p/cert"
@@ -37,7 +38,7 @@ type fakeNode struct {
 	mu     sync.Mutex // guards what follows, and the order of writes to cache
 	serial int
 	events []map[string]any
-	tokens []api.TokenInfo
+	tokens []holonv1.TokenInfo
 
 	kept map[string][]byte // copies for Snapshots, by UID
 
@@ -124,7 +125,7 @@ func (f *fakeNode) object(kind, apiVersion, namespace, name string, fields map[s
 }
 
 // Mutate stores the object and makes a Deployment's pods.
-func (f *fakeNode) Mutate(_ context.Context, m api.Mutation) (cache.Object, error) {
+func (f *fakeNode) Mutate(_ context.Context, m holonv1.Mutation) (cache.Object, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	old, there := f.cache.Get(m.Key)
@@ -134,13 +135,13 @@ func (f *fakeNode) Mutate(_ context.Context, m api.Mutation) (cache.Object, erro
 	f.serial++
 	switch {
 	case m.New == nil && !there:
-		return cache.Object{}, api.ErrNotFound
+		return cache.Object{}, holonv1.ErrNotFound
 	case m.New == nil:
 		return old, f.cache.Apply(nil, append(f.derived(m.Key), m.Key))
 	case m.UID == "" && there:
-		return cache.Object{}, api.ErrExists
+		return cache.Object{}, holonv1.ErrExists
 	case m.Token != 0 && m.Token != old.Token:
-		return cache.Object{}, api.ErrConflict
+		return cache.Object{}, holonv1.ErrConflict
 	}
 	value := maps.Clone(m.New)
 	metadata := maps.Clone(value["metadata"].(map[string]any))
@@ -279,22 +280,22 @@ func (f *fakeNode) DeletePod(_ context.Context, namespace, name string) error {
 }
 
 // Rebalance knows two moves.
-func (f *fakeNode) Rebalance(_ context.Context, most int, dryRun bool) (api.Rebalanced, error) {
-	moves := []api.Move{
+func (f *fakeNode) Rebalance(_ context.Context, most int, dryRun bool) (holonv1.Rebalanced, error) {
+	moves := []holonv1.Move{
 		{Kind: "Deployment", Namespace: "default", Name: "web", Slot: 1, From: "n1", To: "n2", Why: "0 more of it there"},
 		{Kind: "Deployment", Namespace: "default", Name: "web", Slot: 2, From: "n1", To: "n3", Why: "0 more of it there"},
 	}
-	return api.Rebalanced{Node: "n1", DryRun: dryRun, Moves: moves[:min(most, 2)]}, nil
+	return holonv1.Rebalanced{Node: "n1", DryRun: dryRun, Moves: moves[:min(most, 2)]}, nil
 }
 
 // WhatIf knows what one node and what several would do.
-func (f *fakeNode) WhatIf(_ context.Context, lose []string) (api.WhatIf, error) {
-	w := api.WhatIf{Node: "n1", Lose: lose, Majority: len(lose) == 1, Fits: len(lose) == 1, Slots: []api.Fate{
+func (f *fakeNode) WhatIf(_ context.Context, lose []string) (holonv1.WhatIf, error) {
+	w := holonv1.WhatIf{Node: "n1", Lose: lose, Majority: len(lose) == 1, Fits: len(lose) == 1, Slots: []holonv1.Fate{
 		{Kind: "Deployment", Namespace: "default", Name: "web", From: "n2", To: "n1", State: "moves", Why: "n1 chosen"},
 	}}
 	if w.NoQuorum = !w.Majority; !w.Fits {
-		w.Slots = append(w.Slots, api.Fate{Kind: "Pod", Namespace: "default", Name: "alone", From: "n3", State: "stays", Why: "gets no stand-in"})
-		w.Replicated = []api.VolumeFate{{Namespace: "shop", Claim: "db", State: "needs promotion", From: "n3", Left: []string{"n1"}, Why: "no majority"}}
+		w.Slots = append(w.Slots, holonv1.Fate{Kind: "Pod", Namespace: "default", Name: "alone", From: "n3", State: "stays", Why: "gets no stand-in"})
+		w.Replicated = []holonv1.VolumeFate{{Namespace: "shop", Claim: "db", State: "needs promotion", From: "n3", Left: []string{"n1"}, Why: "no majority"}}
 	}
 	return w, nil
 }
@@ -305,18 +306,18 @@ func (f *fakeNode) Evict(ctx context.Context, namespace, name string, _ bool) er
 }
 
 // Logs prints what was asked for.
-func (f *fakeNode) Logs(_ context.Context, namespace, pod string, o api.LogOptions, w io.Writer) error {
+func (f *fakeNode) Logs(_ context.Context, namespace, pod string, o holonv1.LogOptions, w io.Writer) error {
 	_, err := fmt.Fprintf(w, "log of %s/%s/%s follow=%t previous=%t tail=%d since=%v\n", namespace, pod, o.Container, o.Follow, o.Previous, o.Tail, o.Since)
 	return err
 }
 
 // PortForward is what no command asks for.
-func (f *fakeNode) PortForward(context.Context, string, string, int, api.Stream) error {
-	return api.ErrInvalid
+func (f *fakeNode) PortForward(context.Context, string, string, int, holonv1.Stream) error {
+	return holonv1.ErrInvalid
 }
 
 // Exec knows a few commands.
-func (f *fakeNode) Exec(ctx context.Context, _, pod, container string, command []string, s api.Stream) (int, error) {
+func (f *fakeNode) Exec(ctx context.Context, _, pod, container string, command []string, s holonv1.Stream) (int, error) {
 	switch command[0] {
 	case "echo":
 		_, err := fmt.Fprintln(s.Stdout, strings.Join(command[1:], " "))
@@ -329,7 +330,7 @@ func (f *fakeNode) Exec(ctx context.Context, _, pod, container string, command [
 		return 0, err
 	case "terminal":
 		go io.Copy(io.Discard, s.Stdin) // ends with the session; unread input holds up the sizes
-		var size api.TerminalSize
+		var size holonv1.TerminalSize
 		select {
 		case size = <-s.Resize:
 		case <-ctx.Done():
@@ -341,30 +342,30 @@ func (f *fakeNode) Exec(ctx context.Context, _, pod, container string, command [
 		term.Fprintf(s.Stderr, "this goes wrong\n")
 		return 42, nil
 	}
-	return 0, fmt.Errorf("%w: no such command", api.ErrInvalid)
+	return 0, fmt.Errorf("%w: no such command", holonv1.ErrInvalid)
 }
 
 // Usage is what n1 uses, and each container of its pods; n3 does not answer.
-func (f *fakeNode) Usage(_ context.Context, q api.UsageQuery) ([]api.NodeUsage, []string, error) {
-	n1 := api.NodeUsage{Node: "n1", End: time.Now(), Took: 15 * time.Second, Usage: api.Usage{CPU: 5e8, Memory: 1 << 30}}
+func (f *fakeNode) Usage(_ context.Context, q holonv1.UsageQuery) ([]holonv1.NodeUsage, []string, error) {
+	n1 := holonv1.NodeUsage{Node: "n1", End: time.Now(), Took: 15 * time.Second, Usage: holonv1.Usage{CPU: 5e8, Memory: 1 << 30}}
 	pods, _ := f.cache.List("pods", "")
 	for _, p := range pods {
 		meta := p.Value()["metadata"].(map[string]any)
 		notes, _ := meta["annotations"].(map[string]any)
 		run, _ := notes["holon.dev/run"].(string)
-		u := api.RunUsage{Run: run}
+		u := holonv1.RunUsage{Run: run}
 		for _, c := range p.Value()["spec"].(map[string]any)["containers"].([]any) {
 			name := c.(map[string]any)["name"].(string)
-			u.Containers = append(u.Containers, api.ContainerUsage{Name: name, Usage: api.Usage{CPU: 25e7, Memory: 8 << 20}})
+			u.Containers = append(u.Containers, holonv1.ContainerUsage{Name: name, Usage: holonv1.Usage{CPU: 25e7, Memory: 8 << 20}})
 		}
 		n1.Runs = append(n1.Runs, u)
 	}
-	return []api.NodeUsage{n1}, []string{"n3"}, nil
+	return []holonv1.NodeUsage{n1}, []string{"n3"}, nil
 }
 
 // Attach is what no command asks for.
-func (f *fakeNode) Attach(context.Context, string, string, string, api.Stream) error {
-	return api.ErrInvalid
+func (f *fakeNode) Attach(context.Context, string, string, string, holonv1.Stream) error {
+	return holonv1.ErrInvalid
 }
 
 // Events returns what the test has put there.
@@ -382,30 +383,30 @@ func (f *fakeNode) Events(context.Context, string) ([]map[string]any, []string, 
 }
 
 // Why explains everything the same way.
-func (f *fakeNode) Why(_ context.Context, k cache.Key) (api.Why, error) {
+func (f *fakeNode) Why(_ context.Context, k cache.Key) (holonv1.Why, error) {
 	if _, there := f.cache.Get(k); !there {
-		return api.Why{}, api.ErrNotFound
+		return holonv1.Why{}, holonv1.ErrNotFound
 	}
 	volume := view.Replicated{Claim: "data", Health: "Degraded", Why: "n3 is slow", Wanted: 3, InStep: 2, Mode: "sync", Failover: "safe", Images: []view.Replica{
 		{Node: "n1", State: "Primary"}, {Node: "n2", State: "Current", TakesOver: true}, {Node: "n3", State: "Inconsistent", Percent: 40},
 	}}
-	return api.Why{
+	return holonv1.Why{
 		Kind: "Deployment", Namespace: k.Namespace, Name: k.Name, Node: "n1", Scheduler: "n1", Standbys: []string{"n2"}, Majority: true,
-		Slots:   []api.WhySlot{{Index: 0, Home: "n1", Term: 1, Runs: []string{k.Name + "-pod0 on n1: Running"}, Reasons: []string{"n2 is not Ready"}}},
+		Slots:   []holonv1.WhySlot{{Index: 0, Home: "n1", Term: 1, Runs: []string{k.Name + "-pod0 on n1: Running"}, Reasons: []string{"n2 is not Ready"}}},
 		Reasons: []string{"all slots run"}, Volumes: []view.Replicated{volume},
 	}, nil
 }
 
 // Status is a view of two nodes.
-func (f *fakeNode) Unheard() []api.Unheard { return nil }
+func (f *fakeNode) Unheard() []holonv1.Unheard { return nil }
 
 func (f *fakeNode) ClusterTime() (time.Time, bool) { return time.Now(), true }
 
-func (f *fakeNode) Status(context.Context) (api.ClusterStatus, error) {
-	return api.ClusterStatus{
+func (f *fakeNode) Status(context.Context) (holonv1.ClusterStatus, error) {
+	return holonv1.ClusterStatus{
 		Cluster: "testers", Node: "n1", Peer: "12D3", Runtime: "process", Majority: true, Counted: 3, Reached: 2, Records: 4,
 		Sentences: []string{"n2 is unreachable"},
-		Members:   []api.MemberInfo{{Name: "n1", Peer: "12D3", State: "alive", Server: f.server}, {Name: "n2", Peer: "12D3KooWQYhTNQdmr3ArTeUHRYzFg94BKyTkoWBDWez9kSCVe2Xo", State: "unreachable", Since: "5s"}},
+		Members:   []holonv1.MemberInfo{{Name: "n1", Peer: "12D3", State: "alive", Server: f.server}, {Name: "n2", Peer: "12D3KooWQYhTNQdmr3ArTeUHRYzFg94BKyTkoWBDWez9kSCVe2Xo", State: "unreachable", Since: "5s"}},
 	}, nil
 }
 
@@ -414,20 +415,20 @@ func (f *fakeNode) Open(o cache.Object) (cache.Object, error) { return o, nil }
 
 func (f *fakeNode) RotateDataKey(context.Context) (string, error) { return "00112233445566aa", nil }
 
-func (f *fakeNode) DataKeys(context.Context) ([]api.DataKeyInfo, error) {
-	return []api.DataKeyInfo{{ID: "00112233445566aa", Newest: true, Here: true, Lacking: []string{"n3"}, Sealed: 2}}, nil
+func (f *fakeNode) DataKeys(context.Context) ([]holonv1.DataKeyInfo, error) {
+	return []holonv1.DataKeyInfo{{ID: "00112233445566aa", Newest: true, Here: true, Lacking: []string{"n3"}, Sealed: 2}}, nil
 }
 
-func (f *fakeNode) CreateToken(_ context.Context, uses int, ttl time.Duration) (string, api.TokenInfo, error) {
+func (f *fakeNode) CreateToken(_ context.Context, uses int, ttl time.Duration) (string, holonv1.TokenInfo, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	info := api.TokenInfo{ID: fmt.Sprintf("id%d", len(f.tokens)+1), UsesLeft: uses, Expires: ttl.String(), Issuer: "n1"}
+	info := holonv1.TokenInfo{ID: fmt.Sprintf("id%d", len(f.tokens)+1), UsesLeft: uses, Expires: ttl.String(), Issuer: "n1"}
 	f.tokens = append(f.tokens, info)
 	return cert.Token{Cluster: strings.Repeat("0a", cert.ClusterIDSize), ID: info.ID}.String(), info, nil
 }
 
 // Tokens lists the tokens.
-func (f *fakeNode) Tokens(context.Context) ([]api.TokenInfo, error) {
+func (f *fakeNode) Tokens(context.Context) ([]holonv1.TokenInfo, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.tokens, nil
@@ -443,47 +444,47 @@ func (f *fakeNode) RevokeToken(_ context.Context, id string) error {
 			return nil
 		}
 	}
-	return api.ErrNotFound
+	return holonv1.ErrNotFound
 }
 
 // Images are two, one of which has two names; n3 never answers.
-func (f *fakeNode) Images(_ context.Context, node string) (api.ImageList, error) {
-	list := api.ImageList{Silent: []string{"n3"}, Items: []api.ImageInfo{
-		{ID: strings.Repeat("0a", 32), Names: []string{}, Size: 1200, Nodes: []string{"n2"}, Origin: api.ImageOfHost},
+func (f *fakeNode) Images(_ context.Context, node string) (holonv1.ImageList, error) {
+	list := holonv1.ImageList{Silent: []string{"n3"}, Items: []holonv1.ImageInfo{
+		{ID: strings.Repeat("0a", 32), Names: []string{}, Size: 1200, Nodes: []string{"n2"}, Origin: holonv1.ImageOfHost},
 		{ID: strings.Repeat("1b", 32), Names: []string{"localhost/shop:1", "localhost/shop:latest"}, Size: 120_000_000, Nodes: []string{"n1", "n2"},
-			Origin: api.ImageLoaded, NamedBy: "job/a"},
+			Origin: holonv1.ImageLoaded, NamedBy: "job/a"},
 	}}
 	switch node {
 	case "":
 	case "n1":
-		list = api.ImageList{Silent: []string{}, Items: list.Items[1:]}
+		list = holonv1.ImageList{Silent: []string{}, Items: list.Items[1:]}
 	case "n2":
-		list = api.ImageList{Silent: []string{}, Items: []api.ImageInfo{}}
+		list = holonv1.ImageList{Silent: []string{}, Items: []holonv1.ImageInfo{}}
 	default:
-		return list, fmt.Errorf("%w: there is no such node", api.ErrNotFound)
+		return list, fmt.Errorf("%w: there is no such node", holonv1.ErrNotFound)
 	}
 	return list, nil
 }
 
 // LoadImage takes any archive that arrives whole for an image of its first word.
-func (f *fakeNode) LoadImage(_ context.Context, archive io.Reader, sum func() string, progress func(string)) ([]api.ImageInfo, error) {
+func (f *fakeNode) LoadImage(_ context.Context, archive io.Reader, sum func() string, progress func(string)) ([]holonv1.ImageInfo, error) {
 	data, err := io.ReadAll(archive)
 	if err != nil {
 		return nil, err
 	}
 	if digest := fmt.Sprintf("%x", sha256.Sum256(data)); sum() != digest {
-		return nil, fmt.Errorf("%w: sent with %q, and %s came", api.ErrInvalid, sum(), digest)
+		return nil, fmt.Errorf("%w: sent with %q, and %s came", holonv1.ErrInvalid, sum(), digest)
 	}
 	progress("n1 is unpacking it")
 	words := strings.Fields(string(data))
 	if len(words) == 0 {
 		return nil, errors.New("this is not an image archive")
 	}
-	return []api.ImageInfo{{ID: strings.Repeat("2c", 32), Names: words[:1], Size: int64(len(data)), Nodes: []string{"n1"}}}, nil
+	return []holonv1.ImageInfo{{ID: strings.Repeat("2c", 32), Names: words[:1], Size: int64(len(data)), Nodes: []string{"n1"}}}, nil
 }
 
 // CopyImage works but for n2.
-func (f *fakeNode) CopyImage(_ context.Context, c api.ImageCopy, progress func(string)) error {
+func (f *fakeNode) CopyImage(_ context.Context, c holonv1.ImageCopy, progress func(string)) error {
 	progress(fmt.Sprintf("%s %.4s to %v", c.Name, c.ID, c.Nodes))
 	if c.Name == "nowhere:1" {
 		return errors.New("image nowhere:1: no live node has it")
@@ -549,7 +550,7 @@ func (f *fakeNode) keep(uid, name string, value map[string]any) (status map[stri
 }
 
 // SnapshotData is a copy that n1 keeps.
-func (f *fakeNode) SnapshotData(_ context.Context, q api.SnapshotQuery, w io.Writer) error {
+func (f *fakeNode) SnapshotData(_ context.Context, q holonv1.SnapshotQuery, w io.Writer) error {
 	f.mu.Lock()
 	file := f.kept[q.UID]
 	f.mu.Unlock()
@@ -620,13 +621,13 @@ func (f *fakeNode) Settle(_ context.Context, k cache.Key, field string, loser in
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: no conflict at %s", api.ErrNotFound, field)
+	return fmt.Errorf("%w: no conflict at %s", holonv1.ErrNotFound, field)
 }
 
 // Compact needs consent.
 func (f *fakeNode) Compact(_ context.Context, _ cache.Key, recreate bool) (string, error) {
 	if !recreate {
-		return "", fmt.Errorf("%w: 5 registers are of removed fields; --recreate frees them", api.ErrInvalid)
+		return "", fmt.Errorf("%w: 5 registers are of removed fields; --recreate frees them", holonv1.ErrInvalid)
 	}
 	return "uid-new", nil
 }
@@ -638,12 +639,12 @@ func (f *fakeNode) Leave(_ context.Context, progress func(string)) error {
 }
 
 // EvictMember knows n2, which is gone, and sees no majority.
-func (f *fakeNode) EvictMember(_ context.Context, member string, e api.MemberEviction) error {
+func (f *fakeNode) EvictMember(_ context.Context, member string, e holonv1.MemberEviction) error {
 	switch {
 	case member != "n2":
-		return api.ErrNotFound
+		return holonv1.ErrNotFound
 	case e.Gone && !e.Force:
-		return fmt.Errorf("%w: half of the members that count or fewer are in reach here", api.ErrInvalid)
+		return fmt.Errorf("%w: half of the members that count or fewer are in reach here", holonv1.ErrInvalid)
 	}
 	return nil
 }
@@ -660,9 +661,9 @@ func (f *fakeNode) Drain(_ context.Context, progress func(string)) error {
 }
 
 // Volumes has one of each state.
-func (f *fakeNode) Volumes(context.Context) (api.VolumeList, error) {
+func (f *fakeNode) Volumes(context.Context) (holonv1.VolumeList, error) {
 	more, err := f.moreVolumes()
-	return api.VolumeList{Missing: []string{"n3"}, Replicated: f.replicated(), Items: append([]api.VolumeInfo{
+	return holonv1.VolumeList{Missing: []string{"n3"}, Replicated: f.replicated(), Items: append([]holonv1.VolumeInfo{
 		{Node: f.moving.node(), Volume: "pvc-1", State: "bound", Namespace: "default", Claim: "data", Bytes: 2048, InUse: true},
 		{Node: "n3", Volume: "pvc-2", State: "node unreachable", Namespace: "default", Claim: "store-db-0", Bytes: -1},
 		{Node: "n2", Volume: "pvc-3", State: "unused", Bytes: 5 << 30},
@@ -672,9 +673,9 @@ func (f *fakeNode) Volumes(context.Context) (api.VolumeList, error) {
 func (f *fakeNode) AbandonVolume(_ context.Context, namespace, claim string, force bool) error {
 	switch {
 	case namespace != "default" || claim != "data" && claim != "store-db-0":
-		return api.ErrNotFound
+		return holonv1.ErrNotFound
 	case claim == "data" && !force:
-		return fmt.Errorf("%w: n1, which has its data, is in reach; with --force its data is given up nevertheless", api.ErrStays)
+		return fmt.Errorf("%w: n1, which has its data, is in reach; with --force its data is given up nevertheless", holonv1.ErrStays)
 	}
 	return nil
 }
@@ -682,9 +683,9 @@ func (f *fakeNode) AbandonVolume(_ context.Context, namespace, claim string, for
 func (f *fakeNode) RemoveVolume(_ context.Context, node, volume string) error {
 	switch {
 	case node+"/"+volume == "n1/pvc-1":
-		return fmt.Errorf("%w: it has the data of default/data", api.ErrStays)
+		return fmt.Errorf("%w: it has the data of default/data", holonv1.ErrStays)
 	case node+"/"+volume != "n2/pvc-3":
-		return api.ErrNotFound
+		return holonv1.ErrNotFound
 	}
 	return nil
 }

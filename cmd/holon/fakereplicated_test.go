@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 )
 
@@ -17,7 +17,7 @@ import (
 type fakeReplicas struct {
 	mu         sync.Mutex
 	promoted   map[string]string // the node, by claim
-	conversion api.VolumeConversion
+	conversion holonv1.VolumeConversion
 }
 
 func (f *fakeNode) replicated() (all []view.Replicated) {
@@ -36,13 +36,13 @@ func (f *fakeNode) replicated() (all []view.Replicated) {
 }
 
 // PromoteVolume knows db and wal, which one pod has and which need force, and files, whose pod also has a local volume.
-func (f *fakeNode) PromoteVolume(_ context.Context, namespace, claim string, r api.VolumePromotionRequest) (api.VolumePromotion, error) {
-	list := api.VolumeList{Replicated: f.replicated()}
+func (f *fakeNode) PromoteVolume(_ context.Context, namespace, claim string, r holonv1.VolumePromotionRequest) (holonv1.VolumePromotion, error) {
+	list := holonv1.VolumeList{Replicated: f.replicated()}
 	v := list.ReplicatedOf(namespace + "/" + claim)
 	if v == nil {
-		return api.VolumePromotion{}, fmt.Errorf("%w: %s/%s has no replicated volume", api.ErrStays, namespace, claim)
+		return holonv1.VolumePromotion{}, fmt.Errorf("%w: %s/%s has no replicated volume", holonv1.ErrStays, namespace, claim)
 	}
-	p := api.VolumePromotion{Claim: namespace + "/" + claim, Volume: v.Volume, From: v.Images[0].Node, Node: cmp.Or(r.Node, "n2"), Safe: claim == "files"}
+	p := holonv1.VolumePromotion{Claim: namespace + "/" + claim, Volume: v.Volume, From: v.Images[0].Node, Node: cmp.Or(r.Node, "n2"), Safe: claim == "files"}
 	p.With = map[string][]string{"db": {"default/wal"}, "wal": {"default/db"}, "files": {"default/data"}}[claim]
 	if !p.Safe {
 		p.Why = "without a third machine, nobody knows"
@@ -59,17 +59,17 @@ func (f *fakeNode) PromoteVolume(_ context.Context, namespace, claim string, r a
 }
 
 // ConvertVolume converts default/data, which goes one phase further with each look. The way back fails.
-func (f *fakeNode) ConvertVolume(_ context.Context, namespace, claim string, r api.VolumeConversionRequest) (api.VolumeConversion, error) {
+func (f *fakeNode) ConvertVolume(_ context.Context, namespace, claim string, r holonv1.VolumeConversionRequest) (holonv1.VolumeConversion, error) {
 	if claim != "data" {
-		return api.VolumeConversion{}, api.ErrNotFound
+		return holonv1.VolumeConversion{}, holonv1.ErrNotFound
 	}
 	f.replicas.mu.Lock()
 	defer f.replicas.mu.Unlock()
-	f.replicas.conversion = api.VolumeConversion{Claim: namespace + "/" + claim, Node: "n1", Class: r.Class, Phase: "Copying", From: "pvc-1", TotalBytes: 2048}
+	f.replicas.conversion = holonv1.VolumeConversion{Claim: namespace + "/" + claim, Node: "n1", Class: r.Class, Phase: "Copying", From: "pvc-1", TotalBytes: 2048}
 	return f.replicas.conversion, nil
 }
 
-func (f *fakeNode) VolumeConversion(context.Context, string, string, string, bool) (api.VolumeConversion, error) {
+func (f *fakeNode) VolumeConversion(context.Context, string, string, string, bool) (holonv1.VolumeConversion, error) {
 	f.replicas.mu.Lock()
 	defer f.replicas.mu.Unlock()
 	c := &f.replicas.conversion

@@ -6,12 +6,12 @@ import (
 	"fmt"
 
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 )
 
 // moreVolumes are those that a script has put into the ConfigMap volumes, as JSON.
-func (f *fakeNode) moreVolumes() (more []api.VolumeInfo, err error) {
+func (f *fakeNode) moreVolumes() (more []holonv1.VolumeInfo, err error) {
 	o, ok := f.cache.Get(cache.Key{Resource: state.ConfigMaps, Namespace: "default", Name: "volumes"})
 	if !ok {
 		return nil, nil
@@ -21,12 +21,12 @@ func (f *fakeNode) moreVolumes() (more []api.VolumeInfo, err error) {
 }
 
 // UndeleteVolume knows only default/data as a claim that exists.
-func (f *fakeNode) UndeleteVolume(_ context.Context, u api.VolumeUndeletion) (api.VolumeUndeleted, error) {
+func (f *fakeNode) UndeleteVolume(_ context.Context, u holonv1.VolumeUndeletion) (holonv1.VolumeUndeleted, error) {
 	switch {
 	case u.Volume == "pvc-1":
-		return api.VolumeUndeleted{}, fmt.Errorf("%w: default/data is bound to this volume already", api.ErrStays)
+		return holonv1.VolumeUndeleted{}, fmt.Errorf("%w: default/data is bound to this volume already", holonv1.ErrStays)
 	case u.Claim == "data":
-		return api.VolumeUndeleted{Volume: "pvc-new", Replaced: "n1/pvc-1"}, nil
+		return holonv1.VolumeUndeleted{Volume: "pvc-new", Replaced: "n1/pvc-1"}, nil
 	}
-	return api.VolumeUndeleted{Volume: "pvc-new", Created: true}, nil
+	return holonv1.VolumeUndeleted{Volume: "pvc-new", Created: true}, nil
 }

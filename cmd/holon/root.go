@@ -13,7 +13,7 @@ import (
 	"holon/cmd/holon/foreign"
 	"holon/cmd/holon/internal/addresses"
 	"holon/cmd/holon/internal/adopt"
-	"holon/cmd/holon/internal/backups"
+	"holon/cmd/holon/internal/backup"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/internal/cluster"
 	"holon/cmd/holon/internal/follow"
@@ -23,6 +23,7 @@ import (
 	"holon/cmd/holon/internal/nodes"
 	"holon/cmd/holon/internal/pods"
 	"holon/cmd/holon/internal/receivers"
+	"holon/cmd/holon/internal/volume"
 	"holon/cmd/holon/internal/workloads"
 	"holon/cmd/holon/snapshot"
 	"holon/cmd/holon/term"
@@ -124,8 +125,8 @@ func newRootCommand(a *app) *cobra.Command {
 	addGrouped(root, groupCluster,
 		cluster.NewStatusCommand(c), ui.NewCommand(c), receivers.NewCommand(c), cluster.NewWhyCommand(c), inspect.NewEventsCommand(c), inspect.NewTopCommand(c),
 		nodes.NewCordonCommand(c), nodes.NewDrainCommand(c), nodes.NewUncordonCommand(c), cluster.NewRebalanceCommand(c),
-		cluster.NewWhatIfCommand(c), cluster.NewQuorumCommand(c), addresses.NewCommand(c), images.NewCommand(c), nodes.NewVolumeCommand(c), backups.NewCommand(c),
-		snapshot.NewCommand(c), snapshot.NewRestoreCommand(c), cluster.NewSecretsCommand(c),
+		cluster.NewWhatIfCommand(c), cluster.NewQuorumCommand(c), addresses.NewCommand(c), images.NewCommand(c), volume.NewCommand(c), backup.NewCommand(c),
+		snapshot.NewCommand(c), backup.NewRestoreCommand(c), cluster.NewSecretsCommand(c),
 		cluster.NewConflictsCommand(c), cluster.NewCompactCommand(c), cluster.NewSyncCommand(c), adopt.NewCommand(c))
 	addGrouped(root, groupTestnet, testnet.NewCommand(c))
 	root.AddCommand(newVersionCommand(a), dist.NewCommand(a.Version))

@@ -14,8 +14,8 @@ import (
 	"holon/crdt/badger"
 	"holon/crdt/state"
 	"holon/node"
-	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/p2p"
 	"holon/p2p/cert"
@@ -185,7 +185,7 @@ func (p *parts) put(ctx context.Context, member int, w write) error {
 	n.mu.Lock()
 	old, there := n.uids[w.key]
 	n.mu.Unlock()
-	m := api.Mutation{
+	m := holonv1.Mutation{
 		Key: cache.Key{Resource: state.ConfigMaps, Namespace: "default", Name: keyName(w.key)},
 		New: map[string]any{"data": map[string]any{"value": valueOf(w, p.size)}},
 	}

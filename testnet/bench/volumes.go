@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // primaryNode runs all pods that have volumes.
@@ -83,7 +83,7 @@ func (v *volumes) add(ctx context.Context, name, class, size string) (claim, err
 // awaitCopy returns the node of a claim's copy, once that may take over.
 func (v *volumes) awaitCopy(ctx context.Context, name string) (node string, err error) {
 	err = awaitEvery(ctx, time.Second/2, patience, func() error {
-		var list api.VolumeList
+		var list holonv1.VolumeList
 		if err := v.api(ctx, primaryNode, "/apis/holon.dev/v1/volumes", &list); err != nil {
 			return err
 		}

@@ -20,7 +20,7 @@ import (
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/compose/internal/source"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/runtime"
 )
 
@@ -32,11 +32,8 @@ const (
 	pullNothing = "nothing" // never, and a missing image is no error: the command changes nothing
 )
 
-const (
-	imagesPath = client.GroupPath + "/images"
-	// pullersMax is how many nodes try to pull an image: another may have the credentials, or the right architecture.
-	pullersMax = 3
-)
+// pullersMax is how many nodes try to pull an image: another may have the credentials, or the right architecture.
+const pullersMax = 3
 
 // errNoImages says that the node which is asked cannot tell about images.
 var errNoImages = errors.New("cannot look at images")
@@ -46,7 +43,7 @@ type images struct {
 	*commands
 	cluster *cluster
 	known   *convert.Cluster
-	status  api.ClusterStatus
+	status  holonv1.ClusterStatus
 	home    string // the project's node
 
 	held map[string][]convert.Holding // by name
@@ -86,7 +83,7 @@ func (m *images) find(ctx context.Context, p *project, built map[string]string, 
 }
 
 // hasImages leaves out nodes with plain processes, and witnesses.
-func hasImages(m api.MemberInfo) bool {
+func hasImages(m holonv1.MemberInfo) bool {
 	return m.State != "left" && m.Runtime != "process" && m.Runtime != "none"
 }
 
@@ -128,7 +125,7 @@ func (m *images) findOne(ctx context.Context, p *project, name string, services 
 	}
 	undescribed := len(all) > 0 && !slices.ContainsFunc(all, func(h convert.Holding) bool { return h.Config != nil })
 	if undescribed && policy != pullNothing { // only older nodes have it
-		if err := m.post(ctx, "copy", api.ImageCopy{Name: name, Nodes: []string{m.status.Node}}); err != nil {
+		if err := m.post(ctx, "copy", holonv1.ImageCopy{Name: name, Nodes: []string{m.status.Node}}); err != nil {
 			m.Warn(fmt.Sprintf("a VOLUME of %s would last only as long as its container: %v", name, err))
 		}
 	}
@@ -148,8 +145,8 @@ func (m *images) findOne(ctx context.Context, p *project, name string, services 
 }
 
 func (m *images) holdings(ctx context.Context, name string) (all []convert.Holding, silent []string, err error) {
-	var found api.ImageHoldings
-	switch err := m.cluster.Get(ctx, imagesPath+"/find", url.Values{"name": {name}}, &found); {
+	var found holonv1.ImageHoldings
+	switch err := m.cluster.Get(ctx, holonv1.FindImagePath, url.Values{"name": {name}}, &found); {
 	case apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err):
 		return nil, nil, fmt.Errorf("%w: the holon on %s is too old", errNoImages, m.status.Node)
 	case apierrors.IsForbidden(err), apierrors.IsBadRequest(err) && strings.HasPrefix(m.status.Runtime, "process"):
@@ -165,7 +162,7 @@ func (m *images) holdings(ctx context.Context, name string) (all []convert.Holdi
 
 // pull gets an image from its registry, once for each architecture that runs it, and returns the nodes that did so.
 func (m *images) pull(ctx context.Context, use convert.ImageUse) (pulled []string, err error) {
-	request := api.ImagePull{Name: use.Name, DockerConfigs: m.pullSecrets(ctx)}
+	request := holonv1.ImagePull{Name: use.Name, DockerConfigs: m.pullSecrets(ctx)}
 	term.Fprintf(m.Err, "pulling %s\n", use.Name)
 	var able []string
 	for _, member := range m.status.Members {
@@ -238,7 +235,7 @@ func (m *images) spread(ctx context.Context, chosen map[string]convert.Image) er
 			if id == "" {
 				continue
 			}
-			err := m.post(ctx, "copy", api.ImageCopy{Name: name, ID: id, Nodes: []string{h.Node}})
+			err := m.post(ctx, "copy", holonv1.ImageCopy{Name: name, ID: id, Nodes: []string{h.Node}})
 			if err != nil && slices.Contains(m.uses[name].Nodes, h.Node) {
 				return fmt.Errorf("%s runs an old %s, and cannot get the new one: %w", h.Node, name, err)
 			} else if err != nil {
@@ -256,7 +253,7 @@ func (m *images) post(ctx context.Context, verb string, request any) error {
 	if err != nil {
 		return err
 	}
-	answer, err := m.cluster.Open(ctx, client.Request{Method: http.MethodPost, Path: imagesPath + "/" + verb, Body: body})
+	answer, err := m.cluster.Open(ctx, client.Request{Method: http.MethodPost, Path: holonv1.ImagesPath + "/" + verb, Body: body})
 	if err != nil {
 		return err
 	}
@@ -264,7 +261,7 @@ func (m *images) post(ctx context.Context, verb string, request any) error {
 	progress := m.StartProgress("waiting for an image")
 	defer progress.Stop()
 	for lines := json.NewDecoder(answer); ; {
-		var line api.Progress
+		var line holonv1.Progress
 		switch err := lines.Decode(&line); {
 		case err != nil:
 			return cmp.Or(context.Cause(ctx), fmt.Errorf("%s broke off its answer: %w", m.status.Node, err))

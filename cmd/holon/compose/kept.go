@@ -8,7 +8,7 @@ import (
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/valid"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // removeClaims deletes claims, says what becomes of their data, and reports whether some of it may stay. That is up
@@ -37,7 +37,7 @@ func (c *commands) removeClaims(ctx context.Context, k *cluster, claims convert.
 	return stays, nil
 }
 
-func (c *commands) sayFate(v api.VolumeInfo) (stays bool) {
+func (c *commands) sayFate(v holonv1.VolumeInfo) (stays bool) {
 	switch {
 	case v.State == "node unreachable":
 		term.Fprintf(c.Err, "The data of %s stays on %s at least until that node is reachable again.\n", v.Claim, v.Node)

@@ -16,7 +16,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
 	"holon/crdt/state/defaults"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // The levels of nodes that matter here; see state.Level.
@@ -54,11 +54,11 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 	case len(live) == 0:
 		s.Defaults, s.New = defaults.New(defaults.Project), true
 	}
-	var status api.ClusterStatus
+	var status holonv1.ClusterStatus
 	if nodeName = cmp.Or(nodeName, live.Node()); c.checkout != nil {
 		nodeName = cmp.Or(nodeName, c.checkout.Node)
 	}
-	if err := k.Get(ctx, client.StatusPath, nil, &status); err != nil && (nodeName == "" || !apierrors.IsForbidden(err)) {
+	if err := k.Get(ctx, holonv1.StatusPath, nil, &status); err != nil && (nodeName == "" || !apierrors.IsForbidden(err)) {
 		return nil, err
 	}
 	if s.Node, err = k.node(ctx, cmp.Or(nodeName, status.Node)); err != nil && (c.checkout == nil || !apierrors.IsForbidden(err)) {
@@ -88,7 +88,7 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 }
 
 // readAbilities notes what the members cannot do.
-func (s *sight) readAbilities(status *api.ClusterStatus) {
+func (s *sight) readAbilities(status *holonv1.ClusterStatus) {
 	k := &s.Cluster
 	isolated := hasPolicies(k.Live) // then a node that joins later, and cannot enforce them, only goes without these pods
 	if len(status.Members) == 0 && !isolated {
@@ -176,8 +176,8 @@ func (c *commands) elsewhere(ctx context.Context, k *cluster, p *project) (map[s
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
-	var volumes api.VolumeList
-	if err := k.Get(ctx, client.GroupPath+"/volumes", nil, &volumes); err != nil && !apierrors.IsForbidden(err) {
+	var volumes holonv1.VolumeList
+	if err := k.Get(ctx, holonv1.VolumesPath, nil, &volumes); err != nil && !apierrors.IsForbidden(err) {
 		return nil, err
 	}
 	for key, e := range found {

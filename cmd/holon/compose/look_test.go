@@ -8,20 +8,20 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/cmd/holon/compose/convert"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 func TestWhatTheMembersCannotDo(t *testing.T) {
 	policy := convert.Live{&unstructured.Unstructured{Object: map[string]any{"kind": "NetworkPolicy"}}}
-	able, old := api.MemberInfo{Level: tuningLevel}, api.MemberInfo{Level: populateLevel}
-	unable := api.MemberInfo{Level: tuningLevel, NoPolicies: "no module"}
+	able, old := holonv1.MemberInfo{Level: tuningLevel}, holonv1.MemberInfo{Level: populateLevel}
+	unable := holonv1.MemberInfo{Level: tuningLevel, NoPolicies: "no module"}
 	for name, tc := range map[string]struct {
-		asked, other api.MemberInfo
+		asked, other holonv1.MemberInfo
 		live         convert.Live
 		want         string
 	}{
 		"all is well":              {able, able, nil, "[] "},
-		"one has not been heard":   {able, api.MemberInfo{}, nil, "[] "},
+		"one has not been heard":   {able, holonv1.MemberInfo{}, nil, "[] "},
 		"one is old":               {able, old, nil, "[n2] "},
 		"one cannot enforce":       {able, unable, nil, "[] n2 cannot enforce NetworkPolicies: no module"},
 		"and has joined later":     {able, unable, policy, "[] "},
@@ -31,7 +31,7 @@ func TestWhatTheMembersCannotDo(t *testing.T) {
 	} {
 		s := sight{Options: convert.Options{Node: convert.Node{Name: "n1"}, Cluster: convert.Cluster{Live: tc.live}}}
 		tc.asked.Name, tc.other.Name = "n1", "n2"
-		s.readAbilities(&api.ClusterStatus{Node: "n1", Members: []api.MemberInfo{tc.asked, tc.other}})
+		s.readAbilities(&holonv1.ClusterStatus{Node: "n1", Members: []holonv1.MemberInfo{tc.asked, tc.other}})
 		if got := fmt.Sprint(s.Cluster.Outdated, " ", s.Cluster.NoPolicies); got != tc.want {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
 		}
@@ -44,7 +44,7 @@ func TestWherePodsHaveTheirAddresses(t *testing.T) {
 	for _, address := range []string{"", "10.245.0.2", "10.88.3.2", "10.120.7.2", "192.0.2.1"} {
 		s.Cluster.Pods = append(s.Cluster.Pods, corev1.Pod{Status: corev1.PodStatus{PodIP: address, HostIP: "192.0.2.1"}})
 	}
-	s.readAbilities(&api.ClusterStatus{PodRange: "10.244.0.0/14"})
+	s.readAbilities(&holonv1.ClusterStatus{PodRange: "10.244.0.0/14"})
 	if got := fmt.Sprint(s.Cluster.PodRanges); got != "[10.120.7.0/24 10.244.0.0/14 10.88.0.0/16]" {
 		t.Errorf("got %s", got)
 	}

@@ -8,14 +8,14 @@ import (
 	"holon/cmd/holon/local"
 	"holon/crdt/state"
 	"holon/node"
-	"holon/node/api"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 )
 
 // contexts lists a node's own endpoint first, then the rest of the cluster. A member that has not been heard from since
 // this daemon started keeps the address that it had before.
-func contexts(own access.Endpoint, cluster *api.ClusterStatus, before []access.Endpoint) []access.Endpoint {
+func contexts(own access.Endpoint, cluster *holonv1.ClusterStatus, before []access.Endpoint) []access.Endpoint {
 	for i, m := range cluster.Members {
 		if at := slices.IndexFunc(before, func(e access.Endpoint) bool { return e.Name == m.Name }); at >= 0 && m.Server == "" {
 			cluster.Members[i].Server = before[at].URL
@@ -36,8 +36,8 @@ func contexts(own access.Endpoint, cluster *api.ClusterStatus, before []access.E
 func (d *daemon) currentContexts() []access.Endpoint {
 	cluster := d.node.Servers()
 	// The node knows its own addresses before its status has them.
-	cluster.Members = slices.DeleteFunc(cluster.Members, func(m api.MemberInfo) bool { return m.Name == d.identity.Name })
-	cluster.Members = slices.Insert(cluster.Members, 0, api.MemberInfo{Name: d.identity.Name, Server: d.server(), Advertised: d.advertisedServer()})
+	cluster.Members = slices.DeleteFunc(cluster.Members, func(m holonv1.MemberInfo) bool { return m.Name == d.identity.Name })
+	cluster.Members = slices.Insert(cluster.Members, 0, holonv1.MemberInfo{Name: d.identity.Name, Server: d.server(), Advertised: d.advertisedServer()})
 	return contexts(access.Endpoint{Name: d.identity.Name, URL: d.server()}, &cluster, d.contexts)
 }
 

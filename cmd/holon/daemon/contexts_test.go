@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"holon/node/api"
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 )
 
 func TestTheKubeconfigFollowsTheMembers(t *testing.T) {
@@ -16,7 +16,7 @@ func TestTheKubeconfigFollowsTheMembers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := contexts(at("own", "new"), &api.ClusterStatus{FloatingServer: "float", Members: []api.MemberInfo{
+	got := contexts(at("own", "new"), &holonv1.ClusterStatus{FloatingServer: "float", Members: []holonv1.MemberInfo{
 		{Name: "gone", State: "left"}, {Name: "moved", Server: "new"}, {Name: "moved", Server: "twin"}, {Name: "own", Server: "stale"},
 		{Name: "silent", State: "unreachable"}, {Name: "unknown", State: "unreachable"},
 	}}, access.EndpointsIn(file, owner.CA))

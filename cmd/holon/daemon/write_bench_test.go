@@ -21,6 +21,7 @@ import (
 	"holon/node"
 	"holon/node/api"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/p2p"
 	"holon/p2p/cert"
@@ -109,7 +110,7 @@ func BenchmarkWrites(b *testing.B) {
 							failed <- nil
 							return
 						}
-						_, err := n.Mutate(b.Context(), api.Mutation{
+						_, err := n.Mutate(b.Context(), holonv1.Mutation{
 							Key: cache.Key{Resource: state.ConfigMaps, Namespace: "default", Name: fmt.Sprint("c", i)},
 							New: map[string]any{"data": map[string]any{"k": value}},
 						})

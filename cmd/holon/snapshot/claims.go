@@ -11,14 +11,14 @@ import (
 	"holon/cmd/holon/client"
 	"holon/crdt"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // claimData finds the data of a snapshot's claims among the volumes of deleted claims. It goes by UID, since
 // a later claim of the same name may have been somebody else's.
 type claimData struct {
 	uids map[string]string // by NAMESPACE/NAME, of the selected claims that had a volume of holon's
-	list api.VolumeList
+	list holonv1.VolumeList
 	// blind says why data may wait although the list does not show it.
 	blind string
 }
@@ -35,7 +35,7 @@ func (d *claimData) note(key state.Key, live *crdt.Object) {
 func (d *claimData) assign(ctx context.Context, c *client.Client, changes []*change) (warnings []string, err error) {
 	claims := slices.DeleteFunc(slices.Clone(changes), func(i *change) bool {
 		uid := d.uids[claimName(i)]
-		return i.Kind != "PersistentVolumeClaim" || uid == "" || i.current != nil && string(i.current.GetUID()) == uid
+		return i.Kind != "PersistentVolumeClaim" || uid == "" || i.Current != nil && string(i.Current.GetUID()) == uid
 	})
 	if len(claims) == 0 {
 		return nil, nil
@@ -61,9 +61,9 @@ func (d *claimData) assignOne(i *change) (warning string) {
 	found := d.list.Undeletable(i.Object.GetNamespace(), i.Object.GetName(), d.uids[name])
 	undelete := "'holon volume undelete " + name + "'"
 	switch {
-	case i.current != nil && len(found) > 0:
+	case i.Current != nil && len(found) > 0:
 		return "claim " + name + " was made anew since the snapshot, and keeps what it has; " + undelete + " gives it the earlier data"
-	case i.current != nil:
+	case i.Current != nil:
 		return ""
 	case len(found) == 1:
 		i.volume = &found[0]
@@ -81,7 +81,7 @@ func claimName(i *change) string { return i.Object.GetNamespace() + "/" + i.Obje
 // undelete creates a claim with its waiting volume.
 func undelete(ctx context.Context, c *client.Client, i *change) error {
 	v := i.volume
-	_, err := c.UndeleteVolume(ctx, api.VolumeUndeletion{Namespace: v.Namespace, Claim: v.Claim, Node: v.Node, Volume: v.Volume})
+	_, err := c.UndeleteVolume(ctx, holonv1.VolumeUndeletion{Namespace: v.Namespace, Claim: v.Claim, Node: v.Node, Volume: v.Volume})
 	if err != nil {
 		return fmt.Errorf("cannot give claim %s its data on %s, so the restore has stopped before any pod starts without it: %w", claimName(i), v.Node, err)
 	}

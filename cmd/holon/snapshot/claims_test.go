@@ -7,34 +7,35 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/cmd/holon/client"
-	"holon/node/api"
+	"holon/cmd/holon/internal/putback"
+	"holon/node/api/holonv1"
 )
 
 func TestARestoredClaimGetsOnlyItsOwnData(t *testing.T) {
-	waiting := func(name string, wasBound bool, uids ...string) api.VolumeInfo {
-		return api.VolumeInfo{Namespace: "shop", Claim: "db", Volume: name, Deleted: &api.DeletedVolume{WasBound: wasBound, ClaimUIDs: uids}}
+	waiting := func(name string, wasBound bool, uids ...string) holonv1.VolumeInfo {
+		return holonv1.VolumeInfo{Namespace: "shop", Claim: "db", Volume: name, Deleted: &holonv1.DeletedVolume{WasBound: wasBound, ClaimUIDs: uids}}
 	}
 	own, strangers, leftover := waiting("own", true, "saved", "undeleted"), waiting("stranger's", true, "later"), waiting("leftover", false, "saved")
 	for name, c := range map[string]struct {
-		volumes       []api.VolumeInfo
+		volumes       []holonv1.VolumeInfo
 		exists        bool
 		blind         string
 		gets, warning string
 	}{
-		"among others":    {volumes: []api.VolumeInfo{strangers, leftover, own}, gets: "own"},
-		"only others":     {volumes: []api.VolumeInfo{strangers, leftover}, warning: "no node has kept its data"},
-		"two of its own":  {volumes: []api.VolumeInfo{own, own}, warning: "choose one"},
+		"among others":    {volumes: []holonv1.VolumeInfo{strangers, leftover, own}, gets: "own"},
+		"only others":     {volumes: []holonv1.VolumeInfo{strangers, leftover}, warning: "no node has kept its data"},
+		"two of its own":  {volumes: []holonv1.VolumeInfo{own, own}, warning: "choose one"},
 		"a silent node":   {blind: "n2 is silent", warning: "starts empty, because n2 is silent"},
-		"made anew":       {volumes: []api.VolumeInfo{own}, exists: true, warning: "keeps what it has"},
+		"made anew":       {volumes: []holonv1.VolumeInfo{own}, exists: true, warning: "keeps what it has"},
 		"made anew, idle": {exists: true},
 	} {
-		claim := &change{Item: client.Item{Object: &unstructured.Unstructured{}}}
+		claim := &change{Change: &putback.Change{Item: client.Item{Object: &unstructured.Unstructured{}}}}
 		claim.Object.SetNamespace("shop")
 		claim.Object.SetName("db")
 		if c.exists {
-			claim.current = claim.Object
+			claim.Current = claim.Object
 		}
-		d := claimData{uids: map[string]string{"shop/db": "saved"}, list: api.VolumeList{Items: c.volumes}, blind: c.blind}
+		d := claimData{uids: map[string]string{"shop/db": "saved"}, list: holonv1.VolumeList{Items: c.volumes}, blind: c.blind}
 		warning, gets := d.assignOne(claim), ""
 		if claim.volume != nil {
 			gets = claim.volume.Volume

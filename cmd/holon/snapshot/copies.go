@@ -19,10 +19,11 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 )
 
-const snapshotsPath = client.GroupPath + "/snapshots"
+const snapshotsPath = holonv1.Path + "/snapshots"
 
 // pollInterval is the pace at which `snapshot create --wait` looks.
 const pollInterval = 300 * time.Millisecond

@@ -6,19 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/putback"
 	"holon/cmd/holon/term"
 	"holon/crdt"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // selection is what of a snapshot shall come back.
@@ -146,21 +144,8 @@ func (s *selection) check(file string) error {
 
 // change is what a restore does to one object.
 type change struct {
-	client.Item
-	current *unstructured.Unstructured // nil: there is none
-	desired *unstructured.Unstructured
-	fields  []fieldChange
-	volume  *api.VolumeInfo // for a claim about to be created: the volume with its old data
-}
-
-func (c *change) verb() string {
-	switch {
-	case c.current == nil:
-		return "create"
-	case len(c.fields) == 0:
-		return "unchanged"
-	}
-	return "change"
+	*putback.Change
+	volume *holonv1.VolumeInfo // for a claim about to be created: the volume with its old data
 }
 
 // restoreObjects brings selected objects of a snapshot back by ordinary writes.
@@ -186,7 +171,8 @@ func (a *app) restoreObjects(ctx context.Context, file string, o restoreOptions)
 	wait.Update("comparing %s with the cluster", term.Plural(len(selected.found), "object"))
 	changes := make([]*change, len(selected.found))
 	for i, p := range selected.found {
-		if changes[i], err = compare(ctx, c, p); err != nil {
+		changes[i] = &change{}
+		if changes[i].Change, err = putback.Compare(ctx, c, p); err != nil {
 			return err
 		}
 	}
@@ -210,72 +196,13 @@ func (a *app) restoreObjects(ctx context.Context, file string, o restoreOptions)
 	return a.perform(ctx, c, changes)
 }
 
-// compare compares an object of the snapshot with the cluster's.
-func compare(ctx context.Context, c *client.Client, p client.Item) (*change, error) {
-	current, err := c.DoObject(ctx, client.Request{Path: p.Path()})
-	if apierrors.IsNotFound(err) {
-		return &change{Item: p, desired: p.Object}, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	desired := merge(current, p.Object)
-	return &change{Item: p, current: current, desired: desired, fields: diff(current.Object, desired.Object)}, nil
-}
-
-// merge is current with what users decide as the snapshot has it: labels
-// and everything outside of metadata and status. Annotations of the snapshot are
-// set and others stay: holon shows some that are stored nowhere. A pod stays where
-// it is, and a claim keeps its volume.
-func merge(current, saved *unstructured.Unstructured) *unstructured.Unstructured {
-	out := current.DeepCopy()
-	for field := range current.Object {
-		if !slices.Contains([]string{"apiVersion", "kind", "metadata", "status"}, field) {
-			delete(out.Object, field)
-		}
-	}
-	from := saved.DeepCopy()
-	for field, value := range from.Object {
-		if !slices.Contains([]string{"apiVersion", "kind", "metadata", "status"}, field) {
-			out.Object[field] = value
-		}
-	}
-	out.SetLabels(from.GetLabels())
-	notes := out.GetAnnotations()
-	if notes == nil {
-		notes = map[string]string{}
-	}
-	maps.Copy(notes, from.GetAnnotations())
-	if len(notes) > 0 {
-		out.SetAnnotations(notes)
-	}
-	if volume, bound, _ := unstructured.NestedString(current.Object, "spec", "volumeName"); bound && current.GetKind() == "PersistentVolumeClaim" {
-		_ = unstructured.SetNestedField(out.Object, volume, "spec", "volumeName")
-	}
-	node, placed, _ := unstructured.NestedString(current.Object, "spec", "nodeName")
-	if _, asked, _ := unstructured.NestedString(out.Object, "spec", "nodeName"); placed && !asked && current.GetKind() == "Pod" {
-		_ = unstructured.SetNestedField(out.Object, node, "spec", "nodeName")
-	}
-	return out
-}
-
-// fullName is how a change is printed: with its namespace where it is not the
-// one that the user is in.
-func (c *change) fullName(namespace string) string {
-	name := c.Name(c.Object.GetName())
-	if ns := c.Object.GetNamespace(); ns != "" && ns != namespace {
-		name += " -n " + ns
-	}
-	return name
-}
-
 func (a *app) printChange(c *client.Client, i *change) {
-	term.Fprintf(a.Out, "%s %s (dry run)\n", i.fullName(c.Namespace), i.verb())
+	term.Fprintf(a.Out, "%s %s (dry run)\n", i.FullName(c.Namespace), i.Verb())
 	if i.volume != nil {
 		term.Fprintf(a.Out, "    with its data on %s\n", i.volume.Node)
 	}
-	for _, f := range i.fields {
-		term.Fprintf(a.Out, "    %s\n", f.text(i.Kind != "Secret"))
+	for _, f := range i.Fields {
+		term.Fprintf(a.Out, "    %s\n", f.Text(i.Kind != "Secret"))
 	}
 }
 
@@ -283,7 +210,7 @@ func (a *app) printChange(c *client.Client, i *change) {
 func (a *app) confirm(ctx context.Context, changes []*change, yes bool) error {
 	count := map[string]int{}
 	for _, i := range changes {
-		count[i.verb()]++
+		count[i.Verb()]++
 	}
 	if yes || count["create"]+count["change"] == 0 || !term.IsTerminal(a.In) {
 		return nil
@@ -300,45 +227,19 @@ func (a *app) perform(ctx context.Context, c *client.Client, changes []*change) 
 			if err := undelete(ctx, c, i); err != nil {
 				return err
 			}
-			term.Fprintf(a.Out, "%s created, with its data on %s\n", i.fullName(c.Namespace), i.volume.Node)
+			term.Fprintf(a.Out, "%s created, with its data on %s\n", i.FullName(c.Namespace), i.volume.Node)
 			continue
 		}
-		verb, err := restoreOne(ctx, c, i)
+		verb, err := putback.Write(ctx, c, i.Change)
 		if err != nil {
 			if errors.Is(err, client.ErrUnreachable) || ctx.Err() != nil {
 				return err
 			}
-			a.PrintError(i.fullName(c.Namespace) + ": " + client.ErrorText(err))
+			a.PrintError(i.FullName(c.Namespace) + ": " + client.ErrorText(err))
 			failed = term.ErrPrinted
 			continue
 		}
-		term.Fprintf(a.Out, "%s %s\n", i.fullName(c.Namespace), verb)
+		term.Fprintf(a.Out, "%s %s\n", i.FullName(c.Namespace), verb)
 	}
 	return failed
-}
-
-// restoreOne writes one object and compares again if somebody changed it meanwhile.
-func restoreOne(ctx context.Context, c *client.Client, i *change) (verb string, err error) {
-	query := url.Values{"fieldManager": {"holon-restore"}, "fieldValidation": {"Warn"}}
-	for retry := 0; ; retry++ {
-		r := client.Request{Query: query}
-		switch i.verb() {
-		case "unchanged":
-			return "unchanged", nil
-		case "create":
-			verb, r.Method, r.Path = "created", http.MethodPost, i.Resource.Path(i.Object.GetNamespace(), "")
-		default:
-			verb, r.Method, r.Path = "changed", http.MethodPut, i.Path()
-		}
-		if r.Body, err = i.desired.MarshalJSON(); err != nil {
-			return "", err
-		}
-		_, err = c.DoObject(ctx, r)
-		if !apierrors.IsConflict(err) && !apierrors.IsAlreadyExists(err) || retry == client.MaxConflictRetries {
-			return verb, err
-		}
-		if i, err = compare(ctx, c, i.Item); err != nil {
-			return "", err
-		}
-	}
 }

@@ -15,9 +15,8 @@ import (
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/snapshot"
+	"holon/node/api/holonv1"
 )
-
-const dumpPath = client.GroupPath + "/snapshot"
 
 // volumesNote is what a snapshot must not be taken for.
 const volumesNote = "it contains the cluster state, not the data in volumes"
@@ -182,7 +181,7 @@ func (a *app) save(file string, wait *term.Progress, write func(io.Writer) (summ
 
 // saveTo streams a snapshot of the node to out and checks all of it on the way.
 func saveTo(ctx context.Context, c *client.Client, out io.Writer, wait *term.Progress) (summary, error) {
-	return saveFrom(ctx, c, client.Request{Path: dumpPath, Accept: "*/*"}, out, wait)
+	return saveFrom(ctx, c, client.Request{Path: holonv1.SnapshotPath, Accept: "*/*"}, out, wait)
 }
 
 // saveFrom is saveTo of what a request answers.

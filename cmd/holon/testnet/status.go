@@ -17,7 +17,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // nodeStatus is one line of `testnet status`.
@@ -117,7 +117,7 @@ func (t *testnet) nodeStatus(ctx context.Context, n *node) nodeStatus {
 	if err := c.Get(ctx, nodesPath+"/"+n.Name, nil, &node); err == nil {
 		s.Ready = nodeReady(&node)
 	}
-	var view api.ClusterStatus
+	var view holonv1.ClusterStatus
 	if err := c.Get(ctx, client.StatusPath, nil, &view); err == nil {
 		for _, m := range view.Members {
 			if m.State == "alive" && m.Name != n.Name {

@@ -16,7 +16,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // timeoutPerPair is generous for one node to meet another on a slow machine.
@@ -219,7 +219,7 @@ func (t *testnet) launchAll(ctx context.Context, progress *term.Progress) error 
 	if err := t.waitReady(ctx, first, 1); err != nil {
 		return err
 	}
-	var view api.ClusterStatus
+	var view holonv1.ClusterStatus
 	if err := t.client(first).Get(ctx, client.StatusPath, nil, &view); err != nil {
 		return nodeError{first, err}
 	}

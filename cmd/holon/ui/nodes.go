@@ -9,7 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/cmd/holon/client"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/web"
 )
@@ -28,17 +28,17 @@ type nodes struct {
 	transport func() (http.RoundTripper, error)
 
 	mu     sync.Mutex
-	status api.ClusterStatus
+	status holonv1.ClusterStatus
 	asked  time.Time
 }
 
 func findNodes(ctx context.Context, c *client.Client) (*nodes, error) {
 	var frame view.Frame
-	if err := c.Get(ctx, client.GroupPath+"/view", nil, &frame); err != nil {
+	if err := c.Get(ctx, holonv1.ViewPath, nil, &frame); err != nil {
 		return nil, err
 	}
 	n := &nodes{client: c, home: frame.Node, transport: sync.OnceValues(c.MemberTransport), asked: time.Now()}
-	if err := c.Get(ctx, client.StatusPath, nil, &n.status); err != nil && !apierrors.IsForbidden(err) {
+	if err := c.Get(ctx, holonv1.StatusPath, nil, &n.status); err != nil && !apierrors.IsForbidden(err) {
 		return nil, err
 	}
 	server, transport, err := c.Transport()
@@ -75,8 +75,8 @@ func (n *nodes) serverOf(ctx context.Context, node string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	var fresh api.ClusterStatus
-	err := n.client.Get(ctx, client.StatusPath, nil, &fresh)
+	var fresh holonv1.ClusterStatus
+	err := n.client.Get(ctx, holonv1.StatusPath, nil, &fresh)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.asked = time.Now(); err == nil {

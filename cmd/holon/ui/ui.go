@@ -13,8 +13,8 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 )
 
 type options struct {
@@ -70,15 +70,15 @@ browser on another machine, and exits.`,
 }
 
 func printLink(ctx context.Context, a *client.App, c *client.Client, ttl time.Duration) error {
-	body, err := json.Marshal(api.LinkRequest{TTLSeconds: int32(ttl / time.Second)})
+	body, err := json.Marshal(holonv1.LinkRequest{TTLSeconds: int32(ttl / time.Second)})
 	if err != nil {
 		return err
 	}
-	data, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: client.GroupPath + "/links", Body: body})
+	data, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: holonv1.LinksPath, Body: body})
 	if err != nil {
 		return err
 	}
-	var link api.Link
+	var link holonv1.Link
 	if err := c.Decode(data, &link); err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 const (
@@ -85,7 +85,7 @@ func (u *updater) prepare(ctx context.Context) (*health, error) {
 }
 
 func (u *updater) look(ctx context.Context) (*health, error) {
-	var status api.ClusterStatus
+	var status holonv1.ClusterStatus
 	if err := u.node.Get(ctx, client.StatusPath, nil, &status); err != nil {
 		return nil, err
 	}

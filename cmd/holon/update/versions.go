@@ -10,7 +10,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 const (
@@ -31,7 +31,7 @@ func printVersions(ctx context.Context, a *client.App) error {
 	if err := c.Get(ctx, nodesPath, nil, &nodes); err != nil {
 		return err
 	}
-	var status api.ClusterStatus
+	var status holonv1.ClusterStatus
 	if err := c.Get(ctx, client.StatusPath, nil, &status); err != nil {
 		return err
 	}

@@ -12,9 +12,10 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
+	"holon/node/api/holonv1"
 )
 
-const poolsPath = client.GroupPath + "/addresspools"
+const poolsPath = holonv1.Path + "/addresspools"
 
 // NewCommand makes 'holon address'.
 func NewCommand(a *client.App) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // FollowProgress posts to path and prints what the node says it is doing.
@@ -26,7 +26,7 @@ func FollowRequest(ctx context.Context, a *client.App, c *client.Client, r clien
 	defer body.Close()
 	decoder := json.NewDecoder(body)
 	for {
-		var line api.Progress
+		var line holonv1.Progress
 		if err := decoder.Decode(&line); errors.Is(err, io.EOF) {
 			return errors.New("the node stopped before it was done; see its log")
 		} else if err != nil {

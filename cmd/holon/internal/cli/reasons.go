@@ -13,7 +13,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 const (
@@ -23,8 +23,8 @@ const (
 )
 
 // AskWhy asks the node why a workload runs where it does.
-func AskWhy(ctx context.Context, c *client.Client, r client.Resource, namespace, name string) (why api.Why, err error) {
-	path := strings.Join([]string{client.GroupPath, "why", r.GroupResource(), cmp.Or(namespace, "-"), name}, "/")
+func AskWhy(ctx context.Context, c *client.Client, r client.Resource, namespace, name string) (why holonv1.Why, err error) {
+	path := strings.Join([]string{holonv1.WhyPath, r.GroupResource(), cmp.Or(namespace, "-"), name}, "/")
 	err = c.Get(ctx, path, nil, &why)
 	return why, err
 }
@@ -79,7 +79,7 @@ func AskReasons(ctx context.Context, c *client.Client, r client.Resource, name s
 }
 
 // obstacles picks from an explanation what is not in order, each cause once.
-func obstacles(why api.Why, pods []corev1.Pod) (found []string) {
+func obstacles(why holonv1.Why, pods []corev1.Pod) (found []string) {
 	unready := map[string]bool{}
 	for i := range pods {
 		unready[pods[i].Name] = !client.PodReady(&pods[i])

@@ -5,14 +5,14 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // ImportedAnnotation marks a claim that `holon volume import` has created, which a Compose project may adopt.
 const ImportedAnnotation = "compose.holon.dev/imported"
 
 // BackupAge is the age of a last good backup for a table, or "none".
-func BackupAge(last *api.LastBackup) string {
+func BackupAge(last *holonv1.LastBackup) string {
 	if last == nil {
 		return "none"
 	}

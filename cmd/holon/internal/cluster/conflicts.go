@@ -13,13 +13,8 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
-)
-
-const (
-	conflictsPath = client.GroupPath + "/conflicts"
-	compactPath   = client.GroupPath + "/compact"
 )
 
 func NewConflictsCommand(a *client.App) *cobra.Command {
@@ -72,7 +67,7 @@ func findConflicts(ctx context.Context, a *client.App, args []string) ([]kinds.C
 		return nil, nil, err
 	}
 	var list kinds.ConflictList
-	if err := c.Get(ctx, conflictsPath, nil, &list); err != nil {
+	if err := c.Get(ctx, holonv1.ConflictsPath, nil, &list); err != nil {
 		return nil, nil, err
 	}
 	all := make([]kinds.ConflictSpec, len(list.Items))
@@ -172,11 +167,11 @@ func settle(ctx context.Context, a *client.App, args []string, loser *int, verb 
 			args[0], strings.Join(append([]string{""}, args[1:]...), " at "))
 	}
 	for _, x := range found {
-		body, err := json.Marshal(api.Settlement{Field: x.Field, Loser: loser})
+		body, err := json.Marshal(holonv1.Settlement{Field: x.Field, Loser: loser})
 		if err != nil {
 			return err
 		}
-		path := strings.Join([]string{conflictsPath, x.Resource, cmp.Or(x.Namespace, "-"), x.Name}, "/")
+		path := strings.Join([]string{holonv1.ConflictsPath, x.Resource, cmp.Or(x.Namespace, "-"), x.Name}, "/")
 		if _, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: path, Body: body}); err != nil {
 			return err
 		}
@@ -256,16 +251,16 @@ lost, and an Event says so.`,
 			if err != nil {
 				return err
 			}
-			body, err := json.Marshal(api.Compaction{Recreate: recreate})
+			body, err := json.Marshal(holonv1.Compaction{Recreate: recreate})
 			if err != nil {
 				return err
 			}
-			path := strings.Join([]string{compactPath, r.GroupResource(), cmp.Or(c.NamespaceOf(r), "-"), name}, "/")
+			path := strings.Join([]string{holonv1.CompactPath, r.GroupResource(), cmp.Or(c.NamespaceOf(r), "-"), name}, "/")
 			data, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: path, Body: body})
 			if err != nil {
 				return err
 			}
-			var done api.Compacted
+			var done holonv1.Compacted
 			if err := c.Decode(data, &done); err != nil {
 				return err
 			}

@@ -14,7 +14,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 )
 
@@ -99,12 +99,12 @@ func check(ctx context.Context, a *client.App, output string) error {
 	return cli.QuietExit(code)
 }
 
-func statusToCheck(ctx context.Context, a *client.App) (status api.ClusterStatus, err error) {
+func statusToCheck(ctx context.Context, a *client.App) (status holonv1.ClusterStatus, err error) {
 	c, err := a.Connect()
 	if err != nil {
 		return status, err
 	}
-	if err = c.Get(ctx, client.StatusPath, nil, &status); err == nil && status.Problems == nil {
+	if err = c.Get(ctx, holonv1.StatusPath, nil, &status); err == nil && status.Problems == nil {
 		err = errors.New("the version of holon on " + status.Node + " keeps no list of problems; update it, or ask another node with --context")
 	}
 	return status, err
@@ -120,7 +120,7 @@ func unknown(a *client.App, output, why string) error {
 }
 
 // verdict is the line that a monitor shows, with the counts as performance data after the bar.
-func verdict(s *api.ClusterStatus) (line string, code int) {
+func verdict(s *holonv1.ClusterStatus) (line string, code int) {
 	stories, counts := view.Stories(s.Problems), map[view.Severity]int{}
 	for i := range stories {
 		counts[stories[i].Severity]++

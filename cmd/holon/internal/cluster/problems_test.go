@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 )
 
@@ -26,7 +26,7 @@ func TestVerdicts(t *testing.T) {
 		{2, 1, "HOLON WARNING - a / b c"},
 		{3, 0, "HOLON OK - n1 reaches 3 of 3 members | critical=0 warning=0 notice=1"},
 	} {
-		line, code := verdict(&api.ClusterStatus{Node: "n1", Reached: 3, Counted: 3, Problems: deadNode[c.from:]})
+		line, code := verdict(&holonv1.ClusterStatus{Node: "n1", Reached: 3, Counted: 3, Problems: deadNode[c.from:]})
 		if code != c.code || !strings.HasPrefix(line, c.line) || strings.ContainsAny(line, "\n\x1b") {
 			t.Errorf("it says %q and ends with %d, want %q and %d", line, code, c.line, c.code)
 		}

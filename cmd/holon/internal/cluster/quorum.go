@@ -12,14 +12,10 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
-const (
-	quorumPath  = client.StatusPath + "/quorum"
-	recoverPath = client.GroupPath + "/quorum/recover"
-	acceptFlag  = "i-accept-two-copies"
-)
+const acceptFlag = "i-accept-two-copies"
 
 func NewQuorumCommand(a *client.App) *cobra.Command {
 	var output string
@@ -45,7 +41,7 @@ find it in $HOLON_FENCE.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return show(cmd.Context(), a, quorumPath, output, false, printQuorum)
+			return show(cmd.Context(), a, holonv1.QuorumPath, output, false, printQuorum)
 		},
 	}
 	term.AddTableFlag(c, &output, "json", "yaml")
@@ -53,7 +49,7 @@ find it in $HOLON_FENCE.`,
 	return c
 }
 
-func printQuorum(w io.Writer, q api.Quorum) {
+func printQuorum(w io.Writer, q holonv1.Quorum) {
 	term.PrintWrapped(w, "", "As seen by "+q.Node+": "+quorumVerdict(&q))
 	if q.CalmSeconds > 0 {
 		term.PrintWrapped(w, "- ", fmt.Sprintf("After the recovery, no pod gets a lease for another %v.", time.Duration(q.CalmSeconds)*time.Second))
@@ -74,7 +70,7 @@ func printQuorum(w io.Writer, q api.Quorum) {
 	printLeasedPods(w, q.Pods)
 }
 
-func quorumVerdict(q *api.Quorum) string {
+func quorumVerdict(q *holonv1.Quorum) string {
 	switch {
 	case len(q.Voters) == 0 && len(q.Awaits) > 0:
 		return "there are no voters until these members are in reach and up to date: " + strings.Join(q.Awaits, ", ")
@@ -88,7 +84,7 @@ func quorumVerdict(q *api.Quorum) string {
 	return "this side cannot agree, because it reaches no majority of the voters; bring them back, or see 'holon quorum recover' if they are gone for good"
 }
 
-func voterState(v api.Voter) string {
+func voterState(v holonv1.Voter) string {
 	switch {
 	case v.Lost:
 		return "lost for good"
@@ -98,7 +94,7 @@ func voterState(v api.Voter) string {
 	return "out of reach"
 }
 
-func voterNames(voters []api.Voter) string {
+func voterNames(voters []holonv1.Voter) string {
 	names := make([]string, len(voters))
 	for i, v := range voters {
 		names[i] = v.Name
@@ -107,7 +103,7 @@ func voterNames(voters []api.Voter) string {
 }
 
 // printLeasedPods puts the reasons for waiting below the table, where no column cuts them short.
-func printLeasedPods(w io.Writer, pods []api.LeasedPod) {
+func printLeasedPods(w io.Writer, pods []holonv1.LeasedPod) {
 	if len(pods) == 0 {
 		term.Fprintf(w, "\nNo pod holds a lease or waits for one.\n")
 		return
@@ -162,8 +158,8 @@ func recoverQuorum(ctx context.Context, a *client.App, dryRun, accepted bool) er
 	if err != nil {
 		return err
 	}
-	var plan, done api.QuorumRecovered
-	if err := c.Post(ctx, recoverPath, api.QuorumRecovery{DryRun: true}, &plan); err != nil {
+	var plan, done holonv1.QuorumRecovered
+	if err := c.Post(ctx, holonv1.RecoverQuorumPath, holonv1.QuorumRecovery{DryRun: true}, &plan); err != nil {
 		return err
 	}
 	printRecoveryPlan(a.Out, &plan)
@@ -179,14 +175,14 @@ func recoverQuorum(ctx context.Context, a *client.App, dryRun, accepted bool) er
 			return err
 		}
 	}
-	if err := c.Post(ctx, recoverPath, api.QuorumRecovery{AcceptTwoCopies: true}, &done); err != nil {
+	if err := c.Post(ctx, holonv1.RecoverQuorumPath, holonv1.QuorumRecovery{AcceptTwoCopies: true}, &done); err != nil {
 		return err
 	}
 	term.PrintWrapped(a.Out, "", "The voters are now "+strings.Join(done.Voters, ", ")+". 'holon quorum' says when pods get leases again.")
 	return nil
 }
 
-func printRecoveryPlan(w io.Writer, plan *api.QuorumRecovered) {
+func printRecoveryPlan(w io.Writer, plan *holonv1.QuorumRecovered) {
 	var former []string
 	for _, v := range plan.Former {
 		former = append(former, v.Name+" ("+voterState(v)+")")

@@ -13,17 +13,12 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
-	"holon/node/api"
-)
-
-const (
-	rebalancePath = client.GroupPath + "/rebalance"
-	whatIfPath    = client.GroupPath + "/whatif"
+	"holon/node/api/holonv1"
 )
 
 func NewRebalanceCommand(a *client.App) *cobra.Command {
 	var output string
-	req := api.RebalanceRequest{MaxMoves: 10}
+	req := holonv1.RebalanceRequest{MaxMoves: 10}
 	c := &cobra.Command{
 		Use:   "rebalance",
 		Short: "Move pods from busy nodes to emptier ones",
@@ -39,8 +34,8 @@ the majority.`,
   holon rebalance --max-moves 3`,
 		Args: term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if req.MaxMoves < 1 || req.MaxMoves > api.RebalanceMovesMax {
-				return term.Usagef("--max-moves must be between 1 and %d", api.RebalanceMovesMax)
+			if req.MaxMoves < 1 || req.MaxMoves > holonv1.RebalanceMovesMax {
+				return term.Usagef("--max-moves must be between 1 and %d", holonv1.RebalanceMovesMax)
 			}
 			c, err := a.Connect()
 			if err != nil {
@@ -50,11 +45,11 @@ the majority.`,
 			if err != nil {
 				return err
 			}
-			data, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: rebalancePath, Body: body})
+			data, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: holonv1.RebalancePath, Body: body})
 			if err != nil {
 				return err
 			}
-			var answer api.Rebalanced
+			var answer holonv1.Rebalanced
 			if err := json.Unmarshal(data, &answer); err != nil {
 				return fmt.Errorf("cannot read the answer: %w", err)
 			}
@@ -71,7 +66,7 @@ the majority.`,
 	return c
 }
 
-func printRebalanced(a *client.App, r api.Rebalanced) {
+func printRebalanced(a *client.App, r holonv1.Rebalanced) {
 	if len(r.Moves) == 0 {
 		term.Fprintf(a.Out, "nothing to rebalance\n")
 		return
@@ -116,8 +111,8 @@ The exit code is 0 if every pod would run, and 3 if not.`,
 			if err != nil {
 				return err
 			}
-			var answer api.WhatIf
-			if err := c.Get(cmd.Context(), whatIfPath, url.Values{"lose": lose}, &answer); err != nil {
+			var answer holonv1.WhatIf
+			if err := c.Get(cmd.Context(), holonv1.WhatIfPath, url.Values{"lose": lose}, &answer); err != nil {
 				return err
 			}
 			if output != "" {
@@ -137,7 +132,7 @@ The exit code is 0 if every pod would run, and 3 if not.`,
 	return c
 }
 
-func printWhatIf(a *client.App, w api.WhatIf) {
+func printWhatIf(a *client.App, w holonv1.WhatIf) {
 	term.PrintWrapped(a.Out, "", fmt.Sprintf("Without %s, as seen by %s: %s", strings.Join(w.Lose, ", "), w.Node, map[bool]string{
 		true: "a majority is left, so replicas move for good", false: "no majority is left, so other nodes only run stand-ins",
 	}[w.Majority]))
@@ -164,7 +159,7 @@ func printWhatIf(a *client.App, w api.WhatIf) {
 }
 
 // printLostData says what would be gone if the nodes did not come back.
-func printLostData(a *client.App, w api.WhatIf) {
+func printLostData(a *client.App, w holonv1.WhatIf) {
 	if len(w.Replicated) > 0 {
 		term.Fprintf(a.Out, "\nReplicated volumes:\n\n")
 		var rows [][]string

@@ -11,10 +11,8 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
-
-const keysPath = client.GroupPath + "/datakeys"
 
 func NewSecretsCommand(a *client.App) *cobra.Command {
 	return term.GroupCommand("secrets", "Manage the keys that Secrets are encrypted with",
@@ -38,8 +36,8 @@ func secretsKeysCommand(a *client.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var list api.DataKeyList
-			if err := c.Get(cmd.Context(), keysPath, nil, &list); err != nil {
+			var list holonv1.DataKeyList
+			if err := c.Get(cmd.Context(), holonv1.DataKeysPath, nil, &list); err != nil {
 				return err
 			}
 			if output != "" {
@@ -79,11 +77,11 @@ snapshots need them.`,
 			if err != nil {
 				return err
 			}
-			data, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: keysPath})
+			data, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: holonv1.DataKeysPath})
 			if err != nil {
 				return err
 			}
-			var key api.DataKeyInfo
+			var key holonv1.DataKeyInfo
 			if err := c.Decode(data, &key); err != nil {
 				return err
 			}

@@ -14,11 +14,9 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 )
-
-const syncPath = client.GroupPath + "/sync/confirm"
 
 func NewStatusCommand(a *client.App) *cobra.Command {
 	var output string
@@ -47,11 +45,11 @@ notices, 1 for warnings, 2 for a critical problem, and 3 if it is not known.
 			case all && (watch || full):
 				return term.Usagef("--all-nodes cannot be used with --watch or --full")
 			case all:
-				return show(cmd.Context(), a, client.StatusPath+"/all", output, false, printReach)
+				return show(cmd.Context(), a, holonv1.ReachPath, output, false, printReach)
 			case full:
-				return show[view.Frame](cmd.Context(), a, client.GroupPath+"/view", cmp.Or(output, "json"), watch, nil)
+				return show[view.Frame](cmd.Context(), a, holonv1.ViewPath, cmp.Or(output, "json"), watch, nil)
 			}
-			return show(cmd.Context(), a, client.StatusPath, output, watch, printClusterStatus)
+			return show(cmd.Context(), a, holonv1.StatusPath, output, watch, printClusterStatus)
 		},
 	}
 	c.Flags().BoolVarP(&watch, "watch", "w", false, "keep running and print each change")
@@ -65,7 +63,7 @@ notices, 1 for warnings, 2 for a critical problem, and 3 if it is not known.
 // shortIDLength is how much of the cluster's ID a terminal shows.
 const shortIDLength = 8
 
-func printClusterStatus(w io.Writer, s api.ClusterStatus) {
+func printClusterStatus(w io.Writer, s holonv1.ClusterStatus) {
 	if term.Width(w) > 0 {
 		s.Cluster = s.Cluster[:min(len(s.Cluster), shortIDLength)]
 	}
@@ -117,7 +115,7 @@ func NewSyncCommand(a *client.App) *cobra.Command {
 				return err
 			}
 			c.Stay() // or another node would drop its objects
-			return cli.FollowProgress(cmd.Context(), a, c, syncPath)
+			return cli.FollowProgress(cmd.Context(), a, c, holonv1.ConfirmSyncPath)
 		},
 	}
 	return term.GroupCommand("sync", "Confirm that a returning node may drop deleted objects",

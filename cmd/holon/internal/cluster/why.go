@@ -12,7 +12,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 )
 
@@ -51,7 +51,7 @@ Replicated volumes are shown with their health and the state of each copy.
 		ValidArgsFunction: a.CompleteTargets,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if all {
-				return show(cmd.Context(), a, client.GroupPath+"/why", output, false, printWhyList)
+				return show(cmd.Context(), a, holonv1.WhyPath, output, false, printWhyList)
 			}
 			c, err := a.Connect()
 			if err != nil {
@@ -77,7 +77,7 @@ Replicated volumes are shown with their health and the state of each copy.
 	return c
 }
 
-func printWhy(w io.Writer, why api.Why) {
+func printWhy(w io.Writer, why holonv1.Why) {
 	name := why.Name
 	if why.Namespace != "" {
 		name = why.Namespace + "/" + name

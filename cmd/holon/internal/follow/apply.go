@@ -13,17 +13,17 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/manifests"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 const memoryBytesMax = 1 << 30
 
-// newApplyCommand makes the command that a node runs on a checkout; see api.GitOrder.
+// newApplyCommand makes the command that a node runs on a checkout; see holonv1.GitOrder.
 func newApplyCommand(a *client.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "apply NODE", Hidden: true, Args: term.Args(1, 1, "the node that runs this"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var order api.GitOrder
+			var order holonv1.GitOrder
 			if term.IsTerminal(a.In) || json.NewDecoder(a.In).Decode(&order) != nil || order.User == "" {
 				return term.Usagef("only nodes run this; to apply a repository now, use 'holon follow sync'")
 			}
@@ -33,7 +33,7 @@ func newApplyCommand(a *client.App) *cobra.Command {
 			}
 			_ = syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: memoryBytesMax, Max: memoryBytesMax}) // it fails if the limit is lower
 			account := *a
-			account.Socket, account.As, account.Namespace, account.Out = api.GitSocket, order.User, order.Namespace, io.Discard
+			account.Socket, account.As, account.Namespace, account.Out = holonv1.GitSocket, order.User, order.Namespace, io.Discard
 			outcome, err := manifests.ApplyCheckout(cmd.Context(), &account, args[0], &order)
 			if err != nil {
 				return err

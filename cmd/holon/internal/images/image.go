@@ -13,11 +13,9 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/image"
 )
-
-const imagesPath = client.GroupPath + "/images"
 
 func NewCommand(a *client.App) *cobra.Command {
 	return term.GroupCommand("image", "Distribute container images without a registry",
@@ -87,17 +85,17 @@ func printImages(ctx context.Context, a *client.App, node, output string) error 
 	return nil
 }
 
-func listImages(ctx context.Context, c *client.Client, node string) (list api.ImageList, err error) {
+func listImages(ctx context.Context, c *client.Client, node string) (list holonv1.ImageList, err error) {
 	query := url.Values{}
 	if node != "" {
 		query.Set("node", node)
 	}
-	err = c.Get(ctx, imagesPath, query, &list)
+	err = c.Get(ctx, holonv1.ImagesPath, query, &list)
 	return list, err
 }
 
 // imageRows has a row for each name: the name is what pods ask for.
-func imageRows(images []api.ImageInfo) (rows [][]string) {
+func imageRows(images []holonv1.ImageInfo) (rows [][]string) {
 	for _, i := range images {
 		names := i.Names
 		if len(names) == 0 {
@@ -111,7 +109,7 @@ func imageRows(images []api.ImageInfo) (rows [][]string) {
 }
 
 // useOf is the strongest reason to keep an image.
-func useOf(i api.ImageInfo) string {
+func useOf(i holonv1.ImageInfo) string {
 	switch {
 	case i.NamedBy != "" && !i.Rollback:
 		return i.NamedBy

@@ -24,7 +24,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/image"
 	"holon/runtime"
 )
@@ -80,7 +80,7 @@ func Load(ctx context.Context, a *client.App, what string, o LoadOptions) error 
 		if err != nil {
 			return err
 		}
-		return copyImage(ctx, a, c, api.ImageCopy{Name: what}, here, o)
+		return copyImage(ctx, a, c, holonv1.ImageCopy{Name: what}, here, o)
 	}
 	there, verb, err := hasImage(ctx, c, what, source), "already exists", nil
 	if there == nil {
@@ -100,7 +100,7 @@ func Load(ctx context.Context, a *client.App, what string, o LoadOptions) error 
 }
 
 // loaded says that an image is on a node, and has it copied to others.
-func loaded(ctx context.Context, a *client.App, c *client.Client, i api.ImageInfo, verb string, o LoadOptions) error {
+func loaded(ctx context.Context, a *client.App, c *client.Client, i holonv1.ImageInfo, verb string, o LoadOptions) error {
 	node := strings.Join(i.Nodes, ",")
 	if len(i.Names) == 0 {
 		term.Fprintf(a.Out, "image %s %s on %s; it has no name: save it with its name, or refer to it as sha256:%s in pods\n",
@@ -113,7 +113,7 @@ func loaded(ctx context.Context, a *client.App, c *client.Client, i api.ImageInf
 		return nil
 	}
 	for _, name := range i.Names {
-		if err := copyImage(ctx, a, c, api.ImageCopy{Name: name, ID: i.ID}, node, o); err != nil {
+		if err := copyImage(ctx, a, c, holonv1.ImageCopy{Name: name, ID: i.ID}, node, o); err != nil {
 			return err
 		}
 	}
@@ -121,7 +121,7 @@ func loaded(ctx context.Context, a *client.App, c *client.Client, i api.ImageInf
 }
 
 // tellOthers says who has another image by the same name: pods there go on with that.
-func tellOthers(ctx context.Context, a *client.App, c *client.Client, loaded api.ImageInfo) {
+func tellOthers(ctx context.Context, a *client.App, c *client.Client, loaded holonv1.ImageInfo) {
 	list, err := listImages(ctx, c, "")
 	if err != nil {
 		return // it is loaded, and that was all that was asked
@@ -138,16 +138,16 @@ func tellOthers(ctx context.Context, a *client.App, c *client.Client, loaded api
 
 // nameDigests tells the node by which digests the user's Podman knows an image: those of
 // the registry that it came from, which no archive has. Pods may name it by them.
-func nameDigests(ctx context.Context, a *client.App, c *client.Client, i api.ImageInfo, digests []string) {
+func nameDigests(ctx context.Context, a *client.App, c *client.Client, i holonv1.ImageInfo, digests []string) {
 	for _, name := range digests {
 		_, digest, _ := strings.Cut(name, "@")
 		if i.Digests == nil || slices.Contains(i.Digests, digest) { // nil: a node that keeps none
 			continue
 		}
 		i.Digests = append(i.Digests, digest)
-		body, err := json.Marshal(api.ImageCopy{Name: name, ID: i.ID, Nodes: i.Nodes[:1]})
+		body, err := json.Marshal(holonv1.ImageCopy{Name: name, ID: i.ID, Nodes: i.Nodes[:1]})
 		if err == nil {
-			err = cli.FollowRequest(ctx, a, c, client.Request{Method: http.MethodPost, Path: imagesPath + "/copy", Body: body})
+			err = cli.FollowRequest(ctx, a, c, client.Request{Method: http.MethodPost, Path: holonv1.CopyImagePath, Body: body})
 		}
 		if err != nil {
 			a.Warn(fmt.Sprintf("pods cannot refer to it by its digest %s: %v", name, err))
@@ -157,7 +157,7 @@ func nameDigests(ctx context.Context, a *client.App, c *client.Client, i api.Ima
 
 // hasImage is the image that would be sent, if the node has it under that name: the
 // user's Podman may be the node's own. Nil if not, or if that cannot be told.
-func hasImage(ctx context.Context, c *client.Client, name string, source *imageSource) []api.ImageInfo {
+func hasImage(ctx context.Context, c *client.Client, name string, source *imageSource) []holonv1.ImageInfo {
 	if source.id == "" {
 		return nil
 	}
@@ -177,21 +177,21 @@ func hasImage(ctx context.Context, c *client.Client, name string, source *imageS
 		at := slices.IndexFunc(i.Names, func(known string) bool { return slices.Contains(wanted.Names(), known) })
 		if i.ID == source.id && at >= 0 {
 			i.Names = i.Names[at : at+1]
-			return []api.ImageInfo{i}
+			return []holonv1.ImageInfo{i}
 		}
 	}
 	return nil
 }
 
 func nodeName(ctx context.Context, c *client.Client) (string, error) {
-	var status api.ClusterStatus
-	err := c.Get(ctx, client.GroupPath+"/status", nil, &status)
+	var status holonv1.ClusterStatus
+	err := c.Get(ctx, holonv1.StatusPath, nil, &status)
 	return status.Node, err
 }
 
 // copyImage makes the nodes that the flags name get an image; without flags the one
 // that is asked, here.
-func copyImage(ctx context.Context, a *client.App, c *client.Client, ask api.ImageCopy, here string, o LoadOptions) error {
+func copyImage(ctx context.Context, a *client.App, c *client.Client, ask holonv1.ImageCopy, here string, o LoadOptions) error {
 	switch {
 	case o.node != "":
 		ask.Nodes = []string{o.node}
@@ -202,7 +202,7 @@ func copyImage(ctx context.Context, a *client.App, c *client.Client, ask api.Ima
 	if err != nil {
 		return err
 	}
-	if err := cli.FollowRequest(ctx, a, c, client.Request{Method: http.MethodPost, Path: imagesPath + "/copy", Body: body}); err != nil {
+	if err := cli.FollowRequest(ctx, a, c, client.Request{Method: http.MethodPost, Path: holonv1.CopyImagePath, Body: body}); err != nil {
 		return err
 	}
 	where := "every reachable node has it"
@@ -284,19 +284,19 @@ func savedByPodman(ctx context.Context, name string) (*imageSource, error) {
 
 // upload sends an archive and says how far it is. Neither side may stand still for
 // longer than the request timeout.
-func upload(ctx context.Context, a *client.App, c *client.Client, source *imageSource) ([]api.ImageInfo, error) {
+func upload(ctx context.Context, a *client.App, c *client.Client, source *imageSource) ([]holonv1.ImageInfo, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	wait := a.StartProgress("sending %s to %s", source.what, c.Server)
 	defer wait.Stop()
-	body := &uploadBody{source: source, wait: wait, sum: sha256.New(), trailer: http.Header{api.ImageSum: nil}}
+	body := &uploadBody{source: source, wait: wait, sum: sha256.New(), trailer: http.Header{holonv1.ImageSum: nil}}
 	if c.Timeout > 0 {
 		body.patience = c.Timeout
 		body.timer = time.AfterFunc(c.Timeout, func() { body.stalled.Store(true); cancel() })
 		defer body.timer.Stop()
 	}
 	answer, err := c.Open(ctx, client.Request{
-		Method: http.MethodPost, Path: imagesPath, Stream: body, Trailer: body.trailer, ContentType: "application/octet-stream",
+		Method: http.MethodPost, Path: holonv1.ImagesPath, Stream: body, Trailer: body.trailer, ContentType: "application/octet-stream",
 	})
 	if body.stalled.Load() {
 		err = c.Explain(context.DeadlineExceeded)
@@ -314,7 +314,7 @@ func upload(ctx context.Context, a *client.App, c *client.Client, source *imageS
 	}
 	lines := json.NewDecoder(answer)
 	for {
-		var line api.ImageProgress
+		var line holonv1.ImageProgress
 		if err := lines.Decode(&line); err != nil {
 			return nil, fmt.Errorf("%s broke off its answer: %w", c.Server, err)
 		}
@@ -361,7 +361,7 @@ func (b *uploadBody) Read(p []byte) (int, error) {
 	}
 	switch {
 	case errors.Is(err, io.EOF):
-		b.trailer.Set(api.ImageSum, hex.EncodeToString(b.sum.Sum(nil)))
+		b.trailer.Set(holonv1.ImageSum, hex.EncodeToString(b.sum.Sum(nil)))
 	case err != nil:
 		b.failed.Store(&err)
 	}

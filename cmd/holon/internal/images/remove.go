@@ -14,12 +14,12 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/image"
 )
 
 func imageRemoveCommand(a *client.App) *cobra.Command {
-	var ask api.ImageRemoval
+	var ask holonv1.ImageRemoval
 	c := &cobra.Command{
 		Use:   "rm NAME|ID...",
 		Short: "Remove images from the nodes",
@@ -56,12 +56,12 @@ only loses its names.`,
 	return c
 }
 
-func removeImage(ctx context.Context, a *client.App, c *client.Client, ask api.ImageRemoval) error {
+func removeImage(ctx context.Context, a *client.App, c *client.Client, ask holonv1.ImageRemoval) error {
 	wait := a.StartProgress("removing %s", ask.Name)
 	query := url.Values{"name": {ask.Name}, "node": {ask.Node}, "force": {fmt.Sprint(ask.Force)}}
-	data, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: imagesPath + "/copies", Query: query})
+	data, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: holonv1.ImageCopiesPath, Query: query})
 	wait.Stop()
-	var done api.ImageRemoved
+	var done holonv1.ImageRemoved
 	if err == nil {
 		err = c.Decode(data, &done)
 	}

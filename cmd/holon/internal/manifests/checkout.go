@@ -21,7 +21,7 @@ import (
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 const checkoutObjectsMax = 2000
@@ -35,16 +35,16 @@ var neverPruned = []string{
 type checkoutRun struct {
 	app     *client.App
 	node    string
-	order   *api.GitOrder
-	earlier map[string]*api.GitObject // by their marks
-	present map[string]bool           // the marks of what the commit has
-	outcome api.GitOutcome
+	order   *holonv1.GitOrder
+	earlier map[string]*holonv1.GitObject // by their marks
+	present map[string]bool               // the marks of what the commit has
+	outcome holonv1.GitOutcome
 }
 
 // ApplyCheckout applies the manifests and Compose projects of a followed repository, and prunes what they no longer have.
 // Nothing is written unless all of them can be read, and nothing is pruned unless all of them were applied.
-func ApplyCheckout(ctx context.Context, a *client.App, node string, order *api.GitOrder) (api.GitOutcome, error) {
-	run := &checkoutRun{app: a, node: node, order: order, earlier: map[string]*api.GitObject{}, present: map[string]bool{}}
+func ApplyCheckout(ctx context.Context, a *client.App, node string, order *holonv1.GitOrder) (holonv1.GitOutcome, error) {
+	run := &checkoutRun{app: a, node: node, order: order, earlier: map[string]*holonv1.GitObject{}, present: map[string]bool{}}
 	for i := range order.Applied {
 		o := &order.Applied[i]
 		run.earlier[state.GitMark(order.SourceUID, o.Resource, o.Namespace, o.Name)] = o
@@ -206,7 +206,7 @@ func (run *checkoutRun) prune(ctx context.Context, c *client.Client) (failed err
 	return failed
 }
 
-func (run *checkoutRun) pruneOne(ctx context.Context, c *client.Client, o *api.GitObject, mark string) error {
+func (run *checkoutRun) pruneOne(ctx context.Context, c *client.Client, o *holonv1.GitObject, mark string) error {
 	r, err := c.ResourceOf(ctx, o.APIVersion, o.Kind)
 	if err != nil {
 		return err

@@ -13,21 +13,20 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 )
 
 const (
-	credentialsPath = "/apis/holon.dev/v1/credentials"
-	revocationsPath = "/apis/holon.dev/v1/revocations"
-	issuedPath      = "/apis/holon.dev/v1/issuedcredentials"
+	revocationsPath = holonv1.Path + "/revocations"
+	issuedPath      = holonv1.Path + "/issuedcredentials"
 )
 
 // kubeconfigFor makes a credential and a kubeconfig with it, one context per node that this
 // one knows the API of.
 func kubeconfigFor(ctx context.Context, c *client.Client, ask access.CredentialRequest) (config []byte, made access.Credential, err error) {
-	var status api.ClusterStatus
-	if err := c.Get(ctx, client.StatusPath, nil, &status); err != nil {
+	var status holonv1.ClusterStatus
+	if err := c.Get(ctx, holonv1.StatusPath, nil, &status); err != nil {
 		return nil, made, err
 	}
 	endpoints, current := status.Endpoints(), ""
@@ -46,7 +45,7 @@ func kubeconfigFor(ctx context.Context, c *client.Client, ask access.CredentialR
 	if err != nil {
 		return nil, made, err
 	}
-	answer, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: credentialsPath, Body: body})
+	answer, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: holonv1.CredentialsPath, Body: body})
 	if err != nil {
 		return nil, made, err
 	}
@@ -142,11 +141,11 @@ of each node, which 'holon get issuedcredentials' shows.`,
 }
 
 // readLedger asks a node for the members and for the credentials that they have issued.
-func readLedger(ctx context.Context, c *client.Client) (status api.ClusterStatus, ledger access.Ledger, err error) {
+func readLedger(ctx context.Context, c *client.Client) (status holonv1.ClusterStatus, ledger access.Ledger, err error) {
 	var list struct {
 		Items access.Ledger `json:"items"`
 	}
-	if err = c.Get(ctx, client.StatusPath, nil, &status); err == nil {
+	if err = c.Get(ctx, holonv1.StatusPath, nil, &status); err == nil {
 		err = c.Get(ctx, issuedPath, nil, &list)
 	}
 	return status, list.Items, err

@@ -18,9 +18,10 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/volume"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 )
 
@@ -30,7 +31,7 @@ type drainOptions struct {
 	dryRun  bool
 	wait    bool
 	output  string
-	move    moveChoice
+	move    volume.MoveChoice
 }
 
 func NewDrainCommand(a *client.App) *cobra.Command {
@@ -71,7 +72,7 @@ its replacement is ready.`,
 	c.Flags().DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait; the drain goes on after that; 0: no limit")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only list the pods that run on the node")
 	c.Flags().BoolVar(&o.wait, "wait", false, "wait until the timeout even if no pod can move")
-	o.move.addFlag(c)
+	o.move.AddFlag(c)
 	term.AddOutputFlag(c, &o.output, "json", "yaml")
 	return c
 }
@@ -82,7 +83,7 @@ type drainReport struct {
 	Moved []drainMove `json:"moved"`
 	Left  []drainLeft `json:"left"`
 	// Volumes are the moves of --move-volumes.
-	Volumes []api.VolumeMove `json:"volumes,omitempty"`
+	Volumes []holonv1.VolumeMove `json:"volumes,omitempty"`
 }
 
 type drainMove struct {
@@ -111,7 +112,7 @@ func drainNodes(ctx context.Context, a *client.App, args []string, o drainOption
 	if len(missing) > 0 {
 		return cli.ReportMissing(a, missing)
 	}
-	volumes, err := o.move.claims(ctx, a, c, found[0].Object.GetName(), !o.dryRun && o.output == "")
+	volumes, err := o.move.Claims(ctx, a, c, found[0].Object.GetName(), !o.dryRun && o.output == "")
 	if err != nil {
 		return err
 	}
@@ -125,7 +126,7 @@ func drainNodes(ctx context.Context, a *client.App, args []string, o drainOption
 	if o.dryRun {
 		d.progress.Stop()
 		if len(volumes) > 0 {
-			d.say("%s has the data of %s (dry run)", d.report.Node, claimsText(volumes))
+			d.say("%s has the data of %s (dry run)", d.report.Node, volume.ClaimsText(volumes))
 		}
 		return d.finish(ctx, c, "")
 	}
@@ -160,15 +161,15 @@ func (d *drain) cordon(ctx context.Context, c *client.Client, node client.Item) 
 	return nil
 }
 
-func (d *drain) moveVolumes(ctx context.Context, c *client.Client, volumes []api.VolumeInfo) error {
+func (d *drain) moveVolumes(ctx context.Context, c *client.Client, volumes []holonv1.VolumeInfo) error {
 	if len(volumes) == 0 {
 		return nil
 	}
 	d.progress.Stop() // moves show their own
 	defer func() { d.progress = d.a.StartProgress("waiting for the pods on %s", d.report.Node) }()
-	return moveAll(ctx, d.a, c, volumes, func(m api.VolumeMove) {
+	return volume.MoveAll(ctx, d.a, c, volumes, func(m holonv1.VolumeMove) {
 		d.report.Volumes = append(d.report.Volumes, m)
-		d.say("%s", movedText(m))
+		d.say("%s", volume.MovedText(m))
 	})
 }
 
@@ -231,8 +232,8 @@ func (d *drain) finish(ctx context.Context, c *client.Client, gaveUp string) err
 // warnOfCopies names the copies that stay on the node, since a drain is mostly followed by switching it off.
 func (d *drain) warnOfCopies(ctx context.Context, c *client.Client) {
 	list, _ := c.Volumes(ctx) // not every user who may drain may list them
-	if copies := inState(&list, d.report.Node, core.VolumeCopy); len(copies) > 0 {
-		d.a.Warn(fmt.Sprintf("%s keeps its copy of %s; while it is off, there is one copy fewer", d.report.Node, claimsText(copies)))
+	if copies := volume.InState(&list, d.report.Node, core.VolumeCopy); len(copies) > 0 {
+		d.a.Warn(fmt.Sprintf("%s keeps its copy of %s; while it is off, there is one copy fewer", d.report.Node, volume.ClaimsText(copies)))
 	}
 }
 

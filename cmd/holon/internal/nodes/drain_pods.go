@@ -16,7 +16,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 var podsPath = client.MustResource("pods").Path("", "")
@@ -185,12 +185,12 @@ func noneHasAPlace(ctx context.Context, c *client.Client, pods []drainPod) bool 
 }
 
 // slotOf is what the node says of a pod's slot, or else of its workload.
-func slotOf(ctx context.Context, c *client.Client, p drainPod) (api.WhySlot, error) {
+func slotOf(ctx context.Context, c *client.Client, p drainPod) (holonv1.WhySlot, error) {
 	why, err := cli.AskWhy(ctx, c, client.MustResource("pods"), p.namespace, p.name)
 	for _, s := range why.Slots {
 		if fmt.Sprint(p.workload(), s.Index) == p.slot && len(s.Reasons) > 0 {
 			return s, nil
 		}
 	}
-	return api.WhySlot{Reasons: why.Reasons}, err
+	return holonv1.WhySlot{Reasons: why.Reasons}, err
 }

@@ -12,11 +12,11 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/volume"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
-
-const evictPath = client.GroupPath + "/evict"
 
 func newEvictCommand(a *client.App) *cobra.Command {
 	var yes, rotate bool
@@ -54,11 +54,11 @@ terminal you are asked to confirm.`,
 			if err := term.Args(1, 1, "the name of a node")(cmd, args); err != nil {
 				return err
 			}
-			return evict(a, cmd, args[0], api.MemberEviction{}, yes, "evicted")
+			return evict(a, cmd, args[0], holonv1.MemberEviction{}, yes, "evicted")
 		},
 	}
 	c.Flags().BoolVar(&rotate, "rotate", false, "also replace the keys that are on its disk, as after a theft")
-	addYesFlag(c, &yes)
+	cli.AddYesFlag(c, &yes)
 	return c
 }
 
@@ -85,20 +85,20 @@ terminal you are asked to confirm.`,
 			if force {
 				a.Warn(fmt.Sprintf("if %s is still running somewhere, both sides may move pods, and replicas may run twice", args[0]))
 			}
-			return evict(a, cmd, args[0], api.MemberEviction{Gone: true, Force: force}, yes, "forgotten")
+			return evict(a, cmd, args[0], holonv1.MemberEviction{Gone: true, Force: force}, yes, "forgotten")
 		},
 	}
 	c.Flags().BoolVar(&force, "force", false, "remove it even if too few nodes are left to agree")
-	addYesFlag(c, &yes)
+	cli.AddYesFlag(c, &yes)
 	return c
 }
 
-func evict(a *client.App, cmd *cobra.Command, name string, e api.MemberEviction, yes bool, did string) error {
+func evict(a *client.App, cmd *cobra.Command, name string, e holonv1.MemberEviction, yes bool, did string) error {
 	c, err := a.Connect()
 	if err != nil {
 		return err
 	}
-	if err := agreedToPart(cmd.Context(), a, c, name, yes); err != nil {
+	if err := volume.AgreedToPart(cmd.Context(), a, c, name, yes); err != nil {
 		return err
 	}
 	if err := agreedToRevoke(cmd.Context(), a, c, name, yes); err != nil {
@@ -108,7 +108,7 @@ func evict(a *client.App, cmd *cobra.Command, name string, e api.MemberEviction,
 	if err != nil {
 		return err
 	}
-	answer, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: evictPath + "/" + url.PathEscape(name), Body: body})
+	answer, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: holonv1.EvictPath + "/" + url.PathEscape(name), Body: body})
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("%s is not a known member; 'holon status' lists the members", name)
 	}
@@ -118,7 +118,7 @@ func evict(a *client.App, cmd *cobra.Command, name string, e api.MemberEviction,
 	if _, err := fmt.Fprintf(a.Out, "node/%s %s\n", name, did); err != nil {
 		return err
 	}
-	var evicted api.MemberEvicted
+	var evicted holonv1.MemberEvicted
 	if err := c.Decode(answer, &evicted); err != nil {
 		return err
 	}
@@ -129,8 +129,8 @@ func evict(a *client.App, cmd *cobra.Command, name string, e api.MemberEviction,
 
 // warnOpenTokens names what a machine may still join with: one that was evicted may have it.
 func warnOpenTokens(ctx context.Context, a *client.App, c *client.Client) {
-	var tokens api.TokenList
-	if err := c.Get(ctx, client.TokensPath, nil, &tokens); err != nil {
+	var tokens holonv1.TokenList
+	if err := c.Get(ctx, holonv1.TokensPath, nil, &tokens); err != nil {
 		a.Warn(fmt.Sprintf("cannot list the join tokens: %s; anyone with a valid one can still join, see 'holon token ls'",
 			client.ErrorText(err)))
 		return

@@ -8,7 +8,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 const revokeUnlisted = "'holon credential revoke --unlisted'"
@@ -31,7 +31,7 @@ func agreedToRevoke(ctx context.Context, a *client.App, c *client.Client, member
 const unlistedWords = "the copies of other nodes' kubeconfigs that were made before their last start on an earlier version"
 
 // tellCredentials says what an eviction has done to a member's credentials, and what it could not do.
-func tellCredentials(a *client.App, member string, e *api.EvictedCredentials) {
+func tellCredentials(a *client.App, member string, e *holonv1.EvictedCredentials) {
 	for _, warning := range credentialWarnings(member, e) {
 		a.Warn(warning)
 	}
@@ -47,7 +47,7 @@ func tellCredentials(a *client.App, member string, e *api.EvictedCredentials) {
 		"with it they can make new credentials with full access. If the machine was stolen, run 'holon node evict %[1]s --rotate' on a member", member))
 }
 
-func credentialWarnings(member string, e *api.EvictedCredentials) (say []string) {
+func credentialWarnings(member string, e *holonv1.EvictedCredentials) (say []string) {
 	switch {
 	case e == nil:
 		return []string{fmt.Sprintf("the kubeconfig of %s still works, because the node that was asked runs an earlier version; "+

@@ -13,7 +13,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/daemon"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/p2p/cert"
 	"holon/p2p/libp2p"
 	"holon/p2p/pairing"
@@ -57,8 +57,8 @@ code that you have read on a machine of your own.`,
 
 // acceptCode creates a token only for a machine that has proven that it shows the code.
 func acceptCode(ctx context.Context, a *client.App, c *client.Client, code pairing.Code) error {
-	var status api.ClusterStatus
-	if err := c.Get(ctx, client.StatusPath, nil, &status); err != nil {
+	var status holonv1.ClusterStatus
+	if err := c.Get(ctx, holonv1.StatusPath, nil, &status); err != nil {
 		return err
 	}
 	progress := a.StartProgress("looking for the machine with this code")
@@ -89,7 +89,7 @@ func acceptCode(ctx context.Context, a *client.App, c *client.Client, code pairi
 		err = awaitMember(ctx, c, string(cert.PeerIDOf(machine.Key)))
 	}
 	if err != nil {
-		revoke := client.Request{Method: http.MethodDelete, Path: client.TokensPath + "/" + token.Info.ID}
+		revoke := client.Request{Method: http.MethodDelete, Path: holonv1.TokensPath + "/" + token.Info.ID}
 		_, _ = c.Do(context.WithoutCancel(ctx), revoke) // it is about to expire anyway
 		return fmt.Errorf("%s was accepted, but has not joined (%s); see what 'holon join' says there", machine.Name, client.ErrorText(err))
 	}
@@ -100,11 +100,11 @@ func acceptCode(ctx context.Context, a *client.App, c *client.Client, code pairi
 
 func awaitMember(ctx context.Context, c *client.Client, peer string) error {
 	for range admissionTimeout / admissionInterval {
-		var status api.ClusterStatus
-		if err := c.Get(ctx, client.StatusPath, nil, &status); err != nil {
+		var status holonv1.ClusterStatus
+		if err := c.Get(ctx, holonv1.StatusPath, nil, &status); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(status.Members, func(m api.MemberInfo) bool { return m.Peer == peer && !m.ShutOut }) {
+		if slices.ContainsFunc(status.Members, func(m holonv1.MemberInfo) bool { return m.Peer == peer && !m.ShutOut }) {
 			return nil
 		}
 		time.Sleep(admissionInterval)

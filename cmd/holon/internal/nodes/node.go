@@ -1,5 +1,5 @@
 // Package nodes has the verbs that add, empty and remove nodes, and those for their
-// credentials and volumes.
+// credentials.
 package nodes
 
 import (
@@ -16,21 +16,17 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/daemon"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/volume"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
-	"holon/node/api"
 	"holon/node/api/access"
-)
-
-const (
-	drainPath = client.GroupPath + "/drain"
-	leavePath = client.GroupPath + "/leave"
+	"holon/node/api/holonv1"
 )
 
 // leaveOptions are the flags of node leave.
 type leaveOptions struct {
 	yes  bool
-	move moveChoice
+	move volume.MoveChoice
 }
 
 func NewNodeCommand(a *client.App) *cobra.Command {
@@ -61,8 +57,8 @@ the machine can join any cluster.`,
 			return err
 		},
 	}
-	addYesFlag(leave, &o.yes)
-	o.move.addFlag(leave)
+	cli.AddYesFlag(leave, &o.yes)
+	o.move.AddFlag(leave)
 	where.AddFlags(leave)
 	return term.GroupCommand("node", "Remove a node from the cluster, or change its runtime", "",
 		"  holon node leave\n  holon node evict n3\n  holon node forget n3 --force\n  holon node runtime process",
@@ -98,17 +94,17 @@ func leave(ctx context.Context, a *client.App, where daemon.Where, o leaveOption
 }
 
 func askToLeave(ctx context.Context, a *client.App, c *client.Client, o leaveOptions) error {
-	volumes, err := o.move.claims(ctx, a, c, "", !o.yes)
+	volumes, err := o.move.Claims(ctx, a, c, "", !o.yes)
 	if err == nil {
-		err = moveAll(ctx, a, c, volumes, func(m api.VolumeMove) { term.Fprintf(a.Out, "%s\n", movedText(m)) })
+		err = volume.MoveAll(ctx, a, c, volumes, func(m holonv1.VolumeMove) { term.Fprintf(a.Out, "%s\n", volume.MovedText(m)) })
 	}
 	if err != nil {
 		return fmt.Errorf("the node is still a member: %w", err)
 	}
-	if err := agreedToPart(ctx, a, c, "", o.yes); err != nil {
+	if err := volume.AgreedToPart(ctx, a, c, "", o.yes); err != nil {
 		return err
 	}
-	return cli.FollowProgress(ctx, a, c, leavePath)
+	return cli.FollowProgress(ctx, a, c, holonv1.LeavePath)
 }
 
 // leaveHere returns once the data directory is free for the next `holon up`.
@@ -122,7 +118,7 @@ func leaveHere(ctx context.Context, a *client.App, n *daemon.LocalNode, o leaveO
 		}
 		return n.StopService() // at the next boot it would create a cluster
 	}
-	if o.move.yes {
+	if o.move.Yes {
 		return fmt.Errorf("%s is not running, so its volumes cannot move; start it with 'holon up' first", n.Name)
 	}
 	if !o.yes && term.IsTerminal(a.In) {
@@ -193,7 +189,7 @@ func down(ctx context.Context, a *client.App, n *daemon.LocalNode) error {
 		defer a.StartProgress("stopping the pods of %s", n.Name).Stop()
 		return n.StopPods(ctx)
 	}
-	if err := cli.FollowProgress(ctx, a, a.SocketClient(n.Socket()), drainPath); err != nil {
+	if err := cli.FollowProgress(ctx, a, a.SocketClient(n.Socket()), holonv1.DrainPath); err != nil {
 		return fmt.Errorf("the node could not be drained, so it keeps running: %w", err)
 	}
 	return terminate(ctx, n.Daemon)

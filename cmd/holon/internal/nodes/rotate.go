@@ -16,16 +16,16 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/volume"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 	"holon/p2p"
 	"holon/p2p/cert"
 )
 
 const (
-	rotationPath = client.GroupPath + "/rotation"
 	// restartTimeout is how long the node that led a rotation may take to be back and to reach the others.
 	restartTimeout  = 3 * time.Minute
 	restartInterval = 250 * time.Millisecond
@@ -33,13 +33,13 @@ const (
 
 // rotation is the plan for `node evict --rotate`: which nodes are evicted and which are kept.
 type rotation struct {
-	evict   []api.MemberInfo
-	keep    []api.RotationMember
+	evict   []holonv1.MemberInfo
+	keep    []holonv1.RotationMember
 	shutOut []string
 }
 
 // planRotation sorts the members, or says why the keys cannot be rotated.
-func planRotation(status *api.ClusterStatus, plan api.RotationPlan, names []string) (r rotation, err error) {
+func planRotation(status *holonv1.ClusterStatus, plan holonv1.RotationPlan, names []string) (r rotation, err error) {
 	for _, name := range names {
 		m := status.Member(name)
 		_, notPeer := cert.PublicKeyOf(p2p.PeerID(name))
@@ -54,10 +54,10 @@ func planRotation(status *api.ClusterStatus, plan api.RotationPlan, names []stri
 	var old []string
 	for _, m := range plan.Members {
 		switch {
-		case slices.ContainsFunc(r.evict, func(e api.MemberInfo) bool { return e.Peer == m.Peer }):
-		case m.Fate == api.GetsKeys:
+		case slices.ContainsFunc(r.evict, func(e holonv1.MemberInfo) bool { return e.Peer == m.Peer }):
+		case m.Fate == holonv1.GetsKeys:
 			r.keep = append(r.keep, m)
-		case m.Fate == api.TooOld:
+		case m.Fate == holonv1.TooOld:
 			old = append(old, m.Name)
 		default:
 			r.shutOut = append(r.shutOut, m.Name)
@@ -76,8 +76,8 @@ func evictAndRotate(ctx context.Context, a *client.App, names []string, yes bool
 	if err != nil {
 		return err
 	}
-	var plan api.RotationPlan
-	if err := c.Get(ctx, rotationPath, nil, &plan); err != nil {
+	var plan holonv1.RotationPlan
+	if err := c.Get(ctx, holonv1.RotationPath, nil, &plan); err != nil {
 		return fmt.Errorf("cannot rotate the keys: %w", err)
 	}
 	status, ledger, err := readLedger(ctx, c)
@@ -89,7 +89,7 @@ func evictAndRotate(ctx context.Context, a *client.App, names []string, yes bool
 		return err
 	}
 	for _, name := range names {
-		if err := agreedToPart(ctx, a, c, name, true); err != nil {
+		if err := volume.AgreedToPart(ctx, a, c, name, true); err != nil {
 			return err
 		}
 	}
@@ -158,14 +158,14 @@ func usesAPI(p *corev1.Pod) bool {
 }
 
 // carryOut returns the members as they are once all that answer run with the same new key.
-func (r rotation) carryOut(ctx context.Context, a *client.App, c *client.Client, oldKey string) (plan api.RotationPlan, err error) {
+func (r rotation) carryOut(ctx context.Context, a *client.App, c *client.Client, oldKey string) (plan holonv1.RotationPlan, err error) {
 	for _, m := range r.evict {
-		if _, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: evictPath + "/" + url.PathEscape(m.Peer), Body: []byte("{}")}); err != nil {
+		if _, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: holonv1.EvictPath + "/" + url.PathEscape(m.Peer), Body: []byte("{}")}); err != nil {
 			return plan, err
 		}
 		term.Fprintf(a.Out, "node/%s evicted\n", m.Name)
 	}
-	var ask api.RotationRequest
+	var ask holonv1.RotationRequest
 	for _, m := range r.keep {
 		ask.Keep = append(ask.Keep, m.Peer)
 	}
@@ -173,12 +173,12 @@ func (r rotation) carryOut(ctx context.Context, a *client.App, c *client.Client,
 	if err != nil {
 		return plan, err
 	}
-	if err := cli.FollowRequest(ctx, a, c, client.Request{Method: http.MethodPost, Path: rotationPath, Body: body}); err != nil {
+	if err := cli.FollowRequest(ctx, a, c, client.Request{Method: http.MethodPost, Path: holonv1.RotationPath, Body: body}); err != nil {
 		return plan, err
 	}
 	for until := time.Now().Add(restartTimeout); ; time.Sleep(restartInterval) {
-		plan = api.RotationPlan{}
-		if err = c.Get(ctx, rotationPath, nil, &plan); err == nil {
+		plan = holonv1.RotationPlan{}
+		if err = c.Get(ctx, holonv1.RotationPath, nil, &plan); err == nil {
 			err = unfinished(plan, oldKey)
 		}
 		if err == nil || ctx.Err() != nil || time.Now().After(until) {
@@ -188,7 +188,7 @@ func (r rotation) carryOut(ctx context.Context, a *client.App, c *client.Client,
 }
 
 // unfinished says who is not known to have changed over.
-func unfinished(plan api.RotationPlan, oldKey string) error {
+func unfinished(plan holonv1.RotationPlan, oldKey string) error {
 	for _, m := range plan.Members {
 		switch {
 		case m.Self && m.Key == oldKey:
@@ -204,7 +204,7 @@ func unfinished(plan api.RotationPlan, oldKey string) error {
 }
 
 // conclude says what is left for the user to do.
-func (r rotation) conclude(ctx context.Context, a *client.App, c *client.Client, plan api.RotationPlan) {
+func (r rotation) conclude(ctx context.Context, a *client.App, c *client.Client, plan holonv1.RotationPlan) {
 	term.Fprintf(a.Out, "keys rotated: nothing on the disk of %s opens the cluster any more\n", r.evicted())
 	term.Fprintf(a.Err, "The thief can read every object as it was, and the volumes, images and logs on the stolen disk. What is left to do:\n"+
 		"  Replace each kubeconfig with the output of 'holon kubeconfig'.\n")

@@ -5,16 +5,16 @@ import (
 	"strings"
 	"testing"
 
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 func TestPlanRotation(t *testing.T) {
-	status := &api.ClusterStatus{Peer: "p1"}
-	var plan api.RotationPlan
-	for i, fate := range []api.RotationFate{api.GetsKeys, api.GetsKeys, api.IsShutOut, api.TooOld} {
+	status := &holonv1.ClusterStatus{Peer: "p1"}
+	var plan holonv1.RotationPlan
+	for i, fate := range []holonv1.RotationFate{holonv1.GetsKeys, holonv1.GetsKeys, holonv1.IsShutOut, holonv1.TooOld} {
 		name, peer := fmt.Sprint("n", i+1), fmt.Sprint("p", i+1)
-		status.Members = append(status.Members, api.MemberInfo{Name: name, Peer: peer, State: "alive"})
-		plan.Members = append(plan.Members, api.RotationMember{Name: name, Peer: peer, Fate: fate})
+		status.Members = append(status.Members, holonv1.MemberInfo{Name: name, Peer: peer, State: "alive"})
+		plan.Members = append(plan.Members, holonv1.RotationMember{Name: name, Peer: peer, Fate: fate})
 	}
 	for names, want := range map[string]string{
 		"n4": "keep 2, shut out [n3]", "n2 p4": "keep 1, shut out [n3]", "n3 n4": "keep 2, shut out []",
@@ -32,10 +32,10 @@ func TestPlanRotation(t *testing.T) {
 }
 
 func TestARotationEndsWhenAllAgree(t *testing.T) {
-	for want, m := range map[string]api.RotationMember{
+	for want, m := range map[string]holonv1.RotationMember{
 		"<nil>": {Barred: true}, "has not restarted": {Self: true, Key: "old"}, "does not answer": {}, "other keys": {Key: "a rival's"},
 	} {
-		plan := api.RotationPlan{Key: "new", Members: []api.RotationMember{{Key: "new"}, m}}
+		plan := holonv1.RotationPlan{Key: "new", Members: []holonv1.RotationMember{{Key: "new"}, m}}
 		if err := unfinished(plan, "old"); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%+v: %v, want %s", m, err, want)
 		}

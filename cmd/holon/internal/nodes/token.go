@@ -12,7 +12,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/p2p/cert"
 )
 
@@ -79,8 +79,8 @@ func tokenListCommand(a *client.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var list api.TokenList
-			if err := c.Get(cmd.Context(), client.TokensPath, nil, &list); err != nil {
+			var list holonv1.TokenList
+			if err := c.Get(cmd.Context(), holonv1.TokensPath, nil, &list); err != nil {
 				return err
 			}
 			tokens := list.Items
@@ -123,7 +123,7 @@ func tokenRevokeCommand(a *client.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, err = c.Do(cmd.Context(), client.Request{Method: http.MethodDelete, Path: client.TokensPath + "/" + url.PathEscape(id)})
+			_, err = c.Do(cmd.Context(), client.Request{Method: http.MethodDelete, Path: holonv1.TokensPath + "/" + url.PathEscape(id)})
 			if err != nil {
 				return err
 			}

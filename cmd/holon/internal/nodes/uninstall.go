@@ -15,7 +15,7 @@ import (
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 func NewUninstallCommand(a *client.App) *cobra.Command {
@@ -59,7 +59,7 @@ in Podman and the directories of hostPath volumes are not touched.`,
 		},
 	}
 	where.AddFlags(c)
-	addYesFlag(c, &yes)
+	cli.AddYesFlag(c, &yes)
 	c.Flags().BoolVar(&keepData, "keep-data", false, "keep the data directory, and with it the membership and the volumes")
 	return c
 }
@@ -89,8 +89,8 @@ func agreedToDelete(ctx context.Context, a *client.App, n *daemon.LocalNode, yes
 	if copies := n.Snapshots(); copies > 0 {
 		lost = append(lost, term.Plural(copies, "snapshot"))
 	}
-	var known api.VolumeList
-	_ = askOwnNode(ctx, a, n, volumesPath, &known) // only a running node knows the names of the claims
+	var known holonv1.VolumeList
+	_ = askOwnNode(ctx, a, n, holonv1.VolumesPath, &known) // only a running node knows the names of the claims
 	for _, v := range volumes {
 		what := "volume " + v.Name
 		for _, k := range known.Items {
@@ -139,12 +139,12 @@ func uninstall(ctx context.Context, a *client.App, n *daemon.LocalNode, keepData
 
 // handOver has a running node move its pods and, unless it stays a member, leave. It reports whether another member saw that.
 func handOver(ctx context.Context, a *client.App, n *daemon.LocalNode, stay bool) bool {
-	path := leavePath
+	path := holonv1.LeavePath
 	if stay {
-		path = drainPath
+		path = holonv1.DrainPath
 	}
-	var status api.ClusterStatus
-	err := askOwnNode(ctx, a, n, client.StatusPath, &status)
+	var status holonv1.ClusterStatus
+	err := askOwnNode(ctx, a, n, holonv1.StatusPath, &status)
 	if err == nil {
 		err = cli.FollowProgress(ctx, a, a.SocketClient(n.Socket()), path)
 	}
@@ -155,7 +155,7 @@ func handOver(ctx context.Context, a *client.App, n *daemon.LocalNode, stay bool
 		a.Warn("the node did not hand over its pods: " + client.ErrorText(err))
 		return false
 	}
-	return slices.ContainsFunc(status.Members, func(m api.MemberInfo) bool { return m.Name != n.Name && m.State == "alive" })
+	return slices.ContainsFunc(status.Members, func(m holonv1.MemberInfo) bool { return m.Name != n.Name && m.State == "alive" })
 }
 
 func removeNode(ctx context.Context, a *client.App, n *daemon.LocalNode, keepData bool) error {

@@ -13,18 +13,14 @@ import (
 	"os"
 	"strings"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
 	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
-
-// Path is where the routes about places of backups are.
-const Path = client.GroupPath + "/backups"
 
 // secretBytesMax bounds a file with a password, a key or certificates.
 const secretBytesMax = 256 << 10
@@ -80,12 +76,12 @@ func AddFlags(c *cobra.Command) *Flags {
 
 // Open is all that a command needs which reads backups: it asks a terminal for what the flags and the
 // environment lack, including the password.
-func (f *Flags) Open(ctx context.Context, a *client.App, c *client.Client, url string) (api.BackupAccess, error) {
+func (f *Flags) Open(ctx context.Context, a *client.App, c *client.Client, url string) (holonv1.BackupAccess, error) {
 	place, err := Locate(ctx, c, url)
 	if err != nil {
-		return api.BackupAccess{}, err
+		return holonv1.BackupAccess{}, err
 	}
-	access, err := f.Access(ctx, a, place, api.BackupAccess{})
+	access, err := f.Access(ctx, a, place, holonv1.BackupAccess{})
 	if err != nil {
 		return access, err
 	}
@@ -94,14 +90,14 @@ func (f *Flags) Open(ctx context.Context, a *client.App, c *client.Client, url s
 }
 
 // Locate has the node read a URL, and ask an SFTP server for its host key.
-func Locate(ctx context.Context, c *client.Client, url string) (place api.BackupPlace, err error) {
-	err = Post(ctx, c, "locate", api.BackupAccess{URL: url}, &place)
+func Locate(ctx context.Context, c *client.Client, url string) (place holonv1.BackupPlace, err error) {
+	err = Post(ctx, c, holonv1.LocateBackupsPath, holonv1.BackupAccess{URL: url}, &place)
 	return place, err
 }
 
-// Post sends a request to one of the routes under Path.
-func Post(ctx context.Context, c *client.Client, route string, request, answer any) error {
-	err := c.Post(ctx, Path+"/"+route, request, answer)
+// Post sends a request to one of the routes of backups.
+func Post(ctx context.Context, c *client.Client, path string, request, answer any) error {
+	err := c.Post(ctx, path, request, answer)
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("%s runs a version of holon without backups; update it", c.Server)
 	}
@@ -110,9 +106,9 @@ func Post(ctx context.Context, c *client.Client, route string, request, answer a
 
 // Access lays what the user gave over what is stored. It sees to the credentials and the host key, but
 // leaves it to the caller if there is no password.
-func (f *Flags) Access(ctx context.Context, a *client.App, place api.BackupPlace, stored api.BackupAccess) (api.BackupAccess, error) {
+func (f *Flags) Access(ctx context.Context, a *client.App, place holonv1.BackupPlace, stored holonv1.BackupAccess) (holonv1.BackupAccess, error) {
 	scheme, _, _ := strings.Cut(place.URL, ":")
-	access := api.BackupAccess{URL: place.URL, Secret: map[string][]byte{}}
+	access := holonv1.BackupAccess{URL: place.URL, Secret: map[string][]byte{}}
 	given, err := f.read(a.In, scheme)
 	if err != nil {
 		return access, err
@@ -206,7 +202,7 @@ func ask(ctx context.Context, a *client.App, secret map[string][]byte, key, prom
 }
 
 // pin decides on the host key. A server that is new is trusted as ssh trusts it; one whose key has changed is not.
-func (f *Flags) pin(ctx context.Context, a *client.App, place api.BackupPlace, pinned string) (string, error) {
+func (f *Flags) pin(ctx context.Context, a *client.App, place holonv1.BackupPlace, pinned string) (string, error) {
 	switch words := strings.Fields(f.hostKey); {
 	case f.hostKey == place.Fingerprint:
 		return place.HostKey, nil

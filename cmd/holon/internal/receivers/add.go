@@ -22,7 +22,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // fileBytesMax is what a node accepts for each value of the Secret.
@@ -107,7 +107,7 @@ func (s *setup) run(ctx context.Context, kind, address string) error {
 		return err
 	}
 	if !s.noTest {
-		if err := test(ctx, s.app, c, r, api.ReceiverTest{Spec: r.Spec, Secret: secret}); err != nil {
+		if err := test(ctx, s.app, c, r, holonv1.ReceiverTest{Spec: r.Spec, Secret: secret}); err != nil {
 			return err
 		}
 	}

@@ -20,12 +20,11 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 const (
-	receiversPath = client.GroupPath + "/receivers"
-	testPath      = client.GroupPath + "/notifications/test"
+	receiversPath = holonv1.Path + "/receivers"
 	secretsPath   = "/api/v1/namespaces/" + metav1.NamespaceSystem + "/secrets"
 )
 
@@ -187,22 +186,22 @@ func newTestCommand(a *client.App) *cobra.Command {
 			}
 			for i := range chosen {
 				r := &chosen[i]
-				err = errors.Join(err, test(cmd.Context(), a, c, r, api.ReceiverTest{Name: r.Name}))
+				err = errors.Join(err, test(cmd.Context(), a, c, r, holonv1.ReceiverTest{Name: r.Name}))
 			}
 			return err
 		},
 	}
 }
 
-func test(ctx context.Context, a *client.App, c *client.Client, r *state.Receiver, request api.ReceiverTest) error {
+func test(ctx context.Context, a *client.App, c *client.Client, r *state.Receiver, request holonv1.ReceiverTest) error {
 	what := "a test message"
 	if r.Spec.Type == state.ReceiverHeartbeat {
 		what = "a heartbeat"
 	}
 	progress := a.StartProgress("sending %s to %s", what, r.Name)
-	answer, err := send(ctx, c, client.Request{Method: http.MethodPost, Path: testPath}, request)
+	answer, err := send(ctx, c, client.Request{Method: http.MethodPost, Path: holonv1.TestReceiverPath}, request)
 	progress.Stop()
-	var result api.ReceiverTested
+	var result holonv1.ReceiverTested
 	if err == nil {
 		err = c.Decode(answer, &result)
 	}

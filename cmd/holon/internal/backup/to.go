@@ -1,4 +1,4 @@
-package backups
+package backup
 
 import (
 	"bytes"
@@ -24,7 +24,7 @@ import (
 	"holon/cmd/holon/internal/offsite"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // periods are the fields of a Retention, with their defaults.
@@ -100,7 +100,7 @@ func (s *setup) run(ctx context.Context, c *client.Client, typed string) error {
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	access, err := s.credentials.Access(ctx, s.app, place, api.BackupAccess{HostKey: t.Spec.HostKey, Secret: secret.Data})
+	access, err := s.credentials.Access(ctx, s.app, place, holonv1.BackupAccess{HostKey: t.Spec.HostKey, Secret: secret.Data})
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (s *setup) run(ctx context.Context, c *client.Client, typed string) error {
 }
 
 // target is the one that has the URL, or else a new one, with the settings of the flags.
-func (s *setup) target(all []state.BackupTarget, place api.BackupPlace) (*state.BackupTarget, error) {
+func (s *setup) target(all []state.BackupTarget, place holonv1.BackupPlace) (*state.BackupTarget, error) {
 	if at := slices.IndexFunc(all, func(t state.BackupTarget) bool { return t.Spec.URL == place.URL }); at >= 0 {
 		t := &all[at]
 		if s.name != "" && s.name != t.Name {
@@ -179,17 +179,17 @@ var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 // nameLengthMax keeps a target's name short: it may get a number, and VolumeSnapshot names contain it and a claim's name.
 const nameLengthMax = 30
 
-func nameOf(place api.BackupPlace) string {
+func nameOf(place holonv1.BackupPlace) string {
 	name := notInNames.ReplaceAllString(strings.ToLower(place.Name), "-")
 	return cmp.Or(strings.Trim(name[:min(len(name), nameLengthMax)], "-"), "backups")
 }
 
 // probe has the node try the place. A stored password gives way only to one that opens the backups there.
-func (s *setup) probe(ctx context.Context, c *client.Client, access api.BackupAccess, stored []byte, made bool) error {
+func (s *setup) probe(ctx context.Context, c *client.Client, access holonv1.BackupAccess, stored []byte, made bool) error {
 	progress := s.app.StartProgress("trying %s", access.URL)
 	defer progress.Stop()
-	var found api.BackupProbe
-	if err := offsite.Post(ctx, c, "probe", access, &found); err != nil {
+	var found holonv1.BackupProbe
+	if err := offsite.Post(ctx, c, holonv1.ProbeBackupsPath, access, &found); err != nil {
 		return err
 	}
 	given := len(stored) > 0 && !bytes.Equal(stored, access.Secret[state.BackupPassword])

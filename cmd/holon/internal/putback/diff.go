@@ -1,4 +1,4 @@
-package snapshot
+package putback
 
 import (
 	"encoding/json"
@@ -9,8 +9,8 @@ import (
 	"strconv"
 )
 
-// fieldChange is one field that differs between two objects.
-type fieldChange struct {
+// FieldChange is one field that differs between two objects.
+type FieldChange struct {
 	path     string // .spec.template.spec.containers[0].image
 	old, new any    // nil: not there
 }
@@ -18,8 +18,8 @@ type fieldChange struct {
 // maxValueShown is how much of a value a change shows.
 const maxValueShown = 60
 
-// text says what changes; values are shown if they may be.
-func (f fieldChange) text(values bool) string {
+// Text says what changes; values are shown if they may be.
+func (f FieldChange) Text(values bool) string {
 	switch {
 	case !values:
 		return f.path
@@ -45,9 +45,9 @@ func shownValue(v any) string {
 // diff lists the fields in which two values of JSON differ, in the order of
 // their names. Lists of one length are compared item by item. A field that is not
 // there is as good as an empty object.
-func diff(old, new any) []fieldChange { return appendDiff(nil, "", old, new) }
+func diff(old, new any) []FieldChange { return appendDiff(nil, "", old, new) }
 
-func appendDiff(out []fieldChange, path string, old, new any) []fieldChange {
+func appendDiff(out []FieldChange, path string, old, new any) []FieldChange {
 	a, aMap := old.(map[string]any)
 	b, bMap := new.(map[string]any)
 	x, xList := old.([]any)
@@ -71,7 +71,7 @@ func appendDiff(out []fieldChange, path string, old, new any) []fieldChange {
 	case reflect.DeepEqual(old, new):
 		return out
 	}
-	return append(out, fieldChange{path, old, new})
+	return append(out, FieldChange{path, old, new})
 }
 
 // quotedName sets off a name that is no plain word, as that of a label.

@@ -1,4 +1,4 @@
-package snapshot
+package backup
 
 import (
 	"context"
@@ -14,8 +14,11 @@ import (
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
+
+// fillPollInterval is the pace at which a restore looks at its volumes.
+const fillPollInterval = 300 * time.Millisecond
 
 const (
 	// podlessFor is how long a claim may be without a pod before nobody is taken to want it, and stuckFor how
@@ -29,7 +32,7 @@ const (
 // filling is a claim that the nodes fill from a backup.
 type filling struct {
 	namespace, name string
-	from            *api.RestorePoint
+	from            *holonv1.RestorePoint
 	inPlace         bool
 	earlier         bool // an earlier command began it, if anything did
 
@@ -56,19 +59,19 @@ func (a *app) awaitVolumes(ctx context.Context, c *client.Client, open []filling
 	defer bar.Clear()
 	var failed error
 	for len(open) > 0 {
-		var claims corev1.PersistentVolumeClaimList
+		var found corev1.PersistentVolumeClaimList
 		var pods corev1.PodList
 		namespace := open[0].namespace
 		if slices.ContainsFunc(open, func(f filling) bool { return f.namespace != namespace }) {
 			namespace = ""
 		}
-		if err := errors.Join(c.Get(ctx, claimResource.Path(namespace, ""), nil, &claims), c.Get(ctx, client.MustResource("pods").Path(namespace, ""), nil, &pods)); err != nil {
+		if err := errors.Join(c.Get(ctx, claims.Path(namespace, ""), nil, &found), c.Get(ctx, client.MustResource("pods").Path(namespace, ""), nil, &pods)); err != nil {
 			return fmt.Errorf("the nodes go on filling the volumes, see 'holon get pods': %w", client.TimeoutCause(ctx, err))
 		}
 		var still []filling
 		var progress []string
 		for _, f := range open {
-			switch text, over, err := f.look(claims.Items, pods.Items, time.Now()); {
+			switch text, over, err := f.look(found.Items, pods.Items, time.Now()); {
 			case err != nil:
 				bar.Clear()
 				a.PrintError(fmt.Sprintf("%s/%s: %v", f.namespace, f.name, err))
@@ -84,7 +87,7 @@ func (a *app) awaitVolumes(ctx context.Context, c *client.Client, open []filling
 			showFilling(bar, open, progress)
 			select {
 			case <-ctx.Done(): // the next request says why
-			case <-time.After(pollInterval):
+			case <-time.After(fillPollInterval):
 			}
 		}
 	}

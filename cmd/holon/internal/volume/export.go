@@ -1,4 +1,4 @@
-package nodes
+package volume
 
 import (
 	"archive/tar"
@@ -24,18 +24,17 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 const (
-	archivesPath = volumesPath + "/archives/"
 	// archiveSilence is how long export and import wait for a node that sends nothing. Nodes give up on each other sooner.
 	archiveSilence = 3 * time.Minute
 	archiveBuffer  = 256 << 10
 	tarBlock       = 512
 )
 
-func volumeExportCommand(a *client.App) *cobra.Command {
+func exportCommand(a *client.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "export [NAMESPACE/]CLAIM [FILE]",
 		Short: "Write the files of a claim as a tar archive",
@@ -94,7 +93,7 @@ func claimArgument(c *client.Client, arg string) (string, error) {
 }
 
 func exportVolume(ctx context.Context, a *client.App, c *client.Client, claim, file string) (err error) {
-	var last api.ArchiveNote
+	var last holonv1.ArchiveNote
 	fetch := func(w io.Writer) (err error) {
 		last, err = fetchArchive(ctx, a, c, claim, w)
 		return err
@@ -118,14 +117,14 @@ func exportVolume(ctx context.Context, a *client.App, c *client.Client, claim, f
 	return err
 }
 
-func contentText(n api.ArchiveNote) string {
+func contentText(n holonv1.ArchiveNote) string {
 	return term.Plural(int(n.Entries), "file") + ", " + term.FormatBytes(n.Bytes) // directories and links count as files
 }
 
-func fetchArchive(ctx context.Context, a *client.App, c *client.Client, claim string, w io.Writer) (last api.ArchiveNote, err error) {
+func fetchArchive(ctx context.Context, a *client.App, c *client.Client, claim string, w io.Writer) (last holonv1.ArchiveNote, err error) {
 	var answer *http.Response
 	body, err := openPatiently(ctx, c, client.Request{
-		Path: archivesPath + claim, Query: url.Values{"trailer": {"1"}}, Answered: func(r *http.Response) { answer = r },
+		Path: holonv1.ArchivesPath + "/" + claim, Query: url.Values{"trailer": {"1"}}, Answered: func(r *http.Response) { answer = r },
 	})
 	if err != nil {
 		return last, err
@@ -138,7 +137,7 @@ func fetchArchive(ctx context.Context, a *client.App, c *client.Client, claim st
 		if _, err := io.Copy(io.Discard, body); err != nil { // the trailer follows the body
 			return err
 		}
-		if json.Unmarshal([]byte(answer.Trailer.Get(api.ArchiveResult)), &last) != nil || !last.Done {
+		if json.Unmarshal([]byte(answer.Trailer.Get(holonv1.ArchiveResult)), &last) != nil || !last.Done {
 			return errors.New("the node has not confirmed it")
 		}
 		return nil
@@ -149,21 +148,21 @@ func fetchArchive(ctx context.Context, a *client.App, c *client.Client, claim st
 		return last, ctx.Err()
 	case errors.As(err, new(*fs.PathError)): // of the file, not of the node
 		return last, err
-	case json.Unmarshal([]byte(answer.Trailer.Get(api.ArchiveResult)), &last) == nil && last.Error != "":
+	case json.Unmarshal([]byte(answer.Trailer.Get(holonv1.ArchiveResult)), &last) == nil && last.Error != "":
 		return last, fmt.Errorf("the archive is incomplete: %s", last.Error)
 	default:
 		return last, fmt.Errorf("the archive is incomplete: %s broke off: %w; try again", c.Server, err)
 	}
 	if len(last.Pods) > 0 && !warnedOfPods(answer) {
 		bar.Clear()
-		a.Warn(api.NotOnePointInTime(last.Pods))
+		a.Warn(holonv1.NotOnePointInTime(last.Pods))
 	}
 	return last, nil
 }
 
 // warnedOfPods reports whether pods ran at the beginning already, which the node says in a Warning header.
 func warnedOfPods(answer *http.Response) bool {
-	_, ending, _ := strings.Cut(api.NotOnePointInTime(nil), ";")
+	_, ending, _ := strings.Cut(holonv1.NotOnePointInTime(nil), ";")
 	return strings.Contains(strings.Join(answer.Header.Values("Warning"), ""), ending)
 }
 

@@ -1,4 +1,4 @@
-package nodes
+package volume
 
 import (
 	"slices"
@@ -8,11 +8,11 @@ import (
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // backupText is the BACKUP cell of a volume. A node of an earlier version says nothing about backups.
-func backupText(b *api.VolumeBackup) string {
+func backupText(b *holonv1.VolumeBackup) string {
 	if b == nil {
 		return "-"
 	}
@@ -27,15 +27,15 @@ func backupText(b *api.VolumeBackup) string {
 }
 
 // adviseBackups tells a person what to do about the BACKUP column.
-func adviseBackups(a *client.App, volumes []api.VolumeInfo) {
-	some := func(is func(*api.VolumeBackup) bool) bool {
-		return slices.ContainsFunc(volumes, func(v api.VolumeInfo) bool { return v.Backup != nil && is(v.Backup) })
+func adviseBackups(a *client.App, volumes []holonv1.VolumeInfo) {
+	some := func(is func(*holonv1.VolumeBackup) bool) bool {
+		return slices.ContainsFunc(volumes, func(v holonv1.VolumeInfo) bool { return v.Backup != nil && is(v.Backup) })
 	}
 	switch {
 	case !term.IsTerminal(a.Out):
-	case some(func(b *api.VolumeBackup) bool { return b.Message != "" }):
+	case some(func(b *holonv1.VolumeBackup) bool { return b.Message != "" }):
 		term.Fprintf(a.Err, "Some backups have failed or are overdue; 'holon backup ls' says why.\n")
-	case some(func(b *api.VolumeBackup) bool { return b.Phase == api.BackupNone }):
+	case some(func(b *holonv1.VolumeBackup) bool { return b.Phase == holonv1.BackupNone }):
 		term.Fprintf(a.Err, "No backups are being made; 'holon backup to URL' sets them up.\n")
 	}
 }

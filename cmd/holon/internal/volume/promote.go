@@ -1,4 +1,4 @@
-package nodes
+package volume
 
 import (
 	"context"
@@ -12,22 +12,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 )
 
-const promotionsPath = volumesPath + "/promotions/"
-
 type promoteOptions struct {
-	api.VolumePromotionRequest
+	holonv1.VolumePromotionRequest
 	yes     bool
 	timeout time.Duration
 	output  string
 }
 
-func volumePromoteCommand(a *client.App) *cobra.Command {
+func promoteCommand(a *client.App) *cobra.Command {
 	var o promoteOptions
 	c := &cobra.Command{
 		Use:   "promote [NAMESPACE/]CLAIM [NODE]",
@@ -62,7 +61,7 @@ While the primary works, use 'holon volume move' instead.`,
 	c.Flags().BoolVar(&o.Force, "force", false, "go on from the copy even if it may lack acknowledged writes")
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "only say what would be lost")
 	c.Flags().DurationVar(&o.timeout, "timeout", 2*time.Minute, "how long to wait until the volumes are mounted; 0: no limit")
-	addYesFlag(c, &o.yes)
+	cli.AddYesFlag(c, &o.yes)
 	term.AddOutputFlag(c, &o.output, "json", "yaml")
 	return c
 }
@@ -116,11 +115,11 @@ func promote(ctx context.Context, a *client.App, c *client.Client, claim string,
 }
 
 // planPromotion asks what would become of a claim, and of all that have to be on the same node.
-func planPromotion(ctx context.Context, a *client.App, c *client.Client, claim string, o promoteOptions) (plan []api.VolumePromotion, err error) {
-	ask := api.VolumePromotionRequest{Node: o.Node, DryRun: true}
+func planPromotion(ctx context.Context, a *client.App, c *client.Client, claim string, o promoteOptions) (plan []holonv1.VolumePromotion, err error) {
+	ask := holonv1.VolumePromotionRequest{Node: o.Node, DryRun: true}
 	for claims, i := []string{claim}, 0; i < len(claims); i++ {
-		var p api.VolumePromotion
-		switch err := post(ctx, c, promotionsPath+claims[i], ask, &p); {
+		var p holonv1.VolumePromotion
+		switch err := post(ctx, c, holonv1.PromotionsPath+"/"+claims[i], ask, &p); {
 		case err == nil:
 			plan, ask.Node = append(plan, p), p.Node
 		case i == 0:
@@ -140,7 +139,7 @@ func planPromotion(ctx context.Context, a *client.App, c *client.Client, claim s
 	return plan, nil
 }
 
-func describePromotion(w io.Writer, p api.VolumePromotion) {
+func describePromotion(w io.Writer, p holonv1.VolumePromotion) {
 	if p.Safe {
 		term.PrintWrapped(w, p.Claim+": ", "the copy on "+p.Node+" has every acknowledged write, so nothing is lost.")
 		return
@@ -152,9 +151,9 @@ func describePromotion(w io.Writer, p api.VolumePromotion) {
 	term.PrintWrapped(w, p.Claim+": ", "writes may be lost: "+p.Why+". "+since+" What was written after that stays where it is, set aside.")
 }
 
-func carryOut(ctx context.Context, a *client.App, c *client.Client, plan []api.VolumePromotion, o promoteOptions) error {
+func carryOut(ctx context.Context, a *client.App, c *client.Client, plan []holonv1.VolumePromotion, o promoteOptions) error {
 	question := "Go on from the copy on " + plan[0].Node + ", and set the other images aside? [y/N] "
-	if safe := !slices.ContainsFunc(plan, func(p api.VolumePromotion) bool { return !p.Safe }); safe {
+	if safe := !slices.ContainsFunc(plan, func(p holonv1.VolumePromotion) bool { return !p.Safe }); safe {
 		question = "This should work without --force, and then no copy has to be built again. " + question
 	} else if !o.Force {
 		return fmt.Errorf("nothing was changed; bring %s back, or accept the loss with --force", plan[0].From)
@@ -165,7 +164,7 @@ func carryOut(ctx context.Context, a *client.App, c *client.Client, plan []api.V
 		}
 	}
 	for _, p := range plan {
-		if err := post(ctx, c, promotionsPath+p.Claim, api.VolumePromotionRequest{Node: p.Node, Force: o.Force}, new(api.VolumePromotion)); err != nil {
+		if err := post(ctx, c, holonv1.PromotionsPath+"/"+p.Claim, holonv1.VolumePromotionRequest{Node: p.Node, Force: o.Force}, new(holonv1.VolumePromotion)); err != nil {
 			return fmt.Errorf("cannot promote %s: %s", p.Claim, client.ErrorText(err))
 		}
 	}
@@ -189,7 +188,7 @@ func carryOut(ctx context.Context, a *client.App, c *client.Client, plan []api.V
 }
 
 // notPromoted says what a promotion waits for; empty once its volumes can be written on their new node.
-func notPromoted(list *api.VolumeList, plan []api.VolumePromotion, forced bool) string {
+func notPromoted(list *holonv1.VolumeList, plan []holonv1.VolumePromotion, forced bool) string {
 	for _, p := range plan {
 		switch r := list.ReplicatedOf(p.Claim); {
 		case r == nil:

@@ -1,4 +1,4 @@
-package nodes
+package volume
 
 import (
 	"context"
@@ -17,13 +17,11 @@ import (
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/valid"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
-const conversionsPath = volumesPath + "/conversions/"
-
-func volumeConvertCommand(a *client.App) *cobra.Command {
-	var request api.VolumeConversionRequest
+func convertCommand(a *client.App) *cobra.Command {
+	var request holonv1.VolumeConversionRequest
 	var size, output string
 	c := &cobra.Command{
 		Use:   "convert [NAMESPACE/]CLAIM replicated|local",
@@ -92,12 +90,12 @@ func growClaim(ctx context.Context, c *client.Client, claim, size string) error 
 }
 
 // convertVolume returns when the claim, given as NAMESPACE/NAME, is bound to its new volume.
-func convertVolume(ctx context.Context, a *client.App, c *client.Client, claim string, request api.VolumeConversionRequest) (now api.VolumeConversion, err error) {
-	if err := post(ctx, c, conversionsPath+claim, request, &now); err != nil || request.DryRun {
+func convertVolume(ctx context.Context, a *client.App, c *client.Client, claim string, request holonv1.VolumeConversionRequest) (now holonv1.VolumeConversion, err error) {
+	if err := post(ctx, c, holonv1.ConversionsPath+"/"+claim, request, &now); err != nil || request.DryRun {
 		return now, err
 	}
 	ask := func(ctx context.Context, method string) error {
-		data, err := c.Do(ctx, client.Request{Method: method, Path: conversionsPath + claim, Query: url.Values{"node": {now.Node}}})
+		data, err := c.Do(ctx, client.Request{Method: method, Path: holonv1.ConversionsPath + "/" + claim, Query: url.Values{"node": {now.Node}}})
 		if err != nil {
 			return err
 		}
@@ -122,18 +120,18 @@ func convertVolume(ctx context.Context, a *client.App, c *client.Client, claim s
 			return now, fmt.Errorf("cannot tell how the conversion goes on: %w; %s", err, unknown)
 		}
 	}
-	if now.Phase == api.ConversionFailed {
+	if now.Phase == holonv1.ConversionFailed {
 		return now, fmt.Errorf("%s was not converted: %s", claim, now.Message)
 	}
 	return now, nil
 }
 
 // cancelConversion ends it after the user has interrupted the command, and says where that leaves the claim.
-func cancelConversion(ctx context.Context, now *api.VolumeConversion, ask func(context.Context, string) error) string {
+func cancelConversion(ctx context.Context, now *holonv1.VolumeConversion, ask func(context.Context, string) error) string {
 	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer stop()
 	err := ask(ctx, http.MethodDelete)
-	for err == nil && !now.Over() && now.Phase != api.ConversionBinding {
+	for err == nil && !now.Over() && now.Phase != holonv1.ConversionBinding {
 		if err = pause(ctx, movePoll); err == nil {
 			err = ask(ctx, http.MethodGet)
 		}
@@ -141,26 +139,26 @@ func cancelConversion(ctx context.Context, now *api.VolumeConversion, ask func(c
 	switch {
 	case err != nil:
 		return "the conversion may go on: " + client.ErrorText(err)
-	case now.Phase == api.ConversionFailed:
+	case now.Phase == holonv1.ConversionFailed:
 		return now.Claim + " keeps its class and its data"
 	}
 	return "too late to cancel: " + now.Claim + " gets its " + now.Class + " volume"
 }
 
-func showConversion(bar *cli.Bar, c api.VolumeConversion) {
+func showConversion(bar *cli.Bar, c holonv1.VolumeConversion) {
 	switch c.Phase {
-	case api.ConversionCopying:
+	case holonv1.ConversionCopying:
 		bar.Show("copying the files", c.DoneBytes, c.TotalBytes)
-	case api.ConversionStopping:
+	case holonv1.ConversionStopping:
 		bar.Show("stopping the pods", 0, 0)
-	case api.ConversionFinishing:
+	case holonv1.ConversionFinishing:
 		bar.Show("copying the last changes", c.DoneBytes, c.TotalBytes)
 	default:
 		bar.Show("making the new volume", 0, 0)
 	}
 }
 
-func sayConverted(ctx context.Context, a *client.App, c *client.Client, done api.VolumeConversion) {
+func sayConverted(ctx context.Context, a *client.App, c *client.Client, done holonv1.VolumeConversion) {
 	old := []string{done.Node + "/" + done.From}
 	if list, err := c.Volumes(ctx); err == nil && len(imagesOf(&list, done.From)) > 0 {
 		old = imagesOf(&list, done.From)

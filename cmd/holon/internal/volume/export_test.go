@@ -1,4 +1,4 @@
-package nodes
+package volume
 
 import (
 	"archive/tar"

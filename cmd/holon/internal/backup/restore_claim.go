@@ -1,4 +1,4 @@
-package snapshot
+package backup
 
 import (
 	"cmp"
@@ -23,18 +23,16 @@ import (
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
-var claimResource = client.MustResource("pvc")
-
-func restoresPath(what, namespace, claim string) string {
-	return client.GroupPath + "/restores/" + what + "/" + url.PathEscape(namespace) + "/" + url.PathEscape(claim)
+func restoresPath(path, namespace, claim string) string {
+	return path + "/" + url.PathEscape(namespace) + "/" + url.PathEscape(claim)
 }
 
-func (a *app) findBackup(ctx context.Context, c *client.Client, namespace, claim string, o recoverOptions) (point api.RestorePoint, err error) {
+func (a *app) findBackup(ctx context.Context, c *client.Client, namespace, claim string, o recoverOptions) (point holonv1.RestorePoint, err error) {
 	defer a.StartProgress("looking for the backups of %s/%s", namespace, claim).Stop()
-	body, err := c.Stream(ctx, client.Request{Path: restoresPath(claimResource.Plural, namespace, claim), Query: o.choice.Query()})
+	body, err := c.Stream(ctx, client.Request{Path: restoresPath(holonv1.RestoreClaimPath, namespace, claim), Query: o.choice.Query()})
 	if err != nil {
 		return point, withoutBackups(c, err)
 	}
@@ -50,7 +48,7 @@ func withoutBackups(c *client.Client, err error) error {
 	return err
 }
 
-func describePoint(p *api.RestorePoint) string {
+func describePoint(p *holonv1.RestorePoint) string {
 	return fmt.Sprintf("backup %.8s of %s (%s)", path.Base(p.Ref), shownTime(p.Time), term.FormatBytes(p.Bytes))
 }
 
@@ -66,7 +64,7 @@ func (a *app) recoverClaim(ctx context.Context, c *client.Client, claim string, 
 	}
 	name := cmp.Or(o.as, claim)
 	var now corev1.PersistentVolumeClaim
-	err = c.Get(ctx, claimResource.Path(c.Namespace, name), nil, &now)
+	err = c.Get(ctx, claims.Path(c.Namespace, name), nil, &now)
 	exists := err == nil
 	switch {
 	case err != nil && !apierrors.IsNotFound(err):
@@ -74,7 +72,7 @@ func (a *app) recoverClaim(ctx context.Context, c *client.Client, claim string, 
 	case exists && o.as != "":
 		return fmt.Errorf("claim %s exists; choose another name, or replace its data with 'holon restore pvc/%[1]s --from %s'", name, claim)
 	case o.dryRun:
-		term.Fprintf(a.Out, "%s would be filled from %s (dry run)\n", claimResource.Name(name), describePoint(&point))
+		term.Fprintf(a.Out, "%s would be filled from %s (dry run)\n", claims.Name(name), describePoint(&point))
 		return nil
 	case exists:
 		err = a.ask(ctx, o, fmt.Sprintf("Stop the pods of %s/%s, and replace its data with %s? The present data is kept.", c.Namespace, name, describePoint(&point)))
@@ -106,18 +104,18 @@ func createClaim(ctx context.Context, c *client.Client, name string, copied bool
 	}
 	body, err := claim.MarshalJSON()
 	if err == nil {
-		_, err = c.Do(ctx, client.Request{Method: http.MethodPost, Path: claimResource.Path(c.Namespace, ""), Body: body})
+		_, err = c.Do(ctx, client.Request{Method: http.MethodPost, Path: claims.Path(c.Namespace, ""), Body: body})
 	}
 	return err
 }
 
 // refill restores a claim in place, and says how to go back.
-func (a *app) refill(ctx context.Context, c *client.Client, claim *corev1.PersistentVolumeClaim, point *api.RestorePoint) error {
-	body, err := json.Marshal(api.RestorePoint{Ref: point.Ref})
+func (a *app) refill(ctx context.Context, c *client.Client, claim *corev1.PersistentVolumeClaim, point *holonv1.RestorePoint) error {
+	body, err := json.Marshal(holonv1.RestorePoint{Ref: point.Ref})
 	if err != nil {
 		return err
 	}
-	if _, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: restoresPath(claimResource.Plural, claim.Namespace, claim.Name), Body: body}); err != nil {
+	if _, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: restoresPath(holonv1.RestoreClaimPath, claim.Namespace, claim.Name), Body: body}); err != nil {
 		return err
 	}
 	if node := state.DataNode(claim.Annotations); node != "" {
@@ -149,7 +147,7 @@ func (a *app) recoverFiles(ctx context.Context, c *client.Client, claim string, 
 	}
 	defer a.StartProgress("copying %s from %s", name, describePoint(&point)).Stop()
 	archive, err := c.Stream(ctx, client.Request{
-		Path: restoresPath("files", c.Namespace, claim), Query: url.Values{"ref": {point.Ref}, "path": {name}}, Accept: "*/*",
+		Path: restoresPath(holonv1.RestoreFilesPath, c.Namespace, claim), Query: url.Values{"ref": {point.Ref}, "path": {name}}, Accept: "*/*",
 	})
 	if err != nil {
 		return err

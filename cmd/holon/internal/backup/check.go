@@ -1,4 +1,4 @@
-package backups
+package backup
 
 import (
 	"context"
@@ -12,9 +12,8 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
-	"holon/cmd/holon/internal/offsite"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 func checkCommand(a *client.App) *cobra.Command {
@@ -41,7 +40,7 @@ repairs nothing. The exit code is 1 if anything is wrong.`,
 			}
 			var failed []error
 			for i := range found {
-				failed = append(failed, check(ctx, a, c, api.BackupCheck{Target: found[i].Name, Namespace: of.namespace, Claim: of.name}))
+				failed = append(failed, check(ctx, a, c, holonv1.BackupCheck{Target: found[i].Name, Namespace: of.namespace, Claim: of.name}))
 			}
 			return errors.Join(failed...)
 		}),
@@ -50,12 +49,12 @@ repairs nothing. The exit code is 1 if anything is wrong.`,
 	return c
 }
 
-func check(ctx context.Context, a *client.App, c *client.Client, request api.BackupCheck) error {
+func check(ctx context.Context, a *client.App, c *client.Client, request holonv1.BackupCheck) error {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
-	answer, err := c.Open(ctx, client.Request{Method: http.MethodPost, Path: offsite.Path + "/check", Body: body})
+	answer, err := c.Open(ctx, client.Request{Method: http.MethodPost, Path: holonv1.CheckBackupsPath, Body: body})
 	if err != nil {
 		return err
 	}
@@ -63,7 +62,7 @@ func check(ctx context.Context, a *client.App, c *client.Client, request api.Bac
 	bar, decoder, unsound := cli.NewBar(a.Err), json.NewDecoder(answer), 0
 	defer bar.Clear()
 	for {
-		var line api.BackupCheckLine
+		var line holonv1.BackupCheckLine
 		switch err := decoder.Decode(&line); {
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			return errors.New("the node stopped before the check was done; see its log")
@@ -83,7 +82,7 @@ func check(ctx context.Context, a *client.App, c *client.Client, request api.Bac
 	}
 }
 
-func showChecked(a *client.App, bar *cli.Bar, target string, r *api.BackupChecked) (sound bool) {
+func showChecked(a *client.App, bar *cli.Bar, target string, r *holonv1.BackupChecked) (sound bool) {
 	of := claim{r.Namespace, r.Claim}
 	if !r.Ended {
 		bar.Show("reading "+of.String(), r.Read, r.Total)

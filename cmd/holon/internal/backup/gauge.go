@@ -1,11 +1,10 @@
-package backups
+package backup
 
 import (
 	"context"
 
 	"holon/cmd/holon/client"
-	"holon/cmd/holon/internal/offsite"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // A gauge finds out how far the backup of a claim has come. It shows nothing to a user who may not ask, and a
@@ -21,13 +20,13 @@ type gauge struct {
 
 // read gives a total of 0 unless the node is reading this claim.
 func (g *gauge) read(ctx context.Context, q request) (label string, done, total int64) {
-	var p api.BackupProgress
-	if g.client.Get(ctx, offsite.Path+"/progress/"+q.node, nil, &p) != nil || (claim{p.Namespace, p.Claim}) != q.claim {
+	var p holonv1.BackupProgress
+	if g.client.Get(ctx, holonv1.BackupProgressPath+"/"+q.node, nil, &p) != nil || (claim{p.Namespace, p.Claim}) != q.claim {
 		return "", 0, 0
 	}
 	if g.sizes == nil {
-		var list api.VolumeList
-		_ = g.client.Get(ctx, client.GroupPath+"/volumes", nil, &list)
+		var list holonv1.VolumeList
+		_ = g.client.Get(ctx, holonv1.VolumesPath, nil, &list)
 		g.sizes = map[claim]int64{}
 		for _, v := range list.Items {
 			if v.State == "bound" {

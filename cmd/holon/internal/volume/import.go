@@ -1,4 +1,4 @@
-package nodes
+package volume
 
 import (
 	"bufio"
@@ -20,14 +20,14 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // importedClaimSize is the storage request of a claim created by an import. It is small because a manifest
 // applied later can only raise it. Sizes are not enforced.
 const importedClaimSize = "1Mi"
 
-func volumeImportCommand(a *client.App) *cobra.Command {
+func importCommand(a *client.App) *cobra.Command {
 	job := importer{a: a}
 	c := &cobra.Command{
 		Use:   "import [NAMESPACE/]CLAIM [FILE]",
@@ -159,14 +159,14 @@ func (m *importer) missing(ctx context.Context) ([]creation, error) {
 }
 
 // upload sends an archive, and creates what is missing once the node has all of it.
-func (m *importer) upload(ctx context.Context, source io.Reader, missing []creation) (note api.ArchiveNote, err error) {
+func (m *importer) upload(ctx context.Context, source io.Reader, missing []creation) (note holonv1.ArchiveNote, err error) {
 	// A program that writes the archive may take longer to start than a node waits, as when Docker pulls its image.
 	archive := bufio.NewReaderSize(source, archiveBuffer)
 	if _, err := archive.Peek(1); err != nil && !errors.Is(err, io.EOF) {
 		return note, err
 	}
 	answer, err := openPatiently(ctx, m.c, client.Request{
-		Method: http.MethodPut, Path: archivesPath + m.claim, Stream: archive,
+		Method: http.MethodPut, Path: holonv1.ArchivesPath + "/" + m.claim, Stream: archive,
 		Query: url.Values{"node": {m.node}, "replace": {strconv.FormatBool(m.replace)}, "await": {strconv.FormatBool(len(missing) > 0)}},
 	})
 	if err != nil {
@@ -174,7 +174,7 @@ func (m *importer) upload(ctx context.Context, source io.Reader, missing []creat
 	}
 	defer answer.Close()
 	for notes, outcome := json.NewDecoder(answer), "nothing was imported, try again"; !note.Done; {
-		note = api.ArchiveNote{}
+		note = holonv1.ArchiveNote{}
 		if err := notes.Decode(&note); err != nil {
 			return note, fmt.Errorf("%s broke off: %w; %s", m.c.Server, err, outcome)
 		}

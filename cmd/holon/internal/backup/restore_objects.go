@@ -1,4 +1,4 @@
-package snapshot
+package backup
 
 import (
 	"context"
@@ -15,13 +15,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/putback"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // recoverObjects brings back a namespace or a cluster. A node makes the plan, and the writes are the user's own.
 func (a *app) recoverObjects(ctx context.Context, c *client.Client, what restored, o recoverOptions) error {
-	request := api.RecoveryRequest{BackupChoice: o.choice, Namespace: what.namespace, Nodes: o.nodes, Replace: o.replace, AllowEmpty: o.allowEmpty}
+	request := holonv1.RecoveryRequest{BackupChoice: o.choice, Namespace: what.namespace, Nodes: o.nodes, Replace: o.replace, AllowEmpty: o.allowEmpty}
 	if what.url != "" {
 		access, err := o.place.Open(ctx, a.App, c, what.url)
 		if err != nil {
@@ -61,14 +62,14 @@ func (a *app) recoverObjects(ctx context.Context, c *client.Client, what restore
 	return err
 }
 
-func (a *app) fetchPlan(ctx context.Context, c *client.Client, request api.RecoveryRequest) (*api.Recovery, error) {
+func (a *app) fetchPlan(ctx context.Context, c *client.Client, request holonv1.RecoveryRequest) (*holonv1.Recovery, error) {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return nil, err
 	}
 	wait := a.StartProgress("opening the backups")
 	defer wait.Stop()
-	answer, err := c.Stream(ctx, client.Request{Method: http.MethodPost, Path: client.GroupPath + "/recoveries", Body: body})
+	answer, err := c.Stream(ctx, client.Request{Method: http.MethodPost, Path: holonv1.RecoveriesPath, Body: body})
 	if err != nil {
 		return nil, withoutBackups(c, err)
 	}
@@ -76,7 +77,7 @@ func (a *app) fetchPlan(ctx context.Context, c *client.Client, request api.Recov
 	lines := json.NewDecoder(answer)
 	lines.UseNumber() // an integer in an object must stay the same
 	for {
-		var line api.RecoveryLine
+		var line holonv1.RecoveryLine
 		switch err := lines.Decode(&line); {
 		case err != nil:
 			return nil, fmt.Errorf("nothing was restored: %w", c.Explain(err))
@@ -90,7 +91,7 @@ func (a *app) fetchPlan(ctx context.Context, c *client.Client, request api.Recov
 }
 
 // showPlan says what will happen, and reports whether that is anything.
-func (a *app) showPlan(plan *api.Recovery, each bool) bool {
+func (a *app) showPlan(plan *holonv1.Recovery, each bool) bool {
 	term.Fprintf(a.Out, "backup of cluster %s, made %s\n", plan.Cluster, shownTime(plan.Time))
 	for _, from := range slices.Sorted(maps.Keys(plan.Nodes)) {
 		term.Fprintf(a.Out, "node %s takes the place of %s\n", plan.Nodes[from], from)
@@ -124,7 +125,7 @@ func (a *app) showPlan(plan *api.Recovery, each bool) bool {
 
 // takeSteps writes the objects, and returns the claims that are being filled. It goes on after a failure, unless
 // pods could then start without their data.
-func (a *app) takeSteps(ctx context.Context, c *client.Client, steps []api.RecoveryStep) (volumes []filling, failed int, err error) {
+func (a *app) takeSteps(ctx context.Context, c *client.Client, steps []holonv1.RecoveryStep) (volumes []filling, failed int, err error) {
 	wait := a.StartProgress("restoring objects")
 	defer wait.Stop()
 	for _, step := range steps {
@@ -144,10 +145,10 @@ func (a *app) takeSteps(ctx context.Context, c *client.Client, steps []api.Recov
 	return volumes, failed, nil
 }
 
-func (a *app) takeStep(ctx context.Context, c *client.Client, step api.RecoveryStep, u *unstructured.Unstructured) error {
+func (a *app) takeStep(ctx context.Context, c *client.Client, step holonv1.RecoveryStep, u *unstructured.Unstructured) error {
 	if step.Refill {
 		var claim corev1.PersistentVolumeClaim
-		if err := c.Get(ctx, claimResource.Path(u.GetNamespace(), u.GetName()), nil, &claim); err != nil {
+		if err := c.Get(ctx, claims.Path(u.GetNamespace(), u.GetName()), nil, &claim); err != nil {
 			return err
 		}
 		return a.refill(ctx, c, &claim, step.Data)
@@ -165,7 +166,7 @@ func (a *app) takeStep(ctx context.Context, c *client.Client, step api.RecoveryS
 		err = u.UnmarshalJSON(text)
 	}
 	if err == nil {
-		_, err = restoreOne(ctx, c, &change{Item: client.Item{Resource: resource, Object: u}, desired: u})
+		_, err = putback.Write(ctx, c, &putback.Change{Item: client.Item{Resource: resource, Object: u}, Desired: u})
 	}
 	return err
 }
@@ -180,7 +181,7 @@ func (a *app) resumeBackups(ctx context.Context, c *client.Client, target string
 		return nil
 	}
 	if err := mergePatch(ctx, c, client.MustResource("backuptargets").Path("", target), map[string]any{
-		"metadata": map[string]any{"labels": map[string]any{api.RestoringLabel: nil}}, "spec": map[string]any{"suspend": nil},
+		"metadata": map[string]any{"labels": map[string]any{holonv1.RestoringLabel: nil}}, "spec": map[string]any{"suspend": nil},
 	}); err != nil {
 		return fmt.Errorf("the backups to %s are still suspended; repeat the command: %w", target, err)
 	}

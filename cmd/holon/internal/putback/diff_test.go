@@ -1,4 +1,4 @@
-package snapshot
+package putback
 
 import (
 	"encoding/json"
@@ -25,13 +25,13 @@ func TestDiffFields(t *testing.T) {
 		}
 		got := ""
 		for _, change := range diff(old, new) {
-			got += change.text(true)
+			got += change.Text(true)
 		}
 		if got != c.want {
 			t.Errorf("%s against %s: %q, want %q", c.old, c.new, got, c.want)
 		}
 	}
-	if got := (fieldChange{".data.password", "old", "new"}).text(false); got != ".data.password" {
+	if got := (FieldChange{".data.password", "old", "new"}).Text(false); got != ".data.password" {
 		t.Errorf("a value that must not be shown: %q", got)
 	}
 }

@@ -1,4 +1,5 @@
-package nodes
+// Package volume is `holon volume`, and what the verbs that empty or remove a node say and do about its volumes.
+package volume
 
 import (
 	"context"
@@ -15,23 +16,21 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
-const volumesPath = client.GroupPath + "/volumes"
-
-func NewVolumeCommand(a *client.App) *cobra.Command {
+func NewCommand(a *client.App) *cobra.Command {
 	return term.GroupCommand("volume", "Manage the data of PersistentVolumeClaims",
 		`Manage the data of PersistentVolumeClaims. It is stored in a directory on one
 node, and pods that use the claim can only run there. A claim of the class
 replicated also has copies on other nodes. For the claims themselves use
 'holon get pvc'.`,
 		"  holon volume ls\n  holon volume abandon shop/store-db-0\n  holon volume rm n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
-		volumeListCommand(a), volumeMoveCommand(a), volumePromoteCommand(a), volumeConvertCommand(a), volumeExportCommand(a), volumeImportCommand(a),
-		volumeAbandonCommand(a), volumeUndeleteCommand(a), volumeRemoveCommand(a))
+		listCommand(a), moveCommand(a), promoteCommand(a), convertCommand(a), exportCommand(a), importCommand(a),
+		abandonCommand(a), undeleteCommand(a), removeCommand(a))
 }
 
-func volumeListCommand(a *client.App) *cobra.Command {
+func listCommand(a *client.App) *cobra.Command {
 	var output string
 	c := &cobra.Command{
 		Use:     "ls",
@@ -56,8 +55,8 @@ are listed as set aside.`,
 			if err != nil {
 				return err
 			}
-			var list api.VolumeList
-			if err := c.Get(cmd.Context(), volumesPath, nil, &list); err != nil {
+			var list holonv1.VolumeList
+			if err := c.Get(cmd.Context(), holonv1.VolumesPath, nil, &list); err != nil {
 				return err
 			}
 			if output != "" {
@@ -71,7 +70,7 @@ are listed as set aside.`,
 	return c
 }
 
-func printVolumes(a *client.App, list *api.VolumeList) {
+func printVolumes(a *client.App, list *holonv1.VolumeList) {
 	if len(list.Missing) > 0 {
 		term.Fprintf(a.Err, "no answer from %s\n", strings.Join(list.Missing, ", "))
 	}
@@ -96,7 +95,7 @@ func printVolumes(a *client.App, list *api.VolumeList) {
 	adviseBackups(a, list.Items)
 }
 
-func volumeAbandonCommand(a *client.App) *cobra.Command {
+func abandonCommand(a *client.App) *cobra.Command {
 	var force, yes bool
 	c := &cobra.Command{
 		Use:   "abandon NAMESPACE/CLAIM",
@@ -128,8 +127,8 @@ func abandonVolume(ctx context.Context, a *client.App, namespace, claim string, 
 	if err != nil {
 		return err
 	}
-	var list api.VolumeList
-	if err := c.Get(ctx, volumesPath, nil, &list); err != nil {
+	var list holonv1.VolumeList
+	if err := c.Get(ctx, holonv1.VolumesPath, nil, &list); err != nil {
 		return err
 	}
 	what := "the data of claim " + namespace + "/" + claim
@@ -151,12 +150,12 @@ func abandonVolume(ctx context.Context, a *client.App, namespace, claim string, 
 			return err
 		}
 	}
-	body, err := json.Marshal(api.VolumeAbandonment{Force: force})
+	body, err := json.Marshal(holonv1.VolumeAbandonment{Force: force})
 	if err != nil {
 		return err
 	}
 	if _, err := c.Do(ctx, client.Request{
-		Method: http.MethodPost, Path: volumesPath + "/persistentvolumeclaims/" + namespace + "/" + claim, Body: body,
+		Method: http.MethodPost, Path: holonv1.AbandonPath + "/" + namespace + "/" + claim, Body: body,
 	}); err != nil {
 		return err
 	}
@@ -164,7 +163,7 @@ func abandonVolume(ctx context.Context, a *client.App, namespace, claim string, 
 	return nil
 }
 
-func volumeRemoveCommand(a *client.App) *cobra.Command {
+func removeCommand(a *client.App) *cobra.Command {
 	return &cobra.Command{
 		Use:     "rm NODE/VOLUME...",
 		Aliases: []string{"remove"},
@@ -186,7 +185,7 @@ removed while its primary works, and is then built again.`,
 			for _, arg := range args {
 				if node, volume, ok := strings.Cut(arg, "/"); !ok || node == "" || volume == "" {
 					failed = append(failed, term.Usagef("%q is not NODE/VOLUME", arg))
-				} else if _, err := c.Do(cmd.Context(), client.Request{Method: http.MethodDelete, Path: volumesPath + "/" + arg}); err != nil {
+				} else if _, err := c.Do(cmd.Context(), client.Request{Method: http.MethodDelete, Path: holonv1.VolumesPath + "/" + arg}); err != nil {
 					failed = append(failed, fmt.Errorf("%s: %w", arg, err))
 				} else {
 					term.Fprintf(a.Out, "volume %s removed\n", arg)

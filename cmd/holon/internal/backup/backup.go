@@ -1,6 +1,6 @@
-// Package backups is `holon backup`. It writes BackupTargets and VolumeSnapshots as any client could, and asks a
+// Package backup is `holon backup` and `holon restore`. It writes BackupTargets and VolumeSnapshots as any client could, and asks a
 // node for whatever needs a look at the target itself.
-package backups
+package backup
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package snapshot
+package backup
 
 import (
 	"strings"
@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 func TestATimeStandsForItsLastInstant(t *testing.T) {
@@ -30,7 +30,7 @@ func TestATimeStandsForItsLastInstant(t *testing.T) {
 
 // During a split, another change of the claim may win. Its volume must not be reported as the restored one.
 func TestAnotherVolumeIsNotTakenForTheRestoredOne(t *testing.T) {
-	f := filling{name: "db", from: &api.RestorePoint{Ref: "ours"}, inPlace: true}
+	f := filling{name: "db", from: &holonv1.RestorePoint{Ref: "ours"}, inPlace: true}
 	for ref, restored := range map[string]bool{"ours": true, "theirs": false, "": false} {
 		volume := (&state.Claim{Binding: state.Binding{Round: 1, Restore: ref}}).NextVolume()
 		claims := []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "db"}, Spec: corev1.PersistentVolumeClaimSpec{VolumeName: volume}}}

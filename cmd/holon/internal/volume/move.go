@@ -1,4 +1,4 @@
-package nodes
+package volume
 
 import (
 	"context"
@@ -17,19 +17,18 @@ import (
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 )
 
 const (
-	movesPath = volumesPath + "/moves/"
-	movePoll  = 200 * time.Millisecond
+	movePoll = 200 * time.Millisecond
 	// moveSilence is how long a command waits for a node that does not answer, or for the target to learn of the handover.
 	moveSilence = time.Minute
 )
 
-func volumeMoveCommand(a *client.App) *cobra.Command {
-	var request api.VolumeMoveRequest
+func moveCommand(a *client.App) *cobra.Command {
+	var request holonv1.VolumeMoveRequest
 	var output string
 	c := &cobra.Command{
 		Use:     "move [NAMESPACE/]CLAIM [NODE]",
@@ -69,9 +68,9 @@ The move then costs only a restart of the pods.`,
 			case output != "":
 				return term.Print(a.Out, output, move)
 			case request.DryRun:
-				term.Fprintf(a.Out, "%s (dry run)\n", movedText(move))
+				term.Fprintf(a.Out, "%s (dry run)\n", MovedText(move))
 			default:
-				term.Fprintf(a.Out, "%s\n", movedText(move))
+				term.Fprintf(a.Out, "%s\n", MovedText(move))
 			}
 			return nil
 		},
@@ -81,17 +80,18 @@ The move then costs only a restart of the pods.`,
 	return c
 }
 
-func movedText(m api.VolumeMove) string {
+// MovedText tells of a move that is done.
+func MovedText(m holonv1.VolumeMove) string {
 	return fmt.Sprintf("the data of %s moved from %s to %s", strings.Join(m.Claims, ", "), m.From, m.To)
 }
 
 // moveVolume returns when the data of a claim, given as NAMESPACE/NAME, is in place on its new node.
-func moveVolume(ctx context.Context, a *client.App, c *client.Client, claim string, request api.VolumeMoveRequest) (move api.VolumeMove, err error) {
+func moveVolume(ctx context.Context, a *client.App, c *client.Client, claim string, request holonv1.VolumeMoveRequest) (move holonv1.VolumeMove, err error) {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return move, err
 	}
-	if move, err = askMove(ctx, c, client.Request{Method: http.MethodPost, Path: movesPath + claim, Body: body}); err != nil || request.DryRun {
+	if move, err = askMove(ctx, c, client.Request{Method: http.MethodPost, Path: holonv1.MovesPath + "/" + claim, Body: body}); err != nil || request.DryRun {
 		return move, err
 	}
 	f := &moveFollower{c: c, claim: claim, move: move, bar: cli.NewBar(a.Err)}
@@ -103,7 +103,7 @@ func moveVolume(ctx context.Context, a *client.App, c *client.Client, claim stri
 	return f.move, err
 }
 
-func askMove(ctx context.Context, c *client.Client, r client.Request) (move api.VolumeMove, err error) {
+func askMove(ctx context.Context, c *client.Client, r client.Request) (move holonv1.VolumeMove, err error) {
 	data, err := c.Do(ctx, r)
 	if err == nil {
 		err = c.Decode(data, &move)
@@ -115,12 +115,12 @@ func askMove(ctx context.Context, c *client.Client, r client.Request) (move api.
 type moveFollower struct {
 	c     *client.Client
 	claim string
-	move  api.VolumeMove // as last seen
+	move  holonv1.VolumeMove // as last seen
 	bar   *cli.Bar
 }
 
 func (f *moveFollower) ask(ctx context.Context, method string) error {
-	move, err := askMove(ctx, f.c, client.Request{Method: method, Path: movesPath + f.claim, Query: url.Values{"from": {f.move.From}}})
+	move, err := askMove(ctx, f.c, client.Request{Method: method, Path: holonv1.MovesPath + "/" + f.claim, Query: url.Values{"from": {f.move.From}}})
 	if err == nil {
 		f.move = move
 	}
@@ -185,15 +185,15 @@ func (f *moveFollower) show() {
 
 // arrived reports whether the target has answered that it has the data of all claims of the move.
 func (f *moveFollower) arrived(ctx context.Context) bool {
-	var list api.VolumeList
-	if f.c.Get(ctx, volumesPath, nil, &list) != nil {
+	var list holonv1.VolumeList
+	if f.c.Get(ctx, holonv1.VolumesPath, nil, &list) != nil {
 		return false
 	}
 	return !slices.ContainsFunc(f.move.Claims, func(claim string) bool {
 		if r := list.ReplicatedOf(claim); r != nil {
 			return r.Images[0].Node != f.move.To || r.Images[0].State != string(state.ReplicaPrimary)
 		}
-		return !slices.ContainsFunc(list.Items, func(v api.VolumeInfo) bool {
+		return !slices.ContainsFunc(list.Items, func(v holonv1.VolumeInfo) bool {
 			return claimOf(v) == claim && v.Node == f.move.To && v.State == core.VolumeBound && v.Bytes >= 0
 		})
 	})
@@ -207,7 +207,7 @@ func (f *moveFollower) cancel(ctx context.Context) string {
 	case err != nil:
 		return "the move could not be cancelled, and may go on: " + client.ErrorText(err)
 	case f.move.Phase == string(core.MoveDone):
-		return "too late to cancel: " + movedText(f.move)
+		return "too late to cancel: " + MovedText(f.move)
 	}
 	return f.stayed(f.move.Message).Error()
 }

@@ -1,4 +1,4 @@
-package nodes
+package volume
 
 import (
 	"fmt"
@@ -8,13 +8,13 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/core"
 )
 
 // imageOf finds a volume among the images of its claim's replicated volume; nil if it is none of them.
-func imageOf(list *api.VolumeList, v api.VolumeInfo) (*view.Replicated, *view.Replica) {
+func imageOf(list *holonv1.VolumeList, v holonv1.VolumeInfo) (*view.Replicated, *view.Replica) {
 	if r := list.ReplicatedOf(claimOf(v)); r != nil && r.Volume == v.Volume {
 		if at := slices.IndexFunc(r.Images, func(i view.Replica) bool { return i.Node == v.Node }); at >= 0 {
 			return r, &r.Images[at]
@@ -24,7 +24,7 @@ func imageOf(list *api.VolumeList, v api.VolumeInfo) (*view.Replicated, *view.Re
 }
 
 // listedState is the STATE cell. That of a primary speaks for the whole volume.
-func listedState(list *api.VolumeList, v api.VolumeInfo) string {
+func listedState(list *holonv1.VolumeList, v holonv1.VolumeInfo) string {
 	r, image := imageOf(list, v)
 	switch {
 	case r == nil:
@@ -53,9 +53,9 @@ func copyText(image *view.Replica) string {
 }
 
 // primaryFirst orders the volumes of each claim that has a replicated one: its primary, its copies, and then the others.
-func primaryFirst(list *api.VolumeList) []api.VolumeInfo {
+func primaryFirst(list *holonv1.VolumeList) []holonv1.VolumeInfo {
 	items := slices.Clone(list.Items)
-	rank := func(v api.VolumeInfo) int {
+	rank := func(v holonv1.VolumeInfo) int {
 		switch r, _ := imageOf(list, v); {
 		case r == nil:
 			return 2
@@ -69,14 +69,14 @@ func primaryFirst(list *api.VolumeList) []api.VolumeInfo {
 		for n < len(rest) && claimOf(rest[n]) == claimOf(rest[0]) {
 			n++
 		}
-		slices.SortStableFunc(rest[:n], func(a, b api.VolumeInfo) int { return rank(a) - rank(b) })
+		slices.SortStableFunc(rest[:n], func(a, b holonv1.VolumeInfo) int { return rank(a) - rank(b) })
 		rest = rest[n:]
 	}
 	return items
 }
 
 // explainReplicated says under the table what each replicated volume lacks.
-func explainReplicated(a *client.App, list *api.VolumeList) {
+func explainReplicated(a *client.App, list *holonv1.VolumeList) {
 	for _, r := range list.Replicated {
 		claim := r.Namespace + "/" + r.Claim
 		if r.Health == string(core.VolumeNeedsPromotion) {
@@ -89,7 +89,7 @@ func explainReplicated(a *client.App, list *api.VolumeList) {
 }
 
 // completeElsewhere lists the nodes in reach, other than that of a volume, that have a complete image of it.
-func completeElsewhere(list *api.VolumeList, v api.VolumeInfo) (nodes []string) {
+func completeElsewhere(list *holonv1.VolumeList, v holonv1.VolumeInfo) (nodes []string) {
 	for _, other := range list.Items {
 		if state.Replicated(v.Volume) && other.Volume == v.Volume && other.Node != v.Node && !other.Incomplete && other.Bytes >= 0 {
 			nodes = append(nodes, other.Node)
@@ -99,7 +99,7 @@ func completeElsewhere(list *api.VolumeList, v api.VolumeInfo) (nodes []string) 
 }
 
 // imagesOf lists a volume as NODE/VOLUME for each node that has it.
-func imagesOf(list *api.VolumeList, volume string) (names []string) {
+func imagesOf(list *holonv1.VolumeList, volume string) (names []string) {
 	for _, v := range list.Items {
 		if v.Volume == volume {
 			names = append(names, v.Node+"/"+volume)

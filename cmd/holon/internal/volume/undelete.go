@@ -1,4 +1,4 @@
-package nodes
+package volume
 
 import (
 	"context"
@@ -17,11 +17,11 @@ import (
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 )
 
-func volumeUndeleteCommand(a *client.App) *cobra.Command {
+func undeleteCommand(a *client.App) *cobra.Command {
 	var from string
 	var yes bool
 	c := &cobra.Command{
@@ -45,7 +45,7 @@ taken, and the copies are built again.`,
 			if err != nil {
 				return err
 			}
-			var u api.VolumeUndeletion
+			var u holonv1.VolumeUndeletion
 			var named bool
 			if u.Namespace, u.Claim, named = strings.Cut(args[0], "/"); !named {
 				u.Namespace, u.Claim = c.Namespace, args[0]
@@ -64,7 +64,7 @@ taken, and the copies are built again.`,
 	return c
 }
 
-func undeleteVolume(ctx context.Context, a *client.App, c *client.Client, u api.VolumeUndeletion, yes bool) error {
+func undeleteVolume(ctx context.Context, a *client.App, c *client.Client, u holonv1.VolumeUndeletion, yes bool) error {
 	list, err := c.Volumes(ctx)
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func undeleteVolume(ctx context.Context, a *client.App, c *client.Client, u api.
 	if len(list.Missing) > 0 && u.Volume == "" {
 		a.Warn("no answer from " + strings.Join(list.Missing, ", ") + ", where newer data of " + claim + " may wait")
 	}
-	hasData := slices.ContainsFunc(list.Items, func(v api.VolumeInfo) bool { return claimOf(v) == claim && v.HoldsClaim() })
+	hasData := slices.ContainsFunc(list.Items, func(v holonv1.VolumeInfo) bool { return claimOf(v) == claim && v.HoldsClaim() })
 	if hasData && !yes && term.IsTerminal(a.In) {
 		question := "Claim " + claim + " has data now. That is kept as an unused volume, and its pods restart with the other data. Continue? [y/N] "
 		if err := term.Confirm(ctx, a.In, a.Err, question); err != nil {
@@ -107,19 +107,19 @@ func undeleteVolume(ctx context.Context, a *client.App, c *client.Client, u api.
 }
 
 // chooseVolume finds the volume that is meant. It never guesses between two.
-func chooseVolume(list *api.VolumeList, u api.VolumeUndeletion) (api.VolumeInfo, error) {
+func chooseVolume(list *holonv1.VolumeList, u holonv1.VolumeUndeletion) (holonv1.VolumeInfo, error) {
 	claim, silent := u.Namespace+"/"+u.Claim, ""
 	if len(list.Missing) > 0 {
 		silent = "; no answer from " + strings.Join(list.Missing, ", ")
 	}
 	if u.Volume != "" {
-		i := slices.IndexFunc(list.Items, func(v api.VolumeInfo) bool { return v.Node == u.Node && v.Volume == u.Volume })
+		i := slices.IndexFunc(list.Items, func(v holonv1.VolumeInfo) bool { return v.Node == u.Node && v.Volume == u.Volume })
 		if i < 0 {
-			return api.VolumeInfo{}, fmt.Errorf("there is no volume %s/%s%s; see 'holon volume ls'", u.Node, u.Volume, silent)
+			return holonv1.VolumeInfo{}, fmt.Errorf("there is no volume %s/%s%s; see 'holon volume ls'", u.Node, u.Volume, silent)
 		}
 		return list.Items[i], nil
 	}
-	wasBound := slices.DeleteFunc(list.Undeletable(u.Namespace, u.Claim, ""), func(v api.VolumeInfo) bool { return !v.Deleted.WasBound })
+	wasBound := slices.DeleteFunc(list.Undeletable(u.Namespace, u.Claim, ""), func(v holonv1.VolumeInfo) bool { return !v.Deleted.WasBound })
 	if len(wasBound) == 1 {
 		return wasBound[0], nil
 	}
@@ -134,17 +134,17 @@ func chooseVolume(list *api.VolumeList, u api.VolumeUndeletion) (api.VolumeInfo,
 	}
 	switch {
 	case len(wasBound) > 1:
-		return api.VolumeInfo{}, fmt.Errorf("%d claims named %s were deleted; choose a volume:%s", len(wasBound), claim, &choices)
-	case slices.ContainsFunc(list.Undeletable(u.Namespace, u.Claim, ""), func(v api.VolumeInfo) bool { return state.Replicated(v.Volume) && !v.Incomplete }):
-		return api.VolumeInfo{}, fmt.Errorf("the image of the last primary of %s is not in reach%s; choose a copy, which may lack its last writes:%s", claim, silent, &choices)
+		return holonv1.VolumeInfo{}, fmt.Errorf("%d claims named %s were deleted; choose a volume:%s", len(wasBound), claim, &choices)
+	case slices.ContainsFunc(list.Undeletable(u.Namespace, u.Claim, ""), func(v holonv1.VolumeInfo) bool { return state.Replicated(v.Volume) && !v.Incomplete }):
+		return holonv1.VolumeInfo{}, fmt.Errorf("the image of the last primary of %s is not in reach%s; choose a copy, which may lack its last writes:%s", claim, silent, &choices)
 	case choices.Len() > 0:
-		return api.VolumeInfo{}, fmt.Errorf("no data of a deleted claim %s waits%s; there are older copies:%s", claim, silent, &choices)
+		return holonv1.VolumeInfo{}, fmt.Errorf("no data of a deleted claim %s waits%s; there are older copies:%s", claim, silent, &choices)
 	}
-	return api.VolumeInfo{}, fmt.Errorf("no data of a deleted claim %s waits%s; see 'holon volume ls'", claim, silent)
+	return holonv1.VolumeInfo{}, fmt.Errorf("no data of a deleted claim %s waits%s; see 'holon volume ls'", claim, silent)
 }
 
 // stateText is the state of a volume for people.
-func stateText(v api.VolumeInfo) string {
+func stateText(v holonv1.VolumeInfo) string {
 	switch {
 	case v.State == core.VolumeUnused && v.Incomplete:
 		return "set aside, incomplete"
@@ -165,7 +165,7 @@ func stateText(v api.VolumeInfo) string {
 	return what + ", " + valid.FormatKeep(time.Duration(v.Deleted.SecondsLeft)*time.Second) + " left"
 }
 
-func sizeText(v api.VolumeInfo) string {
+func sizeText(v holonv1.VolumeInfo) string {
 	if v.Bytes < 0 {
 		return ""
 	}

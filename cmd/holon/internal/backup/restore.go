@@ -1,4 +1,4 @@
-package snapshot
+package backup
 
 import (
 	"context"
@@ -13,12 +13,12 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/offsite"
 	"holon/cmd/holon/term"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 // recoverOptions are the flags of `holon restore`.
 type recoverOptions struct {
-	choice  api.BackupChoice
+	choice  holonv1.BackupChoice
 	at      string
 	place   *offsite.Flags
 	dryRun  bool
@@ -33,6 +33,9 @@ type recoverOptions struct {
 	from, as string
 	path, to string
 }
+
+// app has the methods that the steps of a restore share.
+type app struct{ *client.App }
 
 // NewRestoreCommand is `holon restore`, which brings back what `holon backup` has saved.
 func NewRestoreCommand(shared *client.App) *cobra.Command {

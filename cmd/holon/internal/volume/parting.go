@@ -1,4 +1,4 @@
-package nodes
+package volume
 
 import (
 	"cmp"
@@ -7,24 +7,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/core"
 )
 
-func addYesFlag(c *cobra.Command, yes *bool) {
-	c.Flags().BoolVarP(yes, "yes", "y", false, "do not ask for confirmation")
-}
-
-// agreedToPart says what becomes of the data on a member that is about to leave for good; empty: the node that is asked.
+// AgreedToPart says what becomes of the data on a member that is about to leave for good; empty: the node that is asked.
 // If pods would have to wait, it asks at a terminal whether to go on; a script has decided that.
-func agreedToPart(ctx context.Context, a *client.App, c *client.Client, member string, yes bool) error {
+func AgreedToPart(ctx context.Context, a *client.App, c *client.Client, member string, yes bool) error {
 	node, list, err := dataOn(ctx, c, member)
 	grave, mild := partingWords(node, &list)
 	if err != nil {
@@ -43,8 +37,8 @@ func agreedToPart(ctx context.Context, a *client.App, c *client.Client, member s
 }
 
 // partingWords says what the cluster loses with a node. With the grave losses, pods wait for a person.
-func partingWords(node string, list *api.VolumeList) (grave, mild []string) {
-	var only, orphaned, replaced, copies []api.VolumeInfo
+func partingWords(node string, list *holonv1.VolumeList) (grave, mild []string) {
+	var only, orphaned, replaced, copies []holonv1.VolumeInfo
 	for _, v := range list.Items {
 		r, image := imageOf(list, v)
 		switch {
@@ -64,9 +58,9 @@ func partingWords(node string, list *api.VolumeList) (grave, mild []string) {
 			orphaned = append(orphaned, v)
 		}
 	}
-	say := func(to *[]string, volumes []api.VolumeInfo, format string) {
+	say := func(to *[]string, volumes []holonv1.VolumeInfo, format string) {
 		if len(volumes) > 0 {
-			*to = append(*to, fmt.Sprintf(format, node, claimsText(volumes)))
+			*to = append(*to, fmt.Sprintf(format, node, ClaimsText(volumes)))
 		}
 	}
 	say(&grave, only, "%s has the only data of %s; pods that use it will wait until you run 'holon volume abandon'")
@@ -77,9 +71,9 @@ func partingWords(node string, list *api.VolumeList) (grave, mild []string) {
 }
 
 // dataOn lists all volumes, and names a member. The name of one that is given by its peer ID may belong to another by now, and with it the data.
-func dataOn(ctx context.Context, c *client.Client, member string) (node string, list api.VolumeList, err error) {
-	var status api.ClusterStatus
-	if err := c.Get(ctx, client.StatusPath, nil, &status); err != nil {
+func dataOn(ctx context.Context, c *client.Client, member string) (node string, list holonv1.VolumeList, err error) {
+	var status holonv1.ClusterStatus
+	if err := c.Get(ctx, holonv1.StatusPath, nil, &status); err != nil {
 		return "", list, err
 	}
 	node = cmp.Or(member, status.Node)
@@ -92,15 +86,15 @@ func dataOn(ctx context.Context, c *client.Client, member string) (node string, 
 	return node, list, err
 }
 
-// inState selects the volumes of a node that are in one of some states.
-func inState(list *api.VolumeList, node string, states ...string) []api.VolumeInfo {
-	return slices.DeleteFunc(slices.Clone(list.Items), func(v api.VolumeInfo) bool { return v.Node != node || !slices.Contains(states, v.State) })
+// InState selects the volumes of a node that are in one of some states.
+func InState(list *holonv1.VolumeList, node string, states ...string) []holonv1.VolumeInfo {
+	return slices.DeleteFunc(slices.Clone(list.Items), func(v holonv1.VolumeInfo) bool { return v.Node != node || !slices.Contains(states, v.State) })
 }
 
-func claimOf(v api.VolumeInfo) string { return v.Namespace + "/" + v.Claim }
+func claimOf(v holonv1.VolumeInfo) string { return v.Namespace + "/" + v.Claim }
 
-// claimsText lists the claims of some volumes, with their sizes.
-func claimsText(volumes []api.VolumeInfo) string {
+// ClaimsText lists the claims of some volumes, with their sizes.
+func ClaimsText(volumes []holonv1.VolumeInfo) string {
 	var claims []string
 	for _, v := range volumes {
 		claim := claimOf(v)

@@ -1,4 +1,4 @@
-package backups
+package backup
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ import (
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
-	"holon/node/api"
+	"holon/node/api/holonv1"
 )
 
 const (
@@ -280,9 +280,9 @@ func (r *round) show(ctx context.Context, q request, step, waiting string) {
 
 // outOfReach is false for a user who may not ask.
 func (r *round) outOfReach(ctx context.Context, node string) bool {
-	var status api.ClusterStatus
-	return r.client.Get(ctx, client.StatusPath, nil, &status) == nil &&
-		slices.ContainsFunc(status.Members, func(m api.MemberInfo) bool { return m.Name == node && m.State == "unreachable" })
+	var status holonv1.ClusterStatus
+	return r.client.Get(ctx, holonv1.StatusPath, nil, &status) == nil &&
+		slices.ContainsFunc(status.Members, func(m holonv1.MemberInfo) bool { return m.Name == node && m.State == "unreachable" })
 }
 
 func (r *round) fail(c claim, why string) {

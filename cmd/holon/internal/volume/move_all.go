@@ -1,0 +1,68 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/term"
+	"holon/node/api/holonv1"
+	"holon/node/core"
+)
+
+// MoveChoice is the flag --move-volumes. If it is not given, a user at a terminal is asked.
+type MoveChoice struct {
+	Yes bool // the flag is true
+	cmd *cobra.Command
+}
+
+// AddFlag gives a verb the flag.
+func (m *MoveChoice) AddFlag(c *cobra.Command) {
+	m.cmd = c
+	c.Flags().BoolVar(&m.Yes, "move-volumes", false, "move the data of claims to other nodes too; without the flag, a terminal is asked")
+}
+
+// Claims are those that are to move off a member; empty: off the node that is asked.
+func (m *MoveChoice) Claims(ctx context.Context, a *client.App, c *client.Client, member string, mayAsk bool) ([]holonv1.VolumeInfo, error) {
+	mayAsk = mayAsk && !m.cmd.Flags().Changed("move-volumes") && term.IsTerminal(a.In) && term.IsTerminal(a.Out)
+	if !m.Yes && !mayAsk {
+		return nil, nil
+	}
+	node, list, err := dataOn(ctx, c, member)
+	volumes := InState(&list, node, core.VolumeBound, core.VolumeAway)
+	if m.Yes {
+		return volumes, err
+	}
+	// Only what would work is offered. If the list has failed, the command goes on as it does for scripts.
+	volumes = slices.DeleteFunc(volumes, func(v holonv1.VolumeInfo) bool {
+		_, err := moveVolume(ctx, a, c, claimOf(v), holonv1.VolumeMoveRequest{DryRun: true})
+		return err != nil
+	})
+	question := fmt.Sprintf("%s has the data of %s. Move it to other nodes? Its pods stop for a moment. [y/N] ", node, ClaimsText(volumes))
+	if len(volumes) == 0 || term.Confirm(ctx, a.In, a.Err, question) != nil {
+		return nil, ctx.Err()
+	}
+	return volumes, nil
+}
+
+// MoveAll moves volumes one after the other, so that the pods of a set are not down together. It goes on after a failure.
+func MoveAll(ctx context.Context, a *client.App, c *client.Client, volumes []holonv1.VolumeInfo, moved func(holonv1.VolumeMove)) error {
+	var done []string
+	var failed []error
+	for _, v := range volumes {
+		if slices.Contains(done, claimOf(v)) || ctx.Err() != nil {
+			continue
+		}
+		move, err := moveVolume(ctx, a, c, claimOf(v), holonv1.VolumeMoveRequest{})
+		if done = append(done, move.Claims...); err != nil {
+			failed = append(failed, fmt.Errorf("cannot move %s: %s", claimOf(v), client.ErrorText(err)))
+			continue
+		}
+		moved(move)
+	}
+	return errors.Join(append(failed, ctx.Err())...)
+}
