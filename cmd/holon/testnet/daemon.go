@@ -39,7 +39,10 @@ func (t *testnet) daemonArgs(n *node, token string) []string {
 	} else {
 		args = append(args, "--runtime", t.state.Runtime)
 	}
-	if t.crowded() {
+	switch {
+	case os.Geteuid() == 0 && !mayChangeNetwork():
+		args = append(args, "--service-path", "none") // or the node would get no pods
+	case t.crowded():
 		args = append(args, "--service-path", "proxy") // every packet of the machine would pass every node's nftables
 	}
 	if t.state.Podman != "" {

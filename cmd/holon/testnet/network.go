@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"golang.org/x/sys/unix"
+
 	"holon/cmd/holon/local"
 	"holon/node/network/agent"
 	"holon/node/network/nft"
@@ -21,6 +23,13 @@ var (
 	serviceRange = netip.MustParsePrefix("10.96.0.0/19")
 	listenRanges = netip.MustParseAddr("240.0.0.0")
 )
+
+// mayChangeNetwork reports whether nodes can set up Services here. Root in a container may not.
+func mayChangeNetwork() bool {
+	var caps [2]unix.CapUserData
+	err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &caps[0])
+	return os.Geteuid() == 0 && (err != nil || caps[0].Effective&(1<<unix.CAP_NET_ADMIN) != 0)
+}
 
 // servicesOf is where a node listens for Services.
 func (t *testnet) servicesOf(n *node) netip.Prefix {
@@ -49,7 +58,7 @@ func (t *testnet) endNetwork(ctx context.Context, n *node) error {
 
 // removeRules takes back what a node has put into this host's network, in case its network process died before it could.
 func (t *testnet) removeRules(n *node) error {
-	if os.Geteuid() != 0 {
+	if !mayChangeNetwork() {
 		return nil
 	}
 	return errors.Join(nft.RemoveServices(t.servicesOf(n)), nft.RemoveDoors(t.servicesOf(n)), nft.RemovePolicies(t.servicesOf(n)), route.Release(t.servicesOf(n)))
