@@ -64,7 +64,7 @@ const longGone = 10 * 365 * 24 * time.Hour
 
 // WhatIf plans in a view without some nodes, long after they are lost, from what this
 // node has: who would run what they run now, the most urgent first, and what would
-// wait. It changes nothing. volumes is what package custody expects of the same loss.
+// wait. It changes nothing. volumes is what package replicated expects of the same loss.
 func (pl *Planner) WhatIf(lose []string, volumes []VolumeFate) (*Fates, error) {
 	if pl.booking.view == nil || !pl.settled {
 		return nil, fmt.Errorf("%w: this node has just started and does not know yet what runs where", step.ErrStays)

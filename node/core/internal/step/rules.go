@@ -49,7 +49,7 @@ const (
 	FutureRule   Rule = "future"   // backups that are dated in the future do not push out the others
 	StopRule     Rule = "stop"     // the last pass of a move waits until the pods have stopped
 	AwaitRule    Rule = "await"    // a staged volume waits for its binding
-	DropRule     Rule = "drop"     // P2 of package custody
+	DropRule     Rule = "drop"     // P2 of package replicated
 	PinRule      Rule = "pin"      // P3
 	CurrentRule  Rule = "current"  // P4
 	TermRule     Rule = "term"     // P6

@@ -9,7 +9,7 @@ import (
 	"holon/node/core/internal/step"
 )
 
-// A conversion is a Rebinding to a copy of the claim's own files, in the other kind of volume. Package relocate decides whether
+// A conversion is a Rebinding to a copy of the claim's own files, in the other kind of volume. Package move decides whether
 // it may begin, and stops the pods for it.
 
 // Converted is the name of the other kind of volume than the claim has, for a later round. It fails if there is no such kind.

@@ -11,7 +11,7 @@ import (
 )
 
 // A replicated volume is listed on every node that has an image of it, and its claim's Node is its primary. Pods can use it only
-// while it is mounted there, which package custody decides.
+// while it is mounted there, which package replicated decides.
 
 // Image is how the image of a replicated volume stands on this node.
 type Image struct {
