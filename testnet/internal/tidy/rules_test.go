@@ -16,7 +16,7 @@ var orders = map[string][]string{
 	},
 	// The parts of the core are named one by one, since this is also the order in which settle runs them.
 	"node/core/internal": {
-		"frame", "step", "roster", "definitions", "catalog", "agreement/votes", "gc", "agreement/referee", "agreement/leases",
+		"frame", "step", "roster", "definitions", "catalog", "agreement agreement/votes", "gc", "agreement/referee", "agreement/leases",
 		"storage", "workload", "handover", "plan", "evict", "agreement/fences", "run", "volume/replicated", "volume/move",
 		"volume/trash", "show", "traffic/balance", "traffic/services", "traffic/floats", "scale", "snapshot", "backup", "report",
 	},
