@@ -17,8 +17,15 @@ func AsMachine() error {
 	return Script(`
 		sys=$(mktemp -d); mount -t sysfs sysfs $sys; mount --rbind /sys/fs/cgroup $sys/fs/cgroup; mount --move $sys /sys; rmdir $sys
 		mkdir -p /run/netns; mount -t tmpfs tmpfs /run/netns
-		ip link add lan type veth peer name wire; ip link set wire up; ip link set lan up
-		ip address add 198.18.0.10/24 dev lan; ip route add default dev lan`)()
+		ip link add lan type veth peer name wire
+		for link in wire lan; do
+			[ ! -e /proc/sys/net/ipv6 ] || ip link set $link addrgenmode none # an address that comes late aborts Chromium's requests
+			ip link set $link up
+		done
+		ip address add 198.18.0.10/24 dev lan; ip route add default dev lan
+		for server in $(sed -n 's/^nameserver *\([0-9.]*\) *$/\1/p' /etc/resolv.conf || true); do
+			ip route replace unreachable $server # so that a lookup fails at once
+		done`)()
 }
 
 // Script is a setup for [Isolate] that is written for sh.
