@@ -7,7 +7,7 @@ $(RCLONE):
 	micromamba create --yes --quiet --prefix $(abspath $@) --override-channels --channel conda-forge rclone
 
 test-volumes test-long: export PATH := $(PATH):$(abspath $(RCLONE))/bin
-test-long: $(RCLONE)
+test-long: $(RCLONE) bin/released/921c3eb
 
 .PHONY: test-volumes
 test-volumes: needs deps $(RCLONE) ## the long proofs of moves and backups: PostgreSQL, S3, 100 kills, a million files, 20 GB; needs micromamba
@@ -25,6 +25,6 @@ bin/backup-measure:
 CUTS := 100
 SEED := 1
 .PHONY: test-cuts
-test-cuts: needs deps build released bin/_real ## CUTS=100 power cuts and splits under PostgreSQL on a replicated volume, and its bad days; SEED=1
+test-cuts: needs deps build bin/released/921c3eb bin/_real ## CUTS=100 power cuts and splits under PostgreSQL on a replicated volume, and its bad days; SEED=1
 	HOLON_TEST_LONG=1 HOLON_TEST_CUTS=$(CUTS) HOLON_TEST_SEED=$(SEED) go test $(GOTAGS) $(LIVE_FLAGS) -timeout 0 -v \
 	  -run 'TestPostgreSQLKeepsEveryCommit|TestBadDaysOfAReplicatedVolume' ./testnet/live/real
