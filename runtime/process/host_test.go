@@ -17,6 +17,7 @@ import (
 	"holon/runtime/process/shim"
 	"holon/runtime/process/statefile"
 	"holon/runtime/runtimetest"
+	"holon/testnet/testenv"
 )
 
 // A host without privileges: no control groups, no mount namespaces. What
@@ -145,14 +146,15 @@ func TestLimits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	notes := strings.Join(info.Notes, " ")
+	// Without a limit, the program would take all the memory of the machine.
+	testenv.Need(t, testenv.That("cgroups that limit memory", testenv.Unless(!strings.Contains(notes, "memory limits are not enforced"), notes)))
 	spec := shPod("a", "x=xxxxxxxxxxxxxxxx; while :; do x=$x$x; done", "sleep 1000")
 	spec.Containers[0].MemLimit = 32 << 20
 	spec.Containers[1].CPULimit, spec.Containers[1].CPURequest = 250, 500
 	ensure(t, r, spec)
 	c := awaitState(t, r, "a", 0, runtime.Exited)
-	if notes := strings.Join(info.Notes, " "); strings.Contains(notes, "memory limits are not enforced") {
-		t.Logf("no memory limits here, and it says so: %s", notes)
-	} else if !c.OOMKilled || c.ExitCode != 137 || !strings.Contains(c.Message, "memory limit") {
+	if !c.OOMKilled || c.ExitCode != 137 || !strings.Contains(c.Message, "memory limit") {
 		t.Errorf("over its memory limit: %+v", c)
 	}
 	spec.Containers[0].Command = []string{"true"}

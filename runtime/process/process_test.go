@@ -122,6 +122,9 @@ func fixture(t *testing.T, change func(*Config)) runtimetest.Fixture {
 	if change != nil {
 		change(&cfg)
 	}
+	if !cfg.withoutNamespaces {
+		testenv.Need(t, testenv.Mounts) // TestConformanceUnprivileged is for hosts that cannot
+	}
 	cleaned(t, cfg.Dir)
 	opened(t, cfg.Dir)
 	return runtimetest.Fixture{

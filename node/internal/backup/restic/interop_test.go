@@ -110,6 +110,7 @@ func TestHolonUsesARepositoryOfRestics(t *testing.T) {
 }
 
 func TestResticRespectsHolonsLock(t *testing.T) {
+	testenv.Need(t, testenv.Program("restic"))
 	t.Parallel()
 	repo := t.TempDir()
 	b := got(got(Init(t.Context(), target.Dir(repo), options))(t).Begin(t.Context(), t.TempDir(), BackupOptions{}))(t)
