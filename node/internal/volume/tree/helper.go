@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
@@ -40,6 +41,7 @@ func RunHelper() {
 type helper struct {
 	*channel
 	process    *exec.Cmd
+	reaper     sync.WaitGroup
 	uids, gids []idRange
 }
 
@@ -65,6 +67,9 @@ func startHelper() (*helper, error) {
 	// A Ctrl-C is for the parent, which may want to finish first.
 	h.process.SysProcAttr = &unix.SysProcAttr{Setpgid: true}
 	err = errors.Join(h.process.Start(), theirs.Close())
+	if h.process.Process != nil {
+		h.reaper.Go(h.endLeftovers)
+	}
 	if err == nil {
 		err = h.readRanges()
 	}
@@ -75,6 +80,19 @@ func startHelper() (*helper, error) {
 		return nil, err
 	}
 	return h, nil
+}
+
+// endLeftovers kills the helper's process group once the helper has exited. Where the kernel refuses a namespace, unshare leaves a child
+// behind that holds the socket, and the helper would seem to be starting for ever.
+func (h *helper) endLeftovers() {
+	pid := h.process.Process.Pid
+	err := error(unix.EINTR)
+	for errors.Is(err, unix.EINTR) {
+		err = unix.Waitid(unix.P_PID, pid, new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil) // until stop reaps it, its ID is not reused
+	}
+	if err == nil {
+		_ = unix.Kill(-pid, unix.SIGKILL) // usually nobody is left
+	}
 }
 
 // readRanges waits until the helper is ready, and learns the host's IDs that it has.
@@ -109,5 +127,6 @@ func (h *helper) covers(uid, gid uint32) bool {
 
 func (h *helper) stop() {
 	unix.Close(h.fd)
+	h.reaper.Wait()
 	_ = h.process.Wait() // a helper that failed has failed a call
 }

@@ -147,3 +147,12 @@ func TestAVolumeMovesToANodeWithoutRoot(t *testing.T) {
 	l.finish()
 	wantSameThroughTar(t, from, to)
 }
+
+// Where namespaces are forbidden, unshare fails and leaves behind the child that was to write the maps of IDs.
+func TestARefusedNamespaceIsAnErrorAndNoHang(t *testing.T) {
+	dir := t.TempDir()
+	must(t, os.WriteFile(dir+"/unshare", []byte("#!/bin/sh\nsleep 1000 &\necho unshare failed >&2\nexit 1\n"), 0o700))
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	_, err := startHelper()
+	wantError(t, err, "unshare failed")
+}
