@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -18,20 +19,23 @@ import (
 // matcher says which requests a webhook, a policy or a binding is about. Without ResourceRules it is about all.
 type matcher admissionregistrationv1.MatchResources
 
-// names is the version of the request's kind that a rule names, its own if possible; nil if there is none.
+// names is the version of the request's kind that a rule names: its own if possible, else that of the first rule that names
+// one. It is nil if there is none.
 func (m *matcher) names(r *Request, set *kinds.Registry) *kinds.Kind {
-	versions := []*kinds.Kind{r.Kind}
+	var others []*kinds.Kind
 	if kinds.Deref(m.MatchPolicy) != admissionregistrationv1.Exact {
 		for k := range set.All() {
-			if k.Key() == r.Kind.Key() && k.GroupVersionKind != r.Kind.GroupVersionKind {
-				versions = append(versions, k)
+			if k.Key() == r.Kind.Key() && k.GroupVersionKind != r.Kind.GroupVersionKind && hasSubresource(k, r.Subresource) {
+				others = append(others, k)
 			}
 		}
 	}
 	first := func(rules []admissionregistrationv1.NamedRuleWithOperations) *kinds.Kind {
-		for _, k := range versions {
-			if slices.ContainsFunc(rules, func(rule admissionregistrationv1.NamedRuleWithOperations) bool { return covers(&rule, r, k) }) {
-				return k
+		for _, versions := range [][]*kinds.Kind{{r.Kind}, others} {
+			for i := range rules {
+				if at := slices.IndexFunc(versions, func(k *kinds.Kind) bool { return covers(&rules[i], r, k) }); at >= 0 {
+					return versions[at]
+				}
 			}
 		}
 		return nil
@@ -43,6 +47,11 @@ func (m *matcher) names(r *Request, set *kinds.Registry) *kinds.Kind {
 		return r.Kind
 	}
 	return first(m.ResourceRules)
+}
+
+// hasSubresource counts an older face of a built-in kind in: Kubernetes serves its subresources, though holon does not.
+func hasSubresource(k *kinds.Kind, name string) bool {
+	return name == "" || k.Face != nil || k.Subresource(name) != nil
 }
 
 func covers(rule *admissionregistrationv1.NamedRuleWithOperations, r *Request, k *kinds.Kind) bool {
@@ -74,7 +83,8 @@ func (m *matcher) match(r *Request, now *cache.State) (*kinds.Kind, error) {
 	chosen := func(by labels.Selector, value map[string]any) bool {
 		return value != nil && by.Matches(labels.Set((&unstructured.Unstructured{Object: value}).GetLabels()))
 	}
-	if !objects.Empty() && !chosen(objects, r.Object) && !chosen(objects, r.Old) {
+	labelled := r.Operation != admissionv1.Connect // the options of a connection cannot have labels
+	if !objects.Empty() && (!labelled || !chosen(objects, r.Object) && !chosen(objects, r.Old)) {
 		return nil, nil
 	}
 	if namespace := namespaceOf(r, now); namespace != nil && !chosen(namespaces, namespace) {
@@ -94,7 +104,7 @@ func selectorOf(s *metav1.LabelSelector) (labels.Selector, error) {
 func namespaceOf(r *Request, now *cache.State) map[string]any {
 	name := r.Namespace
 	if r.Kind.Key() == state.Namespaces {
-		if name = r.Name; r.Object != nil {
+		if name = r.Name; r.Object != nil && r.Subresource == "" { // a subresource changes no labels
 			return r.Object
 		}
 	}
