@@ -12,11 +12,11 @@ const (
 	scansEvery  = 2000
 )
 
-// auditAccounts checks the invariants of the accounting after a step: I1 and I3
+// accounts checks the invariants of the accounting after a step: I1 and I3
 // by what has changed, in every step; I2, the index and the tree by a scan in
 // every so many.
-func (n *Node) auditAccounts(ready *core.Ready) {
-	w, a := n.w, n.core.Accounts()
+func (au *auditor) accounts(n *Node, ready *core.Ready) {
+	w, a := au.w, n.core.Accounts()
 	for _, change := range ready.Changed {
 		if change.Record == nil || n.newest[change.Key] != change.Record {
 			continue

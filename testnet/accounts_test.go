@@ -46,7 +46,7 @@ func (s *stage) absentSoon() {
 }
 
 func (s *stage) sayEqual(when string) {
-	for _, b := range check.Equal(s.replicas()) {
+	for _, b := range check.Equal(s.verdict.replicas()) {
 		s.t.Errorf("%s: %s", when, b)
 	}
 }
@@ -256,6 +256,10 @@ func TestSlotsOfAPurgedWorkloadAreBuried(t *testing.T) {
 		s.Run(15 * time.Second)
 		if alive := s.node(2).seen[slot].Live() != nil; alive != (bug == NoOrphanRule) {
 			t.Errorf("with %q the slot lives: %v", bug, alive)
+		}
+		found := strings.Join(s.verdict.document(s.verdict.replicas(), true), "; ")
+		if strings.Contains(found, NoOrphanRule.Rule()) != (bug == NoOrphanRule) {
+			t.Errorf("with %q the rules for what is stored find %q", bug, found)
 		}
 	}
 }

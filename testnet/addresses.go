@@ -10,7 +10,19 @@ import (
 	"holon/runtime"
 )
 
-// ---- hosts whose address changes, with pods that have no other one
+// movesFeature: hosts lose their addresses and get others, and pods have the address of their host.
+var movesFeature = feature{
+	name:    "moves",
+	without: []string{"services"}, // which are played on a network for pods
+	tune:    func(h *history) { h.Moves = true },
+	rises:   []string{"Readdressed", "MadeAnew"},
+	join: func(w *World) role {
+		return role{operate: w.addresses.readdress, often: 1, calm: w.addresses.calm, judge: w.addresses.judge}
+	},
+}
+
+// hostAddresses changes them, and judges the pods that are made anew for that.
+type hostAddresses struct{ part }
 
 // whereabouts is what the world knows of one host's address.
 type whereabouts struct {
@@ -38,38 +50,41 @@ func (n *Node) addresses() []string {
 }
 
 // readdress takes the address of a host away; after a while it has it again, or another one.
-func (w *World) readdress() {
-	n := w.nodes[w.rng.IntN(len(w.nodes))]
+func (ad *hostAddresses) readdress(*Node) {
+	w := ad.w
+	n := ad.anyNode()
 	if n.place.gone {
 		return
 	}
 	w.did("%s loses its address %s", n.name, n.hostIP())
 	n.place.gone = true
 	n.guarded(n.boot, n.tellHost)
-	w.after(time.Duration(w.rng.Int64N(int64(unpluggedMax))), n.readdressed)
+	w.after(time.Duration(ad.rng.Int64N(int64(unpluggedMax))), func() { ad.readdressed(n) })
 }
 
-func (n *Node) readdressed() {
+func (ad *hostAddresses) readdressed(n *Node) {
 	if !n.place.gone {
 		return
 	}
 	n.place.gone = false
-	if n.w.rng.IntN(4) > 0 {
-		n.w.Counts.Readdressed++
+	if ad.rng.IntN(4) > 0 {
+		ad.w.Counts.Readdressed++
 		n.place.moves++
 		clear(n.place.anew) // all have to move once more, in any order
 	}
-	n.w.did("%s has the address %s", n.name, n.hostIP())
+	ad.w.did("%s has the address %s", n.name, n.hostIP())
 	n.guarded(n.boot, n.tellHost)
 }
 
 // made reports whether a pod was made for the address that its host has.
-func (n *Node) made(p *runtime.Status) bool { return slices.Contains(p.HostIPs, n.hostIP()) }
+func (ad *hostAddresses) made(n *Node, p *runtime.Status) bool {
+	return slices.Contains(p.HostIPs, n.hostIP())
+}
 
 // auditAnew judges that this node makes a pod anew for another address: there is one, the pod
 // was made for another, and no other pod of its workload is on its way.
-func (n *Node) auditAnew(f core.Fact, orders []core.Order) {
-	w := n.w
+func (ad *hostAddresses) auditAnew(n *Node, f core.Fact, orders []core.Order) {
+	w := ad.w
 	w.Counts.MadeAnew++
 	w.did("%s makes %s anew: %s", n.name, f.About, f.Message)
 	if n.place.gone {
@@ -81,13 +96,13 @@ func (n *Node) auditAnew(f core.Fact, orders []core.Order) {
 		if o.Kind != core.Stop || podKey(&spec) != f.About || n.place.anew[o.Run] == w.now {
 			continue
 		}
-		if slices.ContainsFunc(pods, func(p runtime.Status) bool { return p.ID == o.Run && n.made(&p) }) {
+		if slices.ContainsFunc(pods, func(p runtime.Status) bool { return p.ID == o.Run && ad.made(n, &p) }) {
 			said = "makes %s anew, which has the right address"
 			continue // of two runs with one name the other may be meant (seed 1750 of kind moves)
 		}
 		for id, since := range n.place.anew {
 			other := n.specs[id]
-			if id != o.Run && sameWorkload(other.Slot, spec.Slot) && n.onItsWay(&other, pods, since) {
+			if id != o.Run && sameWorkload(other.Slot, spec.Slot) && ad.onItsWay(n, &other, pods, since) {
 				w.violate("anytime: %s makes %s anew, and %s of the same workload does not run again yet", n.name, f.About, other.Name)
 			}
 		}
@@ -99,13 +114,13 @@ func (n *Node) auditAnew(f core.Fact, orders []core.Order) {
 
 // onItsWay reports whether a run that was ended for another address is wanted, and has not
 // been seen to run there. Nobody waits for it for ever.
-func (n *Node) onItsWay(spec *runtime.Spec, pods []runtime.Status, since time.Duration) bool {
+func (ad *hostAddresses) onItsWay(n *Node, spec *runtime.Spec, pods []runtime.Status, since time.Duration) bool {
 	s, wanted := n.slotOf(spec)
 	here := s.Home.Node == n.name && !s.HasStandIn() // or it may have no need to come back
-	if slices.ContainsFunc(pods, func(p runtime.Status) bool { return p.ID == spec.ID && n.made(&p) && alive(&p) }) {
+	if slices.ContainsFunc(pods, func(p runtime.Status) bool { return p.ID == spec.ID && ad.made(n, &p) && alive(&p) }) {
 		n.place.anew[spec.ID] = arrived
 	}
-	return wanted && here && n.runs(&s, spec.ID) && n.place.anew[spec.ID] != arrived && n.w.now-since < 40*time.Second
+	return wanted && here && n.runs(&s, spec.ID) && n.place.anew[spec.ID] != arrived && ad.w.now-since < 40*time.Second
 }
 
 func sameWorkload(a, b string) bool {
@@ -114,18 +129,19 @@ func sameWorkload(a, b string) bool {
 	return err1 == nil && err2 == nil && one.Workload == other.Workload
 }
 
-// calmAddresses gives every host an address for good.
-func (w *World) calmAddresses() {
-	for _, n := range w.nodes {
-		n.readdressed()
+// calm gives every host an address for good.
+func (ad *hostAddresses) calm() {
+	for _, n := range ad.w.nodes {
+		ad.readdressed(n)
 	}
 }
 
-// judgeAddresses judges, once all is calm, that no pod is left where nobody reaches it.
-func (w *World) judgeAddresses() {
+// judge judges, once all is calm, that no pod is left where nobody reaches it. Those of Jobs stay as they are.
+func (ad *hostAddresses) judge() {
+	w := ad.w
 	for _, n := range w.nodes {
 		for _, p := range n.host.Statuses(w.now) {
-			if !n.made(&p) {
+			if !ad.made(n, &p) && n.specs[p.ID].Labels[state.JobNameLabel] == "" {
 				w.violate("eventually: %s of %s was made for %v, and its host has %s", p.Name, n.name, p.HostIPs, n.hostIP())
 			}
 		}

@@ -14,14 +14,10 @@ import (
 	"holon/node/core"
 )
 
-func TestAgreementInHistories(t *testing.T) {
-	playKinds(t, 40, func(c Counts) bool { return c.Fenced > 0 && c.FencedStarts > 0 && c.RacesWon > 0 && c.RacesLost > 0 }, "agreement")
-}
-
 // newVotingStage has a Deployment of one pod that runs at most once.
 func newVotingStage(t *testing.T, nodes int) *stage {
 	s := newStageOf(t, Config{Nodes: nodes, Votes: true})
-	s.node(1).putOnce("once0")
+	s.agreement.putOnce(s.node(1), "once0")
 	s.Run(100 * time.Millisecond)
 	s.node(1).put(state.MakeKey(state.Deployments, "default", "once0"), map[string]any{"spec": map[string]any{"replicas": int64(1)}})
 	s.Run(3 * time.Second)
@@ -148,8 +144,8 @@ func TestLostVotersAreRecovered(t *testing.T) {
 
 func TestADueTimeIsNotStartedAgain(t *testing.T) {
 	s := newStageOf(t, Config{Nodes: 3, Votes: true})
-	s.tellClocks()
-	s.node(1).putOnce("once-cron")
+	s.clocks.tell()
+	s.agreement.putOnce(s.node(1), "once-cron")
 	s.within(2*time.Minute, "a Job starts", func() bool { return s.holder() != nil })
 	first := s.holder()
 	s.crash(first, true)
@@ -359,7 +355,7 @@ func TestEachRuleOfTheVotersIsNeeded(t *testing.T) {
 		for _, planted := range []Bug{NoBug, bug} {
 			s := &stage{t: t, World: New(Config{Seed: 7, Nodes: 4, DelayMax: 2 * time.Millisecond, SyncMax: 2 * time.Millisecond, Votes: true, Bug: planted})}
 			s.Run(5 * time.Second)
-			s.node(1).putOnce("once0")
+			s.agreement.putOnce(s.node(1), "once0")
 			s.Run(3 * time.Second)
 			ambush(s)
 			s.Run(3 * simTerm)

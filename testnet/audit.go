@@ -12,35 +12,42 @@ import (
 	"holon/testnet/check"
 )
 
-// audit shows what a Ready asks for to the rules that hold anytime. What it
+// auditor shows all that a node does to the rules that hold anytime: to its own, and to those of each feature.
+type auditor struct {
+	part
+	bare  map[crdt.UID]bool                // workloads that are bare pods
+	homes map[state.SlotID]map[string]bool // every home that a slot was given
+}
+
+// step shows what a Ready asks for to the rules that hold anytime. What it
 // issues is entered in the ledger once it is synced: a dot that a crash takes
 // back before that was never anywhere.
-func (n *Node) audit(ready *core.Ready) (issued []func()) {
-	w, own := n.w, n.core.Replica()
+func (au *auditor) step(n *Node, ready *core.Ready) (issued []func()) {
+	w, own := au.w, n.core.Replica()
 	for _, change := range ready.Changed {
 		before := n.newest[change.Key]
 		n.newest[change.Key] = change.Record
 		issued = append(issued, func() {
 			w.ledger.Issued(n.name, own, change.Key, before, change.Record)
 		})
-		n.auditLife(change.Key, before, change.Record, func(reason string) bool {
+		w.lives.audit(n, change.Key, before, change.Record, func(reason string) bool {
 			return slices.ContainsFunc(ready.Facts, func(f core.Fact) bool { return f.Reason == reason && f.About == change.Key })
 		})
 		w.operators.audit(n, change.Key, before, change.Record, ready.Facts)
 		switch change.Key.Resource() {
 		case state.Slots:
-			n.auditSlot(change.Key, before, change.Record)
+			au.slot(n, change.Key, before, change.Record)
 		case state.StatefulSets:
 			for uid := range crdt.Join(change.Record, nil).Objects {
-				w.sets[uid] = true
+				w.sets.uids[uid] = true
 			}
 		case state.CronJobs:
-			n.noteTimes(change.Record)
+			w.crons.noteTimes(n, change.Record)
 		case state.Claims, state.Snapshots:
-			w.noteClaims(change.Key, change.Record)
+			w.deletions.note(change.Key, change.Record)
 		case state.Pods:
 			for uid := range crdt.Join(change.Record, nil).Objects {
-				w.bare[uid] = true
+				au.bare[uid] = true
 			}
 		}
 		if siblings(change.Record) > siblings(before) {
@@ -49,15 +56,15 @@ func (n *Node) audit(ready *core.Ready) (issued []func()) {
 	}
 	for _, f := range ready.Facts {
 		if f.Reason == state.Evicted && f.Warning && f.About != "" { // of a pod, and by its node
-			n.auditEviction(f)
+			w.pressure.auditEviction(n, f)
 		}
-		if f.Reason == core.AddressGone && !n.renumbers(f, ready.Run) {
-			n.auditAnew(f, ready.Run)
+		if f.Reason == core.AddressGone && !w.subnets.renumbers(n, f, ready.Run) {
+			w.addresses.auditAnew(n, f, ready.Run)
 		}
 		n.leaving = n.leaving || f.Reason == state.Evicted && f.About == ""
 	}
 	for _, o := range ready.Run {
-		n.auditOrder(o)
+		au.order(n, o)
 	}
 	w.archive.audit(n, ready)
 	for _, f := range ready.Facts {
@@ -67,22 +74,22 @@ func (n *Node) audit(ready *core.Ready) (issued []func()) {
 		}
 		if job, made := strings.CutPrefix(f.Message, "created job "); made && f.Reason == "SuccessfulCreate" {
 			_, namespace, _ := f.About.Split()
-			n.auditCron(state.MakeKey(state.Jobs, namespace, job))
+			w.crons.audit(n, state.MakeKey(state.Jobs, namespace, job))
 		}
 		if f.Reason == "Released" || f.Reason == "Adopted" {
 			w.Counts.ChangedHands++
 		}
 		if f.Reason == "SuccessfulRescale" {
-			n.auditRescale(f)
+			w.scaling.auditRescale(n, f)
 		}
 		if f.Reason == "ClusterIPReallocated" {
-			n.auditReallocation(f)
+			w.clusterIPs.auditReallocation(n, f)
 		}
 		if f.Reason == "LoadBalancerReallocated" {
 			w.Counts.Regranted++
 		}
 		if f.Reason == "SyncHeld" {
-			n.confirmLater()
+			au.confirmLater(n)
 		}
 		w.facts.take(n, f)
 	}
@@ -90,16 +97,16 @@ func (n *Node) audit(ready *core.Ready) (issued []func()) {
 }
 
 // confirmLater does what a user does who has read what a node asks.
-func (n *Node) confirmLater() {
+func (au *auditor) confirmLater(n *Node) {
 	boot := n.boot
-	n.w.after(2*time.Second, func() {
+	au.w.after(2*time.Second, func() {
 		n.guarded(boot, func() { n.ask(core.ConfirmSync{}, func(core.Ack) {}) })
 	})
 }
 
-// auditSlot judges a slot that this node has written.
-func (n *Node) auditSlot(key state.Key, before, after *crdt.Record) {
-	w := n.w
+// slot judges a slot that this node has written.
+func (au *auditor) slot(n *Node, key state.Key, before, after *crdt.Record) {
+	w := au.w
 	old, _, _ := state.DecodeSlot(key, before)
 	now, has, _ := state.DecodeSlot(key, after)
 	own := n.core.Replica()
@@ -107,18 +114,18 @@ func (n *Node) auditSlot(key state.Key, before, after *crdt.Record) {
 		return // it came from elsewhere
 	}
 	if now.Home != old.Home {
-		w.homed(now.ID, now.Home)
+		au.homed(now.ID, now.Home)
 		if old.Home.Term == 0 {
-			n.auditFirstHome(&now)
+			w.sets.auditFirstHome(n, &now)
 		}
 	}
 	// In one step others' stand-in may have come beside what this node has written.
 	if now.StandIn != old.StandIn && after.Live().Registers[state.SlotStandIn].Dot.Replica == own {
 		w.Counts.StandIns++
-		n.auditDelay(&now)
+		w.policies.auditDelay(n, &now)
 		if n.keeps(&now) { // the user has given its data up, or it is there
-			w.homed(now.ID, state.Home{Node: now.StandIn.Node})
-		} else if w.bare[now.ID.Workload] {
+			au.homed(now.ID, state.Home{Node: now.StandIn.Node})
+		} else if au.bare[now.ID.Workload] {
 			w.violate("anytime: %s lets %s stand in for a bare pod, slot %s", n.name, now.StandIn.Node, now.ID)
 		}
 	}
@@ -127,29 +134,29 @@ func (n *Node) auditSlot(key state.Key, before, after *crdt.Record) {
 	}
 	if old.Home.Term > 0 && now.Home.Term > old.Home.Term {
 		w.Counts.HomeMoves++
-		n.auditMove(key, before, after)
+		w.sides.auditMove(n, key, before, after)
 	}
 }
 
-// auditOrder judges an order to the runtime by what this node knows itself.
-func (n *Node) auditOrder(o core.Order) {
-	w := n.w
+// order judges an order to the runtime by what this node knows itself.
+func (au *auditor) order(n *Node, o core.Order) {
+	w := au.w
 	if o.Standby {
-		n.auditStandby(&o)
+		w.standbys.audit(n, &o)
 		return
 	}
 	if o.Kind == core.Restart && o.Attempt > 1 {
 		w.Counts.BackOffs++
 	}
 	if o.Kind == core.Ensure || o.Kind == core.Restart {
-		n.auditClaims(o)
+		w.volumes.auditClaims(n, o)
 		n.auditDevices(o.Spec)
 	}
 	switch o.Kind {
 	case core.Discard:
-		n.auditDiscard(o)
+		w.volumes.auditDiscard(n, o)
 	case core.Provision:
-		n.auditProvision(o)
+		w.volumes.auditProvision(n, o)
 	}
 	if o.Kind == core.Ensure {
 		s, ok := n.slotOf(o.Spec)
@@ -157,8 +164,8 @@ func (n *Node) auditOrder(o core.Order) {
 			w.Counts.StandInStarts++
 		}
 		if ok {
-			n.auditStart(o, &s)
-			n.auditShunned(o, s.ID)
+			w.sets.auditStart(n, o, &s)
+			w.pressure.auditShunned(n, o, s.ID)
 		}
 		return
 	}
@@ -168,19 +175,19 @@ func (n *Node) auditOrder(o core.Order) {
 	n.stopped[o.Run] = true
 	spec := n.specs[o.Run]
 	s, ok := n.slotOf(&spec)
-	if !ok || n.leaving || w.guards.lapsed(n, &spec) || w.cfg.Disks { // a pod stops with its volume
+	if !ok || n.leaving || w.guards.lapsed(n, &spec) || hasReplicated(&spec) { // which stops with its volume
 		return
 	}
 	if s.Home.Node != n.name {
 		w.Counts.HandBacks++
-	} else if n.runs(&s, o.Run) && !n.drains && !n.drained() && !n.halts(&s) && !n.shadowed() && !n.evicts(&spec) && !n.lostDevice(&spec) && n.place.anew[o.Run] != w.now && !n.lacks(&spec, o.Run) && !w.cargo.moves(n, &spec) && !w.archive.stops(n, &spec) {
+	} else if n.runs(&s, o.Run) && !n.drains && !n.drained() && !w.policies.halts(n, &s) && !w.returns.shadowed(n) && !w.pressure.evicts(n, &spec) && !n.lostDevice(&spec) && n.place.anew[o.Run] != w.now && !w.volumes.lacks(n, &spec, o.Run) && !w.cargo.moves(n, &spec) && !w.archive.stops(n, &spec) {
 		w.violate("anytime: %s stops run %s of slot %d of %s, which is at home and wanted", n.name, o.Run, s.ID.Index, s.Owner)
 	}
 }
 
 // keeps reports whether the workload of a slot has claims.
 func (n *Node) keeps(s *state.Slot) bool {
-	wl, err := state.DecodeWorkload(s.Owner, n.newest[s.Owner])
+	wl, err := n.workload(s.Owner)
 	return err == nil && wl != nil && wl.Keeps()
 }
 
@@ -189,39 +196,6 @@ func (n *Node) drained() bool {
 	key := state.MakeKey(state.Nodes, "", n.name)
 	node, _, _ := state.DecodeNode(key, n.newest[key])
 	return node.Drain
-}
-
-// auditDelay judges a stand-in that this node has named: not before the home has been
-// out of its reach for as long as the workload puts up with it.
-func (n *Node) auditDelay(s *state.Slot) {
-	wl, err := state.DecodeWorkload(s.Owner, n.newest[s.Owner])
-	if err != nil || wl == nil || !n.w.shape.Policies {
-		return
-	}
-	for _, m := range n.core.View().Members {
-		if m.Name == s.Home.Node && m.State == "unreachable" && n.w.now-m.Since < wl.UnreachableDelay && !n.drains {
-			key := state.MakeKey(state.Nodes, "", m.Name)
-			if home, _, _ := state.DecodeNode(key, n.newest[key]); !home.Drain {
-				n.w.violate("anytime: %s lets %s stand in for %s after %v of %v", n.name, s.StandIn.Node, s.ID, n.w.now-m.Since, wl.UnreachableDelay)
-			}
-		}
-	}
-}
-
-// halts reports whether this node may stop a run of a slot that is at home: as it is
-// alone, or as its record expels the workload.
-func (n *Node) halts(s *state.Slot) bool {
-	wl, err := state.DecodeWorkload(s.Owner, n.newest[s.Owner])
-	if err != nil || wl == nil {
-		return false
-	}
-	if wl.StopWhenAlone > 0 && !n.core.View().Majority {
-		n.w.Counts.Halts++
-		return true
-	}
-	key := state.MakeKey(state.Nodes, "", n.name)
-	node, _, _ := state.DecodeNode(key, n.newest[key])
-	return len(node.Taints) > 0
 }
 
 // slotOf is the slot of a run as this node knows it, if it is wanted.
@@ -235,11 +209,11 @@ func (n *Node) slotOf(run *runtime.Spec) (state.Slot, bool) {
 	if err != nil || !ok {
 		return state.Slot{}, false
 	}
-	w, err := state.DecodeWorkload(s.Owner, n.newest[s.Owner])
+	w, err := n.workload(s.Owner)
 	if err != nil || w == nil || w.UID != id.Workload || w.Job != nil && w.Job.Spent(id.Index, s.Run.Nonce) {
 		return s, false
 	}
-	return s, w.Daemon() && n.wantsHere(w) || w.Counts(id.Index)
+	return s, w.Daemon() && n.w.sets.wantsHere(n, w) || w.Counts(id.Index)
 }
 
 // runs reports whether a run is one that its home shall execute.
@@ -253,31 +227,31 @@ func (n *Node) runs(s *state.Slot, id runtime.RunID) bool {
 }
 
 // homed remembers the homes that a slot was ever given.
-func (w *World) homed(slot state.SlotID, home state.Home) {
-	if w.homes[slot] == nil {
-		w.homes[slot] = map[string]bool{}
+func (au *auditor) homed(slot state.SlotID, home state.Home) {
+	if au.homes[slot] == nil {
+		au.homes[slot] = map[string]bool{}
 	}
-	w.homes[slot][home.Node] = true
+	au.homes[slot][home.Node] = true
 }
 
-// auditHost judges what runs on a node's host now.
-func (n *Node) auditHost() {
-	w := n.w
+// host judges what runs on a node's host now.
+func (au *auditor) host(n *Node) {
+	w := au.w
 	pods := n.host.Statuses(w.now)
 	w.bad = append(w.bad, check.Allocatable(n.name, room, pods, n.request)...)
-	n.auditTwice(pods)
-	n.auditAway(pods)
+	w.sets.auditTwice(n, pods)
+	w.volumes.auditAway(n, pods)
 	clear(n.running)
 	if n.former {
-		n.auditFormer(pods)
+		w.returns.auditFormer(n, pods)
 		return
 	}
-	if w.shape.Inits {
-		n.auditSequences(pods)
+	if w.inits.played {
+		w.inits.audit(n, pods)
 	}
 	for _, p := range pods {
 		id, err := state.ParseSlotID(p.Slot)
-		if err != nil || !w.bare[id.Workload] || len(w.homes[id]) > 1 || !alive(&p) {
+		if err != nil || !au.bare[id.Workload] || len(au.homes[id]) > 1 || !alive(&p) {
 			continue // of a slot with two homes, each side of a partition runs its own
 		}
 		n.running[id] = true
@@ -317,13 +291,13 @@ func vectorOf(rec *crdt.Record) crdt.Vector {
 
 // startedOnce reports containers that were started anew although nobody stopped
 // their pod and the power stayed on: a copy that was kept, and yet restarted.
-func (n *Node) startedOnce() {
+func (au *auditor) startedOnce(n *Node) {
 	if n.powerCuts > 0 {
 		return
 	}
 	for start, times := range n.host.Starts() {
 		if times > 1 && !n.stopped[start.ID] {
-			n.w.violate("anytime: %s started %s of run %s, attempt %d, %d times", n.name, start.Container, start.ID, start.Attempt, times)
+			au.w.violate("anytime: %s started %s of run %s, attempt %d, %d times", n.name, start.Container, start.ID, start.Attempt, times)
 		}
 	}
 }
@@ -343,5 +317,20 @@ type saidFact struct {
 func (f *facts) take(n *Node, fact core.Fact) {
 	if f.keep {
 		f.list = append(f.list, saidFact{n.w.now, n.name, fact})
+	}
+}
+
+// sent looks whether all that a frame carries is on disk here.
+func (au *auditor) sent(n *Node, frame []byte) {
+	w := au.w
+	w.snapshots.judgeTold(n, frame)
+	records := core.RecordsIn(frame)
+	if core.IsChunk(frame) && len(records) > 0 {
+		w.Counts.Pulls++
+	}
+	for key, packed := range records {
+		if rec, err := crdt.Decode(packed); err == nil {
+			w.ledger.Released(n.name, "sent", key, rec, n.disk.written)
+		}
 	}
 }

@@ -17,10 +17,23 @@ import (
 	"holon/runtime"
 )
 
+// backupsFeature: claims are backed up by clocks that may be wrong, and daemons are killed meanwhile.
+var backupsFeature = feature{
+	name:  "backups",
+	needs: []string{"volumes"},
+	tune:  func(h *history) { h.slowTo(400 * time.Millisecond) },
+	rises: []string{"BackupsMade", "BackupsForgotten", "BackupHooks", "Freezes", "Thaws"},
+	join: func(w *World) role {
+		w.archive.played = true
+		w.clocks.tell()
+		return role{operate: w.archive.operate, often: 24, await: w.archive.judge}
+	},
+}
+
 // archive is the world's backup targets, and the shells that write to them. A backup is at its
 // target some time before its node hears so, and a daemon may be killed at any step.
 type archive struct {
-	w        *World
+	part
 	stored   map[repository][]state.Backup // the oldest first
 	reported map[string]bool               // the key of a record and the ID of a backup that has been in it
 	pinned   map[string][]state.Key        // backups that a user has asked to keep, by ID, and their VolumeSnapshots
@@ -41,9 +54,9 @@ type backupSession struct {
 // keptLast is the retention of the world's targets.
 const keptLast = 2
 
-func newArchive(w *World) *archive {
+func newArchive(p part) *archive {
 	return &archive{
-		w: w, stored: map[repository][]state.Backup{}, reported: map[string]bool{}, pinned: map[string][]state.Key{},
+		part: p, stored: map[repository][]state.Backup{}, reported: map[string]bool{}, pinned: map[string][]state.Key{},
 		released: map[state.Key]bool{}, sessions: map[*Node]*backupSession{},
 	}
 }
@@ -63,10 +76,10 @@ func (a *archive) has(url string, b *state.Backup) bool {
 
 // operate does something to a target, to how a claim is backed up, to a VolumeSnapshot or to a clock.
 func (a *archive) operate(n *Node) {
-	rng := a.w.rng
+	rng := a.rng
 	name := fmt.Sprintf("b%d", rng.IntN(4)/3)
 	target := state.MakeKey(state.BackupTargets, "", name)
-	claim, some := n.someClaim()
+	claim, some := a.w.volumes.someClaim(n)
 	_, _, claimName := claim.Split()
 	switch k := rng.IntN(40); {
 	case k < 16 && n.seen[target].Live() == nil:
@@ -76,14 +89,14 @@ func (a *archive) operate(n *Node) {
 	case k < 3:
 		n.put(target, map[string]any{"metadata": map[string]any{"annotations": map[string]any{state.BackupRequest: fmt.Sprint(rng.Uint32())}}})
 	case k < 6:
-		n.setClock()
+		a.w.clocks.set(n)
 	case !some:
-		n.putClaim(state.MakeKey(state.Claims, "default", "v0"))
+		a.w.volumes.putClaim(n, state.MakeKey(state.Claims, "default", "v0"))
 	case k < 10:
 		mode := []string{"freeze", "freeze", "stop", "stop", "live", "none"}[rng.IntN(6)]
 		n.put(claim, map[string]any{"metadata": map[string]any{"annotations": map[string]any{valid.BackupModeAnnotation: mode}}})
 	case k < 14:
-		n.putWatchedUser(claimName)
+		a.putWatchedUser(n, claimName)
 	case k < 15:
 		if keys := keysOf(n.seen, state.VolumeSnapshots); len(keys) > 0 {
 			key := keys[rng.IntN(len(keys))]
@@ -106,11 +119,11 @@ func targetSpec(name string, suspend bool) map[string]any {
 }
 
 // putWatchedUser gives a claim a pod that is probed, and that sometimes has hooks.
-func (n *Node) putWatchedUser(claim string) {
+func (a *archive) putWatchedUser(n *Node, claim string) {
 	key := state.MakeKey(state.Pods, "default", "w-"+claim)
 	spec, notes := claiming(claim), map[string]any{}
 	spec["containers"].([]any)[0].(map[string]any)["livenessProbe"] = map[string]any{"exec": map[string]any{"command": []any{"ok"}}, "periodSeconds": int64(1), "timeoutSeconds": int64(1)}
-	if n.w.rng.IntN(2) == 0 {
+	if a.rng.IntN(2) == 0 {
 		notes[valid.BackupBeforeAnnotation], notes[valid.BackupAfterAnnotation] = "dump", "tidy"
 	}
 	if n.seen[key].Live() == nil {
@@ -131,7 +144,7 @@ func (a *archive) carryOut(n *Node, o core.BackupOrder) {
 		return
 	}
 	later := func(do func()) {
-		w.after(time.Duration(1+w.rng.IntN(200))*time.Millisecond, func() { n.guarded(boot, do) })
+		w.after(time.Duration(1+a.rng.IntN(200))*time.Millisecond, func() { n.guarded(boot, do) })
 	}
 	var answer core.BackupAnswer
 	err := a.begin(n, &o)
@@ -147,7 +160,7 @@ func (a *archive) carryOut(n *Node, o core.BackupOrder) {
 }
 
 // unlucky is true once in so many times, until the calm.
-func (a *archive) unlucky(odds int) bool { return a.w.shape.Backups && a.w.rng.IntN(odds) == 0 }
+func (a *archive) unlucky(odds int) bool { return a.storms() && a.rng.IntN(odds) == 0 }
 
 // kill ends a daemon, which is started again soon.
 func (a *archive) kill(n *Node) {
@@ -202,7 +215,9 @@ func (a *archive) finish(n *Node, o *core.BackupOrder, answer *core.BackupAnswer
 		return errors.New("it has failed")
 	case o.Kind == core.CommitBackup || o.Kind == core.SaveObjects:
 		a.made++
-		a.w.Counts.BackupsMade++
+		if a.w.Counts.BackupsMade++; o.Claim != nil && state.Replicated(o.Claim.Volume) {
+			a.w.Counts.ReplicatedBackups++
+		}
 		answer.Backup = &state.Backup{ID: fmt.Sprintf("%08x", 1<<28+a.made), Time: metav1.NewTime(o.Time), Target: o.Target, ClaimUID: repo.claimUID, Node: n.name, Mode: o.Mode}
 		a.stored[repo] = append(a.stored[repo], *answer.Backup)
 		slices.SortStableFunc(a.stored[repo], func(x, y state.Backup) int { return x.Time.Compare(y.Time.Time) })
@@ -318,7 +333,7 @@ func (a *archive) auditForget(n *Node, o *core.BackupOrder) {
 			left++
 		}
 		for _, key := range a.pinned[b.ID] {
-			if slices.Contains(o.IDs, b.ID) && !a.released[key] && w.provenDead() {
+			if slices.Contains(o.IDs, b.ID) && !a.released[key] && w.deletions.proven() {
 				w.violate("anytime: %s removes backup %s, which %s is to keep (D6)", n.name, b.ID, key)
 			}
 		}
@@ -375,7 +390,7 @@ func (a *archive) troubles() (list []string) {
 				return []string{err.Error()}
 			}
 			for _, c := range append(t.Status.Claims, state.ClaimBackup{Name: "the objects", BackupState: t.Status.Objects}) {
-				if c.Phase != state.BackupExcluded && (c.Phase != state.BackupCurrent || !a.has(t.Spec.URL, c.LastGood) || a.w.sane().Sub(c.LastGood.Time.Time).Abs() > 4*time.Minute) {
+				if c.Phase != state.BackupExcluded && (c.Phase != state.BackupCurrent || !a.has(t.Spec.URL, c.LastGood) || a.w.clocks.sane().Sub(c.LastGood.Time.Time).Abs() > 4*time.Minute) {
 					list = append(list, fmt.Sprintf("%s shows for %s at %s: %s %s, last %+v", n.name, c.Name, key, c.Phase, c.Message, c.LastGood))
 				}
 			}

@@ -9,21 +9,32 @@ import (
 	contract "holon/node/network"
 )
 
-// ---- LoadBalancer Services that compete for few floating addresses and few ports
+// balancersFeature: LoadBalancer Services compete for few floating addresses and few ports.
+var balancersFeature = feature{
+	name:  "balancers",
+	needs: []string{"services", "lan"},
+	rises: []string{"Regranted", "Shared"},
+	join: func(w *World) role {
+		return role{operate: w.balancers.operate, often: 24, judge: w.balancers.judge}
+	},
+}
+
+// balancers makes them, changes their pool, and judges what they are granted.
+type balancers struct{ part }
 
 var (
 	balancerKeys      = []state.Key{serviceKey("lb0"), serviceKey("lb1"), serviceKey("lb2"), serviceKey("lb3"), serviceKey("lb4"), serviceKey("lb5")}
 	balancerAddresses = append(slices.Clone(lanFloats), "10.9.0.99") // the last is never in the pool
 )
 
-// operateBalancers creates, edits or deletes such a Service, or changes the pool.
-func (n *Node) operateBalancers() {
-	rng := n.w.rng
+// operate creates, edits or deletes such a Service, or changes the pool.
+func (bl *balancers) operate(n *Node) {
+	rng := bl.rng
 	key, number := balancerKeys[rng.IntN(len(balancerKeys))], int64(8080+rng.IntN(3))
 	ports := []any{map[string]any{"name": fmt.Sprint("p", number), "port": number, "protocol": "TCP"}}
 	switch k := rng.IntN(8); {
 	case n.seen[lanPool].Live() == nil || k == 0:
-		n.w.lan.fill(n, lanFloats[:2+rng.IntN(2)])
+		bl.w.lan.fill(n, lanFloats[:2+rng.IntN(2)])
 	case n.seen[key].Live() == nil:
 		spec := map[string]any{"type": "LoadBalancer", "selector": map[string]any{"app": fmt.Sprintf("d%d", rng.IntN(3))}, "ports": ports}
 		if k == 1 {
@@ -45,8 +56,8 @@ func sharePort(a, b *contract.Service) bool {
 	})
 }
 
-// auditBalancers judges that a data path never has two Services at one port of an address, nor any at an address of nobody's.
-func (n *Node) auditBalancers() {
+// audit judges that a data path never has two Services at one port of an address, nor any at an address of nobody's.
+func (bl *balancers) audit(n *Node) {
 	for i, key := range balancerKeys {
 		s := n.path.carried(key)
 		if s == nil {
@@ -54,19 +65,20 @@ func (n *Node) auditBalancers() {
 		}
 		for _, a := range s.Floating {
 			if a.String() == balancerAddresses[len(balancerAddresses)-1] {
-				n.w.violate("anytime: on %s %s answers at %s, which was never in a pool", n.name, key, a)
+				bl.w.violate("anytime: on %s %s answers at %s, which was never in a pool", n.name, key, a)
 			}
 			for _, other := range balancerKeys[:i] {
 				if o := n.path.carried(other); o != nil && slices.Contains(o.Floating, a) && sharePort(s, o) {
-					n.w.violate("anytime: on %s %s and %s answer at one port of %s", n.name, key, other, a)
+					bl.w.violate("anytime: on %s %s and %s answer at one port of %s", n.name, key, other, a)
 				}
 			}
 		}
 	}
 }
 
-// judgeBalancers judges, once all is calm, that all nodes answer where the records say, and that no Service waits while there is room.
-func (w *World) judgeBalancers() {
+// judge judges, once all is calm, that all nodes answer where the records say, and that no Service waits while there is room.
+func (bl *balancers) judge() {
+	w := bl.w
 	first, all := w.nodes[0], map[state.Key]*state.Service{}
 	var offered []netip.Addr
 	if pool, _ := state.DecodePool(lanPool, first.seen[lanPool]); pool != nil {
@@ -90,7 +102,7 @@ func (w *World) judgeBalancers() {
 			}
 		}
 		for _, a := range offered {
-			mates, room := w.roomAt(a, s, all)
+			mates, room := bl.roomAt(a, s, all)
 			switch has := slices.Contains(granted, a); {
 			case has && !room:
 				w.violate("eventually: %s is granted %s, where another Service is in its way", key, a)
@@ -107,10 +119,10 @@ func (w *World) judgeBalancers() {
 }
 
 // roomAt counts the other Services at an address, and reports whether s fits beside them. It does not ask the product.
-func (w *World) roomAt(a netip.Addr, s *state.Service, all map[state.Key]*state.Service) (mates int, room bool) {
-	own := w.nodes[0].path.carried(s.Key)
+func (bl *balancers) roomAt(a netip.Addr, s *state.Service, all map[state.Key]*state.Service) (mates int, room bool) {
+	own := bl.w.nodes[0].path.carried(s.Key)
 	for _, key := range balancerKeys {
-		if o := w.nodes[0].path.carried(key); key != s.Key && o != nil && all[key] != nil && slices.Contains(o.Floating, a) {
+		if o := bl.w.nodes[0].path.carried(key); key != s.Key && o != nil && all[key] != nil && slices.Contains(o.Floating, a) {
 			if mates++; sharePort(own, o) || own.ExternalLocal && o.ExternalLocal && s.Spec.Selector["app"] != all[key].Spec.Selector["app"] {
 				return mates, false
 			}

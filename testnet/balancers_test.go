@@ -8,14 +8,6 @@ import (
 	"holon/crdt/state"
 )
 
-// balancersPlayed is how many histories TestBalancersInHistories plays at most.
-const balancersPlayed = 8
-
-// TestBalancersInHistories plays histories in which both sides of splits give out floating addresses.
-func TestBalancersInHistories(t *testing.T) {
-	playKinds(t, balancersPlayed, func(c Counts) bool { return c.Regranted > 0 && c.Shared > 0 }, "balancers")
-}
-
 // externalIP is the first address in the status of a Service, as a node shows it.
 func (n *Node) externalIP(key state.Key) string {
 	status, _ := n.shown[key]["status"].(map[string]any)

@@ -8,13 +8,13 @@ import (
 // tellsTime reports whether a node has the cluster time that a clock with a battery has.
 func (n *Node) tellsTime() bool {
 	t, ok := n.core.ClusterTime(n.w.now)
-	return ok && t.Sub(n.w.sane()).Abs() < time.Second
+	return ok && t.Sub(n.w.clocks.sane()).Abs() < time.Second
 }
 
 // showsTime is tellsTime by what the shell knows.
 func (n *Node) showsTime() bool {
 	t, ok := n.core.View().ClusterTime(n.w.now)
-	return ok && t.Sub(n.w.sane()).Abs() < time.Second
+	return ok && t.Sub(n.w.clocks.sane()).Abs() < time.Second
 }
 
 // TestClusterTime: a node that was never set and one in 2099 follow the others, and say

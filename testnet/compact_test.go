@@ -84,7 +84,7 @@ func TestCompactAtTheBoundOfRegisters(t *testing.T) {
 	s.node(3).remove(web)
 	s.within(10*time.Second, "nothing", func() bool { return s.pods() == 0 })
 	s.Run(10 * time.Second)
-	s.finally()
+	s.verdict.finally()
 }
 
 // An object that lost its name to the one that is compacted stays a loser, and can

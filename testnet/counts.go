@@ -2,6 +2,7 @@ package testnet
 
 import (
 	"reflect"
+	"slices"
 
 	"holon/node/core"
 )
@@ -24,6 +25,8 @@ type Counts struct {
 	ClaimStarts, RunsAway, Abandoned                                            int // where there are claims
 	VolumesRemoved, VolumesUnused, DataLost                                     int
 	Terms, Flushes, CatchUps, Failovers, HandedOver, VolumesForked, EngineKills int // of replicated volumes
+	ReplicatedBackups, ReplicatedRestores                                       int // where they meet other features
+	ReplicatedUndeleted, ReplicatedConnections                                  int
 	VolumesMoved                                                                int
 	Undeleted, WaitsEnded, WaitsCut                                             int // where deleted volumes wait
 	VolumesRestored                                                             int
@@ -84,34 +87,6 @@ func (c *Counts) accounts(now, before core.Counters) {
 	add(sum, reflect.ValueOf(before), -1)
 }
 
-// rare are shown by stories, and by the histories of kind policies: nodes that keep the rules forge nothing and flood
-// nobody, and what the fingerprints find is what all else has missed.
-var rare = map[string]bool{
-	"FencedStarts": true, "Fenced": true, "Recoveries": true, "RacesWon": true, "RacesLost": true,
-	"Terms": true, "Flushes": true, "CatchUps": true, "Failovers": true, "HandedOver": true, "VolumesForked": true, "EngineKills": true,
-	"ChangedHands": true, "Defined": true, "CustomDeleted": true, "CustomTold": true,
-	"Standbys": true, "Undeleted": true, "WaitsEnded": true, "WaitsCut": true,
-	"BackupsMade": true, "BackupsForgotten": true, "BackupHooks": true, "Freezes": true, "Thaws": true,
-	"Connections": true, "Unattended": true, "Found": true, "Collisions": true, "Regranted": true, "Shared": true, "SubnetsMoved": true, "AddressesTaken": true, "Handovers": true,
-	"Rescales": true, "ScaledDown": true, "ScalesJudged": true, "Readdressed": true, "MadeAnew": true, "Squeezes": true, "Pressed": true, "PressedPods": true, "Filled": true, "Released": true, "Collected": true, "ClaimStarts": true, "RunsAway": true, "Abandoned": true, "VolumesRemoved": true, "VolumesMoved": true, "VolumesRestored": true, "WrittenUsed": true, "VolumesContested": true, "VolumesFreed": true, "VolumesUnused": true, "DataLost": true, "Returned": true, "CopiesWritten": true, "CopiesRemoved": true, "CopiesRefused": true, "Orphaned": true, "ProbesFailed": true, "ProbeKills": true, "Hooks": true, "InitsRun": true, "JobsDone": true, "JobsFailed": true, "CronRuns": true, "CronsTimed": true, "ClocksSet": true, "Relabels": true, "OrderedStarts": true, "SetTwice": true, "Taints": true, "Halts": true, "Evictions": true, "Rebalanced": true, "Poisoned": true, "Limited": true, "Divergences": true, "Repaired": true, "SentBack": true,
-}
-
-// Zeros names what never happened.
-func (c *Counts) Zeros() []string { return zeros(reflect.ValueOf(c).Elem()) }
-
-func zeros(v reflect.Value) (names []string) {
-	for i := range v.NumField() {
-		name := v.Type().Field(i).Name
-		switch f := v.Field(i); {
-		case f.Kind() == reflect.Struct:
-			names = append(names, zeros(f)...)
-		case f.Int() == 0 && !rare[name]:
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // fact counts what a core says of itself.
 func (c *Counts) fact(f core.Fact) {
 	switch f.Reason {
@@ -127,3 +102,17 @@ func (c *Counts) fact(f core.Fact) {
 		c.Rejections++
 	}
 }
+
+// zeros picks the names of the counts that have not risen. They may be those of Core, too.
+func (c *Counts) zeros(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		count := reflect.ValueOf(c).Elem().FieldByName(name)
+		if !count.IsValid() {
+			count = reflect.ValueOf(c.Core).FieldByName(name)
+		}
+		return count.Int() > 0
+	})
+}
+
+// disksLost counts the faults that take back what a node had synced.
+func (c *Counts) disksLost() int { return c.DiskLosts + c.RollbacksSeen + c.RollbacksUnseen }

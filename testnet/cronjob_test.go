@@ -49,7 +49,7 @@ func (n *Node) jobsOf(name string) (jobs []string) {
 
 // untilSecond lets time pass until the hosts' clocks show a second of the minute.
 func (s *stage) untilSecond(second int) {
-	s.Run(time.Duration((60+second-s.sane().Second())%60) * time.Second)
+	s.Run(time.Duration((60+second-s.clocks.sane().Second())%60) * time.Second)
 }
 
 // TestCronJobMakesOneJobPerMinute: whoever makes it, each is made once, runs once, and is
@@ -74,8 +74,8 @@ func TestCronJobMakesOneJobPerMinute(t *testing.T) {
 		}
 		status, _ := n.shown[cronKey("tick")]["status"].(map[string]any)
 		last, _ := time.Parse(time.RFC3339, status["lastScheduleTime"].(string))
-		if late := s.sane().Sub(last); late < 0 || late > time.Minute || status["lastSuccessfulTime"] == nil || status["active"] != nil {
-			t.Errorf("%s shows %v at %v", n.name, status, s.sane())
+		if late := s.clocks.sane().Sub(last); late < 0 || late > time.Minute || status["lastSuccessfulTime"] == nil || status["active"] != nil {
+			t.Errorf("%s shows %v at %v", n.name, status, s.clocks.sane())
 		}
 	}
 	for slot, times := range s.starts() {
@@ -86,7 +86,7 @@ func TestCronJobMakesOneJobPerMinute(t *testing.T) {
 	s.audited()
 	s.node(2).remove(cronKey("tick"))
 	s.Run(20 * time.Second)
-	for _, bad := range check.NothingLeaked(s.replicas(), false) {
+	for _, bad := range check.NothingLeaked(s.verdict.replicas(), false) {
 		t.Error(bad)
 	}
 	s.Run(2 * time.Minute)
@@ -120,7 +120,7 @@ func TestCronJobOnTwoSides(t *testing.T) {
 			}
 		}
 	}
-	for _, bad := range check.Equal(s.replicas()) {
+	for _, bad := range check.Equal(s.verdict.replicas()) {
 		t.Error(bad)
 	}
 	s.audited()
@@ -137,7 +137,7 @@ func TestCronJobMissedRuns(t *testing.T) {
 	for _, n := range s.nodes {
 		s.crash(n, false)
 	}
-	s.Run(time.Duration(10*60+2*60)*time.Second + time.Duration(60*(5-s.sane().Minute()%5))*time.Second) // more than 60 s after a run
+	s.Run(time.Duration(10*60+2*60)*time.Second + time.Duration(60*(5-s.clocks.sane().Minute()%5))*time.Second) // more than 60 s after a run
 	for _, n := range s.nodes {
 		n.start()
 	}

@@ -9,10 +9,12 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/core"
+	"holon/testnet/testenv"
 )
 
 // A rollout on nodes with little or no room finishes within its bounds, and without moving most of its slots to other homes.
 func TestARolloutOnFullNodes(t *testing.T) {
+	testenv.Need(t, testenv.Time)
 	for _, c := range []struct{ nodes, replicas, surge, unavailable int }{
 		{nodes: 1, replicas: 20, surge: 5, unavailable: 1},
 		{nodes: 3, replicas: 60, surge: 15, unavailable: 15},
@@ -62,6 +64,7 @@ func TestARolloutWaitsForRoom(t *testing.T) {
 
 // Large workloads gather the changes of their runs. None may be lost on the way to a plan, or to what is shown.
 func TestLargeWorkloadsStartRollOutAndEnd(t *testing.T) {
+	testenv.Need(t, testenv.Time)
 	const nodes, replicas = 12, 210
 	for resource, spec := range map[string]map[string]any{
 		state.Deployments:  rolling(replicas, 50, 50),
@@ -95,6 +98,7 @@ func TestLargeWorkloadsStartRollOutAndEnd(t *testing.T) {
 }
 
 func TestALargeJobCompletes(t *testing.T) {
+	testenv.Need(t, testenv.Time)
 	const nodes, pods = 12, 210
 	s := newStage(t, nodes)
 	s.cfg.Busy = 20 * time.Millisecond

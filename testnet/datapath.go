@@ -6,7 +6,6 @@ import (
 	"holon/crdt/state"
 	"holon/node/core"
 	contract "holon/node/network"
-	"holon/runtime"
 )
 
 // dataPath is the network process of a node. It knows only what Ready.Services has told it, outlives the daemon, and ends
@@ -20,28 +19,29 @@ type dataPath struct {
 }
 
 // current reports whether a running daemon keeps the table of this node up to date.
-func (n *Node) current() bool { return n.up && !n.paused && n.path.boot == n.boot }
+func (sv *services) current(n *Node) bool { return n.up && !n.paused && n.path.boot == n.boot }
 
 // carry hands the data path its part of a Ready.
-func (n *Node) carry(ready *core.Ready) {
+func (sv *services) carry(n *Node, ready *core.Ready) {
+	w := sv.w
 	u, path := ready.Services, &n.path
 	whole := u != nil && u.Whole
 	if whole {
 		path.boot = n.boot
 	}
-	if whole || u != nil && n.w.cfg.Bug != DeafPath {
+	if whole || u != nil && w.cfg.Bug != DeafPath {
 		path.table.Learn(u)
 	}
 	if u != nil && u.Overlay != nil {
 		path.overlay = *u.Overlay
 	}
 	edited := slices.ContainsFunc(ready.Changed, func(c core.Change) bool { return c.Key.Resource() == state.Services })
-	if whole || edited && n.current() {
-		path.stored = n.w.servicesIn(n.seen)
+	if whole || edited && sv.current(n) {
+		path.stored = sv.in(n.seen)
 	}
-	if u != nil && n.current() {
-		n.auditClusterIPs()
-		n.auditBalancers()
+	if u != nil && sv.current(n) {
+		w.clusterIPs.audit(n)
+		w.balancers.audit(n)
 	}
 }
 
@@ -62,10 +62,10 @@ type backend struct {
 func (b backend) String() string { return string(b.pod) + " on " + b.node.name }
 
 // backends lists those of all hosts, with or without a daemon.
-func (w *World) backends() (all []backend) {
-	for _, n := range w.nodes {
-		for _, p := range n.host.Statuses(w.now) {
-			if len(p.Containers) > 0 && p.Containers[0].State == runtime.Running {
+func (sv *services) backends() (all []backend) {
+	for _, n := range sv.w.nodes {
+		for _, p := range n.host.Statuses(sv.w.now) {
+			if serves(&p) {
 				spec := n.specs[p.ID]
 				all = append(all, backend{n, podKey(&spec), spec.Labels["app"], p.IP})
 			}
@@ -76,14 +76,14 @@ func (w *World) backends() (all []backend) {
 
 // dial finds the pod that accepts a connection from this node to a target. As in the proxy, a far pod is asked for by
 // name, and its own node looks the address up.
-func (n *Node) dial(to contract.Target, among []backend) (backend, bool) {
+func (sv *services) dial(n *Node, to contract.Target, among []backend) (backend, bool) {
 	host, ip := n, to.Addr().String()
 	if to.Far != "" {
-		host = n.w.bearer(to.Far)
-		if !n.linked(host) {
+		host = sv.w.bearer(to.Far)
+		if !sv.linked(n, host) {
 			return backend{}, false
 		}
-		ip = host.ownEndpoint(to)
+		ip = sv.ownEndpoint(host, to)
 	}
 	at := slices.IndexFunc(among, func(b backend) bool { return b.node == host && b.ip == ip })
 	if at < 0 {
@@ -93,7 +93,7 @@ func (n *Node) dial(to contract.Target, among []backend) (backend, bool) {
 }
 
 // ownEndpoint is the address of a pod of this node that another one asks for; empty: no Service leads there.
-func (n *Node) ownEndpoint(to contract.Target) string {
+func (sv *services) ownEndpoint(n *Node, to contract.Target) string {
 	for _, key := range serviceKeys {
 		s := n.path.carried(key)
 		if s == nil {
@@ -109,7 +109,7 @@ func (n *Node) ownEndpoint(to contract.Target) string {
 }
 
 // linked reports whether two nodes can carry connections for each other.
-func (n *Node) linked(o *Node) bool {
-	net := &n.w.net
-	return n.current() && o.current() && (n == o || net.open(n, o) && net.open(o, n) && n.admits(o.peer) && o.admits(n.peer))
+func (sv *services) linked(n *Node, o *Node) bool {
+	net := &sv.w.net
+	return sv.current(n) && sv.current(o) && (n == o || net.open(n, o) && net.open(o, n) && n.admits(o.peer) && o.admits(n.peer))
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"holon/crdt/state"
 	"holon/node/core"
 	nodedisk "holon/node/disk"
 	"holon/node/disk/mirror"
@@ -73,7 +74,7 @@ func (e *engine) newImage(volume string, size int64, complete bool) {
 	e.images[volume] = image
 }
 
-func (e *engine) newID() string { return fmt.Sprintf("%08x", e.n.w.rng.Uint32()) }
+func (e *engine) newID() string { return fmt.Sprintf("%08x", e.n.w.engines.rng.Uint32()) }
 
 // do runs something in the engine, then all that follows from it, and reports to the daemon.
 func (e *engine) do(first func()) {
@@ -198,7 +199,7 @@ func (e *engine) written(volume string) bool {
 
 // work is what the pods do: they write, and now and then flush.
 func (e *engine) work() {
-	rng := e.n.w.rng
+	rng := e.n.w.engines.rng
 	for _, volume := range slices.Sorted(maps.Keys(e.served)) {
 		s := e.served[volume]
 		switch {
@@ -256,7 +257,7 @@ func (e *engine) kill() {
 	e.disconnect()
 	e.killed = true
 	cuts := e.n.powerCuts
-	w.after(time.Duration(w.rng.Int64N(int64(300*time.Millisecond))), func() {
+	w.after(time.Duration(w.engines.rng.Int64N(int64(300*time.Millisecond))), func() {
 		if e.n.powerCuts != cuts {
 			return
 		}
@@ -292,7 +293,7 @@ func (e *engine) powerCut() {
 	}
 	e.on, e.killed, e.served = false, false, map[string]*attached{}
 	for _, volume := range slices.Sorted(maps.Keys(e.images)) {
-		e.images[volume].powerCut(e.n.w.rng)
+		e.images[volume].powerCut(e.n.w.engines.rng)
 		e.n.w.engines.chronicle(volume).judge(e.n, e.images[volume])
 	}
 }
@@ -301,23 +302,24 @@ func (e *engine) powerCut() {
 func (e *engine) carryOut(o *core.Order) error {
 	if o.Spec != nil && o.Kind != core.Update {
 		for _, volume := range runtime.ClaimsOf(o.Spec.Volumes) {
-			if s := e.served[volume]; s == nil || s.mount != nodedisk.Mounted {
+			if s := e.served[volume]; state.Replicated(volume) && (s == nil || s.mount != nodedisk.Mounted) {
 				return errors.New("the volume's directory is missing")
 			}
 		}
 	}
 	image, s, w := e.images[o.Volume], e.served[o.Volume], e.n.w
 	switch {
-	case o.Kind == core.Provision && image == nil:
-		e.newImage(o.Volume, 16*blockStands, true)
+	case !state.Replicated(o.Volume):
+		return nil
 	case o.Kind != core.Discard && o.Kind != core.Rename || image == nil:
-	case e.killed || s != nil && (s.mount != nodedisk.Unmounted || s.term != nil) || o.Kind == core.Rename && !image.label.Usable():
+	case e.killed || s != nil && s.mount != nodedisk.Unmounted || o.Kind == core.Rename && !image.label.Usable():
 		return errors.New("the image is in use, or not complete")
 	case runtime.InUse(o.Volume, e.n.host.Statuses(w.now)):
 		return errors.New("a pod has the volume")
 	default:
 		if s != nil {
 			s.in.hangUp()
+			s.endTerm()
 		}
 		if o.Kind == core.Discard {
 			w.engines.auditDiscard(e.n, o.Volume)

@@ -8,16 +8,21 @@ import (
 	"holon/node/core"
 )
 
+// faults break the machines of a world, and let them recover.
+type faults struct {
+	part
+	pace pace // of the history; zero on a stage
+}
+
 // fault breaks something, or lets something broken recover.
-func (w *World) fault() {
-	n := w.nodes[w.rng.IntN(len(w.nodes))]
-	k := w.rng.IntN(100)
-	if w.shape.Blackouts && k >= 40 {
+func (ft *faults) fault() {
+	w := ft.w
+	n := ft.anyNode()
+	k := ft.rng.IntN(100)
+	if ft.pace.blackouts && k >= 40 {
 		k = 40 + k%40
 	}
 	switch {
-	case w.shape.Returns && w.rng.IntN(3) == 0 && w.mayReplace():
-		w.loseDisk(n)
 	case k < 18:
 		w.net.partition()
 	case k < 24:
@@ -25,28 +30,29 @@ func (w *World) fault() {
 	case k < 40:
 		w.net.heal()
 	case k < 52:
-		w.crash(n, false)
+		ft.crash(n, false)
 	case k < 64:
-		w.crash(n, true)
+		ft.crash(n, true)
 	case k < 80:
-		w.recover()
+		ft.recover()
 	case k < 86:
-		w.pause(n)
+		ft.pause(n)
 	case k < 93:
-		w.killContainer(n)
+		ft.killContainer(n)
 	case k < 95:
-		w.runtimeDown(n)
+		ft.runtimeDown(n)
 	case k < 96:
-		w.restart(n)
-	case k < 97:
-		w.rollBack(n, true)
+		ft.restart(n)
+	case ft.pace.honestDisks && !ft.joinsKnown(n):
+	case k < 97 || k < 98 && ft.pace.honestDisks:
+		ft.rollBack(n, true)
 	case k < 98:
-		w.rollBack(n, false)
+		ft.rollBack(n, false)
 	default:
-		w.loseDisk(n)
+		ft.loseDisk(n)
 	}
-	if w.rng.IntN(3) == 0 {
-		w.copyDisk(w.nodes[w.rng.IntN(len(w.nodes))])
+	if ft.rng.IntN(3) == 0 {
+		ft.copyDisk(ft.anyNode())
 	}
 }
 
@@ -56,7 +62,8 @@ const admittedLately = 10 * time.Second
 
 // crash ends a daemon; with power also its containers. What its disk had not
 // synced is gone.
-func (w *World) crash(n *Node, power bool) {
+func (ft *faults) crash(n *Node, power bool) {
+	w := ft.w
 	if !n.up {
 		return
 	}
@@ -64,7 +71,7 @@ func (w *World) crash(n *Node, power bool) {
 	w.did("crash %s, power cut: %v", n.name, power)
 	n.up, n.paused, n.backlog = false, false, nil
 	n.boot++
-	maps.DeleteFunc(w.away, func(at awayRun, _ time.Duration) bool { return at.node == n.name }) // it stops nothing meanwhile
+	maps.DeleteFunc(w.volumes.away, func(at awayRun, _ time.Duration) bool { return at.node == n.name }) // it stops nothing meanwhile
 	if power {
 		w.Counts.PowerCuts++
 		n.powerCuts++
@@ -88,27 +95,28 @@ func (w *World) crash(n *Node, power bool) {
 }
 
 // cutPower also cuts that of a machine whose daemon is down already.
-func (w *World) cutPower(n *Node) {
-	w.crash(n, true)
-	n.host.Crash(w.now)
+func (ft *faults) cutPower(n *Node) {
+	ft.crash(n, true)
+	n.host.Crash(ft.w.now)
 	n.powerCuts++
-	w.engines.powerCut(n, false)
+	ft.w.engines.powerCut(n, false)
 }
 
 // joinsKnown reports whether the first node has heard of all that another one has admitted. A long split can outlast
 // admittedLately (seed 4320 of the kind agreement).
-func (w *World) joinsKnown(n *Node) bool {
-	return !slices.ContainsFunc(w.nodes, func(other *Node) bool { return other.admittedBy == n.peer && !w.nodes[0].allowed[other.peer] })
+func (ft *faults) joinsKnown(n *Node) bool {
+	return !slices.ContainsFunc(ft.w.nodes, func(other *Node) bool { return other.admittedBy == n.peer && !ft.w.nodes[0].allowed[other.peer] })
 }
 
 // tears draws whether a node crashes once it has dropped what peers had deleted,
 // before it does what follows from that.
-func (w *World) tears(dropped bool) bool {
-	return dropped && w.shape.Tears > 0 && w.rng.IntN(w.shape.Tears) == 0
+func (ft *faults) tears(dropped bool) bool {
+	return dropped && ft.w.stormy && ft.rng.IntN(ft.pace.tears) == 0
 }
 
 // restart ends a daemon that has said so and comes back soon.
-func (w *World) restart(n *Node) {
+func (ft *faults) restart(n *Node) {
+	w := ft.w
 	if !n.up || n.paused {
 		return
 	}
@@ -117,8 +125,8 @@ func (w *World) restart(n *Node) {
 	boot := n.boot
 	w.after(50*time.Millisecond, func() {
 		if n.boot == boot && n.up {
-			w.crash(n, false)
-			w.after(time.Second+time.Duration(w.rng.Int64N(int64(2*time.Second))), func() {
+			ft.crash(n, false)
+			w.after(time.Second+time.Duration(ft.rng.Int64N(int64(2*time.Second))), func() {
 				if n.boot == boot+1 && !n.up && !n.rejoining {
 					n.start()
 				}
@@ -127,23 +135,25 @@ func (w *World) restart(n *Node) {
 	})
 }
 
-func (w *World) recover() {
+func (ft *faults) recover() {
+	w := ft.w
 	for _, n := range w.nodes {
 		if !n.up && !n.rejoining {
 			n.start()
 			return
 		}
 	}
-	for _, old := range w.formers {
+	for _, old := range w.returns.formers {
 		if old.returned && !old.up && !old.parted {
-			old.comeBack()
+			w.returns.comeBack(old)
 			return
 		}
 	}
 }
 
 // pause stops a daemon for a while, as SIGSTOP does.
-func (w *World) pause(n *Node) {
+func (ft *faults) pause(n *Node) {
+	w := ft.w
 	if !n.up || n.paused {
 		return
 	}
@@ -152,7 +162,7 @@ func (w *World) pause(n *Node) {
 	w.did("pause %s", n.name)
 	n.paused, n.pausedAt = true, w.now
 	boot := n.boot
-	w.after(time.Duration(w.rng.Int64N(int64(8*time.Second))), func() {
+	w.after(time.Duration(ft.rng.Int64N(int64(8*time.Second))), func() {
 		if n.boot == boot && n.paused {
 			n.resume()
 		}
@@ -171,7 +181,8 @@ func (n *Node) resume() {
 	}
 }
 
-func (w *World) killContainer(n *Node) {
+func (ft *faults) killContainer(n *Node) {
+	w := ft.w
 	for _, p := range n.host.Statuses(w.now) {
 		for _, c := range p.Containers {
 			if n.host.Kill(w.now, p.ID, c.Name) {
@@ -183,13 +194,13 @@ func (w *World) killContainer(n *Node) {
 	}
 }
 
-func (w *World) runtimeDown(n *Node) {
+func (ft *faults) runtimeDown(n *Node) {
 	if !n.up || n.down != "" {
 		return
 	}
-	w.Counts.RuntimeDowns++
+	ft.w.Counts.RuntimeDowns++
 	n.setRuntime("the runtime does not answer")
-	w.after(time.Duration(w.rng.Int64N(int64(w.shape.Outage))), func() { n.setRuntime("") })
+	ft.w.after(time.Duration(ft.rng.Int64N(int64(ft.pace.outage))), func() { n.setRuntime("") })
 }
 
 func (n *Node) setRuntime(down string) {
@@ -200,18 +211,19 @@ func (n *Node) setRuntime(down string) {
 }
 
 // loseDisk burns a disk; the node joins again under its name.
-func (w *World) loseDisk(n *Node) {
-	if n.index == 0 || n.rejoining || w.cfg.Nodes < 3 || w.now-n.admittedAt < admittedLately {
+func (ft *faults) loseDisk(n *Node) {
+	if n.index == 0 || n.rejoining || ft.w.cfg.Nodes < 3 || ft.w.now-n.admittedAt < admittedLately {
 		return
 	}
-	w.burn(n)
+	ft.burn(n)
 }
 
-func (w *World) burn(n *Node) {
-	w.crash(n, true)
+func (ft *faults) burn(n *Node) {
+	w := ft.w
+	ft.crash(n, true)
 	n.host.Crash(w.now) // also if only the daemon was down
-	if w.shape.Returns && w.rng.IntN(2) == 0 {
-		w.setAside(n)
+	if w.returns.storms() && ft.rng.IntN(2) == 0 {
+		w.returns.setAside(n)
 	}
 	n.host.Burn()
 	w.engines.powerCut(n, true)
@@ -222,5 +234,5 @@ func (w *World) burn(n *Node) {
 	w.Counts.DiskLosts++
 	w.ledger.DiskLost(n.name)
 	n.rejoining, n.burntAt = true, w.now
-	w.rejoin(n)
+	w.members.rejoin(n)
 }

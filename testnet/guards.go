@@ -14,7 +14,7 @@ import (
 // guards are the lease files of all machines and the programs that watch them. They judge every start of a pod that runs at
 // most once. A nil *guards is a world without voters.
 type guards struct {
-	w      *World
+	part
 	files  map[*Node]*leaseFiles
 	fences map[string]fenced // the last start of each slot
 	begun  map[string]bool   // Jobs of CronJobs that were started
@@ -33,6 +33,10 @@ type fenced struct {
 
 // killMax is how long a guard may take to end its pod.
 const killMax = 300 * time.Millisecond
+
+func newGuards(p part) *guards {
+	return &guards{part: p, files: map[*Node]*leaseFiles{}, fences: map[string]fenced{}, begun: map[string]bool{}}
+}
 
 func (g *guards) on(n *Node) *leaseFiles {
 	if f := g.files[n]; f == nil || f.powerCuts != n.powerCuts {
@@ -63,7 +67,7 @@ func (g *guards) tell(n *Node, told []core.Guard, stored bool) {
 		if one.Until != 0 {
 			f.guards = append(f.guards, one)
 		}
-		g.w.after(max(one.Until-g.w.now, 0)+time.Duration(g.w.rng.Int64N(int64(killMax))), func() { g.watch(n, one.Run) })
+		g.w.after(max(one.Until-g.w.now, 0)+time.Duration(g.rng.Int64N(int64(killMax))), func() { g.watch(n, one.Run) })
 	}
 }
 
@@ -94,15 +98,15 @@ func (g *guards) lapsed(n *Node, spec *runtime.Spec) bool {
 
 // lag is how much longer than usual the runtime takes with an order.
 func (g *guards) lag(o *core.Order) time.Duration {
-	if g == nil || o.Fence == 0 || g.w.shape.Ops == 0 || g.w.rng.IntN(6) > 0 {
+	if g == nil || o.Fence == 0 || !g.w.agreement.storms() || g.rng.IntN(6) > 0 {
 		return 0
 	}
-	return time.Duration(g.w.rng.Int64N(int64(12 * time.Second)))
+	return time.Duration(g.rng.Int64N(int64(12 * time.Second)))
 }
 
 // started follows an order that may have started a container. Without a lease its guard lets no program begin.
 func (g *guards) started(n *Node, o *core.Order) {
-	if g == nil || g.w.cfg.Disks || o.Kind != core.Ensure && o.Kind != core.Restart || !n.executes(o.Run) {
+	if g == nil || o.Kind != core.Ensure && o.Kind != core.Restart || !runsOnce(o.Spec.Labels["app"]) || !n.executes(o.Run) {
 		return
 	}
 	w, name := g.w, slotName(o.Spec)

@@ -15,10 +15,6 @@ import (
 	"holon/node/core"
 )
 
-func TestHandoversInHistories(t *testing.T) {
-	playKinds(t, 30, func(c Counts) bool { return c.ChangedHands > 0 }, "handovers")
-}
-
 // containersStarted counts all starts of containers so far.
 func (s *stage) containersStarted() (n int) {
 	for _, count := range s.starts() {
@@ -57,7 +53,7 @@ func TestOrphanedPodsGoOnAndAreAdoptedWithoutARestart(t *testing.T) {
 	} {
 		t.Run(resource, func(t *testing.T) {
 			s, key := newStage(t, 3), state.MakeKey(resource, "default", "web")
-			s.adoptDefaults()
+			s.handovers.adoptDefaults()
 			s.put(s.node(1), key, labelled("web", "web", 2))
 			s.within(10*time.Second, "two pods", s.ownersAre(kinds[0], kinds[0]))
 			before, started := identities(s.node(2)), s.containersStarted()
@@ -98,7 +94,7 @@ func TestAPodLeavesItsDeploymentByALabel(t *testing.T) {
 	pod, started := shownPods(s.node(1))[0], s.containersStarted()
 	s.ask(s.node(1), amending(pod, func(p *corev1.Pod) { delete(p.Labels, "app") }))
 	s.always(3*time.Second, "nothing, in a cluster that has not adopted this", s.ownersAre("ReplicaSet", "ReplicaSet"))
-	s.adoptDefaults()
+	s.handovers.adoptDefaults()
 	s.within(10*time.Second, "a pod of its own, and its successor", s.ownersAre("ReplicaSet", "ReplicaSet", "none"))
 	if s.containersStarted() != started+1 || identities(s.node(3))[pod.Name] != string(pod.UID) {
 		t.Errorf("%d containers have started, and the pods are %v", s.containersStarted()-started, identities(s.node(3)))
@@ -132,7 +128,7 @@ func TestAClusterThatLosesANodeKeepsWhatMattersMost(t *testing.T) {
 	for _, adopted := range []bool{false, true} {
 		s := newStage(t, 3)
 		if adopted {
-			s.adoptDefaults()
+			s.handovers.adoptDefaults()
 		}
 		for name, value := range map[string]int64{"high": 100, "medium": 50} {
 			s.put(s.node(1), state.MakeKey(state.PriorityClasses, "", name), map[string]any{"value": value})

@@ -14,12 +14,26 @@ import (
 	"holon/runtime"
 )
 
+// handoversFeature: pods are released, orphaned and adopted.
+var handoversFeature = feature{
+	name:  "handovers",
+	tune:  func(h *history) { h.slowTo(500 * time.Millisecond) },
+	rises: []string{"ChangedHands"},
+	join: func(w *World) role {
+		w.handovers.adoptDefaults()
+		return role{operate: w.handovers.operate, often: 24}
+	},
+}
+
+// handovers are the clients that do so.
+type handovers struct{ part }
+
 // adoptDefaults makes the world a cluster that was founded with today's defaults about pods.
-func (w *World) adoptDefaults() {
-	w.nodes[0].put(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), map[string]any{"metadata": map[string]any{"annotations": map[string]any{
+func (ho *handovers) adoptDefaults() {
+	ho.w.nodes[0].put(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), map[string]any{"metadata": map[string]any{"annotations": map[string]any{
 		defaults.AdoptPods.Annotation(): string(defaults.Adopted), defaults.Preemption.Annotation(): string(defaults.Adopted),
 	}}})
-	w.Run(3 * time.Second)
+	ho.w.Run(3 * time.Second)
 }
 
 // slottedPods are the pods of a node, each under the slot that has it now. A runtime only knows the one that it was made for.
@@ -80,9 +94,9 @@ func amending(pod *corev1.Pod, change func(*corev1.Pod)) core.Mutate {
 	return op
 }
 
-// changeHands has a client make a workload, orphan its pods, or take one out by its label.
-func changeHands(n *Node) {
-	rng := n.w.rng
+// operate has a client make a workload, orphan its pods, or take one out by its label.
+func (ho *handovers) operate(n *Node) {
+	rng := ho.rng
 	app := fmt.Sprint("h", rng.IntN(3))
 	key := state.MakeKey([]string{state.Deployments, state.ReplicaSets}[rng.IntN(2)], "default", app)
 	pods := slices.DeleteFunc(shownPods(n), func(p *corev1.Pod) bool { return p.Labels["app"] != app || len(p.OwnerReferences) == 0 })

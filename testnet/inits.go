@@ -8,21 +8,46 @@ import (
 
 	"holon/node/core"
 	"holon/runtime"
+	"holon/runtime/runtimetest"
 	"holon/testnet/check"
 )
 
-// inits gives a pod init containers, sidecars and hooks. What has one template for all of
+// initsFeature: pods have init containers, sidecars and hooks, some of which fail for a while.
+var initsFeature = feature{
+	name:  "inits",
+	needs: []string{"jobs"},
+	rises: []string{"InitsRun", "Hooks"},
+	join: func(w *World) role {
+		w.inits.played = true
+		return role{operate: w.inits.operate, often: 2, calm: w.probes.calm}
+	},
+}
+
+// inits draws them, and judges the order in which they begin.
+type inits struct {
+	part
+	drawn   map[string]map[string]any // those of Jobs and bare pods
+	courses map[*runtimetest.Host]map[runtime.RunID]*course
+}
+
+func newInits(p part) *inits {
+	return &inits{part: p, drawn: map[string]map[string]any{}, courses: map[*runtimetest.Host]map[runtime.RunID]*course{}}
+}
+
+func (in *inits) operate(*Node) { in.w.probes.sicken("Startup", postStart) }
+
+// addTo gives a pod init containers, sidecars and hooks. What has one template for all of
 // its life always has the same under one name: else a settled conflict would change which
 // containers a pod has that runs.
-func (w *World) inits(name string, spec map[string]any) {
+func (in *inits) addTo(name string, spec map[string]any) {
 	main := spec["containers"].([]any)[0].(map[string]any)
-	drawn := w.drawn[name]
+	drawn := in.drawn[name]
 	if drawn == nil {
 		_, job := spec["restartPolicy"]
-		drawn = w.drawInits(job)
+		drawn = in.draw(job)
 	}
 	if name != "" {
-		w.drawn[name] = drawn
+		in.drawn[name] = drawn
 	}
 	spec["initContainers"] = drawn["initContainers"]
 	if hooks, ok := drawn["lifecycle"]; ok {
@@ -30,34 +55,34 @@ func (w *World) inits(name string, spec map[string]any) {
 	}
 }
 
-// drawInits draws them. A Job's may not be started again, so each succeeds at once.
-func (w *World) drawInits(job bool) map[string]any {
+// draw draws them. A Job's may not be started again, so each succeeds at once.
+func (in *inits) draw(job bool) map[string]any {
 	images := []string{"brief", "fickle"}
 	if job {
 		images = images[:1]
 	}
 	var list []any
-	for i := range w.rng.IntN(4) {
-		c := map[string]any{"name": fmt.Sprintf("%s%d", check.InitPrefix, i), "image": images[w.rng.IntN(len(images))]}
-		if w.rng.IntN(2) == 0 {
+	for i := range in.rng.IntN(4) {
+		c := map[string]any{"name": fmt.Sprintf("%s%d", check.InitPrefix, i), "image": images[in.rng.IntN(len(images))]}
+		if in.rng.IntN(2) == 0 {
 			c["name"], c["image"], c["restartPolicy"] = fmt.Sprintf("%s%d", check.SidecarPrefix, i), "side", "Always"
-			if w.rng.IntN(2) == 0 {
+			if in.rng.IntN(2) == 0 {
 				c["startupProbe"] = map[string]any{
 					"tcpSocket": map[string]any{"port": int64(80)}, "timeoutSeconds": int64(1), "periodSeconds": int64(1),
-					"successThreshold": int64(1), "failureThreshold": int64(5), "initialDelaySeconds": int64(w.rng.IntN(2)),
+					"successThreshold": int64(1), "failureThreshold": int64(5), "initialDelaySeconds": int64(in.rng.IntN(2)),
 				}
 			}
-			w.hooks(c)
+			in.hooks(c)
 		}
 		list = append(list, c)
 	}
 	drawn := map[string]any{"initContainers": list}
-	w.hooks(drawn)
+	in.hooks(drawn)
 	return drawn
 }
 
-func (w *World) hooks(container map[string]any) {
-	if w.rng.IntN(2) == 0 {
+func (in *inits) hooks(container map[string]any) {
+	if in.rng.IntN(2) == 0 {
 		container["lifecycle"] = map[string]any{"postStart": map[string]any{"exec": map[string]any{"command": []any{"true"}}}}
 	}
 }
@@ -68,49 +93,53 @@ type course struct {
 	asked, answered map[string]bool   // of sidecars: whether they have started
 }
 
-func (n *Node) courseOf(id runtime.RunID) *course {
-	if n.courses[id] == nil {
-		n.courses[id] = &course{map[string]string{}, map[string]bool{}, map[string]bool{}}
+func (in *inits) courseOf(n *Node, id runtime.RunID) *course {
+	if in.courses[n.host] == nil {
+		in.courses[n.host] = map[runtime.RunID]*course{}
 	}
-	return n.courses[id]
+	if in.courses[n.host][id] == nil {
+		in.courses[n.host][id] = &course{map[string]string{}, map[string]bool{}, map[string]bool{}}
+	}
+	return in.courses[n.host][id]
 }
 
-// auditSequences judges the order in which the containers of pods have begun on a host: by
+// audit judges the order in which the containers of pods have begun on a host: by
 // what they have done, and by what they have answered when they were asked.
-func (n *Node) auditSequences(pods []runtime.Status) {
+func (in *inits) audit(n *Node, pods []runtime.Status) {
 	here := map[runtime.RunID]bool{}
 	for i := range pods {
 		p := &pods[i]
 		here[p.ID] = true
-		n.w.bad = append(n.w.bad, check.Sequence(n.name, p)...)
-		n.auditCourse(p, n.courseOf(p.ID))
+		in.w.bad = append(in.w.bad, check.Sequence(n.name, p)...)
+		in.auditCourse(n, p, in.courseOf(n, p.ID))
 	}
-	maps.DeleteFunc(n.courses, func(id runtime.RunID, _ *course) bool { return !here[id] })
+	maps.DeleteFunc(in.courses[n.host], func(id runtime.RunID, _ *course) bool { return !here[id] })
 }
 
-func (n *Node) auditCourse(p *runtime.Status, seen *course) {
+func (in *inits) auditCourse(n *Node, p *runtime.Status, seen *course) {
+	w := in.w
 	main := &p.Containers[len(p.Containers)-1]
 	for i := range p.Containers {
 		c := &p.Containers[i]
 		if main.ID != "" && seen.asked[c.Name] && !seen.answered[c.Name] {
-			n.w.violate("anytime: pod %s on %s has begun before its sidecar %s has started", p.Name, n.name, c.Name)
+			w.violate("anytime: pod %s on %s has begun before its sidecar %s has started", p.Name, n.name, c.Name)
 		}
 		if !strings.HasPrefix(c.Name, check.InitPrefix) {
 			continue
 		}
 		done := c.State == runtime.Exited && c.ExitCode == 0
 		if was, before := seen.prepared[c.Name]; before && (!done || was != c.ID) {
-			n.w.violate("anytime: %s of pod %s on %s had ended well and begins again: %+v", c.Name, p.Name, n.name, *c)
+			w.violate("anytime: %s of pod %s on %s had ended well and begins again: %+v", c.Name, p.Name, n.name, *c)
 		} else if done && !before {
 			seen.prepared[c.Name] = c.ID
-			n.w.Counts.InitsRun++
+			w.Counts.InitsRun++
 		}
 	}
 }
 
 // noteStartup remembers which sidecars were asked whether they have started, and have.
-func (n *Node) noteStartup(p core.Probe, well bool) {
-	if seen := n.courseOf(p.Run); p.Kind == "Startup" && strings.HasPrefix(p.Container, check.SidecarPrefix) {
+func (in *inits) noteStartup(n *Node, p core.Probe, well bool) {
+	if seen := in.courseOf(n, p.Run); p.Kind == "Startup" && strings.HasPrefix(p.Container, check.SidecarPrefix) {
 		seen.asked[p.Container] = true
 		seen.answered[p.Container] = seen.answered[p.Container] || well
 	}

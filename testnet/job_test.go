@@ -118,7 +118,7 @@ func TestJobRunsEachSlotOnce(t *testing.T) {
 	}
 	s.node(2).remove(jobKey("sum"))
 	s.Run(20 * time.Second)
-	for _, bad := range check.NothingLeaked(s.replicas(), false) {
+	for _, bad := range check.NothingLeaked(s.verdict.replicas(), false) {
 		t.Error(bad)
 	}
 }
@@ -212,7 +212,7 @@ func TestJobOnTwoSides(t *testing.T) {
 			t.Errorf("%s shows %v", n.name, n.status("sum"))
 		}
 	}
-	for _, bad := range check.Equal(s.replicas()) {
+	for _, bad := range check.Equal(s.verdict.replicas()) {
 		t.Error(bad)
 	}
 	s.audited()

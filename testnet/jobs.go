@@ -1,58 +1,76 @@
 package testnet
 
 import (
+	"fmt"
+	"time"
+
 	"holon/crdt/state"
 	"holon/runtime"
 	"holon/testnet/check"
 )
 
-// putJob makes a Job that will succeed, or fail, or takes one away.
-func (n *Node) putJob(name string) {
+// jobsFeature: some of what clients make has an end.
+var jobsFeature = feature{
+	name:  "jobs",
+	tune:  func(h *history) { h.calmFor(time.Minute) },
+	rises: []string{"JobsDone", "JobsFailed"},
+	join: func(w *World) role {
+		return role{operate: w.jobs.operate, often: 4}
+	},
+}
+
+// jobs makes them, and judges that none is done twice.
+type jobs struct{ part }
+
+func (jb *jobs) operate(n *Node) { jb.put(n, fmt.Sprintf("j%d", jb.rng.IntN(4))) }
+
+// put makes a Job that will succeed, or fail, or takes one away.
+func (jb *jobs) put(n *Node, name string) {
 	key := state.MakeKey(state.Jobs, "default", name)
 	if n.seen[key].Live() != nil {
-		if n.w.rng.IntN(3) == 0 {
+		if jb.rng.IntN(3) == 0 {
 			n.remove(key)
 		}
 		return
 	}
-	spec := map[string]any{"parallelism": int64(1 + n.w.rng.IntN(3)), "backoffLimit": int64(20)}
-	if n.w.rng.IntN(4) > 0 {
-		spec["completions"] = int64(1 + n.w.rng.IntN(4))
+	spec := map[string]any{"parallelism": int64(1 + jb.rng.IntN(3)), "backoffLimit": int64(20)}
+	if jb.rng.IntN(4) > 0 {
+		spec["completions"] = int64(1 + jb.rng.IntN(4))
 	}
 	image := "done"
-	if n.w.rng.IntN(4) == 0 {
+	if jb.rng.IntN(4) == 0 {
 		image, spec["backoffLimit"] = "crash", int64(1)
 	}
 	pod := map[string]any{
-		"restartPolicy": []string{"Never", "OnFailure"}[n.w.rng.IntN(2)],
+		"restartPolicy": []string{"Never", "OnFailure"}[jb.rng.IntN(2)],
 		"containers": []any{map[string]any{
 			"name": "app", "image": image, "resources": map[string]any{"requests": map[string]any{"cpu": "50m"}},
 		}},
 	}
-	if n.w.shape.Inits {
-		n.w.inits(name, pod)
+	if jb.w.inits.played {
+		jb.w.inits.addTo(name, pod)
 	}
 	spec["template"] = map[string]any{"spec": pod}
 	n.put(key, map[string]any{"spec": spec})
 }
 
 // auditRedone judges an order to start a pod by what this node knew when it was given.
-func (n *Node) auditRedone(spec *runtime.Spec) {
+func (jb *jobs) auditRedone(n *Node, spec *runtime.Spec) {
 	id, err := state.ParseSlotID(spec.Slot)
 	if err != nil {
 		return
 	}
 	s, ok, err := state.DecodeSlot(state.SlotKey(spec.Namespace, id), n.seen[state.SlotKey(spec.Namespace, id)])
 	if err == nil && ok && s.Owner.Resource() == state.Jobs {
-		n.w.bad = append(n.w.bad, check.Redone(n.name, s.Owner, id.Index, n.seen[s.Owner])...)
+		jb.w.bad = append(jb.w.bad, check.Redone(n.name, s.Owner, id.Index, n.seen[s.Owner])...)
 	}
 }
 
-func (w *World) countJob(j *state.Job) {
+func (jb *jobs) count(j *state.Job) {
 	switch j.State {
 	case state.JobComplete:
-		w.Counts.JobsDone++
+		jb.w.Counts.JobsDone++
 	case state.JobFailed:
-		w.Counts.JobsFailed++
+		jb.w.Counts.JobsFailed++
 	}
 }

@@ -13,11 +13,25 @@ import (
 	"holon/node/network/float"
 )
 
+// lanFeature: nodes hold floating addresses on a LAN, which fails apart from the mesh.
+var lanFeature = feature{
+	name: "lan",
+	tune: func(h *history) {
+		h.LAN = true
+		h.slowTo(500 * time.Millisecond)
+		h.calmFor(time.Minute)
+	},
+	rises: []string{"AddressesTaken", "Handovers"},
+	join: func(w *World) role {
+		return role{operate: w.lan.operate, often: 3, calm: w.lan.calm, judge: w.lan.judge}
+	},
+}
+
 // lan is the switches between the hosts, and the part of each network process that holds floating addresses.
 // It fails apart from the mesh: a partition may leave it whole, and one that is cut may leave the mesh whole.
 // All links have the same subnet. Its methods do nothing in a world without one.
 type lan struct {
-	w       *World
+	part
 	hosts   map[*Node]*lanHost
 	link    []int              // by the nodes' places
 	follows bool               // partitions of the mesh cut it too
@@ -48,8 +62,8 @@ const (
 	deviceMAC = contract.MAC("02:00:00:00:00:25") // between those of the nodes
 )
 
-func newLAN(w *World) *lan {
-	return &lan{w: w, hosts: map[*Node]*lanHost{}, link: make([]int, w.cfg.Nodes), devices: map[netip.Addr]int{}}
+func newLAN(p part) *lan {
+	return &lan{part: p, hosts: map[*Node]*lanHost{}, link: make([]int, p.w.cfg.Nodes), devices: map[netip.Addr]int{}}
 }
 
 // host is that of a node whose daemon runs, and so has started a network process.
@@ -127,7 +141,7 @@ func (h *lanHost) step() {
 			w.did("%s drops %s", h.node.name, a)
 			delete(h.on, a)
 		case float.Count:
-			if w.rng.IntN(2) == 0 {
+			if h.lan.rng.IntN(2) == 0 {
 				h.machine.Quiet(w.now, a)
 				w.Counts.Handovers++
 				wake = w.now
@@ -186,10 +200,10 @@ func (h *lanHost) broadcast(p float.Packet) {
 
 func (h *lanHost) receive(p float.Packet, kernel func()) {
 	w := h.lan.w
-	if w.rng.Float64() < w.cfg.Loss {
+	if h.lan.rng.Float64() < w.cfg.Loss {
 		return
 	}
-	h.after(time.Duration(w.rng.Int64N(int64(time.Millisecond))), func() {
+	h.after(time.Duration(h.lan.rng.Int64N(int64(time.Millisecond))), func() {
 		if kernel(); h.machine.Hear(w.now, p) {
 			h.step()
 		}
@@ -203,16 +217,16 @@ func (l *lan) joins(from, to *lanHost) bool {
 // operate changes the pool or the cabling.
 func (l *lan) operate(n *Node) {
 	w := l.w
-	switch k := w.rng.IntN(10); {
+	switch k := l.rng.IntN(10); {
 	case k < 2 || n.seen[lanPool].Live() == nil:
-		l.fill(n, lanFloats[:1+w.rng.IntN(len(lanFloats))])
+		l.fill(n, lanFloats[:1+l.rng.IntN(len(lanFloats))])
 	case k < 4:
 		l.follows = !l.follows
 		w.did("partitions cut the LAN: %v", l.follows)
 	case k < 6:
-		links := 1 + w.rng.IntN(2)
+		links := 1 + l.rng.IntN(2)
 		for i := range l.link {
-			l.link[i] = w.rng.IntN(links)
+			l.link[i] = l.rng.IntN(links)
 		}
 		w.did("the links are %v", l.link)
 	case k < 9:
@@ -240,9 +254,6 @@ func (l *lan) fill(n *Node, floats []string) {
 
 // calm plugs all cables in. The links stay as they are, and so do other devices.
 func (l *lan) calm() {
-	if l == nil {
-		return
-	}
 	for _, h := range l.each() {
 		h.plug(false)
 	}
@@ -251,9 +262,6 @@ func (l *lan) calm() {
 // judge checks, once all is calm, that each address has exactly one holder on each link, unless another device has it there,
 // that all nodes show a holder, and that it stays put.
 func (l *lan) judge() {
-	if l == nil {
-		return
-	}
 	w := l.w
 	for _, a := range l.floats() {
 		holders := map[int][]string{}

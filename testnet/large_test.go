@@ -4,18 +4,23 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
-// TestBusyAndLargeClusters plays histories in which nodes take many frames in one step, some with enough
-// members for the pace of a large cluster.
-func TestBusyAndLargeClusters(t *testing.T) {
-	always := func(Counts) bool { return true }
-	t.Run("busy", func(t *testing.T) { playKinds(t, 20, always, "busy") })
-	t.Run("large", func(t *testing.T) { playKinds(t, 4, always, "large") })
+// TestLargeClusters plays histories with enough members for the pace of a large cluster.
+func TestLargeClusters(t *testing.T) {
+	testenv.Need(t, testenv.Time)
+	onceWithoutRace(t)
+	t.Parallel()
+	for s := range uint64(3) {
+		playOrFail(t, historyOf(t, 1+s, large.name))
+	}
 }
 
 // Each standby that repeats the scheduler's writes gives everybody more to do, so that further ones follow.
 func TestStandbysOfALargeClusterWaitForASlowScheduler(t *testing.T) {
+	testenv.Need(t, testenv.Time)
 	const replicas = 5
 	s := newStage(t, 25)
 	s.Run(30 * time.Second) // until all joins count

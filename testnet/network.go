@@ -15,7 +15,7 @@ const (
 // network carries frames between the nodes of a world. It is rougher than a real
 // mesh: it reorders and duplicates also what a standing stream would not.
 type network struct {
-	w     *World
+	part
 	side  []int // nodes on different sides do not hear each other
 	mute  map[[2]int]bool
 	conns map[[2]int]bool // pairs that think they are connected
@@ -25,8 +25,8 @@ type network struct {
 	filter func(to *Node, frame []byte) bool
 }
 
-func newNetwork(w *World) network {
-	return network{w: w, side: make([]int, w.cfg.Nodes), mute: map[[2]int]bool{}, conns: map[[2]int]bool{}}
+func newNetwork(p part) network {
+	return network{part: p, side: make([]int, p.w.cfg.Nodes), mute: map[[2]int]bool{}, conns: map[[2]int]bool{}}
 }
 
 // open reports whether frames pass from a to b now.
@@ -42,20 +42,20 @@ func (n *network) send(from, to *Node, frame []byte) {
 	if n.tap != nil {
 		n.tap(from, to, frame)
 	}
-	if w.rng.Float64() < w.cfg.Loss || n.filter != nil && !n.filter(to, frame) {
+	if n.rng.Float64() < w.cfg.Loss || n.filter != nil && !n.filter(to, frame) {
 		w.Counts.Lost++
 		return
 	}
 	copies := 1
-	if w.rng.Float64() < w.cfg.Duplicate {
+	if n.rng.Float64() < w.cfg.Duplicate {
 		w.Counts.Duplicated++
 		copies = 2
 	}
 	for range copies {
-		delay := 100*time.Microsecond + time.Duration(w.rng.Int64N(int64(w.cfg.DelayMax)+1))
-		if core.IsGossip(frame) && w.rng.IntN(lateOdds) == 0 { // it took another way, past purges and edits
+		delay := 100*time.Microsecond + time.Duration(n.rng.Int64N(int64(w.cfg.DelayMax)+1))
+		if core.IsGossip(frame) && n.rng.IntN(lateOdds) == 0 { // it took another way, past purges and edits
 			w.Counts.Late++
-			delay += time.Duration(w.rng.Int64N(int64(lateMax)))
+			delay += time.Duration(n.rng.Int64N(int64(lateMax)))
 		}
 		boot := to.boot
 		w.after(delay, func() {
@@ -101,7 +101,7 @@ func (n *network) cut(a, b *Node) {
 	}
 	delete(n.conns, pair(a, b))
 	for _, end := range [][2]*Node{{a, b}, {b, a}} {
-		if end[0].up && n.w.rng.IntN(2) == 0 {
+		if end[0].up && n.rng.IntN(2) == 0 {
 			end[0].peerDown(end[1].peer)
 		}
 	}
@@ -112,9 +112,9 @@ func (n *network) partition() {
 	w := n.w
 	w.reach.note()
 	w.Counts.Partitions++
-	sides := 2 + w.rng.IntN(2)
+	sides := 2 + w.faults.rng.IntN(2)
 	for i := range n.side {
-		n.side[i] = w.rng.IntN(sides)
+		n.side[i] = w.faults.rng.IntN(sides)
 	}
 	w.did("partition %v", n.side)
 	n.cutApart()
@@ -134,7 +134,7 @@ func (n *network) oneWay() {
 	w := n.w
 	w.reach.note()
 	w.Counts.Partitions++
-	a, b := w.rng.IntN(len(w.nodes)), w.rng.IntN(len(w.nodes))
+	a, b := w.faults.rng.IntN(len(w.nodes)), w.faults.rng.IntN(len(w.nodes))
 	if a != b {
 		n.mute[[2]int{a, b}] = true
 		w.did("n%d does not hear n%d", b+1, a+1)

@@ -13,12 +13,26 @@ import (
 	"holon/node/core"
 )
 
+// customFeature: clients define a kind, change and delete it, and write its objects.
+var customFeature = feature{
+	name:  "custom",
+	needs: []string{"lives"},
+	tune: func(h *history) {
+		h.blackouts = true
+		h.faultsAtLeast(4)
+	},
+	rises: []string{"Defined", "CustomDeleted", "CustomTold"},
+	join: func(w *World) role {
+		return role{operate: w.operators.operate, often: 60, judge: w.operators.judge}
+	},
+}
+
 const widgets = "widgets.sim.example.com"
 
 // operators are clients that define a kind, change its schema and delete it, and write its objects. Each value that they write is
 // unique, so that at the end it is either there, or somebody has knowingly replaced it, or holon has said that it is lost.
 type operators struct {
-	w       *World
+	part
 	values  int
 	written map[string]edit // the acknowledged ones
 	known   map[string]bool // those whose end somebody has caused or was told of
@@ -33,12 +47,12 @@ type edit struct {
 	field string
 }
 
-func newOperators(w *World) *operators {
-	return &operators{w: w, written: map[string]edit{}, known: map[string]bool{}, doomed: map[crdt.UID]bool{}}
+func newOperators(p part) *operators {
+	return &operators{part: p, written: map[string]edit{}, known: map[string]bool{}, doomed: map[crdt.UID]bool{}}
 }
 
 func (o *operators) operate(n *Node) {
-	rng := o.w.rng
+	rng := o.rng
 	key := state.MakeKey(widgets, "default", fmt.Sprint("w", rng.IntN(4)))
 	live, definition := n.newest[key].Live(), n.seen[state.DefinitionKey(widgets)].Live()
 	switch k := rng.IntN(40); {
@@ -53,7 +67,7 @@ func (o *operators) operate(n *Node) {
 		owner := map[string]any{"apiVersion": "sim.example.com/v1", "kind": "Widget", "name": string(key[len(key)-2:]), "uid": live.UID.String()}
 		n.put(state.MakeKey(state.ConfigMaps, "default", fmt.Sprint("of-", live.UID)), map[string]any{"metadata": map[string]any{"ownerReferences": []any{owner}}})
 	case k < 14:
-		n.letGo(true)
+		o.w.lives.letGo(n, true)
 	case live != nil || !state.LifeOf(definition).Deleting:
 		o.write(n, key, bytes.Contains(definition.Registers["/spec/versions"].Value, []byte("whole")))
 	}
@@ -64,7 +78,7 @@ func (o *operators) define(n *Node) {
 	o.w.Counts.Defined++
 	n.put(state.DefinitionKey(widgets), map[string]any{"spec": map[string]any{
 		"group": "sim.example.com", "scope": "Namespaced", "names": map[string]any{"plural": "widgets", "kind": "Widget"},
-		"versions": []any{map[string]any{"name": "v1", "storage": true, "packedSchema": []string{"whole", "fields"}[o.w.rng.IntN(2)]}},
+		"versions": []any{map[string]any{"name": "v1", "storage": true, "packedSchema": []string{"whole", "fields"}[o.rng.IntN(2)]}},
 	}})
 }
 
@@ -96,19 +110,19 @@ func (o *operators) write(n *Node, key state.Key, whole bool) {
 	spec.Whole = whole
 	row.Schema = schema.NewResource(map[string]*schema.Type{"spec": spec})
 	o.values++
-	field, value := fmt.Sprint("f", o.w.rng.IntN(4)), fmt.Sprint("x", o.values)
+	field, value := fmt.Sprint("f", o.rng.IntN(4)), fmt.Sprint("x", o.values)
 	op := core.Mutate{Key: key, Create: true, NewUID: state.DerivedUID("widget", value)}
 	object := map[string]any{state.VersionField: "v1", "spec": map[string]any{}}
 	var err error
 	if live := n.newest[key].Live(); live != nil {
 		op.Create, op.UID, object = false, live.UID, o.build(live)
 		op.Old, err = row.Flatten(object)
-	} else if o.w.rng.IntN(3) == 0 {
+	} else if o.rng.IntN(3) == 0 {
 		object["metadata"] = map[string]any{"finalizers": []any{"sim.io/f0"}}
 	}
 	fields := specOf(object)
 	o.known[fmt.Sprint(fields[field])] = true
-	if object["spec"], fields[field] = fields, value; o.w.rng.IntN(6) == 0 {
+	if object["spec"], fields[field] = fields, value; o.rng.IntN(6) == 0 {
 		delete(fields, field)
 		o.known[value] = true
 	}
@@ -140,7 +154,7 @@ func specOf(object map[string]any) map[string]any {
 
 // audit notes which values a step has told of, and judges what the node has deleted itself.
 func (o *operators) audit(n *Node, key state.Key, before, after *crdt.Record, facts []core.Fact) {
-	if o == nil || key.Resource() != widgets {
+	if key.Resource() != widgets {
 		return
 	}
 	for _, f := range facts {
@@ -170,7 +184,7 @@ func (o *operators) audit(n *Node, key state.Key, before, after *crdt.Record, fa
 		o.w.Counts.CustomDeleted++
 		o.tell(fmt.Sprint(o.build(was)))
 	}
-	if (buried && after.Live() == nil || now.Dead == nil && state.LifeOf(now).Deleting) && !o.doomed[was.UID] && !o.w.losers[was.UID] {
+	if (buried && after.Live() == nil || now.Dead == nil && state.LifeOf(now).Deleting) && !o.doomed[was.UID] && !o.w.lives.losers[was.UID] {
 		o.w.violate("anytime: %s deletes %s, which nobody has given up", n.name, key)
 	}
 }
@@ -186,7 +200,7 @@ func (o *operators) tell(text string) {
 
 // judge looks for every acknowledged value.
 func (o *operators) judge() {
-	if o.w.Counts.DiskLosts > 0 { // with values that nobody else had
+	if o.w.Counts.disksLost() > 0 { // with values that nobody else had
 		return
 	}
 	records := o.w.nodes[0].seen

@@ -115,7 +115,7 @@ func TestNameConflict(t *testing.T) {
 	s.node(4).remove(web)
 	s.within(10*time.Second, "nothing", func() bool { return s.pods() == 0 })
 	s.Run(10 * time.Second)
-	s.finally()
+	s.verdict.finally()
 }
 
 // pods counts everything on every host.

@@ -10,7 +10,29 @@ import (
 	"holon/runtime"
 )
 
-// ---- hosts whose memory other programs use
+// pressureFeature: other programs use so much of the hosts' memory that pods are evicted, and pods write more than they may.
+var pressureFeature = feature{
+	name:  "pressure",
+	needs: []string{"policies", "jobs"},
+	tune:  func(h *history) { h.slowTo(time.Second) },
+	rises: []string{"Squeezes", "Pressed", "PressedPods", "Filled"},
+	join: func(w *World) role {
+		w.pressure.played = true
+		return role{operate: w.pressure.operate, often: 2, calm: w.pressure.calm, judge: w.pressure.judge}
+	},
+}
+
+// pressure tells nodes what memory they have, and judges their evictions.
+type pressure struct {
+	part
+	sampling bool // it does so again and again
+}
+
+func (pr *pressure) operate(*Node) {
+	if pr.squeeze(); pr.rng.IntN(2) == 0 {
+		pr.fill()
+	}
+}
 
 const (
 	sampleEvery = 5 * time.Second // as the shell does
@@ -38,9 +60,9 @@ func (s *strain) boot() {
 }
 
 // left is what is available of a host's memory.
-func (n *Node) left() int64 {
+func (pr *pressure) left(n *Node) int64 {
 	left := room.Memory - n.strain.squeezed
-	usage, _ := n.host.Usage(n.w.now)
+	usage, _ := n.host.Usage(pr.w.now)
 	for _, p := range usage {
 		for _, c := range p.Containers {
 			left -= c.Memory
@@ -50,9 +72,9 @@ func (n *Node) left() int64 {
 }
 
 // spare is what a node is told.
-func (n *Node) spare() core.Spare {
-	s, now := &n.strain, n.w.now
-	switch s.told = n.left(); {
+func (pr *pressure) spare(n *Node) core.Spare {
+	s, now := &n.strain, pr.w.now
+	switch s.told = pr.left(n); {
 	case s.told < shortOf:
 		s.low, s.fine = now, 0
 	case s.fine == 0:
@@ -60,45 +82,46 @@ func (n *Node) spare() core.Spare {
 	case now-s.fine >= calmFor:
 		clear(s.shunned)
 	}
-	return core.Spare{Memory: core.Gauge{Free: s.told, Total: room.Memory}, Volumes: n.w.trash.space(n)}
+	return core.Spare{Memory: core.Gauge{Free: s.told, Total: room.Memory}, Volumes: pr.w.trash.space(n)}
 }
 
 // squeeze has other programs of a host use so much memory that it becomes short, or ends that.
-func (w *World) squeeze() {
-	n := w.nodes[w.rng.IntN(len(w.nodes))]
+func (pr *pressure) squeeze() {
+	w := pr.w
+	n := pr.anyNode()
 	if n.strain.squeezed > 0 {
 		w.did("%s has memory again", n.name)
 		n.strain.squeezed = 0
 		return
 	}
-	n.strain.squeezed = max(n.left()-shortOf+w.rng.Int64N(3*shortOf/2), 0)
+	n.strain.squeezed = max(pr.left(n)-shortOf+pr.rng.Int64N(3*shortOf/2), 0)
 	w.did("%s is squeezed by %d MiB", n.name, n.strain.squeezed>>20)
 	w.Counts.Squeezes++
-	if !w.sampling {
-		w.sampling = true
-		w.sample()
+	if !pr.sampling {
+		pr.sampling = true
+		pr.sample()
 	}
 }
 
 // sample tells all nodes what they have, again and again.
-func (w *World) sample() {
-	for _, n := range w.nodes {
+func (pr *pressure) sample() {
+	for _, n := range pr.w.nodes {
 		n.guarded(n.boot, n.tellHost)
 	}
-	w.after(sampleEvery, w.sample)
+	pr.w.after(sampleEvery, pr.sample)
 }
 
-// calmMemory leaves at most one host squeezed: what ran there has room elsewhere.
-func (w *World) calmMemory() {
-	for _, n := range w.nodes {
-		if n.strain.squeezed > 0 && w.squeezed() > 1 {
+// calm leaves at most one host squeezed, since what ran there has room elsewhere; none if pods may be tied to their nodes.
+func (pr *pressure) calm() {
+	for _, n := range pr.w.nodes {
+		if n.strain.squeezed > 0 && (pr.squeezed() > 1 || pr.w.volumes.inUse() || pr.w.sets.played || len(pr.w.sets.uids) > 0) {
 			n.strain.squeezed = 0
 		}
 	}
 }
 
-func (w *World) squeezed() (count int) {
-	for _, n := range w.nodes {
+func (pr *pressure) squeezed() (count int) {
+	for _, n := range pr.w.nodes {
 		if n.strain.squeezed > 0 {
 			count++
 		}
@@ -107,16 +130,17 @@ func (w *World) squeezed() (count int) {
 }
 
 // measure answers what pods use, after a moment.
-func (n *Node) measure(m core.Measure) {
+func (pr *pressure) measure(n *Node, m core.Measure) {
+	w := pr.w
 	boot := n.boot
-	n.w.after(time.Duration(1+n.w.rng.IntN(2000))*time.Millisecond, func() {
+	w.after(time.Duration(1+pr.rng.IntN(2000))*time.Millisecond, func() {
 		n.guarded(boot, func() {
 			ev := core.Measured{Dirs: map[runtime.RunID]map[string]int64{}}
 			if m.Memory {
-				ev.Pods, _ = n.host.Usage(n.w.now)
+				ev.Pods, _ = n.host.Usage(w.now)
 			}
 			for _, of := range m.Dirs {
-				if bytes, err := n.host.DirSize(n.w.now, of.Run, scratch); err == nil {
+				if bytes, err := n.host.DirSize(w.now, of.Run, scratch); err == nil {
 					ev.Dirs[of.Run] = map[string]int64{scratch: bytes}
 				}
 			}
@@ -132,10 +156,11 @@ const (
 )
 
 // fill has the pods of a host write into it, some of them too much.
-func (w *World) fill() {
-	n := w.nodes[w.rng.IntN(len(w.nodes))]
+func (pr *pressure) fill() {
+	w := pr.w
+	n := pr.anyNode()
 	for _, p := range n.host.Statuses(w.now) {
-		n.host.Write(p.ID, scratch, w.rng.Int64N(3*scratchMax/2))
+		n.host.Write(p.ID, scratch, pr.rng.Int64N(3*scratchMax/2))
 	}
 }
 
@@ -143,13 +168,13 @@ func (w *World) fill() {
 
 // auditEviction judges that this node ends a pod before its time: its memory is short, and
 // it has seen what the eviction before has brought.
-func (n *Node) auditEviction(f core.Fact) {
-	w, s := n.w, &n.strain
+func (pr *pressure) auditEviction(n *Node, f core.Fact) {
+	w, s := pr.w, &n.strain
 	w.did("%s evicts %s: %s", n.name, f.About, f.Message)
 	s.evicted[f.About] = true
 	if strings.HasPrefix(f.Message, "Usage of EmptyDir") {
 		w.Counts.Filled++
-		n.auditFilled(f.About)
+		pr.auditFilled(n, f.About)
 		return
 	}
 	w.Counts.Pressed++
@@ -168,11 +193,11 @@ func (n *Node) auditEviction(f core.Fact) {
 }
 
 // auditFilled judges that a pod is ended that has written too much.
-func (n *Node) auditFilled(about state.Key) {
+func (pr *pressure) auditFilled(n *Node, about state.Key) {
 	for _, spec := range n.specs {
-		bytes, err := n.host.DirSize(n.w.now, spec.ID, scratch)
+		bytes, err := n.host.DirSize(pr.w.now, spec.ID, scratch)
 		if podKey(&spec) == about && err == nil && bytes <= scratchMax {
-			n.w.violate("anytime: %s evicts %s, which has written %d bytes", n.name, about, bytes)
+			pr.w.violate("anytime: %s evicts %s, which has written %d bytes", n.name, about, bytes)
 		}
 	}
 }
@@ -183,18 +208,19 @@ func podKey(spec *runtime.Spec) state.Key {
 
 // auditShunned judges the start of a run: not of a slot that was evicted here under the
 // same pressure.
-func (n *Node) auditShunned(o core.Order, slot state.SlotID) {
+func (pr *pressure) auditShunned(n *Node, o core.Order, slot state.SlotID) {
 	if s := &n.strain; s.shunned[slot] && !n.hosts(o.Run) {
-		n.w.violate("anytime: %s takes slot %s back that it has evicted, and its memory was short %v ago", n.name, slot, n.w.now-s.low)
+		pr.w.violate("anytime: %s takes slot %s back that it has evicted, and its memory was short %v ago", n.name, slot, pr.w.now-s.low)
 	}
 }
 
 // evicts reports whether this node has evicted a pod, so that it may stop it.
-func (n *Node) evicts(spec *runtime.Spec) bool { return n.strain.evicted[podKey(spec)] }
+func (pr *pressure) evicts(n *Node, spec *runtime.Spec) bool { return n.strain.evicted[podKey(spec)] }
 
-// auditPressed judges, once all is calm, what the evicted have come to: a Pod stays
+// judge judges, once all is calm, what the evicted have come to: a Pod stays
 // Failed, and says why.
-func (w *World) auditPressed() {
+func (pr *pressure) judge() {
+	w := pr.w
 	for _, n := range w.nodes {
 		for key, rec := range n.seen {
 			pod, err := state.DecodeWorkload(key, rec)

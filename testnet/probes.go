@@ -7,31 +7,54 @@ import (
 	"holon/runtime"
 )
 
+// probesFeature: containers have probes, which they fail for a while.
+var probesFeature = feature{
+	name:  "probes",
+	tune:  func(h *history) { h.calmFor(time.Minute) },
+	rises: []string{"ProbesFailed", "ProbeKills"},
+	join: func(w *World) role {
+		w.probes.played = true
+		return role{operate: w.probes.operate, often: 2, calm: w.probes.calm}
+	},
+}
+
+// probes answers for containers that are probed or have hooks.
+type probes struct {
+	part
+	ails map[ailment]bool // whether it does not answer at all
+	take time.Duration    // how much longer than usual an answer takes
+}
+
+func (pb *probes) operate(*Node) { pb.sicken("Startup", "Liveness", "Readiness") }
+
+func (pb *probes) calm() { clear(pb.ails) }
+
 // ailment is a kind of probe that containers of an image, or on a node, do not pass.
 type ailment struct{ of, kind string }
 
 // attempt answers a probe after a moment, or when its time is up.
-func (n *Node) attempt(p core.Probe) {
-	well, wait := n.fares(p.Target, p.Kind, time.Duration(p.Spec.TimeoutSeconds)*time.Second)
-	wait += n.w.probesTake
-	if n.w.shape.Inits {
-		n.noteStartup(p, well)
+func (pb *probes) attempt(n *Node, p core.Probe) {
+	w := pb.w
+	well, wait := pb.fares(n, p.Target, p.Kind, time.Duration(p.Spec.TimeoutSeconds)*time.Second)
+	wait += pb.take
+	if w.inits.played {
+		w.inits.noteStartup(n, p, well)
 	}
 	if !well {
-		n.w.Counts.ProbesFailed++
+		w.Counts.ProbesFailed++
 	}
 	boot := n.boot
-	n.w.after(wait, func() {
+	w.after(wait, func() {
 		n.guarded(boot, func() { n.step(core.Probed{Probe: p, OK: well, Output: "it is ill"}) })
 	})
 }
 
 // tellStarted answers for the hook of a container.
-func (n *Node) tellStarted(h core.Hook) {
-	well, wait := n.fares(h.Target, postStart, time.Second)
-	n.w.Counts.Hooks++
+func (pb *probes) tellStarted(n *Node, h core.Hook) {
+	well, wait := pb.fares(n, h.Target, postStart, time.Second)
+	pb.w.Counts.Hooks++
 	boot := n.boot
-	n.w.after(wait, func() {
+	pb.w.after(wait, func() {
 		n.guarded(boot, func() { n.step(core.Hooked{Hook: h, OK: well, Output: "it is ill"}) })
 	})
 }
@@ -40,10 +63,10 @@ func (n *Node) tellStarted(h core.Hook) {
 const postStart = "PostStart"
 
 // fares draws how a container answers to a kind of question, and after which time.
-func (n *Node) fares(t core.Target, kind string, timeout time.Duration) (well bool, wait time.Duration) {
-	well, wait = true, time.Duration(1+n.w.rng.IntN(20))*time.Millisecond
+func (pb *probes) fares(n *Node, t core.Target, kind string, timeout time.Duration) (well bool, wait time.Duration) {
+	well, wait = true, time.Duration(1+pb.rng.IntN(20))*time.Millisecond
 	for _, of := range []string{n.name, imageOf(n.specs[t.Run], t.Container)} {
-		if hangs, ails := n.w.ails[ailment{of, kind}]; ails {
+		if hangs, ails := pb.ails[ailment{of, kind}]; ails {
 			if well = false; hangs {
 				wait = timeout
 			}
@@ -62,20 +85,21 @@ func imageOf(spec runtime.Spec, container string) string {
 }
 
 // sicken has what is on a node fail one of these kinds of probe for a while.
-func (w *World) sicken(kinds ...string) {
-	a := ailment{w.nodes[w.rng.IntN(len(w.nodes))].name, kinds[w.rng.IntN(len(kinds))]}
+func (pb *probes) sicken(kinds ...string) {
+	w := pb.w
+	a := ailment{pb.anyNode().name, kinds[pb.rng.IntN(len(kinds))]}
 	w.did("%s of what is on %s fails", a.kind, a.of)
-	w.ails[a] = w.rng.IntN(2) == 0
-	w.after(time.Second+time.Duration(w.rng.Int64N(int64(5*time.Second))), func() { delete(w.ails, a) })
+	pb.ails[a] = pb.rng.IntN(2) == 0
+	w.after(time.Second+time.Duration(pb.rng.Int64N(int64(5*time.Second))), func() { delete(pb.ails, a) })
 }
 
-// probes draws those of a container: all, some or none.
-func (w *World) probes(container map[string]any) {
+// addTo draws those of a container: all, some or none.
+func (pb *probes) addTo(container map[string]any) {
 	for _, kind := range []string{"startupProbe", "livenessProbe", "readinessProbe"} {
-		if w.rng.IntN(2) == 0 {
+		if pb.rng.IntN(2) == 0 {
 			container[kind] = map[string]any{
-				"tcpSocket": map[string]any{"port": int64(80)}, "timeoutSeconds": int64(1), "periodSeconds": int64(1 + w.rng.IntN(2)),
-				"successThreshold": int64(1), "failureThreshold": int64(1 + w.rng.IntN(3)), "initialDelaySeconds": int64(w.rng.IntN(3)),
+				"tcpSocket": map[string]any{"port": int64(80)}, "timeoutSeconds": int64(1), "periodSeconds": int64(1 + pb.rng.IntN(2)),
+				"successThreshold": int64(1), "failureThreshold": int64(1 + pb.rng.IntN(3)), "initialDelaySeconds": int64(pb.rng.IntN(3)),
 			}
 		}
 	}

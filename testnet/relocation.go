@@ -13,10 +13,22 @@ import (
 	"holon/runtime/runtimetest"
 )
 
+// relocationsFeature: people move the data of claims.
+var relocationsFeature = feature{
+	name:  "relocations",
+	needs: []string{"volumes"},
+	tune:  func(h *history) { h.slowTo(300 * time.Millisecond) },
+	rises: []string{"VolumesMoved"},
+	join: func(w *World) role {
+		w.cargo.played = true
+		return role{operate: w.cargo.moveSome, often: 8}
+	},
+}
+
 // cargo is what the volumes of the world hold, as far as moves are concerned: a pod that runs keeps
 // adding to a count, and a pass copies the count that it finds when it begins.
 type cargo struct {
-	w      *World
+	part
 	writes map[shelf]int
 	staged map[shelf]consignment
 	moving map[shelf]uint64 // the move that each volume is part of
@@ -34,13 +46,13 @@ type consignment struct {
 	confirmed bool
 }
 
-func newCargo(w *World) *cargo {
-	return &cargo{w, map[shelf]int{}, map[shelf]consignment{}, map[shelf]uint64{}}
+func newCargo(p part) *cargo {
+	return &cargo{p, map[shelf]int{}, map[shelf]consignment{}, map[shelf]uint64{}}
 }
 
 // moveSome asks a node to move the data of a claim, and sometimes cancels that.
 func (c *cargo) moveSome(n *Node) {
-	key, ok := n.someClaim()
+	key, ok := c.w.volumes.someClaim(n)
 	if !ok {
 		return
 	}
@@ -50,11 +62,11 @@ func (c *cargo) moveSome(n *Node) {
 		return
 	}
 	var op core.Op = core.MoveVolume{Claim: key}
-	switch k := c.w.rng.IntN(10); {
+	switch k := c.rng.IntN(10); {
 	case k == 0:
 		op = core.CancelMove{Claim: key}
 	case k < 6:
-		op = core.MoveVolume{Claim: key, To: c.w.nodes[c.w.rng.IntN(len(c.w.nodes))].name}
+		op = core.MoveVolume{Claim: key, To: c.anyNode().name}
 	}
 	c.w.nodes[at].ask(op, func(core.Ack) {})
 }
@@ -94,7 +106,7 @@ func (c *cargo) stagedOn(n *Node) (names []string) {
 func (c *cargo) carryOut(n *Node, o core.Relocation) {
 	boot := n.boot
 	later := func(most time.Duration, do func()) {
-		c.w.after(time.Duration(1+c.w.rng.Int64N(int64(most))), func() { n.guarded(boot, do) })
+		c.w.after(time.Duration(1+c.rng.Int64N(int64(most))), func() { n.guarded(boot, do) })
 	}
 	answer := func(err error) {
 		ev := core.Relocated{Order: o}
@@ -124,7 +136,7 @@ func (c *cargo) carryOut(n *Node, o core.Relocation) {
 // deliver ends a pass at its target.
 func (c *cargo) deliver(n *Node, o core.Relocation, found map[string]int) error {
 	at := slices.IndexFunc(c.w.nodes, func(to *Node) bool { return to.name == o.To && to.up && !to.paused && c.w.net.open(n, to) })
-	if at < 0 || c.w.shape.Relocations && c.w.rng.IntN(12) == 0 { // on a stage, only what the test does goes wrong
+	if at < 0 || c.storms() && c.rng.IntN(12) == 0 { // on a stage, only what the test does goes wrong
 		return errors.New("the stream has broken")
 	}
 	to := c.w.nodes[at]
@@ -172,13 +184,13 @@ func (c *cargo) commit(n *Node, staged shelf) error {
 // claim has been deleted or has moved on since.
 func (c *cargo) auditUnstage(n *Node, staged shelf) {
 	uid, _ := state.ClaimOfVolume(staged.volume)
-	key := c.w.claimUIDs[uid]
+	key := c.w.deletions.keys[uid]
 	var all *crdt.Record
 	for _, other := range c.w.nodes {
 		all = crdt.Join(all, other.newest[key])
 	}
 	claim, err := state.DecodeClaim(key, all)
-	if err != nil || claim == nil || claim.UID != uid || c.w.deleted(uid) {
+	if err != nil || claim == nil || claim.UID != uid || c.w.deletions.deleted(uid) {
 		return
 	}
 	if claim.Node == n.name && claim.Staged() == staged.volume || !claim.Moved() && c.staged[staged].confirmed && claim.LaterRound(state.Unstaged(staged.volume)) != 0 {

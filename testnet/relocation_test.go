@@ -152,7 +152,7 @@ func TestAMoveIsRefusedWithItsReason(t *testing.T) {
 func TestTheClaimsOfOnePodMoveTogether(t *testing.T) {
 	m := newMoving(t)
 	other := state.MakeKey(state.Claims, "default", "w")
-	m.from.putClaim(other)
+	m.volumes.putClaim(m.from, other)
 	both := claiming("v")
 	both["volumes"] = []any{
 		map[string]any{"name": "v", "persistentVolumeClaim": map[string]any{"claimName": "v"}},

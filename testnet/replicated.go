@@ -9,155 +9,76 @@ import (
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
 	"holon/node/core"
-	nodedisk "holon/node/disk"
+	"holon/runtime"
 )
 
-// A history of replicated volumes has a database with one or two claims, which writes all the time, and faults that mostly hit
-// the nodes of its images.
-
-// engines are the disk processes of a world, and what its volumes should hold.
-type engines struct {
-	w          *World
-	byNode     map[*Node]*engine
-	chronicles map[string]*chronicle
-	blocked    map[[2]int]bool // pairs between which only the streams do not pass
-	lag        time.Duration   // of reports
-	resting    bool            // pods write nothing
+// replicatedFeature: a database writes to replicated volumes all the time, and faults mostly hit the nodes of their images.
+var replicatedFeature = feature{
+	name: "replicated",
+	tune: func(h *history) {
+		h.Disks, h.honestDisks = true, true
+		h.slowTo(700 * time.Millisecond)
+		h.faultsAtLeast(3)
+	},
+	rises: []string{
+		"Terms", "Flushes", "CatchUps", "Failovers", "HandedOver", "VolumesForked", "EngineKills", "ReplicatedBackups", "ReplicatedRestores", "ReplicatedUndeleted",
+		"ReplicatedConnections",
+	},
+	join: func(w *World) role {
+		w.replicated.setUp()
+		return role{operate: w.replicated.operate, often: 8, fault: w.replicated.fault, calm: w.replicated.calm, tend: w.replicated.tend, await: w.replicated.judge}
+	},
 }
 
-// workEvery is the mean time between a pod's writes and flushes.
-const workEvery = 120 * time.Millisecond
-
-func newEngines(w *World) *engines {
-	return &engines{w: w, byNode: map[*Node]*engine{}, chronicles: map[string]*chronicle{}, blocked: map[[2]int]bool{}, lag: w.cfg.SyncMax}
+// replicated are the people who run that database.
+type replicated struct {
+	part
+	claims int // one or two
 }
 
-func (es *engines) on(n *Node) *engine {
-	if es.byNode[n] == nil {
-		e := &engine{n: n, images: map[string]*blockImage{}, served: map[string]*attached{}}
-		es.byNode[n] = e
-		var tick func()
-		tick = func() {
-			e.do(e.work)
-			es.w.after(time.Duration(es.w.rng.Int64N(int64(2*workEvery))), tick)
-		}
-		es.w.after(0, tick)
+func (rp *replicated) setUp() {
+	rp.claims = 1 + rp.rng.IntN(4)/3
+	policy, first := rp.policy(), rp.w.nodes[0]
+	for i := range rp.claims {
+		rp.putClaim(first, simClaim(i), "16Mi", policy)
 	}
-	return es.byNode[n]
+	rp.putDatabase(first, []state.Key{database, state.MakeKey(state.Deployments, "default", "db")}[rp.rng.IntN(2)], rp.claims)
+	// A power cut in the first moment would take back the claims, which nobody has acknowledged yet.
+	rp.w.Run(max(time.Duration(rp.rng.Int64N(int64(3*time.Second))), 100*time.Millisecond))
 }
 
-func (es *engines) open(from, to *Node) bool {
-	return es.w.net.open(from, to) && !es.blocked[pair(from, to)]
-}
-
-func (es *engines) chronicle(volume string) *chronicle {
-	if es.chronicles[volume] == nil {
-		es.chronicles[volume] = &chronicle{w: es.w, name: volume, acked: map[int]uint64{}}
-	}
-	return es.chronicles[volume]
-}
-
-// These are the world's hooks. They do nothing in one without engines.
-
-func (es *engines) started(n *Node) {
-	if es != nil {
-		e := es.on(n)
-		e.on, e.told = true, nil
-		e.do(func() {})
+func (rp *replicated) calm() {
+	w := rp.w
+	clear(w.engines.blocked)
+	for _, n := range w.nodes {
+		w.engines.on(n).trap = 0
 	}
 }
 
-func (es *engines) powerCut(n *Node, burnt bool) {
-	if es == nil {
-		return
-	}
-	if es.on(n).powerCut(); burnt {
-		clear(es.on(n).images)
-	}
-}
-
-func (es *engines) order(n *Node, orders []nodedisk.Order) {
-	if es == nil || orders == nil {
-		return
-	}
-	e, boot := es.on(n), n.boot
-	var tell func()
-	tell = func() {
-		if e.killed && n.boot == boot {
-			es.w.after(10*time.Millisecond, tell)
-		} else if n.boot == boot {
-			e.do(func() { e.obey(e.orders) })
-		}
-	}
-	e.orders = orders
-	es.w.after(es.lag, tell)
-}
-
-func (es *engines) carryOut(n *Node, o *core.Order) error {
-	if es == nil {
-		return nil
-	}
-	return es.on(n).carryOut(o)
-}
-
-// acknowledge also looks at the disks of the copies that the primary calls current.
-func (es *engines) acknowledge(n *Node, volume string, s *attached, writes int) {
-	c := es.chronicle(volume)
-	c.acknowledge(n, s.term, writes)
-	var st nodedisk.State
-	s.primary.Describe(&st)
-	for _, other := range es.w.nodes {
-		image := es.on(other).images[volume]
-		current := image != nil && image.label.Term == s.term.number && slices.ContainsFunc(st.Copies, func(cs nodedisk.CopyState) bool {
-			return cs.Current && cs.Seat == nodedisk.Seat(other.replica.String(), image.label.ID)
-		})
-		if current && !c.holds(image.durable) {
-			es.w.violate("anytime: %s calls the copy of %s on %s current, whose disk lacks an acknowledged write (D1)", n.name, volume, other.name)
+// tend makes the claims again that the clients of other features have deleted.
+func (rp *replicated) tend() {
+	for i := range rp.claims {
+		if first := rp.w.nodes[0]; first.newest[simClaim(i)].Live() == nil {
+			rp.putClaim(first, simClaim(i), "16Mi", rp.policy())
 		}
 	}
 }
 
-// fork renames an image. The new volume owes nothing but what that holds.
-func (es *engines) fork(e *engine, volume, name string) {
-	image := e.images[volume]
-	es.chronicle(volume).judge(e.n, image)
-	image.durable, image.unsynced = slices.Clone(image.blocks), nil
-	image.label.ID, image.label.Term = e.newID(), 0
-	for i := range image.blocks { // its terms begin again at 1
-		image.blocks[i] &= 1<<32 - 1
-		image.durable[i] = image.blocks[i]
-	}
-	e.images[name] = image
-	es.w.Counts.VolumesForked++
-}
-
-// auditDiscard wants acknowledged data to outlive the removal of an image, unless a user has asked for it.
-func (es *engines) auditDiscard(n *Node, volume string) {
-	w, c := es.w, es.chronicle(volume)
-	w.Counts.VolumesRemoved++
-	has := func(other *Node) bool {
-		image := es.on(other).images[volume]
-		// No node can know of a disk that has failed this very moment (seed 2826).
-		return image != nil && (image.label.Usable() || !image.label.Inconsistent && w.now < image.broken+time.Second) && c.holds(image.blocks)
-	}
-	others := slices.DeleteFunc(slices.Clone(w.nodes), func(other *Node) bool { return other == n })
-	if uid, _ := state.ClaimOfVolume(volume); !w.deleted(uid) && has(n) && !slices.ContainsFunc(others, has) {
-		w.violate("anytime: %s removes the last image of %s that has all acknowledged writes (D5)", n.name, volume)
-	}
-}
+// databaseApp is the label by which Services select the database.
+const databaseApp = "db"
 
 var database = state.MakeKey(state.StatefulSets, "default", "db")
 
 func simClaim(i int) state.Key { return state.MakeKey(state.Claims, "default", fmt.Sprint("data", i)) }
 
-func (n *Node) putReplicated(key state.Key, size string, policy map[string]any) {
+func (rp *replicated) putClaim(n *Node, key state.Key, size string, policy map[string]any) {
 	n.put(key, map[string]any{"metadata": map[string]any{"annotations": policy}, "spec": map[string]any{
 		"accessModes": []any{"ReadWriteOnce"}, "storageClassName": valid.ReplicatedClass, "volumeMode": "Filesystem",
 		"resources": map[string]any{"requests": map[string]any{"storage": size}},
 	}})
 }
 
-func (n *Node) putDatabase(key state.Key, claims int) {
+func (rp *replicated) putDatabase(n *Node, key state.Key, claims int) {
 	spec := claiming("")
 	var volumes []any
 	for i := range claims {
@@ -165,75 +86,54 @@ func (n *Node) putDatabase(key state.Key, claims int) {
 		volumes = append(volumes, map[string]any{"name": name, "persistentVolumeClaim": map[string]any{"claimName": name}})
 	}
 	spec["volumes"] = volumes
-	n.put(key, map[string]any{"spec": map[string]any{"replicas": int64(1), "template": map[string]any{"spec": spec}}})
+	n.put(key, map[string]any{"spec": map[string]any{"replicas": int64(1), "template": map[string]any{
+		"metadata": map[string]any{"labels": map[string]any{"app": databaseApp}}, "spec": spec,
+	}}})
 }
 
-func (w *World) replicaPolicy() map[string]any {
-	pick := func(among ...string) string { return among[w.rng.IntN(len(among))] }
+func (rp *replicated) policy() map[string]any {
+	pick := func(among ...string) string { return among[rp.rng.IntN(len(among))] }
 	return map[string]any{
 		valid.CopiesAnnotation: pick("1", "2", "2", "2", "2", "3", "3"), valid.ModeAnnotation: pick("sync", "sync", "sync", "sync", "async"),
 		valid.FailoverAnnotation: pick("safe", "safe", "safe", "lossy", "manual"), valid.StandInDelayAnnotation: pick("2s", "2s", "4s"),
-		valid.ScrubAnnotation: fmt.Sprint(w.rng.Uint32()),
+		valid.ScrubAnnotation: fmt.Sprint(rp.rng.Uint32()),
 	}
 }
 
-func (w *World) playReplicated() {
-	claims, policy, first := 1+w.rng.IntN(4)/3, w.replicaPolicy(), w.nodes[0]
-	for i := range claims {
-		first.putReplicated(simClaim(i), "16Mi", policy)
-	}
-	first.putDatabase([]state.Key{database, state.MakeKey(state.Deployments, "default", "db")}[w.rng.IntN(2)], claims)
-	// A power cut in the first moment would take back the claims, which nobody has acknowledged yet (seed 5054).
-	w.Run(max(time.Duration(w.rng.Int64N(int64(3*time.Second))), 100*time.Millisecond))
-	for range w.shape.Ops {
-		if n := w.randomLive(); n != nil && w.rng.IntN(4) == 0 {
-			w.Counts.Ops++
-			n.operateReplicated(simClaim(w.rng.IntN(claims)))
-		}
-		if w.rng.IntN(w.shape.Odds) == 0 {
-			w.faultReplicated()
-		}
-		if w.Run(time.Duration(w.rng.Int64N(int64(2 * w.shape.Every)))); len(w.Violations()) > 0 {
-			return
-		}
-	}
-	clear(w.engines.blocked)
-	for _, n := range w.nodes {
-		w.engines.on(n).trap = 0
-	}
-	w.calm()
-	w.judgeReplicated(claims)
-}
-
-func (n *Node) operateReplicated(key state.Key) {
-	w := n.w
+func (rp *replicated) operate(n *Node) {
+	key := simClaim(rp.rng.IntN(rp.claims))
+	w := rp.w
 	claim, _ := state.DecodeClaim(key, n.seen[key])
-	switch k := w.rng.IntN(16); {
+	switch k := rp.rng.IntN(16); {
 	case claim == nil:
+		if k < 4 {
+			rp.putClaim(n, key, "16Mi", rp.policy())
+		}
 	case k < 2:
-		n.putReplicated(key, claim.Request, w.replicaPolicy())
+		rp.putClaim(n, key, claim.Request, rp.policy())
 	case k < 3:
 		n.put(key, map[string]any{"spec": map[string]any{"resources": map[string]any{"requests": map[string]any{"storage": "24Mi"}}}})
 	case k < 4:
-		n.deleteSlotPod()
+		w.basics.deleteSlotPod(n)
 	case k < 5:
-		w.recoverVoters(w.Counts.Recoveries)
+		w.electorate.recover(w.Counts.Recoveries)
 	case k < 9:
 		n.ask(core.PromoteVolume{Claim: key, Force: k == 8}, func(core.Ack) {})
 	default:
-		n.ask(core.MoveVolume{Claim: key, To: w.nodes[w.rng.IntN(len(w.nodes))].name}, func(core.Ack) {})
+		n.ask(core.MoveVolume{Claim: key, To: rp.anyNode().name}, func(core.Ack) {})
 	}
 }
 
-func (w *World) faultReplicated() {
-	es, n, other := w.engines, w.nodes[w.rng.IntN(len(w.nodes))], w.nodes[w.rng.IntN(len(w.nodes))]
+func (rp *replicated) fault() {
+	w := rp.w
+	es, n, other := w.engines, rp.anyNode(), rp.anyNode()
 	for _, one := range w.nodes {
-		if len(es.on(one).images) > 0 && w.rng.IntN(3) == 0 {
+		if len(es.on(one).images) > 0 && rp.rng.IntN(3) == 0 {
 			n = one
 		}
 	}
 	e := es.on(n)
-	switch k := w.rng.IntN(40); {
+	switch k := rp.rng.IntN(40); {
 	case k < 2:
 		w.net.partition()
 	case k < 5:
@@ -264,11 +164,11 @@ func (w *World) faultReplicated() {
 	case k < 31:
 		e.kill()
 	case k < 34:
-		e.trap, e.spring = 1+w.rng.IntN(12), e.kill
+		e.trap, e.spring = 1+rp.rng.IntN(12), e.kill
 	case k < 37:
-		e.trap, e.spring = 1+w.rng.IntN(12), func() { w.cutPower(n) }
+		e.trap, e.spring = 1+rp.rng.IntN(12), func() { w.cutPower(n) }
 	case k < 38:
-		w.breakImage(e)
+		rp.breakImage(e)
 	case w.joinsKnown(n) && k < 39:
 		w.loseDisk(n)
 	case w.joinsKnown(n):
@@ -277,23 +177,23 @@ func (w *World) faultReplicated() {
 	}
 }
 
-func (w *World) breakImage(e *engine) {
+func (rp *replicated) breakImage(e *engine) {
 	if volumes := slices.Sorted(maps.Keys(e.images)); len(volumes) > 0 {
-		w.did("the disk of %s fails under an image", e.n.name)
-		e.images[volumes[w.rng.IntN(len(volumes))]].broken = w.now
+		rp.w.did("the disk of %s fails under an image", e.n.name)
+		e.images[volumes[rp.rng.IntN(len(volumes))]].broken = rp.w.now
 	}
 }
 
-// judgeReplicated does what `holon status` advises, and then wants each volume to have its copies and its pod (D7).
-func (w *World) judgeReplicated(claims int) {
+// judge does what `holon status` advises, and then wants each volume to have its copies and its pod (D7).
+func (rp *replicated) judge() {
+	w := rp.w
 	const rounds, pause = 40, 3 * time.Second
-	w.recoverVoters(0)
 	unwell := ""
 	for round := range rounds {
 		if w.Run(pause); len(w.Violations()) > 0 {
 			return
 		}
-		if unwell = w.tendVolumes(claims, round%4 == 3); unwell == "" {
+		if unwell = rp.tendVolumes(round%4 == 3); unwell == "" {
 			break
 		}
 	}
@@ -305,7 +205,7 @@ func (w *World) judgeReplicated(claims int) {
 		return
 	}
 	flushes := w.Counts.Flushes
-	if w.Run(2 * pause); w.Counts.Flushes == flushes && w.tendVolumes(claims, false) == "" {
+	if w.Run(2 * pause); w.Counts.Flushes == flushes && rp.tendVolumes(false) == "" {
 		w.violate("eventually: no flush is acknowledged (D7)")
 	}
 	w.engines.resting = true
@@ -326,9 +226,13 @@ func (w *World) named(name string) *Node {
 }
 
 // tendVolumes says what is not well yet. With act, a user does what holon cannot decide.
-func (w *World) tendVolumes(claims int, act bool) (unwell string) {
+func (rp *replicated) tendVolumes(act bool) (unwell string) {
+	w := rp.w
 	volumes := w.nodes[0].core.View().Replicated
-	if len(volumes) < claims {
+	if len(volumes) < rp.claims {
+		if act {
+			rp.leaveDeleted()
+		}
 		return "a claim has no volume"
 	}
 	for _, v := range volumes {
@@ -338,20 +242,21 @@ func (w *World) tendVolumes(claims int, act bool) (unwell string) {
 		switch {
 		case v.Health != core.VolumeHealthy && !full:
 			if unwell = fmt.Sprintf("%s is %s: %s", v.Claim, v.Health, v.Why); act {
-				w.mendVolume(&v)
+				rp.mendVolume(&v)
 			}
 		case !w.engines.on(primary).written(v.Name):
 			unwell = fmt.Sprintf("no pod runs with %s on %s", v.Claim, primary.name)
 		}
 	}
 	if act && unwell != "" {
-		w.removeFailed()
+		rp.removeFailed()
 	}
 	return unwell
 }
 
 // mendVolume promotes a copy where only a person may, and gives the data up where no image is left.
-func (w *World) mendVolume(v *core.ReplicatedVolume) {
+func (rp *replicated) mendVolume(v *core.ReplicatedVolume) {
+	w := rp.w
 	var usable *Node
 	for _, n := range w.nodes {
 		if image := w.engines.on(n).images[v.Name]; image != nil && image.label.Usable() && (usable == nil || n.name == v.Images[0].Node) {
@@ -368,11 +273,33 @@ func (w *World) mendVolume(v *core.ReplicatedVolume) {
 	}
 }
 
-func (w *World) removeFailed() {
+func (rp *replicated) removeFailed() {
+	w := rp.w
 	for _, n := range w.nodes {
 		for _, volume := range slices.Sorted(maps.Keys(w.engines.on(n).images)) {
 			if w.engines.on(n).images[volume].label.Failed != "" {
 				n.ask(core.RemoveVolume{Name: volume}, func(core.Ack) {})
+			}
+		}
+	}
+}
+
+// hasReplicated reports whether a run has a replicated volume.
+func hasReplicated(spec *runtime.Spec) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(runtime.ClaimsOf(spec.Volumes))), state.Replicated)
+}
+
+// leaveDeleted deletes the pod of the database if it goes on with the volume of a claim that was deleted under it.
+func (rp *replicated) leaveDeleted() {
+	for _, n := range rp.w.nodes {
+		for _, p := range n.host.Statuses(rp.w.now) {
+			slot, err := state.ParseSlotID(p.Slot)
+			if err == nil && slices.ContainsFunc(slices.Collect(maps.Values(p.Claims)), func(volume string) bool {
+				uid, _ := state.ClaimOfVolume(volume)
+				live := n.newest[rp.w.deletions.keys[uid]].Live()
+				return state.Replicated(volume) && (live == nil || live.UID != uid)
+			}) {
+				n.ask(core.DeletePod{Slot: slot}, func(core.Ack) {})
 			}
 		}
 	}

@@ -14,22 +14,6 @@ import (
 	"holon/node/disk/mirror"
 )
 
-func TestReplicatedVolumesInHistories(t *testing.T) {
-	playKinds(t, 60, func(c Counts) bool {
-		return c.Failovers > 0 && c.HandedOver > 0 && c.VolumesForked > 0 && c.EngineKills > 0 && c.PowerCuts > 0
-	}, "replicated")
-}
-
-// In these, a former primary or a copy once went on when it must not, or a scrub gave a false alarm.
-func TestReplicatedHistoriesThatOnceFailed(t *testing.T) {
-	onceWithoutRace(t)
-	for _, seed := range []uint64{9358, 13265, 13894, 16723} {
-		if _, bad := Play(historyOf(seed, "replicated")); len(bad) > 0 {
-			t.Errorf("seed %d: %s", seed, bad[0])
-		}
-	}
-}
-
 // vault is a stage with a database on one replicated volume.
 type vault struct{ *stage }
 
@@ -42,8 +26,8 @@ func newVault(t *testing.T, nodes int, policy map[string]any) vault {
 
 func (v vault) fill(policy map[string]any) {
 	v.t.Helper()
-	v.node(1).putReplicated(simClaim(0), "16Mi", policy)
-	v.node(1).putDatabase(database, 1)
+	v.replicated.putClaim(v.node(1), simClaim(0), "16Mi", policy)
+	v.replicated.putDatabase(v.node(1), database, 1)
 	v.within(10*time.Second, "it is healthy", func() bool { return v.Counts.Flushes > 3 && v.volume(v.node(1)).Health == core.VolumeHealthy })
 	v.Run(2 * time.Second)
 }
@@ -100,7 +84,7 @@ func TestAReplicatedVolumeFailsOver(t *testing.T) {
 	for name, fault := range map[string]func(vault, *Node){
 		"power cut":   func(v vault, n *Node) { v.crash(n, true) },
 		"split":       func(v vault, n *Node) { v.net.isolate(n) },
-		"failed disk": func(v vault, n *Node) { v.breakImage(v.engines.on(n)) },
+		"failed disk": func(v vault, n *Node) { v.replicated.breakImage(v.engines.on(n)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := newVault(t, 3, nil)
@@ -251,7 +235,7 @@ func TestAScrubNamesADifference(t *testing.T) {
 	v.Run(time.Second)
 	image := v.engines.on(spare).images[v.volume(spare).Name]
 	image.blocks[pieceBlocks+1]++
-	primary.putReplicated(simClaim(0), "16Mi", map[string]any{valid.ScrubAnnotation: "now"})
+	primary.w.replicated.putClaim(primary, simClaim(0), "16Mi", map[string]any{valid.ScrubAnnotation: "now"})
 	v.within(10*time.Second, "it is named", func() bool { return slices.Equal(v.volume(spare).Images[1].Differs, []int64{pieceBlocks * blockBytes}) })
 	v.ask(spare, core.RemoveVolume{Name: v.volume(spare).Name})
 	v.within(10*time.Second, "the copy is built again", func() bool {
@@ -300,8 +284,8 @@ func TestNoReplicatedVolumeIsMadeBesideAnOlderMember(t *testing.T) {
 	old.level = state.ReplicasLevel - 1
 	old.start()
 	v.Run(5 * time.Second)
-	v.node(1).putReplicated(simClaim(0), "16Mi", nil)
-	v.node(1).putDatabase(database, 1)
+	v.replicated.putClaim(v.node(1), simClaim(0), "16Mi", nil)
+	v.replicated.putDatabase(v.node(1), database, 1)
 	v.always(20*time.Second, "nothing is mounted", func() bool { return v.Counts.Terms == 0 && v.Counts.ClaimStarts == 0 })
 	v.crash(old, false)
 	old.level = 0
@@ -361,7 +345,7 @@ var raids = map[Bug]struct {
 	HastyDiscard: {nil, func(v vault, primary, spare, _ *Node) {
 		v.engines.resting = true
 		v.crash(spare, false)
-		primary.putReplicated(simClaim(0), "16Mi", map[string]any{valid.CopiesAnnotation: "1"})
+		primary.w.replicated.putClaim(primary, simClaim(0), "16Mi", map[string]any{valid.CopiesAnnotation: "1"})
 		v.Run(5 * time.Second)
 		v.crash(primary, true)
 		v.engines.powerCut(primary, true)
@@ -389,15 +373,15 @@ func TestEachRuleOfReplicatedVolumesIsNeeded(t *testing.T) {
 
 func TestTheClaimsOfAPodStayTogether(t *testing.T) {
 	v := vault{newStageOf(t, Config{Nodes: 3, Votes: true, Disks: true})}
-	v.node(1).putReplicated(simClaim(0), "16Mi", nil)
-	v.node(1).putReplicated(simClaim(1), "16Mi", nil)
-	v.node(1).putDatabase(database, 2)
+	v.replicated.putClaim(v.node(1), simClaim(0), "16Mi", nil)
+	v.replicated.putClaim(v.node(1), simClaim(1), "16Mi", nil)
+	v.replicated.putDatabase(v.node(1), database, 2)
 	v.Run(10 * time.Second)
 	primary, spare, _ := v.cast()
 	v.crash(primary, true)
 	v.commits(valid.DefaultFailoverDelay+3*time.Second, spare)
 	primary.start()
 	v.Run(30 * time.Second)
-	v.breakImage(v.engines.on(spare)) // only one of them fails over, and the other follows
+	v.replicated.breakImage(v.engines.on(spare)) // only one of them fails over, and the other follows
 	v.commits(time.Minute, primary)
 }

@@ -16,7 +16,7 @@ type restarts struct{ *stage }
 func newRestarts(t *testing.T, takes time.Duration, publishAll bool) restarts {
 	t.Helper()
 	s := restarts{newStage(t, 3)}
-	s.cfg.Services, s.probesTake = true, takes
+	s.cfg.Services, s.probes.take = true, takes
 	for _, n := range s.nodes { // which have a data path from their next start
 		s.crash(n, false)
 		n.start()
@@ -69,7 +69,7 @@ func TestARestartKeepsPodsInTheirServices(t *testing.T) {
 			for _, n := range s.nodes {
 				s.again(n, c.blind)
 				s.always(40*time.Second, "all pods serve", s.serve("n1", "n2", "n3"))
-				if !n.current() {
+				if !n.w.services.current(n) {
 					t.Errorf("%s has not told its data path anything", n.name)
 				}
 			}
@@ -80,13 +80,13 @@ func TestARestartKeepsPodsInTheirServices(t *testing.T) {
 // A pod keeps what it had, and no more: it leaves at its failure threshold, and one that was out stays out.
 func TestARestartKeepsProbesInCharge(t *testing.T) {
 	s := newRestarts(t, 2*time.Second, false)
-	s.ails[ailment{"n2", "Readiness"}] = false
+	s.probes.ails[ailment{"n2", "Readiness"}] = false
 	s.again(s.node(2), 0)
 	s.always(15*time.Second, "two failures of three change nothing", s.serve("n1", "n2", "n3"))
 	s.within(15*time.Second, "the third does", s.serve("n1", "n3"))
 	s.again(s.node(2), 0)
 	s.always(30*time.Second, "it stays out", s.serve("n1", "n3"))
-	clear(s.ails)
+	clear(s.probes.ails)
 	s.within(15*time.Second, "until it is well", s.serve("n1", "n2", "n3"))
 }
 
@@ -94,9 +94,9 @@ func TestARestartKeepsProbesInCharge(t *testing.T) {
 func TestARestartTrustsNoServiceThatPublishesAll(t *testing.T) {
 	s := newRestarts(t, 2*time.Second, true)
 	ready := func() bool {
-		return slices.ContainsFunc(s.backends(), func(b backend) bool { return b.node == s.node(2) && podReady(s.node(1).shown[b.pod]) })
+		return slices.ContainsFunc(s.services.backends(), func(b backend) bool { return b.node == s.node(2) && podReady(s.node(1).shown[b.pod]) })
 	}
-	s.ails[ailment{"n2", "Readiness"}] = false
+	s.probes.ails[ailment{"n2", "Readiness"}] = false
 	s.within(time.Minute, "the pod is not ready", func() bool { return !ready() })
 	s.again(s.node(2), 0)
 	s.always(30*time.Second, "it stays so", func() bool { return !ready() })

@@ -12,10 +12,22 @@ import (
 	"holon/runtime"
 )
 
+// restoresFeature: people restore claims from backups, in place and as new ones.
+var restoresFeature = feature{
+	name:  "restores",
+	needs: []string{"volumes"},
+	tune:  func(h *history) { h.slowTo(300 * time.Millisecond) },
+	rises: []string{"VolumesRestored"},
+	join: func(w *World) role {
+		w.restores.played = true
+		return role{operate: w.restores.restoreSome, often: 6}
+	},
+}
+
 // restores knows which backup each volume was filled from. That what a restore replaces stays (D5) is the
 // business of auditDiscard, like any other removal.
 type restores struct {
-	w       *World
+	part
 	holds   map[shelf]string
 	filling map[shelf]filling
 	born    map[crdt.UID]string // the claims that named a backup when they were created
@@ -27,8 +39,8 @@ type filling struct {
 	until time.Duration
 }
 
-func newRestores(w *World) *restores {
-	return &restores{w, map[shelf]string{}, map[shelf]filling{}, map[crdt.UID]string{}}
+func newRestores(p part) *restores {
+	return &restores{p, map[shelf]string{}, map[shelf]filling{}, map[crdt.UID]string{}}
 }
 
 // worldBackups is how many backups people choose from. With so few, two sides of a split also choose the same.
@@ -40,11 +52,11 @@ func worldBackup(i int) string {
 
 // restoreSome restores a claim in place, or creates one from a backup.
 func (r *restores) restoreSome(n *Node) {
-	backup := worldBackup(r.w.rng.IntN(worldBackups))
-	key := state.MakeKey(state.Claims, "default", fmt.Sprintf("v%d", r.w.rng.IntN(3)))
+	backup := worldBackup(r.rng.IntN(worldBackups))
+	key := state.MakeKey(state.Claims, "default", fmt.Sprintf("v%d", r.rng.IntN(3)))
 	if n.seen[key].Live() == nil {
 		r.create(n, key, backup)
-	} else if key, ok := n.someClaim(); ok && r.w.rng.IntN(2) == 0 {
+	} else if key, ok := r.w.volumes.someClaim(n); ok && r.rng.IntN(2) == 0 {
 		n.ask(core.RestoreVolume{Claim: key, Backup: backup}, func(core.Ack) {})
 	}
 }
@@ -65,21 +77,23 @@ func (r *restores) fill(n *Node, o core.Order) error {
 	here := shelf{n.host, o.Volume}
 	f, begun := r.filling[here]
 	if !begun || f.boot != n.boot {
-		f = filling{n.boot, r.w.now + time.Duration(r.w.rng.Int64N(int64(1500*time.Millisecond)))}
+		f = filling{n.boot, r.w.now + time.Duration(r.rng.Int64N(int64(1500*time.Millisecond)))}
 		r.filling[here] = f
 	}
 	if r.w.now < f.until {
 		return &runtime.Error{Kind: runtime.Pulling, Err: errors.New("restoring")}
 	}
 	delete(r.filling, here)
-	if r.w.shape.Restores && r.w.rng.IntN(6) == 0 {
+	if r.storms() && r.rng.IntN(6) == 0 {
 		return &runtime.Error{Kind: runtime.Failed, Op: "restore", Err: errors.New("the target is gone")}
 	}
 	if err := n.host.MakeVolume(r.w.now, o.Volume); err != nil {
 		return err
 	}
-	r.holds[here] = o.Fill.Origin.Backup
-	r.w.Counts.VolumesRestored++
+	r.holds[dataOf(n, o.Volume)] = o.Fill.Origin.Backup
+	if r.w.Counts.VolumesRestored++; state.Replicated(o.Volume) {
+		r.w.Counts.ReplicatedRestores++
+	}
 	return nil
 }
 
@@ -102,7 +116,15 @@ func (r *restores) auditStart(n *Node, volume string) {
 			want = worldBackup(i)
 		}
 	}
-	if got := r.holds[shelf{n.host, volume}]; want != "" && got != want {
+	if got := r.holds[dataOf(n, volume)]; want != "" && got != want {
 		r.w.violate("anytime: %s starts a run with volume %s, which holds %q in place of its backup", n.name, volume, got)
 	}
+}
+
+// dataOf names what a volume holds on a node. All images of a replicated one hold the same, as its chronicle sees to.
+func dataOf(n *Node, volume string) shelf {
+	if state.Replicated(volume) {
+		return shelf{volume: volume}
+	}
+	return shelf{n.host, volume}
 }

@@ -9,20 +9,10 @@ import (
 	"holon/node/core"
 )
 
-// returnsPlayed is how many histories TestReturnsInHistories plays at most.
-const returnsPlayed = 16
-
-// TestReturnsInHistories plays histories in which machines are replaced and come back.
-func TestReturnsInHistories(t *testing.T) {
-	playKinds(t, returnsPlayed, func(c Counts) bool {
-		return c.Returned > 0 && c.DataLost > 0 && c.ClaimStarts > 0
-	}, "returns")
-}
-
 // withData starts a pod that has a claim, and says on which node it is.
 func (s *stage) withData() (claim, pod state.Key, at *Node) {
 	claim, pod = state.MakeKey(state.Claims, "default", "v"), state.MakeKey(state.StatefulSets, "default", "db")
-	s.node(1).putClaim(claim)
+	s.volumes.putClaim(s.node(1), claim)
 	s.put(s.node(1), pod, map[string]any{"spec": map[string]any{"replicas": int64(1), "template": map[string]any{"spec": claiming("v")}}})
 	s.within(10*time.Second, "the database runs", func() bool { return len(s.running(pod)) == 1 })
 	return claim, pod, s.running(pod)[0].node
@@ -78,11 +68,11 @@ func TestMissingDataIsGivenUp(t *testing.T) {
 // replace has another machine join under the name of one that is off.
 func (s *stage) replace(n *Node) (old *Node) {
 	s.crash(n, true)
-	s.setAside(n)
+	s.returns.setAside(n)
 	s.Run(10 * time.Second) // until nobody takes the old one for alive
-	s.rejoin(n)
+	s.members.rejoin(n)
 	s.within(30*time.Second, "the new machine is a member", func() bool { return n.up })
-	return s.formers[len(s.formers)-1]
+	return s.returns.formers[len(s.returns.formers)-1]
 }
 
 // A machine that was replaced stops when it is back, and leaves its successor what is its own.
@@ -95,7 +85,7 @@ func TestAReplacedMachineBringsItsDataBack(t *testing.T) {
 	}
 	old := s.replace(at)
 	s.always(30*time.Second, "no database without its data", func() bool { return len(s.running(pod)) == 0 })
-	old.comeBack()
+	old.w.returns.comeBack(old)
 	s.within(20*time.Second, "the former machine ends", func() bool { return !old.up })
 	s.Run(5 * time.Second)
 	if s.node(1).seen[state.MakeKey(state.Nodes, "", at.name)].Live() == nil {
@@ -110,7 +100,7 @@ func TestAReplacedMachineBringsItsDataBack(t *testing.T) {
 	s.crash(third, true)
 	third.host, third.names, third.name = old.host, []string{at.name}, "again"
 	old.host = newHost(s.World, old.name)
-	s.rejoin(third)
+	s.members.rejoin(third)
 	s.within(30*time.Second, "the old machine is a member again", func() bool { return third.up })
 	s.within(40*time.Second, "the database runs where its data is", func() bool {
 		running := s.running(pod)
@@ -128,11 +118,11 @@ func TestAReplacedMachineWaitsForItsRuntime(t *testing.T) {
 	s.deploy(s.node(1), "web", "web", map[string]any{"replicas": int64(6)})
 	s.within(10*time.Second, "web runs", s.whole(deployment("web"), 6))
 	old := s.replace(s.node(3))
-	old.comeBack()
+	old.w.returns.comeBack(old)
 	s.within(20*time.Second, "it knows", func() bool { return old.core.View().Evicted })
 	s.crash(old, false) // its pods go on
 	old.host.SetDown(true)
-	old.comeBack()
+	old.w.returns.comeBack(old)
 	s.always(5*time.Second, "it waits", func() bool { return old.up })
 	old.setRuntime("")
 	s.within(20*time.Second, "it ends", func() bool { return !old.up })
@@ -169,7 +159,7 @@ func TestTwoMachinesOfANameRunASlotOnce(t *testing.T) {
 	}
 	old := s.replace(s.node(2))
 	s.within(20*time.Second, "the new machine runs them", func() bool { return slices.Equal(here(), want) })
-	old.comeBack()
+	old.w.returns.comeBack(old)
 	s.Run(twiceMax)
 	s.always(20*time.Second, "each runs once", func() bool { return slices.Equal(here(), want) })
 	if !old.up || old.core.View().Evicted {

@@ -14,7 +14,7 @@ import (
 // rivals are clients that take objects from each other with preconditions. Each write has a value of its own, so the value that
 // it replaced says whether two have won.
 type rivals struct {
-	w      *World
+	part
 	tokens map[*Node]map[state.Key]uint64 // of what readers there are shown
 	values int
 	// replaced are the values over which a write was acknowledged, and made the objects that nobody has tried to delete.
@@ -29,8 +29,8 @@ type rivals struct {
 // holderPath is the register that rivals write.
 const holderPath = "/metadata/labels/holder"
 
-func newRivals(w *World) *rivals {
-	r := &rivals{w: w, tokens: map[*Node]map[state.Key]uint64{}}
+func newRivals(p part) *rivals {
+	r := &rivals{part: p, tokens: map[*Node]map[state.Key]uint64{}}
 	r.forget()
 	return r
 }
@@ -64,7 +64,7 @@ func (r *rivals) elect(n *Node, key state.Key) {
 		if ack.Lease != nil && r.recoveries == recoveries && gone[string(ack.Lease.Fields[holderPath])] {
 			r.w.violate("anytime: %s has two holders: %s reads %s, which had been replaced", key, n.name, ack.Lease.Fields[holderPath])
 		}
-		r.take(n, key, r.w.rng.IntN(8) == 0, func(bool) {})
+		r.take(n, key, r.rng.IntN(8) == 0, func(bool) {})
 	})
 }
 

@@ -13,7 +13,7 @@ const diskReplica = "n/replica"
 
 // copyDisk keeps a copy of a disk, as a user who makes backups of a data
 // directory does.
-func (w *World) copyDisk(n *Node) {
+func (ft *faults) copyDisk(n *Node) {
 	if len(n.copies) == copiesMax {
 		n.copies = n.copies[1:]
 	}
@@ -22,14 +22,15 @@ func (w *World) copyDisk(n *Node) {
 
 // rollBack puts an older state of a disk back. marked: something outside the
 // database tells that it was; otherwise only the peers can.
-func (w *World) rollBack(n *Node, marked bool) {
+func (ft *faults) rollBack(n *Node, marked bool) {
+	w := ft.w
 	if len(n.copies) == 0 || n.rejoining || w.now-n.admittedAt < admittedLately {
 		return
 	}
-	w.cutPower(n)
+	ft.cutPower(n)
 	files := n.disk.files
-	n.disk = n.copies[w.rng.IntN(len(n.copies))].copy()
-	if w.keeps && w.rng.IntN(2) == 0 { // only the database is
+	n.disk = n.copies[ft.rng.IntN(len(n.copies))].copy()
+	if w.snapshots.played && ft.rng.IntN(2) == 0 { // only the database is
 		n.disk.files = files
 	}
 	w.did("%s is rolled back to an older disk, noticed: %v", n.name, marked)

@@ -12,16 +12,33 @@ import (
 	"holon/runtime"
 )
 
-// ---- what pods use, and who decides by it how many there are
+// scalesFeature: some of the Deployments have an autoscaler, and some nodes do not say what their pods use.
+var scalesFeature = feature{
+	name: "scales",
+	tune: func(h *history) {
+		h.slowTo(2 * time.Second)
+		h.calmFor(2 * time.Minute)
+	},
+	rises: []string{"Rescales", "ScaledDown", "ScalesJudged"},
+	join: func(w *World) role {
+		w.scaling.reload()
+		return role{operate: w.scaling.operate, often: 12, calm: func() { clear(w.scaling.silent) }, judge: w.scaling.judge}
+	},
+}
 
 // scaling is what the world knows of the load of workloads.
 type scaling struct {
+	part
 	// load is what clients on a side of the network ask of a workload, by its label app, in
 	// thousandths of a core: the pods that they reach share it. nil: nobody asks for anything.
 	load   func(side int, app string) int64
 	silent map[string]bool // nodes that do not say what their pods use
 	since  map[sight]time.Duration
 	unseen map[string]bool // "node app": the last answer lacked a slot that has run for long
+}
+
+func newScaling(p part) *scaling {
+	return &scaling{part: p, silent: map[string]bool{}, since: map[sight]time.Duration{}, unseen: map[string]bool{}}
 }
 
 // sight is a pod that has been in reach of a node whenever that looked, for some time.
@@ -34,10 +51,10 @@ type sight struct {
 const knownAfter = 20 * time.Second
 
 // survey answers what the pods in reach use, after a moment.
-func (n *Node) survey() {
+func (sc *scaling) survey(n *Node) {
 	boot := n.boot
-	n.w.after(time.Duration(1+n.w.rng.IntN(1200))*time.Millisecond, func() {
-		n.guarded(boot, func() { n.step(core.Surveyed{Runs: n.surveyed()}) })
+	sc.w.after(time.Duration(1+sc.rng.IntN(1200))*time.Millisecond, func() {
+		n.guarded(boot, func() { n.step(core.Surveyed{Runs: sc.surveyed(n)}) })
 	})
 }
 
@@ -48,8 +65,8 @@ type served struct {
 	run  runtime.RunID
 }
 
-func (n *Node) surveyed() map[runtime.RunID][]core.Used {
-	w := n.w
+func (sc *scaling) surveyed(n *Node) map[runtime.RunID][]core.Used {
+	w := sc.w
 	pods := map[string][]served{}
 	for _, other := range w.nodes {
 		if other != n && (!other.up || other.paused || !w.net.open(n, other) || !w.net.open(other, n)) {
@@ -57,12 +74,12 @@ func (n *Node) surveyed() map[runtime.RunID][]core.Used {
 		}
 		for _, p := range other.host.Statuses(w.now) {
 			slot, err := state.ParseSlotID(p.Slot)
-			if app := other.specs[p.ID].Labels["app"]; err == nil && app != "" && len(p.Containers) > 0 && p.Containers[0].State == runtime.Running {
+			if app := other.specs[p.ID].Labels["app"]; err == nil && app != "" && serves(&p) {
 				pods[app] = append(pods[app], served{other, slot, p.ID})
 			}
 		}
 	}
-	n.sights(pods)
+	sc.sights(n, pods)
 	out := map[runtime.RunID][]core.Used{}
 	for _, app := range slices.Sorted(maps.Keys(pods)) {
 		list := pods[app]
@@ -85,8 +102,9 @@ func (n *Node) surveyed() map[runtime.RunID][]core.Used {
 }
 
 // sights notes which pods are in reach now.
-func (n *Node) sights(pods map[string][]served) {
-	before := n.w.scaling.since
+func (sc *scaling) sights(n *Node, pods map[string][]served) {
+	w := sc.w
+	before := w.scaling.since
 	now := maps.Clone(before)
 	maps.DeleteFunc(now, func(s sight, _ time.Duration) bool { return s.node == n.name })
 	for _, list := range pods {
@@ -94,16 +112,16 @@ func (n *Node) sights(pods map[string][]served) {
 			is := sight{n.name, p.run}
 			since, known := before[is]
 			if now[is] = since; !known {
-				now[is] = n.w.now
+				now[is] = w.now
 			}
 		}
 	}
-	n.w.scaling.since = now
+	w.scaling.since = now
 }
 
 // auditRescale judges that an autoscaler takes no pod for idle of which it knows nothing.
-func (n *Node) auditRescale(f core.Fact) {
-	w := n.w
+func (sc *scaling) auditRescale(n *Node, f core.Fact) {
+	w := sc.w
 	w.did("%s: %s %s", n.name, f.About, f.Message)
 	if w.Counts.Rescales++; !strings.HasSuffix(f.Message, "All metrics below target") {
 		return
@@ -127,31 +145,32 @@ const (
 	mostScaled = 5
 )
 
-// operateScales does something to the load, to an autoscaler, or to who can be measured.
-func (n *Node) operateScales() {
-	w := n.w
-	name := fmt.Sprintf("d%d", w.rng.IntN(4))
+// operate does something to the load, to an autoscaler, or to who can be measured.
+func (sc *scaling) operate(n *Node) {
+	w := sc.w
+	name := fmt.Sprintf("d%d", sc.rng.IntN(4))
 	key := state.MakeKey(state.Autoscalers, "default", name)
-	switch k := w.rng.IntN(10); {
+	switch k := sc.rng.IntN(10); {
 	case k < 4:
 		n.put(key, autoscaler(name, 1, mostScaled, 0))
 	case k < 5:
 		n.remove(key)
 	case k < 7:
-		silent := w.nodes[w.rng.IntN(len(w.nodes))].name
+		silent := sc.anyNode().name
 		w.scaling.silent[silent] = !w.scaling.silent[silent]
 		w.did("%s is silent: %v", silent, w.scaling.silent[silent])
 	default:
-		w.reload()
+		sc.reload()
 	}
 }
 
 // reload gives each workload on each side another load.
-func (w *World) reload() {
+func (sc *scaling) reload() {
+	w := sc.w
 	loads := map[string]int64{}
 	for side := range len(w.nodes) + 1 {
 		for i := range 4 {
-			loads[fmt.Sprintf("%d d%d", side, i)] = w.rng.Int64N(6 * perPod)
+			loads[fmt.Sprintf("%d d%d", side, i)] = sc.rng.Int64N(6 * perPod)
 		}
 	}
 	w.scaling.load = func(side int, app string) int64 { return loads[fmt.Sprintf("%d %s", side, app)] }
@@ -170,8 +189,9 @@ func autoscaler(name string, least, most, steady int64) map[string]any {
 	}}
 }
 
-// judgeScales wants, after a calm in which all can be measured, as many pods as the load asks for.
-func (w *World) judgeScales() {
+// judge wants, after a calm in which all can be measured, as many pods as the load asks for.
+func (sc *scaling) judge() {
+	w := sc.w
 	n := w.nodes[0]
 	for _, key := range slices.Sorted(maps.Keys(n.seen)) {
 		a, err := state.DecodeAutoscaler(key, n.seen[key])

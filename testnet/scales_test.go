@@ -8,18 +8,6 @@ import (
 	"holon/crdt/state"
 )
 
-// scalesPlayed is how many histories of each kind are played at most: what Counts are asked about happens
-// in some of them.
-const scalesPlayed = 12
-
-// TestScales plays histories in which autoscalers decide while nodes are lost, cut off, and do not
-// say what their pods use.
-func TestScales(t *testing.T) {
-	playKinds(t, scalesPlayed, func(c Counts) bool {
-		return c.Rescales > 0 && c.ScaledDown > 0 && c.ScalesJudged > 0
-	}, "scales")
-}
-
 // autoscaled is a stage with a Deployment of two pods and its autoscaler.
 func autoscaled(t *testing.T, nodes int, bug Bug) *stage {
 	s := newStage(t, nodes)

@@ -147,9 +147,9 @@ func (p *player) play(d *datadriven.TestData) {
 	case "start":
 		p.node(p.index(args[0])).start()
 	case "sicken", "cure":
-		delete(p.ails, ailment{args[0], args[1]})
+		delete(p.probes.ails, ailment{args[0], args[1]})
 		if d.Cmd == "sicken" {
-			p.ails[ailment{args[0], args[1]}] = d.HasArg("hangs")
+			p.probes.ails[ailment{args[0], args[1]}] = d.HasArg("hangs")
 		}
 	case "faces":
 		p.showFaces(p.node(on))

@@ -10,7 +10,26 @@ import (
 	contract "holon/node/network"
 )
 
-// ---- Services, and clients on every node that keep connecting to them
+// servicesFeature: Services come, change and go while clients on every node connect to them. Nodes claim subnets.
+var servicesFeature = feature{
+	name: "services",
+	tune: func(h *history) {
+		h.Services = true
+		h.slowTo(500 * time.Millisecond) // so that faults outlast the detection time
+	},
+	rises: []string{"Connections", "Unattended", "Found", "Collisions", "SubnetsMoved"},
+	join: func(w *World) role {
+		return role{operate: w.services.operate, often: 6, judge: w.services.judge}
+	},
+}
+
+// services are those clients, and the data paths through which they connect.
+type services struct{ part }
+
+func (sv *services) judge() {
+	sv.w.clusterIPs.judge()
+	sv.w.subnets.judge()
+}
 
 const (
 	connectEvery = 200 * time.Millisecond
@@ -33,11 +52,14 @@ type route struct {
 	ready   bool // by the word of the pod's own node
 }
 
-// operateServices creates, edits or deletes a Service. Most ask for one of two addresses, so the sides of a split collide.
-func (n *Node) operateServices() {
-	rng := n.w.rng
+// operate creates, edits or deletes a Service. Most ask for one of two addresses, so the sides of a split collide.
+func (sv *services) operate(n *Node) {
+	rng := sv.rng
 	key := serviceKeys[rng.IntN(len(serviceKeys))]
 	selector := map[string]any{"app": fmt.Sprintf("d%d", rng.IntN(4))}
+	if sv.w.cfg.Disks && rng.IntN(3) == 0 {
+		selector["app"] = databaseApp
+	}
 	switch k := rng.IntN(4); {
 	case n.seen[key].Live() == nil:
 		spec := map[string]any{"selector": selector, "ports": []any{map[string]any{"port": int64(80), "protocol": "TCP"}}}
@@ -54,11 +76,11 @@ func (n *Node) operateServices() {
 	}
 }
 
-func (w *World) servicesIn(records map[state.Key]*crdt.Record) map[state.Key]*state.Service {
+func (sv *services) in(records map[state.Key]*crdt.Record) map[state.Key]*state.Service {
 	all := map[state.Key]*state.Service{}
 	for _, key := range serviceKeys {
 		if s, err := state.DecodeService(key, records[key]); err != nil {
-			w.violate("anytime: %v", err)
+			sv.w.violate("anytime: %v", err)
 		} else if s != nil {
 			all[key] = s
 		}
@@ -72,44 +94,48 @@ func selects(s *state.Service, b backend) bool {
 }
 
 // connectAll has every node connect to every Service, again and again. It is given since when each route has been open.
-func (w *World) connectAll(before map[route]time.Duration) {
+func (sv *services) connectAll(before map[route]time.Duration) {
+	w := sv.w
 	w.reach.note()
-	backends, open := w.backends(), map[route]time.Duration{}
+	backends, open := sv.backends(), map[route]time.Duration{}
 	for _, n := range w.nodes {
 		for _, key := range serviceKeys {
-			reached := n.connect(key, backends)
-			for _, r := range n.routes(key, backends) {
+			reached := sv.connect(n, key, backends)
+			for _, r := range sv.routes(n, key, backends) {
 				since, was := before[r]
 				if !was {
 					since = w.now
 				}
 				if open[r] = since; w.now-since > foundWithin {
-					w.auditRoute(r, slices.Contains(reached, r.to))
+					sv.auditRoute(r, slices.Contains(reached, r.to))
 				}
 			}
 		}
-		n.auditLostEndpoints()
+		sv.auditLostEndpoints(n)
 	}
-	w.after(connectEvery, func() { w.connectAll(open) })
+	w.after(connectEvery, func() { sv.connectAll(open) })
 }
 
 // connect tries every target of a Service, since any may get its turn, and judges where each connection ends.
-func (n *Node) connect(key state.Key, among []backend) (reached []backend) {
+func (sv *services) connect(n *Node, key state.Key, among []backend) (reached []backend) {
+	w := sv.w
 	s := n.path.carried(key)
 	if s == nil {
 		return nil
 	}
 	for _, to := range s.Choose(0, contract.Asker{}) {
-		b, accepted := n.dial(to, among)
+		b, accepted := sv.dial(n, to, among)
 		if !accepted {
 			continue
 		}
-		reached = append(reached, b)
-		if n.w.Counts.Connections++; !n.up {
-			n.w.Counts.Unattended++
+		if reached = append(reached, b); b.app == databaseApp {
+			w.Counts.ReplicatedConnections++
+		}
+		if w.Counts.Connections++; !n.up {
+			w.Counts.Unattended++
 		}
 		if !selects(n.path.stored[key], b) {
-			n.w.violate("anytime: a connection from %s to %s goes to %s, which is not behind the Service", n.name, key, b)
+			w.violate("anytime: a connection from %s to %s goes to %s, which is not behind the Service", n.name, key, b)
 		}
 	}
 	return reached
@@ -117,9 +143,9 @@ func (n *Node) connect(key state.Key, among []backend) (reached []backend) {
 
 // routes lists the ways to the pods in reach that a Service selects. An edit or a delete counts as soon as either end
 // has heard of it: how fast records spread is not judged here.
-func (n *Node) routes(key state.Key, among []backend) (open []route) {
+func (sv *services) routes(n *Node, key state.Key, among []backend) (open []route) {
 	for _, b := range among {
-		if !selects(n.path.stored[key], b) || !selects(b.node.path.stored[key], b) || !n.linked(b.node) {
+		if !selects(n.path.stored[key], b) || !selects(b.node.path.stored[key], b) || !sv.linked(n, b.node) {
 			continue
 		}
 		if own := b.node.shown[b.pod]; own != nil && !terminating(own) && !terminating(n.shown[b.pod]) {
@@ -144,7 +170,8 @@ func podReady(pod map[string]any) bool {
 }
 
 // auditRoute judges a route that has been open for the detection time: it is taken if and only if its pod is ready.
-func (w *World) auditRoute(r route, taken bool) {
+func (sv *services) auditRoute(r route, taken bool) {
+	w := sv.w
 	switch {
 	case r.ready && !taken:
 		w.violate("anytime: %s does not find %s behind %s, ready and in reach for %v", r.from.name, r.to, r.service, foundWithin)
@@ -156,19 +183,24 @@ func (w *World) auditRoute(r route, taken bool) {
 }
 
 // auditLostEndpoints judges that clients are not kept waiting for nodes that have been silent for long.
-func (n *Node) auditLostEndpoints() {
-	if !n.current() {
+func (sv *services) auditLostEndpoints(n *Node) {
+	w := sv.w
+	if !sv.current(n) {
 		return
 	}
-	for serial, heard := range n.w.reach.last[n.serial] {
-		if n.w.now-max(heard, n.pausedAt) <= lostWithin {
+	heard := map[string]time.Duration{} // of any machine with a name
+	for _, other := range w.machines() {
+		heard[other.name] = max(heard[other.name], w.reach.last[n.serial][other.serial])
+	}
+	for _, other := range w.nodes {
+		lost := other.name
+		if w.now-max(heard[lost], n.pausedAt) <= lostWithin {
 			continue
 		}
-		lost := n.w.nodes[serial].name
 		there := func(e contract.Endpoint) bool { return e.Node == lost && e.Ready }
 		for _, key := range serviceKeys {
 			if s := n.path.carried(key); s != nil && slices.ContainsFunc(s.Endpoints, there) {
-				n.w.violate("anytime: %s still leads %s to %s, out of reach for %v", n.name, key, lost, lostWithin)
+				w.violate("anytime: %s still leads %s to %s, out of reach for %v", n.name, key, lost, lostWithin)
 			}
 		}
 	}

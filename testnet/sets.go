@@ -5,22 +5,45 @@ import (
 	"slices"
 	"time"
 
+	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core"
 	"holon/runtime"
+	"holon/runtime/runtimetest"
 	"holon/testnet/check"
 )
 
-// ---- clients of StatefulSets and DaemonSets
+// setsFeature: clients make StatefulSets and DaemonSets, and label nodes.
+var setsFeature = feature{
+	name:  "sets",
+	rises: []string{"Relabels", "OrderedStarts", "SetTwice"},
+	join: func(w *World) role {
+		w.sets.played = true
+		return role{operate: w.sets.operate, often: 6}
+	},
+}
 
-// operateSets performs one random operation on one of them.
-func (n *Node) operateSets() {
-	rng := n.w.rng
+// sets are those clients, and the rules for the StatefulSets and DaemonSets of any feature.
+type sets struct {
+	part
+	uids    map[crdt.UID]bool                           // of every StatefulSet
+	twice   map[twicePair]time.Duration                 // since when two nodes that see each other run a slot of one
+	running map[*runtimetest.Host]map[state.SlotID]bool // their slots that ran on a host when it was last seen
+}
+
+func newSets(p part) *sets {
+	return &sets{part: p, uids: map[crdt.UID]bool{}, twice: map[twicePair]time.Duration{}, running: map[*runtimetest.Host]map[state.SlotID]bool{}}
+}
+
+// operate performs one random operation on one of them.
+func (ss *sets) operate(n *Node) {
+	w := ss.w
+	rng := ss.rng
 	set := state.MakeKey(state.StatefulSets, "default", fmt.Sprintf("s%d", rng.IntN(3)))
 	daemon := state.MakeKey(state.DaemonSets, "default", fmt.Sprintf("a%d", rng.IntN(2)))
 	switch k := rng.IntN(20); {
 	case k < 7:
-		n.putSet(set)
+		ss.putSet(n, set)
 	case k < 11:
 		if n.seen[set].Live() != nil {
 			n.put(set, map[string]any{"spec": map[string]any{"replicas": int64(rng.IntN(5))}})
@@ -28,26 +51,22 @@ func (n *Node) operateSets() {
 	case k < 12:
 		n.remove(set)
 	case k < 16:
-		n.putDaemon(daemon)
+		ss.putDaemon(n, daemon)
 	case k < 17:
 		n.remove(daemon)
 	default:
-		key := state.MakeKey(state.Nodes, "", n.w.nodes[rng.IntN(len(n.w.nodes))].name)
+		key := state.MakeKey(state.Nodes, "", w.nodes[rng.IntN(len(w.nodes))].name)
 		if n.seen[key].Live() != nil {
-			n.w.Counts.Relabels++
+			w.Counts.Relabels++
 			n.put(key, map[string]any{"metadata": map[string]any{"labels": map[string]any{"sim": fmt.Sprint(rng.IntN(2))}}})
 		}
 	}
 }
 
-func templateOf(name string, w *World) map[string]any {
-	return map[string]any{"metadata": map[string]any{"labels": map[string]any{"app": name}}, "spec": podTemplate(w, "")}
-}
-
-func (n *Node) putSet(key state.Key) {
-	rng := n.w.rng
+func (ss *sets) putSet(n *Node, key state.Key) {
+	rng := ss.rng
 	_, _, name := key.Split()
-	spec := map[string]any{"replicas": int64(1 + rng.IntN(4)), "template": templateOf(name, n.w), "podManagementPolicy": "OrderedReady"}
+	spec := map[string]any{"replicas": int64(1 + rng.IntN(4)), "template": ss.w.templates.labelled(name), "podManagementPolicy": "OrderedReady"}
 	if rng.IntN(3) == 0 {
 		spec["podManagementPolicy"] = "Parallel"
 	}
@@ -69,10 +88,10 @@ func (n *Node) putSet(key state.Key) {
 	n.put(key, map[string]any{"metadata": map[string]any{"annotations": map[string]any{state.StandInAnnotation: standIn}}, "spec": spec})
 }
 
-func (n *Node) putDaemon(key state.Key) {
-	rng := n.w.rng
+func (ss *sets) putDaemon(n *Node, key state.Key) {
+	rng := ss.rng
 	_, _, name := key.Split()
-	template := templateOf(name, n.w)
+	template := ss.w.templates.labelled(name)
 	if rng.IntN(3) == 0 {
 		template["spec"].(map[string]any)["nodeSelector"] = map[string]any{"sim": "1"}
 	}
@@ -88,26 +107,27 @@ func (n *Node) putDaemon(key state.Key) {
 // auditFirstHome judges a slot that this node has given its first home: in an ordered
 // set those below it were ready, as far as this node could see. Of its own runs it may
 // have learned more since.
-func (n *Node) auditFirstHome(s *state.Slot) {
-	wl, err := state.DecodeWorkload(s.Owner, n.newest[s.Owner])
+func (ss *sets) auditFirstHome(n *Node, s *state.Slot) {
+	w := ss.w
+	wl, err := n.workload(s.Owner)
 	if err != nil || wl == nil || wl.UID != s.ID.Workload || !wl.InOrder || s.Taken.Run != "" { // an adopted pod runs already
 		return
 	}
-	n.w.Counts.OrderedStarts++
+	w.Counts.OrderedStarts++
 	for i := wl.First; i < s.ID.Index; i++ {
 		key := state.SlotKey(wl.Namespace, state.SlotID{Workload: wl.UID, Index: i})
 		below, ok, err := state.DecodeSlot(key, n.newest[key])
 		if err != nil || !ok || below.Home.Node == "" {
-			n.w.violate("anytime: %s starts slot %s and slot %d has never been placed", n.name, s.ID, i)
-		} else if below.Home.Node != n.name && below.StandIn.Node != n.name && !n.hasRun(below.ID) && !n.readyIn(&below) {
-			n.w.violate("anytime: %s starts slot %s and slot %d is not ready", n.name, s.ID, i)
+			w.violate("anytime: %s starts slot %s and slot %d has never been placed", n.name, s.ID, i)
+		} else if below.Home.Node != n.name && below.StandIn.Node != n.name && !ss.hasRun(n, below.ID) && !ss.readyIn(n, &below) {
+			w.violate("anytime: %s starts slot %s and slot %d is not ready", n.name, s.ID, i)
 		}
 	}
 }
 
 // hasRun reports whether this node says that it has a run of a slot, perhaps as the
 // stand-in that it was when the plan was made: one plan may move that slot and place another.
-func (n *Node) hasRun(slot state.SlotID) bool {
+func (ss *sets) hasRun(n *Node, slot state.SlotID) bool {
 	return slices.ContainsFunc(n.core.View().Members, func(m core.MemberView) bool {
 		return m.Name == n.name && m.Status != nil && slices.ContainsFunc(m.Status.Runs, func(r state.RunStatus) bool { return r.Slot == slot })
 	})
@@ -115,7 +135,7 @@ func (n *Node) hasRun(slot state.SlotID) bool {
 
 // readyIn reports whether this node sees a ready run of a slot, of any revision: the same
 // plan may have given it another one.
-func (n *Node) readyIn(s *state.Slot) bool {
+func (ss *sets) readyIn(n *Node, s *state.Slot) bool {
 	return slices.ContainsFunc(n.core.View().Members, func(m core.MemberView) bool {
 		return m.Status != nil && slices.ContainsFunc(m.Status.Runs, func(r state.RunStatus) bool { return r.Slot == s.ID && r.Ready })
 	})
@@ -124,19 +144,20 @@ func (n *Node) readyIn(s *state.Slot) bool {
 // auditStart judges the start of a run of a StatefulSet or a DaemonSet by what this node
 // knows: nobody but the home starts it, unless stand-ins are allowed; nobody starts what
 // a member in sight says it runs; a daemon runs on its own node.
-func (n *Node) auditStart(o core.Order, s *state.Slot) {
-	wl, err := state.DecodeWorkload(s.Owner, n.newest[s.Owner])
+func (ss *sets) auditStart(n *Node, o core.Order, s *state.Slot) {
+	w := ss.w
+	wl, err := n.workload(s.Owner)
 	if err != nil || wl == nil {
 		return
 	}
 	if wl.Daemon() && (s.Home.Node != n.name || s.ID.Index != state.DaemonIndex(n.name)) {
-		n.w.violate("anytime: %s starts slot %s of a DaemonSet, which is of %s", n.name, s.ID, s.Home.Node)
+		w.violate("anytime: %s starts slot %s of a DaemonSet, which is of %s", n.name, s.ID, s.Home.Node)
 	}
 	if !wl.Set() || n.hosts(o.Run) {
 		return
 	}
 	if s.Home.Node != n.name && !wl.StandIn && !wl.Keeps() { // with claims: where the data is
-		n.w.violate("anytime: %s starts slot %s of a StatefulSet without a stand-in, whose home is %s", n.name, s.ID, s.Home.Node)
+		w.violate("anytime: %s starts slot %s of a StatefulSet without a stand-in, whose home is %s", n.name, s.ID, s.Home.Node)
 	}
 	for _, m := range n.core.View().Members {
 		if m.Name == n.name || m.State != "alive" || m.Status == nil {
@@ -144,7 +165,7 @@ func (n *Node) auditStart(o core.Order, s *state.Slot) {
 		}
 		for i := range m.Status.Runs {
 			if r := &m.Status.Runs[i]; r.Slot == s.ID && r.Refused == "" {
-				n.w.violate("anytime: %s starts slot %s of a StatefulSet while %s, in sight, says that it has it", n.name, s.ID, m.Name)
+				w.violate("anytime: %s starts slot %s of a StatefulSet while %s, in sight, says that it has it", n.name, s.ID, m.Name)
 			}
 		}
 	}
@@ -160,26 +181,26 @@ const twiceMax = 10 * time.Second
 
 // auditTwice looks for slots of StatefulSets that run here and on another node although
 // the two have seen each other, both able to stop it, for twiceMax without a break.
-func (n *Node) auditTwice(pods []runtime.Status) {
-	w := n.w
-	clear(n.sets)
+func (ss *sets) auditTwice(n *Node, pods []runtime.Status) {
+	w := ss.w
+	ss.running[n.host] = map[state.SlotID]bool{}
 	for i := range pods {
 		id, err := state.ParseSlotID(pods[i].Slot)
-		if err != nil || !w.sets[id.Workload] || !alive(&pods[i]) {
+		if err != nil || !ss.uids[id.Workload] || !alive(&pods[i]) {
 			continue
 		}
-		n.sets[id] = true
+		ss.running[n.host][id] = true
 		for _, other := range w.nodes {
 			pair := twicePair{id, min(n.name, other.name), max(n.name, other.name)}
 			switch {
 			case other == n:
-			case !other.sets[id] || !n.sees(other) || !other.sees(n):
-				delete(w.twice, pair)
-			case w.twice[pair] == 0:
-				w.twice[pair] = w.now
+			case !ss.running[other.host][id] || !n.sees(other) || !other.sees(n):
+				delete(ss.twice, pair)
+			case ss.twice[pair] == 0:
+				ss.twice[pair] = w.now
 				w.Counts.SetTwice++
-			case w.now-w.twice[pair] > twiceMax:
-				w.violate("anytime: slot %s of a StatefulSet runs on %s and on %s, which have seen each other for %v", id, n.name, other.name, w.now-w.twice[pair])
+			case w.now-ss.twice[pair] > twiceMax:
+				w.violate("anytime: slot %s of a StatefulSet runs on %s and on %s, which have seen each other for %v", id, n.name, other.name, w.now-ss.twice[pair])
 			}
 		}
 	}
@@ -207,7 +228,7 @@ func (n *Node) sees(other *Node) bool {
 
 // wantsHere reports whether a slot of a DaemonSet is wanted on this node, by its own
 // records.
-func (n *Node) wantsHere(wl *state.Workload) bool {
+func (ss *sets) wantsHere(n *Node, wl *state.Workload) bool {
 	key := state.MakeKey(state.Nodes, "", n.name)
 	return check.Hosts(wl, n.newest[key])
 }

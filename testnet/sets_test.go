@@ -7,17 +7,6 @@ import (
 	"holon/crdt/state"
 )
 
-// setsPlayed is how many histories TestSets plays at most, of each kind: each of what they are
-// about happens in some of them.
-const setsPlayed = 12
-
-// TestSets plays histories with StatefulSets, DaemonSets, and what has replicas and no rollout.
-func TestSets(t *testing.T) {
-	playKinds(t, setsPlayed, func(c Counts) bool {
-		return c.Relabels > 0 && c.OrderedStarts > 0 && c.SetTwice > 0
-	}, "sets", "sets-split", "sets-and-policies", "replicas")
-}
-
 // A slot of a set waits for word of whoever comes in sight. As long as nothing of it was
 // ordered, as its ConfigMap is missing, there is nothing to stop meanwhile, and the user is
 // not told that anything is.

@@ -26,8 +26,8 @@ type move struct {
 }
 
 // auditMove judges a home that this node has moved.
-func (n *Node) auditMove(key state.Key, before, after *crdt.Record) {
-	w := n.w
+func (s *sides) auditMove(n *Node, key state.Key, before, after *crdt.Record) {
+	w := s.w
 	side, counted := w.reach.side(n), n.core.Counted()
 	reached := map[p2p.PeerID]bool{}
 	for _, other := range w.machines() {
@@ -38,7 +38,7 @@ func (n *Node) auditMove(key state.Key, before, after *crdt.Record) {
 		}
 	}
 	for _, bad := range check.HomeMoves(n.name, key, before, after, len(reached), len(counted)) {
-		if !n.backToData(key, before, after) {
+		if !s.backToData(n, key, before, after) {
 			w.violate("%s; it believes in%s", bad, n.beliefs())
 		}
 	}
@@ -47,13 +47,13 @@ func (n *Node) auditMove(key state.Key, before, after *crdt.Record) {
 
 // backToData reports whether a slot that was evicted from where its data is, and has had no home
 // since, gets that node again. Nobody else may have it, so no majority is needed.
-func (n *Node) backToData(key state.Key, before, after *crdt.Record) bool {
+func (s *sides) backToData(n *Node, key state.Key, before, after *crdt.Record) bool {
 	old, _, err := state.DecodeSlot(key, before)
 	now, _, err2 := state.DecodeSlot(key, after)
 	if err != nil || err2 != nil || old.Home.Node != "" {
 		return false
 	}
-	w, err := state.DecodeWorkload(now.Owner, n.newest[now.Owner])
+	w, err := n.workload(now.Owner)
 	if err != nil || w == nil {
 		return false
 	}
@@ -98,21 +98,21 @@ func disjoint(a, b []bool) bool {
 // all is quiet. Where everybody who counted has burnt, and those who are left were let in by
 // some of them and had heard nothing else yet, nobody can say any more who counted: that
 // cluster stays without a majority (seed 6747 of the histories).
-func (w *World) countAlike() {
-	if !slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.up && len(n.core.Counted()) > 0 }) {
-		w.Counts.Orphaned++
+func (s *sides) countAlike() {
+	if !slices.ContainsFunc(s.w.nodes, func(n *Node) bool { return n.up && len(n.core.Counted()) > 0 }) {
+		s.w.Counts.Orphaned++
 		return
 	}
 	want := map[p2p.PeerID]bool{}
-	for _, n := range w.nodes {
+	for _, n := range s.w.nodes {
 		want[n.peer] = true
 	}
-	for _, n := range w.nodes {
+	for _, n := range s.w.nodes {
 		if !n.up {
 			continue
 		}
 		if counted := n.core.Counted(); !maps.Equal(counted, want) {
-			w.violate("eventually: %s counts %v, and those who belong are %v", n.name, slices.Sorted(maps.Keys(counted)), slices.Sorted(maps.Keys(want)))
+			s.w.violate("eventually: %s counts %v, and those who belong are %v", n.name, slices.Sorted(maps.Keys(counted)), slices.Sorted(maps.Keys(want)))
 		}
 	}
 }

@@ -2,10 +2,7 @@ package testnet
 
 import (
 	"crypto/ed25519"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"holon/crdt"
@@ -16,7 +13,6 @@ import (
 	"holon/p2p/swim"
 	"holon/runtime"
 	"holon/runtime/runtimetest"
-	"holon/testnet/check"
 )
 
 // Node is one simulated node: a core, a disk, a container host, and the thinnest
@@ -53,6 +49,7 @@ type Node struct {
 	seen      map[state.Key]*crdt.Record   // what readers here may see
 	newest    map[state.Key]*crdt.Record   // what the core holds, durable or not
 	shown     map[state.Key]map[string]any // derived objects, as readers here see them
+	workloads map[state.Key]decoded        // of newest
 	why       map[state.Key]core.Explanation
 	sent      []byte // the frame that was sent last
 	down      string // why the runtime does not answer
@@ -61,8 +58,6 @@ type Node struct {
 	level     int  // what it understands of workloads; 0: all
 	enforces  bool // NetworkPolicies
 	leaving   bool // everything here stops
-	full      bool // there is no room for copies on its disk
-	copying   bool // an order for one is under way
 
 	admittedAt time.Duration // when it admitted somebody last
 	admittedBy p2p.PeerID    // who let it in again
@@ -72,7 +67,6 @@ type Node struct {
 	returned   bool          // and it has come back
 	parted     bool          // and has ended since, as its name is another's
 	burntAt    time.Duration // when it lost its disk last
-	doubled    time.Duration // since when it runs pods though others are in reach
 	evicted    p2p.PeerID    // what it was when it was evicted, until its owner has noticed
 
 	pausedAt  time.Duration
@@ -83,17 +77,13 @@ type Node struct {
 	path      dataPath
 	// blindUntil is when its runtime first gets round to listing the pods.
 	blindUntil time.Duration
-	// clusterIPs are the addresses that Services last had here.
-	clusterIPs map[state.Key]clusterIP
 	// absent is how long it counts a silent member for the purge floor; 0: the preset.
 	absent  time.Duration
 	doubt   string                 // why its database is not to be trusted at the next boot
 	copies  []*disk                // of its disk as it once was
 	counted core.Counters          // of this boot, those that are in the world's
 	stopped map[runtime.RunID]bool // runs that were ever ordered to stop
-	courses map[runtime.RunID]*course
-	sets    map[state.SlotID]bool // slots of StatefulSets that ran here when last seen
-	running map[state.SlotID]bool // slots of bare pods that ran here when last seen
+	running map[state.SlotID]bool  // slots of bare pods that ran here when last seen
 }
 
 // room of every node: what a small machine has.
@@ -129,7 +119,7 @@ func seededKey(rng interface{ Uint32() uint32 }) ed25519.PrivateKey {
 func (k clusterKeys) public() ed25519.PublicKey { return k.private.Public().(ed25519.PublicKey) }
 
 func (w *World) newNode(i int) *Node {
-	n := &Node{w: w, index: i, serial: i, name: fmt.Sprintf("n%d", i+1), key: seededKey(w.rng), disk: newDisk(), specs: map[runtime.RunID]runtime.Spec{}, stopped: map[runtime.RunID]bool{}, running: map[state.SlotID]bool{}, sets: map[state.SlotID]bool{}, courses: map[runtime.RunID]*course{}}
+	n := &Node{w: w, index: i, serial: i, name: fmt.Sprintf("n%d", i+1), key: seededKey(w.rng), disk: newDisk(), specs: map[runtime.RunID]runtime.Spec{}, stopped: map[runtime.RunID]bool{}, running: map[state.SlotID]bool{}}
 	n.recertify()
 	n.replica, n.clock = w.randomReplica(), clocksByTurns[i%len(clocksByTurns)]
 	n.absent = w.absentAfter()
@@ -154,32 +144,6 @@ func (n *Node) recertify() {
 	}
 }
 
-// program is what containers do: most stay, those of a crashing image exit,
-// those of one that is done as well, and those of a stubborn one take no hint.
-func (w *World) program(_ runtime.Spec, c runtime.Container, attempt int) (runtimetest.Program, error) {
-	p := runtimetest.Program{RunFor: runtimetest.Never, TermCode: 143, TermDelay: 20 * time.Millisecond}
-	if len(c.Command) > 1 {
-		p.Memory = memoryUsed[c.Command[1]]
-	}
-	switch c.Image {
-	case check.Crashing:
-		p.RunFor, p.ExitCode = 2*time.Second, 1
-	case "done":
-		p.RunFor = 2 * time.Second
-	case "brief":
-		p.RunFor = brief
-	case "fickle": // which succeeds at the second try
-		if p.RunFor = brief; attempt == 0 {
-			p.ExitCode = 1
-		}
-	case "short0", "short1", "short2": // which do not last
-		p.RunFor, p.ExitCode = time.Duration(c.Image[len(c.Image)-1]-'0')*700*time.Millisecond, 1
-	case "stubborn":
-		p.IgnoreTerm = true
-	}
-	return p, nil
-}
-
 // start boots a node from its disk.
 func (n *Node) start() {
 	n.w.reach.note()
@@ -189,6 +153,7 @@ func (n *Node) start() {
 	n.up, n.paused, n.rejoining, n.backlog, n.unread = true, false, false, nil, nil
 	n.askers, n.stops = map[uint64]func(core.Ack){}, map[runtime.RunID]core.Order{}
 	n.seen, n.newest, n.wakeAt = map[state.Key]*crdt.Record{}, map[state.Key]*crdt.Record{}, 0
+	n.workloads = map[state.Key]decoded{}
 	n.strain.boot()
 	n.place.anew = map[runtime.RunID]time.Duration{}
 	n.shown, n.why, n.drains, n.leaving = map[state.Key]map[string]any{}, map[state.Key]core.Explanation{}, false, false
@@ -212,7 +177,7 @@ func (n *Node) start() {
 	n.identify(&cfg)
 	n.w.guards.configure(n, &cfg)
 	if n.w.cfg.Services {
-		n.joinPodNetwork(&cfg)
+		n.w.subnets.join(n, &cfg)
 		cfg.Carried = n.path.table.List()
 	}
 	c, err := core.New(cfg, n.w.now, load)
@@ -228,8 +193,8 @@ func (n *Node) start() {
 		n.w.rivals.shown(n, &change)
 	}
 	n.counted = core.Counters{}
-	n.recallClusterIPs()
-	n.keepFiles()
+	n.w.clusterIPs.recall(n)
+	n.w.snapshots.keepFiles(n)
 	n.tellHost()
 	n.observe()
 	n.pollHost(n.boot)
@@ -316,8 +281,8 @@ func (n *Node) step(ev core.Event) {
 	ready := n.core.Step(w.now, ev)
 	ready.Send = append(ready.Send, n.core.Spread()...)
 	w.note(n, ev, &ready)
-	issued, dropped := n.audit(&ready), n.counted.Dropped
-	n.auditAccounts(&ready)
+	issued, dropped := n.w.auditor.step(n, &ready), n.counted.Dropped
+	n.w.auditor.accounts(n, &ready)
 	torn := w.tears(n.counted.Dropped > dropped)
 	if got, ok := ev.(core.Received); ok && core.IsChunk(got.Frame) && len(ready.Changed) > 0 {
 		w.Counts.Repairs++
@@ -328,10 +293,10 @@ func (n *Node) step(ev core.Event) {
 		}
 	}
 	if ready.Measure != nil {
-		n.measure(*ready.Measure)
+		n.w.pressure.measure(n, *ready.Measure)
 	}
 	if ready.Survey != nil {
-		n.survey()
+		n.w.scaling.survey(n)
 	}
 	if w.cfg.Bug == AckFirst {
 		n.answer(ready.Acks)
@@ -361,7 +326,7 @@ func (n *Node) step(ev core.Event) {
 		for _, enter := range issued {
 			enter()
 		}
-		if torn && w.shape.Tears > 0 {
+		if torn && w.stormy {
 			w.Counts.Torn++
 			w.crash(n, false)
 			return
@@ -396,7 +361,7 @@ func (n *Node) release(ready *core.Ready) {
 		}
 	}
 	if n.w.cfg.Services {
-		n.carry(ready)
+		n.w.services.carry(n, ready)
 	}
 	n.w.lan.advise(n, ready.Services)
 	for _, e := range ready.Explained {
@@ -407,13 +372,13 @@ func (n *Node) release(ready *core.Ready) {
 		n.execute(o)
 	}
 	for _, p := range ready.Probe {
-		n.attempt(p)
+		n.w.probes.attempt(n, p)
 	}
 	for _, h := range ready.Hook {
-		n.tellStarted(h)
+		n.w.probes.tellStarted(n, h)
 	}
 	for _, o := range ready.Copies {
-		n.copyLater(o)
+		n.w.snapshots.copyLater(n, o)
 	}
 	n.w.engines.order(n, ready.Disks)
 	for _, o := range ready.Backups {
@@ -435,26 +400,12 @@ func (n *Node) answer(acks []core.Ack) {
 
 func (n *Node) send(e core.Envelope) {
 	if again := len(n.sent) > 0 && len(e.Frame) > 0 && &n.sent[0] == &e.Frame[0]; !again { // the same to the next peer
-		n.judgeSent(e.Frame)
+		n.w.auditor.sent(n, e.Frame)
 	}
 	n.sent = e.Frame
 	for _, other := range n.w.machines() {
 		if other != n && (e.To == "" || e.To == other.peer) && n.admits(other.peer) {
 			n.w.net.send(n, other, e.Frame)
-		}
-	}
-}
-
-// judgeSent looks whether all that a frame carries is on disk here.
-func (n *Node) judgeSent(frame []byte) {
-	n.judgeTold(frame)
-	records := core.RecordsIn(frame)
-	if core.IsChunk(frame) && len(records) > 0 {
-		n.w.Counts.Pulls++
-	}
-	for key, packed := range records {
-		if rec, err := crdt.Decode(packed); err == nil {
-			n.w.ledger.Released(n.name, "sent", key, rec, n.disk.written)
 		}
 	}
 }
@@ -474,146 +425,20 @@ func (n *Node) rewake(at time.Duration) {
 	})
 }
 
-// ---- the container host
-
-func (n *Node) tellHost() {
-	n.step(core.HostChanged{Host: core.Host{
-		Wall: n.clock.reads(n.w.now), Spare: n.spare(), Enforcement: state.Enforcement{Able: n.enforces},
-		Runtime: runtime.Info{Name: "sim", Guards: true}, RuntimeError: n.down, Allocatable: n.room(), HostIP: n.hostIP(), Addresses: n.addresses(), Devices: n.devices,
-	}})
+// decoded is a workload, and the record that it was read from.
+type decoded struct {
+	from     *crdt.Record
+	workload *state.Workload
+	err      error
 }
 
-func (n *Node) room() state.Resources {
-	if n.w.cfg.Bug == OpenDoor {
-		return state.Resources{CPU: 1 << 40, Memory: 1 << 50, Pods: 1 << 20}
+// workload is one as the core holds it. The rules ask after every look at the host, so each record is decoded once.
+func (n *Node) workload(key state.Key) (*state.Workload, error) {
+	d, known := n.workloads[key]
+	if rec := n.newest[key]; !known || d.from != rec {
+		d.from = rec
+		d.workload, d.err = state.DecodeWorkload(key, rec)
+		n.workloads[key] = d
 	}
-	return room
-}
-
-func (n *Node) observe() {
-	pods, err := n.host.Pods(n.w.now)
-	if err != nil || n.w.now < n.blindUntil {
-		return
-	}
-	volumes, _ := n.host.Volumes() // it answers, or Pods would not have
-	n.w.cargo.write(n, pods)
-	n.step(core.Observed{Pods: pods, Volumes: append([]string{}, volumes...), Staged: n.w.cargo.stagedOn(n)})
-	here := map[runtime.RunID]bool{}
-	for _, p := range pods {
-		here[p.ID] = true
-	}
-	for _, id := range slices.Sorted(maps.Keys(n.stops)) {
-		if !here[id] {
-			o := n.stops[id]
-			delete(n.stops, id)
-			n.step(core.Ordered{Order: o})
-		}
-	}
-	n.auditHost()
-}
-
-func (n *Node) request(id runtime.RunID) state.Resources {
-	spec := n.specs[id]
-	sum := state.Resources{Pods: 1}
-	for _, c := range spec.Containers {
-		sum.CPU += c.CPURequest
-	}
-	return sum
-}
-
-func nobodyWaits(spec runtime.Spec) *runtime.Spec {
-	spec.Containers = slices.Clone(spec.Containers)
-	for i := range spec.Containers {
-		spec.Containers[i].Waits = false
-	}
-	return &spec
-}
-
-// pollHost watches the host as a runtime's event stream does.
-func (n *Node) pollHost(boot int) {
-	next := n.host.Next(n.w.now)
-	wait := min(500*time.Millisecond, max(next-n.w.now, 5*time.Millisecond))
-	if next == runtimetest.Never {
-		wait = 500 * time.Millisecond
-	}
-	n.w.after(wait, func() {
-		if n.boot == boot && n.up {
-			n.guarded(boot, n.observe)
-			n.pollHost(boot)
-		}
-	})
-}
-
-// execute carries an order to the host after a moment.
-func (n *Node) execute(o core.Order) {
-	if o.Kind == core.Ensure {
-		n.auditRedone(o.Spec)
-	}
-	boot := n.boot
-	n.w.after(time.Duration(1+n.w.rng.IntN(20))*time.Millisecond+n.w.guards.lag(&o), func() {
-		n.guarded(boot, func() { n.carryOut(o) })
-	})
-}
-
-func (n *Node) carryOut(o core.Order) {
-	err := n.w.engines.carryOut(n, &o)
-	if err != nil {
-		n.step(core.Ordered{Order: o, Err: typed(err)})
-		return
-	}
-	switch o.Kind {
-	case core.Ensure:
-		n.specs[o.Run] = *o.Spec
-		if n.w.cfg.Bug == AllAtOnce {
-			o.Spec = nobodyWaits(*o.Spec)
-		}
-		err = n.host.Apply(n.w.now, *o.Spec)
-	case core.Restart:
-		n.w.Counts.Restarts++
-		err = n.host.Start(n.w.now, *o.Spec, o.Container, o.Attempt)
-	case core.Update:
-		err = n.host.UpdateFiles(n.w.now, *o.Spec)
-	case core.Resize: // the simulated host limits nothing
-	case core.Discard:
-		err = n.host.RemoveVolume(n.w.now, o.Volume)
-	case core.Provision:
-		if o.Fill.Claim != "" {
-			err = n.w.restores.fill(n, o)
-		} else {
-			err = n.host.MakeVolume(n.w.now, o.Volume)
-		}
-	case core.Rename:
-		if state.Replicated(o.Volume) {
-			err = n.host.RenameVolume(n.w.now, o.Volume, o.NewName)
-		} else {
-			err = n.w.trash.rename(n, o)
-		}
-	case core.Kill:
-		n.w.Counts.ProbeKills++
-		err = n.host.StopContainer(n.w.now, o.Run, o.Container, o.Attempt, o.Grace)
-	case core.Stop:
-		if n.w.cfg.Bug == KeepRuns {
-			n.step(core.Ordered{Order: o})
-			return
-		}
-		if err = n.host.Stop(n.w.now, o.Run, o.Grace); err == nil {
-			n.stops[o.Run] = o
-			n.observe()
-			return
-		}
-	}
-	n.w.guards.started(n, &o)
-	n.observe()
-	n.step(core.Ordered{Order: o, Err: typed(err)})
-}
-
-func typed(err error) *runtime.Error {
-	if err == nil {
-		return nil
-	}
-	var e *runtime.Error
-	if errors.As(err, &e) {
-		return e
-	}
-	return &runtime.Error{Kind: runtime.Failed, Err: err}
+	return d.workload, d.err
 }

@@ -10,30 +10,45 @@ import (
 	"holon/runtime"
 )
 
-// askForStandbys annotates most of the Deployments that clients write, so that the wish also comes and goes.
-func (w *World) askForStandbys(deployment map[string]any) {
-	if w.shape.Standbys && w.rng.IntN(5) > 0 {
-		deployment["metadata"] = map[string]any{"annotations": map[string]any{valid.WarmStandbyAnnotation: "true"}}
+// standbysFeature: Deployments ask for warm standbys, and stop asking.
+var standbysFeature = feature{
+	name:  "standbys",
+	rises: []string{"Standbys"},
+	join: func(w *World) role {
+		w.standbys.played = true
+		return role{judge: w.standbys.judge}
+	},
+}
+
+// standbys asks for them, and judges them.
+type standbys struct{ part }
+
+// askFor annotates most of the Deployments that clients write, so that the wish also comes and goes.
+func (sb *standbys) askFor(notes map[string]any) {
+	if sb.played && sb.rng.IntN(5) > 0 {
+		notes[valid.WarmStandbyAnnotation] = "true"
 	}
 }
 
-// auditStandby checks that the order for a standby is never one for a pod that has begun.
-func (n *Node) auditStandby(o *core.Order) {
-	n.w.Counts.Standbys++
+// audit checks that the order for a standby is never one for a pod that has begun.
+func (sb *standbys) audit(n *Node, o *core.Order) {
+	w := sb.w
+	w.Counts.Standbys++
 	for _, use := range o.Sealed {
 		if !use.ForPull {
-			n.w.violate("anytime: %s wants a secret or token for the standby %s", n.name, o.Run)
+			w.violate("anytime: %s wants a secret or token for the standby %s", n.name, o.Run)
 		}
 	}
-	for _, p := range n.host.Statuses(n.w.now) {
+	for _, p := range n.host.Statuses(w.now) {
 		if p.ID == o.Run && slices.ContainsFunc(p.Containers, func(c runtime.ContainerStatus) bool { return !c.StartedAt.IsZero() }) {
-			n.w.violate("anytime: %s orders %v for the standby %s, which has begun", n.name, o.Kind, o.Run)
+			w.violate("anytime: %s orders %v for the standby %s, which has begun", n.name, o.Kind, o.Run)
 		}
 	}
 }
 
-// judgeStandbys checks that each node of a calm cluster has the standbys that the slots name it for, and no others.
-func (w *World) judgeStandbys() {
+// judge checks that each node of a calm cluster has the standbys that the slots name it for, and no others.
+func (sb *standbys) judge() {
+	w := sb.w
 	for _, n := range w.nodes {
 		if !n.up {
 			continue

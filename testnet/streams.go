@@ -40,7 +40,7 @@ type pipe struct {
 func (es *engines) dial(e *engine, volume string, s *attached, peer nodedisk.Peer) {
 	w := es.w
 	at := slices.IndexFunc(w.nodes, func(n *Node) bool { return string(n.peer) == peer.Address })
-	if at < 0 || !es.on(w.nodes[at]).on || es.on(w.nodes[at]).killed || !es.open(e.n, w.nodes[at]) || !es.open(w.nodes[at], e.n) || w.rng.IntN(4) != 0 {
+	if at < 0 || !es.on(w.nodes[at]).on || es.on(w.nodes[at]).killed || !es.open(e.n, w.nodes[at]) || !es.open(w.nodes[at], e.n) || es.rng.IntN(4) != 0 {
 		return
 	}
 	s.out[peer.Node] = &stream{from: e, to: es.on(w.nodes[at]), volume: volume, node: peer.Node, source: s, term: s.term, link: s.primary.Connect(peer.Node), heard: w.now}
@@ -60,7 +60,7 @@ func (st *stream) move(p *pipe, tries int) {
 	if p.moving = len(p.waiting) > 0 && time.Duration(tries)*streamRetry < 2*streamPatience; !p.moving {
 		return
 	}
-	w.after(time.Duration(1+w.rng.Int64N(int64(w.cfg.DelayMax))), func() {
+	w.after(time.Duration(1+w.engines.rng.Int64N(int64(w.cfg.DelayMax))), func() {
 		if !w.engines.open(from.n, to.n) {
 			w.after(streamRetry, func() { st.move(p, tries+1) })
 			return
@@ -86,7 +86,7 @@ func (st *stream) pump() {
 			if !ok {
 				break
 			}
-			if st.task = &task; st.from.n.w.rng.IntN(8) == 0 {
+			if st.task = &task; st.from.n.w.engines.rng.IntN(8) == 0 {
 				break // the pod writes before the image is read
 			}
 		}

@@ -10,39 +10,41 @@ import (
 	contract "holon/node/network"
 )
 
-// ---- subnets for pods, from a range so small that claims collide
+// subnets are those of pods, from a range so small that claims collide.
+type subnets struct{ part }
 
 // podRange has four or eight subnets. Of five nodes, one has to do without.
-func (w *World) podRange() netip.Prefix {
-	if w.cfg.Nodes <= 5 {
+func (sn *subnets) podRange() netip.Prefix {
+	if sn.w.cfg.Nodes <= 5 {
 		return netip.MustParsePrefix("10.244.0.0/22")
 	}
 	return netip.MustParsePrefix("10.244.0.0/21")
 }
 
-// joinPodNetwork has a node claim a subnet. Nothing is encrypted here, so any keys will do.
-func (n *Node) joinPodNetwork(cfg *core.Config) {
+// join has a node claim a subnet. Nothing is encrypted here, so any keys will do.
+func (sn *subnets) join(n *Node, cfg *core.Config) {
 	public := n.key.Public().(ed25519.PublicKey)
-	cfg.PodRange, cfg.Tunnel = n.w.podRange(), &state.Tunnel{Port: 51820, WireGuard: public, TLS: public}
+	cfg.PodRange, cfg.Tunnel = sn.podRange(), &state.Tunnel{Port: 51820, WireGuard: public, TLS: public}
 	cfg.Tunnel.Sign(n.key)
 }
 
 // renumbers reports whether a pod is recreated because it is not in the subnet that its node claims, and notes it if so.
-func (n *Node) renumbers(f core.Fact, orders []core.Order) (does bool) {
+func (sn *subnets) renumbers(n *Node, f core.Fact, orders []core.Order) (does bool) {
 	key := state.MakeKey(state.Members, "", string(n.peer))
 	self, _, _ := state.DecodeMember(key, n.newest[key])
 	for _, o := range orders {
 		spec := n.specs[o.Run]
 		if had := spec.Network.Subnet; o.Kind == core.Stop && podKey(&spec) == f.About && had.IsValid() && had != self.Subnet {
-			n.place.anew[o.Run], does = n.w.now, true
+			n.place.anew[o.Run], does = sn.w.now, true
 		}
 	}
 	return does
 }
 
-// judgeSubnets judges, once all is calm, that no two members have one subnet, that none lacks one while some are free,
+// judge judges, once all is calm, that no two members have one subnet, that none lacks one while some are free,
 // that all know the way to each, and that no pod is left in a subnet that its node has lost.
-func (w *World) judgeSubnets() {
+func (sn *subnets) judge() {
+	w := sn.w
 	owners := map[netip.Prefix]*Node{}
 	for _, n := range w.nodes {
 		subnet := n.path.overlay.Subnet
@@ -59,21 +61,21 @@ func (w *World) judgeSubnets() {
 		}
 		owners[subnet] = n
 		for _, from := range w.nodes {
-			if from.hostOf(subnet.Addr()) != n {
+			if sn.hostOf(from, subnet.Addr()) != n {
 				w.violate("eventually: %s does not route %s to %s", from.name, subnet, n.name)
 			}
 		}
 	}
-	if want := min(len(w.nodes), int(contract.Subnets(w.podRange()))); len(owners) != want {
-		w.violate("eventually: %d subnets of %s are in use, want %d", len(owners), w.podRange(), want)
+	if want := min(len(w.nodes), int(contract.Subnets(sn.podRange()))); len(owners) != want {
+		w.violate("eventually: %d subnets of %s are in use, want %d", len(owners), sn.podRange(), want)
 	}
 }
 
 // hostOf is where this node sends packets for a pod's address: to the peer with that subnet, or else to its own pods.
-func (n *Node) hostOf(address netip.Addr) *Node {
+func (sn *subnets) hostOf(n *Node, address netip.Addr) *Node {
 	peers := n.path.overlay.Peers
 	if at := slices.IndexFunc(peers, func(p contract.Peer) bool { return p.Subnet.Contains(address) }); at >= 0 {
-		return n.w.bearer(peers[at].Node)
+		return sn.w.bearer(peers[at].Node)
 	}
 	return n
 }

@@ -26,7 +26,7 @@ func TestARepeatedChunkEndsNoPull(t *testing.T) {
 		}
 		late.start()
 		w.Run(20 * time.Second)
-		for _, b := range append(w.Violations(), check.Equal(w.replicas())...) {
+		for _, b := range append(w.Violations(), check.Equal(w.verdict.replicas())...) {
 			t.Errorf("seed %d: %s", seed, b)
 		}
 	}

@@ -13,37 +13,54 @@ import (
 	"holon/node/core"
 )
 
-// keepFor is how long the volumes of deleted claims wait in a history of the shape Trash. Some waits end within it.
+// trashFeature: the volumes of deleted claims wait, and people undelete them.
+var trashFeature = feature{
+	name:  "trash",
+	needs: []string{"volumes"},
+	tune:  func(h *history) { h.slowTo(300 * time.Millisecond) },
+	rises: []string{"Undeleted", "WaitsEnded", "WaitsCut"},
+	join: func(w *World) role {
+		w.trash.played = true
+		w.trash.keepDeleted()
+		w.clocks.tell()
+		return role{operate: w.trash.operate, often: 12, leave: func() { w.Run(keepFor) }}
+	},
+}
+
+// keepFor is how long the volumes of deleted claims wait. Some waits end within a history.
 const keepFor = 12 * time.Second
 
-// trash is what the world knows about volumes that wait. It is nil in histories of other shapes.
+// trash is what the world knows about volumes that wait.
 type trash struct {
-	w       *World
+	part
 	deleted map[crdt.UID]time.Duration // when a user first deleted each claim
 	tight   map[string]bool            // the nodes whose disks are almost full
 	told    map[string]time.Duration   // when each was last told so
 	heirs   map[shelf]string           // the names that acknowledged undeletions have promised
 }
 
+func newTrash(p part) *trash {
+	return &trash{part: p, deleted: map[crdt.UID]time.Duration{}, tight: map[string]bool{}, told: map[string]time.Duration{}, heirs: map[shelf]string{}}
+}
+
 // keepDeleted sets the cluster's wait.
-func (w *World) keepDeleted() {
-	w.trash = &trash{w, map[crdt.UID]time.Duration{}, map[string]bool{}, map[string]time.Duration{}, map[shelf]string{}}
-	w.nodes[0].put(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), map[string]any{
+func (t *trash) keepDeleted() {
+	t.w.nodes[0].put(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), map[string]any{
 		"metadata": map[string]any{"annotations": map[string]any{valid.KeepDeleted: keepFor.String()}},
 	})
-	w.Run(3 * time.Second)
+	t.w.Run(3 * time.Second)
 }
 
 // operate deletes a claim, does something to a volume that waits or is unused, fills a disk, cuts the power or sets a clock.
 func (t *trash) operate(n *Node) {
-	switch k := t.w.rng.IntN(26); {
+	switch k := t.rng.IntN(26); {
 	case k < 8:
-		n.removeSomeClaim()
+		t.w.volumes.removeSomeClaim(n)
 	case k < 16:
 		t.pick(n, t.undelete)
 	case k < 17:
 		t.pick(n, func(n *Node, v core.KeptVolume) {
-			t.w.unwanted[v.Name] = true
+			t.w.volumes.unwanted[v.Name] = true
 			n.ask(core.RemoveVolume{Name: v.Name}, func(core.Ack) {})
 		})
 	case k < 18:
@@ -53,7 +70,7 @@ func (t *trash) operate(n *Node) {
 	case k < 24:
 		t.pick(n, t.reboot)
 	default:
-		n.setClock()
+		t.w.clocks.set(n)
 	}
 }
 
@@ -79,13 +96,13 @@ func (t *trash) pick(n *Node, do func(*Node, core.KeptVolume)) {
 			return v.Node != n.name || v.Claim == "" || v.State != core.VolumeDeleted && v.State != core.VolumeUnused
 		})
 		if len(found) > 0 {
-			do(n, found[t.w.rng.IntN(len(found))])
+			do(n, found[t.rng.IntN(len(found))])
 		}
 	})
 }
 
 func (t *trash) undelete(n *Node, v core.KeptVolume) {
-	op := core.UndeleteVolume{Volume: v.Name, Claim: v.Claim, NewUID: state.DerivedUID("undeleted", fmt.Sprint(t.w.rng.Uint64()))}
+	op := core.UndeleteVolume{Volume: v.Name, Claim: v.Claim, NewUID: state.DerivedUID("undeleted", fmt.Sprint(t.rng.Uint64()))}
 	if live := n.seen[v.Claim].Live(); live != nil {
 		op.UID = live.UID
 	}
@@ -100,7 +117,7 @@ func (t *trash) undelete(n *Node, v core.KeptVolume) {
 // space is what a node is told of the disk that holds its volumes.
 func (t *trash) space(n *Node) core.Gauge {
 	const total = 100 << 30
-	if t == nil || !t.tight[n.name] {
+	if !t.tight[n.name] {
 		return core.Gauge{Free: total, Total: total}
 	}
 	t.told[n.name] = t.w.now
@@ -108,7 +125,7 @@ func (t *trash) space(n *Node) core.Gauge {
 }
 
 func (t *trash) noteDeleted(uid crdt.UID) {
-	if t != nil && t.deleted[uid] == 0 {
+	if t.deleted[uid] == 0 {
 		t.deleted[uid] = t.w.now
 	}
 }
@@ -116,20 +133,20 @@ func (t *trash) noteDeleted(uid crdt.UID) {
 // auditDiscard judges a removal by D5: the claim was deleted long enough ago, or the disk was almost full since, or
 // a user has asked for it. A volume that was undeleted stays.
 func (t *trash) auditDiscard(n *Node, volume string) {
-	if t == nil || t.w.unwanted[volume] {
+	if !t.played || t.w.volumes.unwanted[volume] {
 		return
 	}
 	w := t.w
 	uid, _ := state.ClaimOfVolume(volume)
-	key, since := w.claimUIDs[uid], t.deleted[uid]
+	key, since := w.deletions.keys[uid], t.deleted[uid]
 	for other, at := range t.deleted {
-		if w.nameLost[uid] && w.claimUIDs[other] == key && (since == 0 || at < since) { // it goes with the claim that took its name
+		if w.deletions.nameLost[uid] && w.deletions.keys[other] == key && (since == 0 || at < since) { // it goes with the claim that took its name
 			since = at
 		}
 	}
 	claim, _ := state.DecodeClaim(key, n.newest[key])
 	switch heir := t.heirs[shelf{n.host, volume}]; {
-	case claim != nil && heir != "" && claim.Volume == heir && w.Counts.DiskLosts+w.Counts.RollbacksSeen+w.Counts.RollbacksUnseen == 0:
+	case claim != nil && heir != "" && claim.Volume == heir && w.Counts.disksLost() == 0:
 		w.violate("anytime: %s removes volume %s, which was undeleted (D5)", n.name, volume)
 	case w.now-since >= keepFor:
 		w.Counts.WaitsEnded++

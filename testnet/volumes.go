@@ -6,21 +6,45 @@ import (
 	"slices"
 	"time"
 
-	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core"
 	"holon/runtime"
 )
 
-// ---- clients of claims
+// volumesFeature: pods have claims, and people give data up and delete it.
+var volumesFeature = feature{
+	name:  "volumes",
+	rises: []string{"ClaimStarts", "RunsAway", "Abandoned", "VolumesRemoved", "VolumesUnused", "DataLost"},
+	join: func(w *World) role {
+		return role{operate: w.volumes.operate, often: 12, tend: w.volumes.tend}
+	},
+}
 
-// operateVolumes does something to a claim, to somebody who uses one, or to a volume.
-func (n *Node) operateVolumes() {
-	rng := n.w.rng
+// volumes are those people, and the rules for the claims of any feature.
+type volumes struct {
+	part
+	away     map[awayRun]time.Duration // since when runs go on where their data is not
+	unwanted map[string]bool           // volumes that a user has removed
+}
+
+// inUse reports whether there has been a claim.
+func (vs *volumes) inUse() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(vs.w.deletions.keys)), func(key state.Key) bool { return key.Resource() == state.Claims })
+}
+
+func (vs *volumes) tend() {
+	vs.abandonLost()
+	vs.claimTheirs()
+}
+
+// operate does something to a claim, to somebody who uses one, or to a volume.
+func (vs *volumes) operate(n *Node) {
+	w := vs.w
+	rng := vs.rng
 	name := fmt.Sprintf("v%d", rng.IntN(3))
-	if n.w.shape.Written && rng.IntN(2) == 0 {
+	if w.written.played && rng.IntN(2) == 0 {
 		if rng.IntN(3) == 0 {
-			n.operateWritten()
+			w.written.operate(n)
 			return
 		}
 		name = writtenName(name)
@@ -29,7 +53,7 @@ func (n *Node) operateVolumes() {
 	shop, set := state.MakeKey(state.Deployments, "default", name), state.MakeKey(state.StatefulSets, "default", name)
 	switch k := rng.IntN(30); {
 	case k < 6:
-		n.putClaim(claim)
+		vs.putClaim(n, claim)
 	case k < 11:
 		if n.seen[pod].Live() == nil {
 			n.put(pod, map[string]any{"spec": claiming(name)})
@@ -37,27 +61,27 @@ func (n *Node) operateVolumes() {
 	case k < 13:
 		n.put(shop, map[string]any{"spec": map[string]any{"replicas": int64(1 + rng.IntN(2)), "template": map[string]any{"spec": claiming(name)}}})
 	case k < 19:
-		n.putClaimingSet(set)
+		vs.putClaimingSet(n, set)
 	case k < 20:
 		n.remove(claim)
 	case k < 22:
 		n.remove([]state.Key{pod, shop, set}[rng.IntN(3)])
 	case k < 24:
-		n.removeSomeClaim()
+		vs.removeSomeClaim(n)
 	case k < 27:
-		n.abandonSome()
+		vs.abandonSome(n)
 	case k < 28:
-		n.removeUnused()
+		vs.removeUnused(n)
 	default:
-		n.evictSlotPod()
+		w.policies.evictSlotPod(n)
 	}
 }
 
-func (n *Node) putClaim(key state.Key) {
+func (vs *volumes) putClaim(n *Node, key state.Key) {
 	_, _, name := key.Split()
 	n.put(key, map[string]any{"spec": map[string]any{
 		"accessModes": []any{"ReadWriteOnce"}, "storageClassName": classOf(name), "volumeMode": "Filesystem",
-		"resources": map[string]any{"requests": map[string]any{"storage": fmt.Sprintf("%dGi", 1+n.w.rng.IntN(2))}},
+		"resources": map[string]any{"requests": map[string]any{"storage": fmt.Sprintf("%dGi", 1+vs.rng.IntN(2))}},
 	}})
 }
 
@@ -70,8 +94,8 @@ func claiming(claim string) map[string]any {
 	}
 }
 
-func (n *Node) putClaimingSet(key state.Key) {
-	rng := n.w.rng
+func (vs *volumes) putClaimingSet(n *Node, key state.Key) {
+	rng := vs.rng
 	if n.seen[key].Live() != nil {
 		n.put(key, map[string]any{"spec": map[string]any{"replicas": int64(rng.IntN(4))}})
 		return
@@ -89,42 +113,42 @@ func (n *Node) putClaimingSet(key state.Key) {
 }
 
 // someClaim is one that this node knows.
-func (n *Node) someClaim() (state.Key, bool) {
+func (vs *volumes) someClaim(n *Node) (state.Key, bool) {
 	claims := slices.DeleteFunc(slices.Sorted(maps.Keys(n.seen)), func(key state.Key) bool {
 		return key.Resource() != state.Claims || n.seen[key].Live() == nil
 	})
 	if len(claims) == 0 {
 		return "", false
 	}
-	return claims[n.w.rng.IntN(len(claims))], true
+	return claims[vs.rng.IntN(len(claims))], true
 }
 
-func (n *Node) removeSomeClaim() {
-	if key, ok := n.someClaim(); ok {
+func (vs *volumes) removeSomeClaim(n *Node) {
+	if key, ok := vs.someClaim(n); ok {
 		n.remove(key)
 	}
 }
 
 // abandonSome gives the data of a claim up, sometimes though its node is there.
-func (n *Node) abandonSome() {
-	key, ok := n.someClaim()
+func (vs *volumes) abandonSome(n *Node) {
+	key, ok := vs.someClaim(n)
 	if !ok {
 		return
 	}
-	n.ask(core.AbandonVolume{Claim: key, Force: n.w.rng.IntN(3) == 0}, func(ack core.Ack) {
+	n.ask(core.AbandonVolume{Claim: key, Force: vs.rng.IntN(3) == 0}, func(ack core.Ack) {
 		if ack.Err == nil {
-			n.w.Counts.Abandoned++
+			vs.w.Counts.Abandoned++
 		}
 	})
 }
 
 // removeUnused does what a user does who has looked at `holon volume ls`.
-func (n *Node) removeUnused() {
+func (vs *volumes) removeUnused(n *Node) {
 	n.ask(core.ListVolumes{}, func(ack core.Ack) {
 		for _, v := range ack.Volumes {
 			if v.Node == n.name && v.State == core.VolumeUnused {
-				n.w.Counts.VolumesUnused++
-				n.w.unwanted[v.Name] = true
+				vs.w.Counts.VolumesUnused++
+				vs.unwanted[v.Name] = true
 				n.ask(core.RemoveVolume{Name: v.Name}, func(core.Ack) {})
 				return
 			}
@@ -133,8 +157,8 @@ func (n *Node) removeUnused() {
 }
 
 // claimTheirs makes the claims that are missing, as their users do once all is calm.
-func (w *World) claimTheirs() {
-	n := w.nodes[0]
+func (vs *volumes) claimTheirs() {
+	n := vs.w.nodes[0]
 	for _, key := range slices.Sorted(maps.Keys(n.seen)) {
 		if !state.IsWorkload(key.Resource()) {
 			continue
@@ -145,7 +169,7 @@ func (w *World) claimTheirs() {
 		}
 		for _, use := range wl.Claims(wl.Template, 0) {
 			if n.seen[use.Claim].Live() == nil {
-				n.putClaim(use.Claim)
+				vs.putClaim(n, use.Claim)
 			}
 		}
 	}
@@ -155,40 +179,45 @@ func (w *World) claimTheirs() {
 
 // auditClaims judges an order to start something with claims: the data of each is here by
 // what this node knows, or the pod that is here has it already.
-func (n *Node) auditClaims(o core.Order) {
+func (vs *volumes) auditClaims(n *Node, o core.Order) {
+	w := vs.w
 	for volume, kept := range runtime.ClaimsOf(o.Spec.Volumes) {
-		n.w.Counts.ClaimStarts++
-		n.w.restores.auditStart(n, kept)
-		b, claim, known := n.bindingOf(o.Spec, volume)
-		if known && (b.Node != n.name || b.Volume != kept) && !n.holdsDead(o.Run, kept, claim) {
-			n.w.violate("anytime: %s starts run %s with volume %s, and claim %s is bound to %s on %s", n.name, o.Run, kept, claim.Key, b.Volume, b.Node)
-		} else if known && n.olderHas(claim, kept) {
-			n.w.violate("anytime: %s starts run %s of %s with volume %s, which an older claim has", n.name, o.Run, claim.Key, kept)
+		w.Counts.ClaimStarts++
+		w.restores.auditStart(n, kept)
+		b, claim, known := vs.bindingOf(n, o.Spec, volume)
+		if known && (b.Node != n.name || b.Volume != kept) && !vs.holdsDead(n, o.Run, kept, claim) {
+			w.violate("anytime: %s starts run %s with volume %s, and claim %s is bound to %s on %s", n.name, o.Run, kept, claim.Key, b.Volume, b.Node)
+		} else if known && w.written.olderHas(n, claim, kept) {
+			w.violate("anytime: %s starts run %s of %s with volume %s, which an older claim has", n.name, o.Run, claim.Key, kept)
 		}
 	}
 }
 
 // auditProvision judges the making of a volume: no claim that this node knows has its data
 // there already. After a disk was lost it is the user who gives that up.
-func (n *Node) auditProvision(o core.Order) {
+func (vs *volumes) auditProvision(n *Node, o core.Order) {
 	uid, own := state.ClaimOfVolume(o.Volume)
 	if !own {
-		n.w.violate("anytime: %s makes volume %s, which people write", n.name, o.Volume)
+		vs.w.violate("anytime: %s makes volume %s, which people write", n.name, o.Volume)
 	}
 	for key, rec := range n.newest {
 		if key.Resource() != state.Claims {
 			continue
 		}
 		if claim, err := state.DecodeClaim(key, rec); err == nil && claim != nil && claim.UID == uid && claim.Volume == o.Volume {
-			n.w.violate("anytime: %s makes volume %s of %s, though its data was there once", n.name, o.Volume, key)
+			vs.w.violate("anytime: %s makes volume %s of %s, though its data was there once", n.name, o.Volume, key)
 		}
 	}
 }
 
 // abandonLost does what users do whose data is gone with a machine, once all is calm.
-func (w *World) abandonLost() {
+func (vs *volumes) abandonLost() {
+	w := vs.w
 	n := w.nodes[0]
 	for _, l := range n.core.View().Lacked {
+		if claim, ok := n.claim(l.Claim); ok && claim.Replicated() {
+			continue // it may have a copy: see replicated.mendVolume
+		}
 		n.ask(core.AbandonVolume{Claim: l.Claim}, func(ack core.Ack) {
 			if ack.Err != nil {
 				w.violate("world: %s has lost the data of %s, and it cannot be given up: %v", l.Node, l.Claim, ack.Err)
@@ -200,8 +229,8 @@ func (w *World) abandonLost() {
 
 // holdsDead reports whether a pod is here with a volume of a claim that is gone, or with a later
 // one than this node's old disk knows of: it goes on with it.
-func (n *Node) holdsDead(run runtime.RunID, kept string, claim *state.Claim) bool {
-	return !claim.Gave(kept) && slices.ContainsFunc(n.host.Statuses(n.w.now), func(p runtime.Status) bool {
+func (vs *volumes) holdsDead(n *Node, run runtime.RunID, kept string, claim *state.Claim) bool {
+	return !claim.Gave(kept) && slices.ContainsFunc(n.host.Statuses(vs.w.now), func(p runtime.Status) bool {
 		return p.ID == run && runtime.InUse(kept, []runtime.Status{p})
 	}) && (claim.Node == "" || claim.Node == n.name)
 }
@@ -209,27 +238,27 @@ func (n *Node) holdsDead(run runtime.RunID, kept string, claim *state.Claim) boo
 // lacks reports whether the data of a claim of a run is not here any more, or whether its
 // pod, which may be older than the spec, has other data, or waits for a claim and has not
 // begun.
-func (n *Node) lacks(spec *runtime.Spec, run runtime.RunID) bool {
+func (vs *volumes) lacks(n *Node, spec *runtime.Spec, run runtime.RunID) bool {
 	if runtime.ClaimsOf(spec.Volumes) != nil && !n.hosts(run) {
 		return true
 	}
 	other := func(claims map[string]string) bool {
 		for volume, kept := range claims {
-			b, claim, known := n.bindingOf(spec, volume)
-			if known && (b.Node != n.name || b.Volume != kept) || n.givenAway(kept, claim) {
+			b, claim, known := vs.bindingOf(n, spec, volume)
+			if known && (b.Node != n.name || b.Volume != kept) || vs.w.written.givenAway(n, kept, claim) {
 				return true
 			}
 		}
 		return false
 	}
-	return other(runtime.ClaimsOf(spec.Volumes)) || slices.ContainsFunc(n.host.Statuses(n.w.now), func(p runtime.Status) bool {
+	return other(runtime.ClaimsOf(spec.Volumes)) || slices.ContainsFunc(n.host.Statuses(vs.w.now), func(p runtime.Status) bool {
 		return p.ID == run && other(p.Claims)
 	})
 }
 
 // bindingOf is what this node knows of the claim behind a volume of a run; false: it
 // knows no such claim.
-func (n *Node) bindingOf(spec *runtime.Spec, volume string) (b state.Binding, claim *state.Claim, known bool) {
+func (vs *volumes) bindingOf(n *Node, spec *runtime.Spec, volume string) (b state.Binding, claim *state.Claim, known bool) {
 	id, err := state.ParseSlotID(spec.Slot)
 	if err != nil {
 		return b, nil, false
@@ -238,7 +267,7 @@ func (n *Node) bindingOf(spec *runtime.Spec, volume string) (b state.Binding, cl
 		if _, namespace, _ := key.Split(); !state.IsWorkload(key.Resource()) || namespace != spec.Namespace || rec.Live() == nil {
 			continue
 		}
-		wl, err := state.DecodeWorkload(key, rec)
+		wl, err := n.workload(key)
 		if err != nil || wl == nil || wl.UID != id.Workload {
 			continue
 		}
@@ -258,50 +287,16 @@ func (n *Node) bindingOf(spec *runtime.Spec, volume string) (b state.Binding, cl
 
 // auditDiscard judges the removal of a volume: a user has deleted its claim, or has seen
 // that it is unused.
-func (n *Node) auditDiscard(o core.Order) {
-	w := n.w
+func (vs *volumes) auditDiscard(n *Node, o core.Order) {
+	w := vs.w
 	if state.Replicated(o.Volume) {
 		return // see engines.auditDiscard
 	}
 	w.Counts.VolumesRemoved++
-	if uid, _ := state.ClaimOfVolume(o.Volume); !w.deleted(uid) && !w.unwanted[o.Volume] {
+	if uid, _ := state.ClaimOfVolume(o.Volume); !w.deletions.deleted(uid) && !vs.unwanted[o.Volume] {
 		w.violate("anytime: %s removes volume %s, whose claim nobody has deleted", n.name, o.Volume)
 	}
 	w.trash.auditDiscard(n, o.Volume)
-}
-
-// deleted reports whether a user has deleted a claim or a Snapshot, or what it had lost its
-// name to.
-func (w *World) deleted(uid crdt.UID) bool {
-	deleted := w.forgotten[uid]
-	for other := range w.forgotten {
-		deleted = deleted || w.nameLost[uid] && w.claimUIDs[other] == w.claimUIDs[uid]
-	}
-	return deleted
-}
-
-// noteClaims remembers which objects ever bore the name of a claim or a Snapshot, and who lost
-// it in a merge.
-func (w *World) noteClaims(key state.Key, rec *crdt.Record) {
-	if key.Resource() == state.Claims {
-		w.restores.note(key, rec)
-	}
-	for uid, o := range crdt.Join(rec, nil).Objects {
-		w.claimUIDs[uid] = key
-		if o.Dead != nil && !w.forgotten[uid] {
-			w.nameLost[uid] = true
-		}
-	}
-}
-
-// forget remembers what a user deletes with a claim or a Snapshot.
-func (w *World) forget(rec *crdt.Record) {
-	for uid, o := range rec.Objects {
-		if o.Dead == nil {
-			w.forgotten[uid] = true
-			w.trash.noteDeleted(uid)
-		}
-	}
 }
 
 // awayMax is for how long a run may go on where the data of its claims is known not to be:
@@ -315,30 +310,30 @@ type awayRun struct {
 
 // auditAway looks for pods that go on here although this node knows that the data of
 // their claims is elsewhere.
-func (n *Node) auditAway(pods []runtime.Status) {
-	w := n.w
+func (vs *volumes) auditAway(n *Node, pods []runtime.Status) {
+	w := vs.w
 	for i := range pods {
 		p, at := &pods[i], awayRun{n.name, pods[i].ID}
 		away := false
 		for volume, kept := range p.Claims {
-			b, claim, known := n.bindingOf(&runtime.Spec{Slot: p.Slot, Namespace: p.Namespace}, volume)
-			away = away || known && (b.Node != "" && b.Node != n.name || claim.Gave(kept) || n.olderHas(claim, kept))
+			b, claim, known := vs.bindingOf(n, &runtime.Spec{Slot: p.Slot, Namespace: p.Namespace}, volume)
+			away = away || known && (b.Node != "" && b.Node != n.name || claim.Gave(kept) || w.written.olderHas(n, claim, kept))
 		}
 		switch {
 		case !away || !alive(p) || n.down != "":
-			delete(w.away, at)
-		case w.away[at] == 0:
-			w.away[at] = w.now
+			delete(vs.away, at)
+		case vs.away[at] == 0:
+			vs.away[at] = w.now
 			w.Counts.RunsAway++
-		case w.now-w.away[at] > awayMax:
-			w.violate("anytime: run %s goes on on %s %v after the node knows that its data is elsewhere", p.ID, n.name, w.now-w.away[at])
+		case w.now-vs.away[at] > awayMax:
+			w.violate("anytime: run %s goes on on %s %v after the node knows that its data is elsewhere", p.ID, n.name, w.now-vs.away[at])
 		}
 	}
 }
 
 // forgetClaims deletes what is left of claims, volumes and Snapshots, at the very end.
-func (w *World) forgetClaims() {
-	n := w.nodes[0]
+func (vs *volumes) forgetClaims() {
+	n := vs.w.nodes[0]
 	for _, key := range slices.Sorted(maps.Keys(n.seen)) {
 		if r := key.Resource(); r == state.Claims || r == state.Volumes || r == state.Snapshots {
 			n.remove(key)
@@ -347,12 +342,13 @@ func (w *World) forgetClaims() {
 }
 
 // noVolumes looks for volumes that outlived their claims.
-func (w *World) noVolumes() {
+func (vs *volumes) noVolumes() {
+	w := vs.w
 	for _, n := range w.nodes {
 		names, _ := n.host.Volumes()
 		for _, name := range names {
 			uid, _ := state.ClaimOfVolume(name)
-			w.violate("finally: %s still keeps volume %s of %s; deleted: %v, its name lost: %v", n.name, name, w.claimUIDs[uid], w.forgotten[uid], w.nameLost[uid])
+			w.violate("finally: %s still keeps volume %s of %s; deleted: %v, its name lost: %v", n.name, name, w.deletions.keys[uid], w.deletions.forgotten[uid], w.deletions.nameLost[uid])
 		}
 	}
 }

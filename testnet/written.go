@@ -10,6 +10,20 @@ import (
 	"holon/runtime"
 )
 
+// writtenFeature: people write the volumes for some of the claims.
+var writtenFeature = feature{
+	name:  "written",
+	needs: []string{"volumes"},
+	rises: []string{"WrittenUsed", "VolumesContested", "VolumesFreed"},
+	join: func(w *World) role {
+		w.written.played = true
+		return role{tend: w.written.writeTheirs, judge: w.written.judge}
+	},
+}
+
+// written are those people, and the rules for their volumes.
+type written struct{ part }
+
 // manual is the class of the volumes that people write, and of the claims for them.
 const manual = "manual"
 
@@ -24,34 +38,35 @@ func classOf(claim string) string {
 	return state.LocalClass
 }
 
-// operateWritten writes a volume, deletes one, or gives a released one free.
-func (n *Node) operateWritten() {
-	rng := n.w.rng
+// operate writes a volume, deletes one, or gives a released one free.
+func (wr *written) operate(n *Node) {
+	w := wr.w
+	rng := wr.rng
 	key := state.MakeKey(state.Volumes, "", fmt.Sprintf("disk%d", rng.IntN(6)))
 	v, err := state.DecodeVolume(key, n.seen[key])
 	switch {
 	case err != nil:
-		n.w.violate("world: %v", err)
+		w.violate("world: %v", err)
 	case v == nil:
 		on := ""
 		if rng.IntN(2) == 0 {
-			on = n.w.nodes[rng.IntN(len(n.w.nodes))].name
+			on = w.nodes[rng.IntN(len(w.nodes))].name
 		}
-		n.putWritten(key, 1+rng.IntN(3), on)
+		wr.put(n, key, 1+rng.IntN(3), on)
 	case rng.IntN(4) == 0:
 		n.remove(key)
 	default:
-		n.free(key)
+		wr.free(n, key)
 	}
 }
 
 // free removes the claimRef of a volume, so that another claim gets it.
-func (n *Node) free(key state.Key) {
+func (wr *written) free(n *Node, key state.Key) {
 	live := n.seen[key].Live()
 	if live == nil || live.Registers[state.VolumeClaimPath].Value == nil {
 		return
 	}
-	n.w.Counts.VolumesFreed++
+	wr.w.Counts.VolumesFreed++
 	op := core.Mutate{Key: key, UID: live.UID, Old: map[string][]byte{}}
 	for path, r := range live.Registers {
 		if r.Value != nil {
@@ -63,8 +78,8 @@ func (n *Node) free(key state.Key) {
 	n.mutate(op)
 }
 
-// putWritten writes a volume that can be reached from one node; empty: from all.
-func (n *Node) putWritten(key state.Key, size int, on string) {
+// put writes a volume that can be reached from one node; empty: from all.
+func (wr *written) put(n *Node, key state.Key, size int, on string) {
 	spec := map[string]any{
 		"accessModes": []any{"ReadWriteOnce"}, "capacity": map[string]any{"storage": fmt.Sprintf("%dGi", size)}, "storageClassName": manual,
 		"hostPath": map[string]any{"path": "/mnt/data"},
@@ -82,14 +97,15 @@ func (n *Node) putWritten(key state.Key, size int, on string) {
 const spareVolumes = 16
 
 // writeTheirs does what people do whose claims have lost their volumes, or find none, once all is calm.
-func (w *World) writeTheirs() {
+func (wr *written) writeTheirs() {
+	w := wr.w
 	n := w.nodes[0]
 	for _, key := range slices.Sorted(maps.Keys(n.seen)) {
 		claim, ok := n.claim(key)
 		if !ok || !claim.Written() {
 			continue
 		}
-		if at := state.MakeKey(state.Volumes, "", claim.Volume); n.seen[at].Live() == nil || n.olderHas(claim, claim.Volume) {
+		if at := state.MakeKey(state.Volumes, "", claim.Volume); n.seen[at].Live() == nil || wr.olderHas(n, claim, claim.Volume) {
 			w.Counts.VolumesContested++
 			n.ask(core.AbandonVolume{Claim: key}, func(ack core.Ack) {
 				if ack.Err != nil {
@@ -99,7 +115,7 @@ func (w *World) writeTheirs() {
 		}
 	}
 	for i := range spareVolumes {
-		n.putWritten(state.MakeKey(state.Volumes, "", fmt.Sprintf("spare%d", i)), 10, "")
+		wr.put(n, state.MakeKey(state.Volumes, "", fmt.Sprintf("spare%d", i)), 10, "")
 	}
 }
 
@@ -113,7 +129,7 @@ func (n *Node) claim(key state.Key) (*state.Claim, bool) {
 }
 
 // olderHas reports whether this node knows of an older claim that has the data in a written volume.
-func (n *Node) olderHas(claim *state.Claim, volume string) bool {
+func (wr *written) olderHas(n *Node, claim *state.Claim, volume string) bool {
 	if !state.WrittenVolume(volume) {
 		return false
 	}
@@ -125,9 +141,10 @@ func (n *Node) olderHas(claim *state.Claim, volume string) bool {
 	return false
 }
 
-// judgeWriters looks, once all is quiet, for written volumes that the pods of two claims have, or
+// judge looks, once all is quiet, for written volumes that the pods of two claims have, or
 // that are in use on two nodes.
-func (w *World) judgeWriters() {
+func (wr *written) judge() {
+	w := wr.w
 	users := map[string]string{}
 	for _, n := range w.nodes {
 		pods := n.host.Statuses(w.now)
@@ -136,7 +153,7 @@ func (w *World) judgeWriters() {
 				if !state.WrittenVolume(kept) || !alive(&pods[i]) {
 					continue
 				}
-				_, claim, known := n.bindingOf(&runtime.Spec{Slot: pods[i].Slot, Namespace: pods[i].Namespace}, volume)
+				_, claim, known := w.volumes.bindingOf(n, &runtime.Spec{Slot: pods[i].Slot, Namespace: pods[i].Namespace}, volume)
 				if !known {
 					continue // it was deleted under its pod
 				}
@@ -153,7 +170,7 @@ func (w *World) judgeWriters() {
 
 // givenAway reports whether a written volume is another claim's by what this node knows, or gone: the
 // pod of a claim that is gone has to end then.
-func (n *Node) givenAway(volume string, from *state.Claim) bool {
+func (wr *written) givenAway(n *Node, volume string, from *state.Claim) bool {
 	claims, volumes := map[state.Key]*state.Claim{}, map[state.Key]*state.Volume{}
 	at := state.MakeKey(state.Volumes, "", volume)
 	switch {

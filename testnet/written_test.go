@@ -21,7 +21,7 @@ func claimed(n *Node, name string) *state.Claim {
 func TestOneVolumeForTwoClaims(t *testing.T) {
 	s := newStage(t, 5)
 	disk := state.MakeKey(state.Volumes, "", "disk")
-	s.node(1).putWritten(disk, 1, "")
+	s.written.put(s.node(1), disk, 1, "")
 	s.Run(time.Second)
 	s.split([]int{1, 2}, []int{3, 4, 5})
 	s.Run(5 * time.Second)
@@ -42,13 +42,13 @@ func TestOneVolumeForTwoClaims(t *testing.T) {
 	if s.said(state.FailedBinding) == 0 {
 		t.Error("nobody says why the other claim has lost its volume")
 	}
-	s.judgeWriters()
+	s.written.judge()
 
 	keeps, lost := "m0", "m1"
 	if claimed(s.node(1), keeps).Born.Compare(claimed(s.node(1), lost).Born) > 0 {
 		keeps, lost = lost, keeps
 	}
-	s.node(2).putWritten(state.MakeKey(state.Volumes, "", "spare"), 1, "")
+	s.written.put(s.node(2), state.MakeKey(state.Volumes, "", "spare"), 1, "")
 	s.ask(s.node(2), core.AbandonVolume{Claim: state.MakeKey(state.Claims, "default", lost)})
 	s.within(10*time.Second, "two pods with a volume each", func() bool {
 		return s.pods() == 2 && claimed(s.node(4), keeps).Volume == "disk" && claimed(s.node(4), lost).Volume == "spare"
@@ -60,10 +60,10 @@ func TestOneVolumeForTwoClaims(t *testing.T) {
 func TestAVolumeStaysWithItsNode(t *testing.T) {
 	s := newStage(t, 5)
 	disk, claim, pod := state.MakeKey(state.Volumes, "", "disk"), state.MakeKey(state.Claims, "default", "m0"), state.MakeKey(state.Pods, "default", "m0")
-	s.node(1).putWritten(disk, 2, "")
+	s.written.put(s.node(1), disk, 2, "")
 	var home string
 	for round := range 4 {
-		s.node(1).putClaim(claim)
+		s.volumes.putClaim(s.node(1), claim)
 		s.node(2+round).put(pod, map[string]any{"spec": claiming("m0")})
 		s.within(10*time.Second, "its pod", func() bool { return s.pods() == 1 && claimed(s.node(1), "m0").Node != "" })
 		if at := claimed(s.node(1), "m0").Node; home != "" && at != home {
@@ -75,7 +75,7 @@ func TestAVolumeStaysWithItsNode(t *testing.T) {
 		s.node(1).remove(pod)
 		s.node(1).remove(claim)
 		s.within(10*time.Second, "no pod", func() bool { return s.pods() == 0 })
-		s.node(1).free(disk)
+		s.written.free(s.node(1), disk)
 		s.Run(time.Second)
 	}
 }

@@ -12,9 +12,13 @@ import (
 	"holon/p2p/cert"
 )
 
+// members are the owners of the machines, who let them join, and join again.
+type members struct{ part }
+
 // found makes the cluster: the first node admits itself, the others join with a
 // token through it, one by one.
-func (w *World) found() {
+func (mb *members) found() {
+	w := mb.w
 	first := w.nodes[0]
 	first.start()
 	op := core.FirstMember{Admit: core.Admit{Peer: first.peer, Name: first.name, Chain: first.chain}}
@@ -52,21 +56,22 @@ func (n *Node) must(op core.Op) {
 // rejoin gives a node that lost its disk a new database and a new key, under its
 // old name, and admits it through a live member once its old self is out of
 // everybody's sight.
-func (w *World) rejoin(n *Node) {
+func (mb *members) rejoin(n *Node) {
+	w := mb.w
 	n.disk, n.epoch, n.copies = newDisk(), 0, nil
 	if w.cfg.Bug != KeepReplica {
 		n.replica = w.randomReplica()
 	}
-	n.key, n.was = seededKey(w.rng), n.peer
+	n.key, n.was = seededKey(mb.rng), n.peer
 	n.recertify()
 	peer := n.peer
-	w.after(10*time.Second, func() { w.readmit(n, peer) })
+	w.after(10*time.Second, func() { mb.readmit(n, peer) })
 }
 
-// evictMember ends the membership of another node. Its owner notices some time later, clears it
+// evict ends the membership of another node. Its owner notices some time later, clears it
 // and lets it join again.
-func (n *Node) evictMember(other *Node) {
-	w, peer := n.w, other.peer
+func (mb *members) evict(n *Node, other *Node) {
+	w, peer := mb.w, other.peer
 	if other == n || other.index == 0 || w.cfg.Nodes < 3 {
 		return
 	}
@@ -76,26 +81,27 @@ func (n *Node) evictMember(other *Node) {
 		}
 		w.Counts.MemberEvictions++
 		other.evicted = peer
-		w.after(time.Duration(w.rng.Int64N(int64(20*time.Second))), other.clear)
+		w.after(time.Duration(mb.rng.Int64N(int64(20*time.Second))), func() { mb.clear(other) })
 	})
 }
 
 // clear does what the owner of an evicted node does.
-func (n *Node) clear() {
+func (mb *members) clear(n *Node) {
 	if n.evicted == "" {
 		return
 	}
 	peer := n.evicted
 	n.evicted = ""
 	if n.peer == peer && !n.rejoining {
-		n.w.burn(n)
+		mb.w.burn(n)
 	}
-	n.w.letInAgain(peer)
+	mb.letInAgain(peer)
 }
 
 // letInAgain has those join again whom only a peer knows that was evicted before it could
 // tell of them.
-func (w *World) letInAgain(evicted p2p.PeerID) {
+func (mb *members) letInAgain(evicted p2p.PeerID) {
+	w := mb.w
 	for _, n := range w.nodes {
 		key := state.MakeKey(state.Members, "", string(n.peer))
 		known := slices.ContainsFunc(w.nodes, func(other *Node) bool {
@@ -112,11 +118,12 @@ func (w *World) letInAgain(evicted p2p.PeerID) {
 // histories), those of whom only the node knew that let them in, until its disk
 // burnt (seed 1799), and whoever knows none of those that are there, since its disk is from before
 // they joined (seed 430 of kind returns).
-func (w *World) letInStrangers() {
-	insiders := w.insiders()
+func (mb *members) letInStrangers() {
+	w := mb.w
+	insiders := mb.insiders()
 	for _, n := range w.nodes {
 		others := slices.ContainsFunc(w.nodes, func(o *Node) bool { return o != n && o.up })
-		if n.up && others && len(insiders) > 0 && (insiders[n.peer] == 0 || w.alone(n)) { // the last one lets the others in
+		if n.up && others && len(insiders) > 0 && (insiders[n.peer] == 0 || mb.alone(n)) { // the last one lets the others in
 			n.evicted = ""
 			w.burn(n)
 		}
@@ -124,9 +131,9 @@ func (w *World) letInStrangers() {
 }
 
 // alone reports whether others are up and a node knows none of them.
-func (w *World) alone(n *Node) bool {
+func (mb *members) alone(n *Node) bool {
 	others := 0
-	for _, other := range w.nodes {
+	for _, other := range mb.w.nodes {
 		if other == n || !other.up {
 			continue
 		}
@@ -140,9 +147,9 @@ func (w *World) alone(n *Node) bool {
 
 // insiders are the members of whom more than half of the nodes know that they belong. Who was
 // let in and is known to nobody else knows all of them.
-func (w *World) insiders() map[p2p.PeerID]int {
+func (mb *members) insiders() map[p2p.PeerID]int {
 	votes, voters := map[p2p.PeerID]int{}, 0
-	for _, n := range w.nodes {
+	for _, n := range mb.w.nodes {
 		if n.up {
 			voters++
 			for peer := range n.core.Belonging() {
@@ -155,12 +162,13 @@ func (w *World) insiders() map[p2p.PeerID]int {
 }
 
 // readmit tries until somebody has admitted the node.
-func (w *World) readmit(n *Node, as p2p.PeerID) {
+func (mb *members) readmit(n *Node, as p2p.PeerID) {
+	w := mb.w
 	if n.up || n.peer != as {
 		return
 	}
-	w.after(2*time.Second, func() { w.readmit(n, as) })
-	host := w.randomLive()
+	w.after(2*time.Second, func() { mb.readmit(n, as) })
+	host := w.randomLive(mb.rng)
 	if host == nil {
 		return
 	}
@@ -170,12 +178,28 @@ func (w *World) readmit(n *Node, as p2p.PeerID) {
 	host.ask(core.Admit{Token: token, SecretHash: cert.SecretHash(secret), Peer: n.peer, Name: n.name, Chain: n.chain}, func(ack core.Ack) {
 		host.admittedAt = w.now
 		if ack.Err != nil {
-			w.decideFor(n, host)
+			w.returns.decideFor(n, host)
 		}
 		if ack.Err == nil && n.boot == boot && !n.up {
 			n.known, n.admittedBy = p2p.Present(host.core.Speakers()), host.peer
 			n.start()
-			w.bringBack(n)
+			w.returns.bringBack(n)
 		}
 	})
+}
+
+// forgetTheGone does what a user does whose cluster counts members that are no more: too
+// many may have burnt at once for the others to agree on it.
+func (mb *members) forgetTheGone() {
+	w := mb.w
+	n := w.nodes[0]
+	if !n.up {
+		return
+	}
+	for _, peer := range slices.Sorted(maps.Keys(n.core.Counted())) {
+		if !slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.peer == peer }) {
+			w.Counts.Forgotten++
+			n.ask(core.EvictMember{Member: string(peer), Force: true}, func(core.Ack) {})
+		}
+	}
 }
