@@ -38,7 +38,7 @@ func TestEvictionAnswersInKubernetesWords(t *testing.T) {
 	}{
 		{"none", nil, nil, apierrors.IsNotFound, `pods "none" not found`},
 		{pod.Name, &metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &other}}, nil, apierrors.IsConflict, "UID in precondition"},
-		{pod.Name, nil, &holonv1.BudgetError{"web", 3, 2}, apierrors.IsTooManyRequests, "Cannot evict pod as it would violate the pod's disruption budget."},
+		{pod.Name, nil, &holonv1.BudgetError{Budget: "web", Needs: 3, Has: 2}, apierrors.IsTooManyRequests, "Cannot evict pod as it would violate the pod's disruption budget."},
 		{pod.Name, nil, fmt.Errorf("%w: no room", holonv1.ErrStays), apierrors.IsTooManyRequests, "the pod stays where it is: no room"},
 		{pod.Name, nil, fmt.Errorf("%w: web says so", holonv1.ErrTwice), apierrors.IsForbidden, "web says so"},
 		{pod.Name, nil, holonv1.ErrNotDurable, apierrors.IsServiceUnavailable, "cannot store"},
@@ -48,7 +48,7 @@ func TestEvictionAnswersInKubernetesWords(t *testing.T) {
 			t.Errorf("%v: %v", c.fail, err)
 		}
 	}
-	f.backend.fail = &holonv1.BudgetError{"web", 3, 2}
+	f.backend.fail = &holonv1.BudgetError{Budget: "web", Needs: 3, Has: 2}
 	cause, ok := apierrors.StatusCause(evict(pod.Name, nil), policyv1.DisruptionBudgetCause)
 	if want := "The disruption budget web needs 3 healthy pods and has 2 currently"; !ok || cause.Message != want {
 		t.Errorf("cause %+v, want %q", cause, want)

@@ -32,9 +32,9 @@ func measuredFixture(t *testing.T) *fixture {
 	f.backend.usage = []holonv1.NodeUsage{
 		{Node: "n2", End: end, Took: 15 * time.Second, Usage: holonv1.Usage{CPU: 1_500_000_000, Memory: 3 << 30}},
 		{Node: "n1", End: end, Took: 1234567890, Usage: holonv1.Usage{CPU: 25_000_000, Memory: 1 << 20}, Runs: []holonv1.RunUsage{
-			{Run: "run-b", Containers: []holonv1.ContainerUsage{{"c", holonv1.Usage{CPU: 7, Memory: 4096}}}},
-			{Run: "run-a", Containers: []holonv1.ContainerUsage{{"c", holonv1.Usage{CPU: 250_000_000, Memory: 8 << 20}}}},
-			{Run: "of a pod that is not here", Containers: []holonv1.ContainerUsage{{"c", holonv1.Usage{CPU: 1, Memory: 1}}}},
+			{Run: "run-b", Containers: []holonv1.ContainerUsage{{Name: "c", Usage: holonv1.Usage{CPU: 7, Memory: 4096}}}},
+			{Run: "run-a", Containers: []holonv1.ContainerUsage{{Name: "c", Usage: holonv1.Usage{CPU: 250_000_000, Memory: 8 << 20}}}},
+			{Run: "of a pod that is not here", Containers: []holonv1.ContainerUsage{{Name: "c", Usage: holonv1.Usage{CPU: 1, Memory: 1}}}},
 		}},
 	}
 	return f
