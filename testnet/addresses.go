@@ -115,6 +115,9 @@ func (ad *hostAddresses) auditAnew(n *Node, f core.Fact, orders []core.Order) {
 // onItsWay reports whether a run that was ended for another address is wanted, and has not
 // been seen to run there. Nobody waits for it for ever.
 func (ad *hostAddresses) onItsWay(n *Node, spec *runtime.Spec, pods []runtime.Status, since time.Duration) bool {
+	if ad.w.volumes.rebound(n, spec, runtime.ClaimsOf(spec.Volumes)) {
+		return false // its data was given up meanwhile, which stops it for another reason
+	}
 	s, wanted := n.slotOf(spec)
 	here := s.Home.Node == n.name && !s.HasStandIn() // or it may have no need to come back
 	if slices.ContainsFunc(pods, func(p runtime.Status) bool { return p.ID == spec.ID && ad.made(n, &p) && alive(&p) }) {

@@ -79,7 +79,8 @@ func (vd *verdict) eventually() {
 func (vd *verdict) fits(replicas []check.Replica) bool {
 	w := vd.w
 	wanted := int64(0)
-	for key, rec := range replicas[0].Records {
+	for _, key := range slices.Sorted(maps.Keys(replicas[0].Records)) { // sorted, since Jobs are counted until it returns
+		rec := replicas[0].Records[key]
 		if crashesInSet(key, rec) {
 			return false // a set may run it on, below its partition or until its pod is deleted
 		}

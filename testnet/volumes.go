@@ -242,18 +242,20 @@ func (vs *volumes) lacks(n *Node, spec *runtime.Spec, run runtime.RunID) bool {
 	if runtime.ClaimsOf(spec.Volumes) != nil && !n.hosts(run) {
 		return true
 	}
-	other := func(claims map[string]string) bool {
-		for volume, kept := range claims {
-			b, claim, known := vs.bindingOf(n, spec, volume)
-			if known && (b.Node != n.name || b.Volume != kept) || vs.w.written.givenAway(n, kept, claim) {
-				return true
-			}
-		}
-		return false
-	}
-	return other(runtime.ClaimsOf(spec.Volumes)) || slices.ContainsFunc(n.host.Statuses(vs.w.now), func(p runtime.Status) bool {
-		return p.ID == run && other(p.Claims)
+	return vs.rebound(n, spec, runtime.ClaimsOf(spec.Volumes)) || slices.ContainsFunc(n.host.Statuses(vs.w.now), func(p runtime.Status) bool {
+		return p.ID == run && vs.rebound(n, spec, p.Claims)
 	})
+}
+
+// rebound reports whether one of the volumes that a pod was given is no longer its claim's.
+func (vs *volumes) rebound(n *Node, spec *runtime.Spec, claims map[string]string) bool {
+	for volume, kept := range claims {
+		b, claim, known := vs.bindingOf(n, spec, volume)
+		if known && (b.Node != n.name || b.Volume != kept) || vs.w.written.givenAway(n, kept, claim) {
+			return true
+		}
+	}
+	return false
 }
 
 // bindingOf is what this node knows of the claim behind a volume of a run; false: it
