@@ -92,7 +92,7 @@ func TestAViewThatWasHandedOutNeverChanges(t *testing.T) {
 func TestStrayCopiesInReachAreListedHoweverTheViewIsMade(t *testing.T) {
 	n, rp := newReporter(t)
 	unknown := state.DerivedUID("a Snapshot that is not here")
-	expect := func(want ...snapshots.StrayCopy) {
+	expect := func(want ...snapshot.StrayCopy) {
 		t.Helper()
 		n.Settle(0)
 		if published, fresh := rp.Take().Strays, rp.View().Strays; !slices.Equal(published, want) || !slices.Equal(fresh, want) {
