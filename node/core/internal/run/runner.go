@@ -147,6 +147,8 @@ func (rn *Runner) Follow() {
 			rn.agenda.retryUnconfigured(rn.table.runs)
 		case step.VolumeChanged:
 			rn.wants.volumeChanged(ch.Key)
+		case step.MountsChanged:
+			rn.wants.mountsChanged()
 		case step.OwnSubnetChanged:
 			rn.moves.readdressed()
 		case step.Evicted:

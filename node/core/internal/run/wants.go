@@ -165,6 +165,15 @@ func (wt *wants) volumeChanged(volume state.Key) {
 	}
 }
 
+// mountsChanged asks the gate again about the pods that have volumes. One whose claim is deleted hears of its image in no other way.
+func (wt *wants) mountsChanged() {
+	for id, r := range wt.table.runs {
+		if len(wt.table.seen[id].Claims) > 0 {
+			wt.workloadChanged(r.slot.ID.Workload, true)
+		}
+	}
+}
+
 // workloadChanged has a workload looked at if it has something here, or a stranger may be its pod.
 func (wt *wants) workloadChanged(uid crdt.UID, rejudge bool) {
 	here := len(wt.catalog.Here(uid))+len(wt.table.of[uid])+len(wt.standbys.wanted[uid]) > 0

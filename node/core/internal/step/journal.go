@@ -56,6 +56,7 @@ const (
 	ClaimChanged   // {Slot.Workload} a claim that it uses
 	VolumeChanged  // {Key} a PersistentVolume that a user wrote, or the claim that has it
 	StorageChanged // a volume on this node may be unused, missing or back
+	MountsChanged  // the image of a replicated volume on this node, whether or not a claim still names it
 	VolumesListed  // the volumes on this node are different ones
 
 	// plan

@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"strings"
 
 	"holon/crdt/state"
@@ -24,6 +25,9 @@ type Image struct {
 func (st *Storage) SetImages(images map[string]Image) {
 	before := st.images
 	st.images = images
+	if (before == nil) != (images == nil) || !maps.Equal(before, images) {
+		st.env.Journal.Note(step.MountsChanged)
+	}
 	for _, changed := range []map[string]Image{before, images} {
 		for _, volume := range step.SortedKeys(changed) {
 			if claim := st.ClaimOf(volume); claim != nil && (before == nil || before[volume] != images[volume]) {
