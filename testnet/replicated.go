@@ -233,7 +233,7 @@ func (rp *replicated) tendVolumes(act bool) (unwell string) {
 		if act {
 			rp.leaveDeleted()
 		}
-		return "a claim has no volume"
+		unwell = "a claim has no volume" // its pod may wait for the other one, which needs a person
 	}
 	for _, v := range volumes {
 		primary := w.named(v.Images[0].Node)
