@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"regexp"
-	"runtime"
+	goruntime "runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -123,8 +123,8 @@ func again(purpose string, args ...string) *exec.Cmd {
 
 // run waits for cmd and passes signals on to it, so that the stacks which go test asks for at its timeout are those of the tests.
 func run(cmd *exec.Cmd) error {
-	runtime.LockOSThread() // Pdeathsig is sent when the thread ends
-	defer runtime.UnlockOSThread()
+	goruntime.LockOSThread() // Pdeathsig is sent when the thread ends
+	defer goruntime.UnlockOSThread()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGINT)
 	defer signal.Stop(signals)
@@ -171,7 +171,7 @@ func raiseLoopback() error {
 	if err != nil {
 		return err
 	}
-	defer syscall.Close(fd)
+	defer func() { _ = syscall.Close(fd) }() // nothing was written to it
 	request := struct { // struct ifreq
 		name  [syscall.IFNAMSIZ]byte
 		flags uint16

@@ -1,7 +1,7 @@
 package testnet
 
 import (
-	"runtime"
+	goruntime "runtime"
 	"strings"
 	"testing"
 
@@ -19,7 +19,7 @@ func TestRootInAContainerDoesWithoutServices(t *testing.T) {
 	if withoutServices() {
 		t.Error("a root who may change the network gets no Services")
 	}
-	runtime.LockOSThread() // never unlocked: the thread has no capabilities from here on, and ends with the test
+	goruntime.LockOSThread() // never unlocked: the thread has no capabilities from here on, and ends with the test
 	var none [2]unix.CapUserData
 	if err := unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0]); err != nil {
 		t.Fatal(err)

@@ -51,7 +51,7 @@ func (c Call[Q, A]) askMember(ctx context.Context, p *Peers, node string, q Q) (
 	switch {
 	case err != nil && !c.Anyway:
 		return a, fmt.Errorf("%w%s", err, c.Away)
-	case err == nil && m.Status != nil && int(m.Status.Level) < c.Level:
+	case err == nil && m.Status != nil && m.Status.Level < c.Level:
 		return a, Stays(c.Subject + " not supported by the version of holon on " + node + "; update it there first").refusal()
 	}
 	switch a, err = c.AskPeer(ctx, p, p.PeerOf(node), q); {
