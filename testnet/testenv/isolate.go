@@ -172,7 +172,7 @@ func raiseLoopback() error {
 		return err
 	}
 	defer func() { _ = syscall.Close(fd) }() // nothing was written to it
-	request := struct { // struct ifreq
+	request := struct {                      // struct ifreq
 		name  [syscall.IFNAMSIZ]byte
 		flags uint16
 		_     [22]byte
