@@ -1,3 +1,5 @@
+//go:build !race
+
 package admission
 
 import (
@@ -21,6 +23,7 @@ import (
 )
 
 // Kubernetes' own matcher is the oracle here. It is not linked into holon, since it brings all of client-go's typed clients.
+// Compiling those for the race detector takes minutes, and this test has one goroutine.
 // Only what validation lets in is drawn, and every namespace exists: a request in another one is refused anyway.
 
 // rounds multiplies rapid's hundred cases: few random requests match a random rule.
