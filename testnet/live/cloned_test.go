@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"holon/testnet/testenv"
@@ -28,15 +29,15 @@ func TestACloneIsNamed(t *testing.T) {
 	if err := os.CopyFS(copied, os.DirFS(original.dir)); err != nil {
 		t.Fatal(err)
 	}
-	for _, d := range []*daemon{
-		first, third,
-		startDaemon(t, original.dir, loneAddress(), nil, "--name", "box2").awaitUp(),
-		startDaemon(t, copied, loneAddress(), nil, "--name", "box2").awaitUp(),
-	} {
-		// On loopback all dial from one address.
+	one, other := startDaemon(t, original.dir, loneAddress(), nil, "--name", "box2").awaitUp(), startDaemon(t, copied, loneAddress(), nil, "--name", "box2").awaitUp()
+	for _, d := range []*daemon{first, third, one, other} {
 		testenv.Eventually(t, "the clone is named", func() error {
 			status := d.ask("status")
-			return errors.Join(says(status, "box2 runs on two machines"), says(status, "The machine at 127.0.0.1"))
+			// A connection comes from a twin's own address or, if the kernel chose its source, from 127.0.0.1.
+			named := slices.ContainsFunc([]string{"127.0.0.1", one.ip, other.ip}, func(ip string) bool {
+				return ip != d.ip && says(status, "The machine at "+ip+" ") == nil
+			})
+			return errors.Join(says(status, "box2 runs on two machines"), testenv.Unless(named, status))
 		})
 	}
 }
