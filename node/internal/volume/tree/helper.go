@@ -1,16 +1,16 @@
 package tree
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
-	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"holon/internal/userns"
 )
 
 // helperVerb is the only argument of a helper. Its socket and its program follow the standard streams.
@@ -40,8 +40,7 @@ func RunHelper() {
 // It exits when its socket is closed, and so also with its parent.
 type helper struct {
 	*channel
-	process    *exec.Cmd
-	reaper     sync.WaitGroup
+	process    *userns.Process
 	uids, gids []idRange
 }
 
@@ -61,38 +60,16 @@ func startHelper() (*helper, error) {
 		return nil, err
 	}
 	theirs := os.NewFile(uintptr(ends[1]), "helper")
-	var said bytes.Buffer
-	h := &helper{channel: newChannel(ends[0]), process: exec.Command("unshare", "--map-auto", "--map-root-user", procPath(helperProgram), helperVerb)}
-	h.process.ExtraFiles, h.process.Stderr = []*os.File{theirs, program}, &said
-	// A Ctrl-C is for the parent, which may want to finish first.
-	h.process.SysProcAttr = &unix.SysProcAttr{Setpgid: true}
-	err = errors.Join(h.process.Start(), theirs.Close())
-	if h.process.Process != nil {
-		h.reaper.Go(h.endLeftovers)
-	}
-	if err == nil {
-		err = h.readRanges()
-	}
+	process, err := userns.Start([]*os.File{theirs, program}, procPath(helperProgram), helperVerb)
 	if err != nil {
-		if h.stop(); said.Len() > 0 {
-			err = errors.New(strings.TrimSpace(said.String()))
-		}
-		return nil, err
+		return nil, errors.Join(err, theirs.Close(), unix.Close(ends[0]))
+	}
+	h := &helper{channel: newChannel(ends[0]), process: process}
+	if err := errors.Join(theirs.Close(), h.readRanges()); err != nil {
+		unix.Close(h.fd)
+		return nil, cmp.Or(process.Wait(), err)
 	}
 	return h, nil
-}
-
-// endLeftovers kills the helper's process group once the helper has exited. Where the kernel refuses a namespace, unshare leaves a child
-// behind that holds the socket, and the helper would seem to be starting for ever.
-func (h *helper) endLeftovers() {
-	pid := h.process.Process.Pid
-	err := error(unix.EINTR)
-	for errors.Is(err, unix.EINTR) {
-		err = unix.Waitid(unix.P_PID, pid, new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil) // until stop reaps it, its ID is not reused
-	}
-	if err == nil {
-		_ = unix.Kill(-pid, unix.SIGKILL) // usually nobody is left
-	}
 }
 
 // readRanges waits until the helper is ready, and learns the host's IDs that it has.
@@ -101,7 +78,7 @@ func (h *helper) readRanges() error {
 		return err
 	}
 	for name, ranges := range map[string]*[]idRange{"uid_map": &h.uids, "gid_map": &h.gids} {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", h.process.Process.Pid, name))
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", h.process.Pid(), name))
 		if err != nil {
 			return err
 		}
@@ -127,6 +104,5 @@ func (h *helper) covers(uid, gid uint32) bool {
 
 func (h *helper) stop() {
 	unix.Close(h.fd)
-	h.reaper.Wait()
 	_ = h.process.Wait() // a helper that failed has failed a call
 }
