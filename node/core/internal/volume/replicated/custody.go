@@ -172,7 +172,8 @@ func (k *Keeper) review() {
 func (k *Keeper) look(v *volume) {
 	claim := k.storage.ClaimOf(v.name)
 	switch v.primary, v.waits = false, ""; {
-	case claim == nil && !k.storage.Deleted(v.name): // its record may be on its way
+	case claim == nil && !k.storage.Deleted(v.name):
+		k.awaitClaim(v)
 	case claim == nil || claim.Volume != v.name:
 		v.watch = watch{}
 		k.retire(v)
@@ -184,25 +185,6 @@ func (k *Keeper) look(v *volume) {
 		v.lead = lead{}
 		k.follow(v, claim)
 	}
-}
-
-// retire lets the pods of a volume that no claim is bound to write to it, without copies, until they end. A copy that has not heard of
-// that could still take over, so P2 holds here too (seed 13894 of the kind replicated). If the voters cannot be asked, the writes fail.
-func (k *Keeper) retire(v *volume) {
-	switch used := k.run.InUse(v.name) || !k.run.Observed(); {
-	case v.note.Term == 0 || !v.state.Leads || v.state.Mount == disk.Unmounted:
-	case len(v.note.Pinned) == 0:
-		k.order(v, disk.Order{Role: disk.Primary, Term: v.state.Term, Size: v.state.Size, Mount: used && !k.run.Ending()})
-		return
-	case !k.informed() || k.votes.View().InReach && !v.lead.doubted:
-		k.agree(v, k.storage.Fate(v.name).Claim, map[string]string{})
-		return
-	}
-	if v.note.Origin != 0 {
-		k.release(v)
-	}
-	k.keep(v, note{})
-	k.order(v, disk.Order{})
 }
 
 // order says what a volume is to be.

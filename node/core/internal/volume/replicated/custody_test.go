@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/internal/agreement/fences"
 	"holon/node/core/internal/agreement/votes"
@@ -135,5 +136,17 @@ func TestOnlyAnIntactCopyVouchesForItsPrimaryAfterARecovery(t *testing.T) {
 		if got := x.goesOnAlone(x.primary(1, x.origin+1), 1, disk.Mounted); got != test.vouches {
 			t.Errorf("beside a copy that is %s, the primary goes on alone: %v", test.name, got)
 		}
+	}
+}
+
+// The claim may come back, and without the note a person would then have to promote the image.
+func TestAPrimaryKeepsItsNoteWhileItsClaimIsMissing(t *testing.T) {
+	x := newReleased(t)
+	x.volume = state.FoundedBy("pvc-"+crdt.UID{7}.String(), "p0")
+	k := x.primary(1, x.origin)
+	v := k.volumes[x.volume]
+	k.order(v, disk.Order{Role: disk.Primary, Term: 1, Mount: true})
+	if x.goesOnAlone(k, 1, disk.Unmounted); v.order.Role != disk.Idle || v.note.Term != 1 {
+		t.Errorf("the order is %+v and the note %+v", v.order, v.note)
 	}
 }
