@@ -233,6 +233,7 @@ func (ft *faults) burn(n *Node) {
 	w.did("%s loses its disk", n.name)
 	w.Counts.DiskLosts++
 	w.ledger.DiskLost(n.name)
+	w.operators.diskLost(n)
 	n.rejoining, n.burntAt = true, w.now
 	w.members.rejoin(n)
 }

@@ -45,6 +45,7 @@ type operators struct {
 type edit struct {
 	key   state.Key
 	field string
+	node  *Node
 }
 
 func newOperators(p part) *operators {
@@ -134,7 +135,7 @@ func (o *operators) write(n *Node, key state.Key, whole bool) {
 		return
 	}
 	o.w.did("%s: %s gets %v, whole=%v", n.name, key, fields, whole)
-	n.write(key, op, func(*crdt.Record) { o.written[value] = edit{key, field} })
+	n.write(key, op, func(*crdt.Record) { o.written[value] = edit{key, field, n} })
 }
 
 func (o *operators) build(object *crdt.Object) map[string]any {
@@ -198,11 +199,13 @@ func (o *operators) tell(text string) {
 	}
 }
 
+// diskLost gives up the values that a node has acknowledged, since they may have been on no other disk.
+func (o *operators) diskLost(n *Node) {
+	maps.DeleteFunc(o.written, func(_ string, at edit) bool { return at.node == n })
+}
+
 // judge looks for every acknowledged value.
 func (o *operators) judge() {
-	if o.w.Counts.disksLost() > 0 { // with values that nobody else had
-		return
-	}
 	records := o.w.nodes[0].seen
 	for _, value := range slices.Sorted(maps.Keys(o.written)) {
 		at := o.written[value]

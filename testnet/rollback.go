@@ -35,6 +35,7 @@ func (ft *faults) rollBack(n *Node, marked bool) {
 	}
 	w.did("%s is rolled back to an older disk, noticed: %v", n.name, marked)
 	w.ledger.DiskLost(n.name)
+	w.operators.diskLost(n)
 	if marked {
 		w.Counts.RollbacksSeen++
 		n.doubt = "the mark outside is newer"
