@@ -40,9 +40,9 @@ func (ag *agreement) setUp() {
 	}
 }
 
-// await gives leases that were lengthened the time to end.
+// await gives leases that were lengthened the time to end. The Jobs that came due meanwhile share one lease, and run one after another.
 func (ag *agreement) await() {
-	for s := 0; s < 2*int(valid.TermMax/time.Second) && !ag.allOnceRun(); s++ {
+	for s := 0; s < 2*int(valid.TermMax/time.Second) && (!ag.allOnceRun() || ag.jobWaits()); s++ {
 		ag.w.Run(time.Second)
 	}
 	ag.w.Run(newsMax)
@@ -179,6 +179,19 @@ func (ag *agreement) allOnceRun() bool {
 		}
 	}
 	return true
+}
+
+// jobWaits reports whether a Job that runs at most once has not ended.
+func (ag *agreement) jobWaits() bool {
+	first := ag.w.nodes[0]
+	for key := range first.newest {
+		if r, _, name := key.Split(); r == state.Jobs && runsOnce(name) {
+			if wl, _ := first.workload(key); wl != nil && wl.Job.State == state.JobOpen {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // judge wants a calm cluster to run everything, and to give every race one winner.

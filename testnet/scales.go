@@ -65,6 +65,15 @@ type served struct {
 	run  runtime.RunID
 }
 
+// uses puts all of a pod's load on its program. Sidecars are idle, but they must be listed, or the pod counts as not measured.
+func (p served) uses(load int64) (used []core.Used) {
+	for _, c := range p.node.specs[p.run].Containers {
+		used = append(used, core.Used{Container: c.Name})
+	}
+	used[len(used)-1].CPU = load * 1e6
+	return used
+}
+
 func (sc *scaling) surveyed(n *Node) map[runtime.RunID][]core.Used {
 	w := sc.w
 	pods := map[string][]served{}
@@ -91,7 +100,7 @@ func (sc *scaling) surveyed(n *Node) map[runtime.RunID][]core.Used {
 		for _, p := range list {
 			if !w.scaling.silent[p.node.name] {
 				seen[p.slot] = true
-				out[p.run] = []core.Used{{Container: "app", CPU: load * 1e6}}
+				out[p.run] = p.uses(load)
 			}
 		}
 		w.scaling.unseen[n.name+" "+app] = slices.ContainsFunc(list, func(p served) bool {
