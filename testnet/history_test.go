@@ -76,7 +76,7 @@ func historiesWanted() int {
 	if testenv.System() {
 		count = enough
 	}
-	if count = cmp.Or(*histories, count); raceEnabled {
+	if count = cmp.Or(*histories, count); testenv.FullSpeed() != nil {
 		return min(count, racedHistories)
 	}
 	return count
@@ -124,15 +124,6 @@ func TestHistories(t *testing.T) {
 		for _, f := range allFeatures {
 			putToTheTest(t, f, &total)
 		}
-	}
-}
-
-// onceWithoutRace leaves a test to the second of the two runs of make test-long: a history
-// is one goroutine, and ten times slower under the race detector.
-func onceWithoutRace(t *testing.T) {
-	t.Helper()
-	if raceEnabled {
-		t.Skip("too slow under the race detector, and one goroutine each: make test-system plays it without")
 	}
 }
 

@@ -10,8 +10,7 @@ import (
 
 // TestLargeClusters plays histories with enough members for the pace of a large cluster.
 func TestLargeClusters(t *testing.T) {
-	testenv.Need(t, testenv.Time)
-	onceWithoutRace(t)
+	testenv.Need(t, testenv.Time, testenv.FullSpeed)
 	t.Parallel()
 	for s := range uint64(3) {
 		playOrFail(t, historyOf(t, 1+s, large.name))

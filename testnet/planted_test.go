@@ -66,8 +66,7 @@ var plantedIn = map[Bug]string{
 // TestPlantedBugs shows that every rule is needed: each bug is caught, by the
 // rule that is there for it, within a few histories.
 func TestPlantedBugs(t *testing.T) {
-	testenv.Need(t, testenv.Time)
-	onceWithoutRace(t)
+	testenv.Need(t, testenv.Time, testenv.FullSpeed)
 	for _, bug := range slices.Sorted(maps.Keys(plantedIn)) {
 		t.Run(string(bug), func(t *testing.T) {
 			t.Parallel()

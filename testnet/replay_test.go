@@ -11,7 +11,7 @@ import (
 // compares every step.
 func TestSameSeedSameRun(t *testing.T) {
 	last := uint64(6)
-	if raceEnabled || !testenv.System() {
+	if testenv.Missing(testenv.Time, testenv.FullSpeed) != nil {
 		last = 2
 	}
 	for s := uint64(1); s <= last; s++ {

@@ -5,6 +5,9 @@ import (
 	"os/exec"
 )
 
+// Network is the need of a test that changes routes or the packet filter. Its TestMain calls [Isolate].
+func Network() error { return Missing(Time, Isolation, Program("ip", "nft", "iptables")) }
+
 // Machine is the need of a suite that runs real nodes or containers. Its TestMain calls Isolate(AsMachine).
 func Machine() error { return Missing(Time, Root, Program("ip", "mount"), Isolation) }
 

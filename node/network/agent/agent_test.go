@@ -27,15 +27,10 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// kernel is the need of a test that changes routes or the packet filter.
-func kernel() error {
-	return testenv.Missing(testenv.Time, testenv.Isolation, testenv.Program("ip", "nft", "iptables"))
-}
-
 // begin gives a client whose agents run in this process.
 func begin(t *testing.T, socket, version string) *Client {
 	t.Helper()
-	testenv.Need(t, kernel)
+	testenv.Need(t, testenv.Network)
 	var running sync.WaitGroup
 	ctx, stop := context.WithCancel(context.Background())
 	t.Cleanup(func() { stop(); running.Wait() })

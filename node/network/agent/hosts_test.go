@@ -40,7 +40,7 @@ type netns struct {
 }
 
 func newNetns(t *testing.T) *netns {
-	testenv.Need(t, kernel)
+	testenv.Need(t, testenv.Network)
 	n := &netns{t: t, jobs: make(chan func())}
 	var work func(locked chan struct{})
 	work = func(locked chan struct{}) {

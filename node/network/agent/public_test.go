@@ -29,7 +29,7 @@ type holder struct {
 }
 
 func newHolder(t *testing.T) holder {
-	testenv.Need(t, kernel, testenv.Root, testenv.That("to steer sockets with BPF", steer.Check()))
+	testenv.Need(t, testenv.Network, testenv.Root, testenv.That("to steer sockets with BPF", steer.Check()))
 	h, lan := pair(t)
 	h.sh(`ip address add 2001:db8::1/64 dev eth0 nodad; echo 1 >/proc/sys/net/bridge/bridge-nf-call-iptables
 		ip address add 192.0.2.240/32 dev eth0; ip address add 2001:db8::240/128 dev eth0 nodad preferred_lft 0`)

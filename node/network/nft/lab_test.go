@@ -29,11 +29,6 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// kernel is the need of a test that changes routes or the packet filter.
-func kernel() error {
-	return testenv.Missing(testenv.Time, testenv.Isolation, testenv.Program("ip", "nft"))
-}
-
 // bothPaths is the kernel in front of the proxy, as the network process has them.
 type bothPaths struct {
 	fast    Services
@@ -42,7 +37,7 @@ type bothPaths struct {
 }
 
 func newBothPaths(t testing.TB) *bothPaths {
-	testenv.Need(t, kernel)
+	testenv.Need(t, testenv.Network)
 	p := &bothPaths{fast: Services{Reaches: notFar}}
 	p.proxy = proxy.New(func(ctx context.Context, to network.Target) (net.Conn, error) {
 		p.proxied.Add(1)
@@ -92,7 +87,7 @@ type lab struct {
 }
 
 func newLab(t *testing.T) *lab {
-	testenv.Need(t, kernel)
+	testenv.Need(t, testenv.Network)
 	shell(t, `ip link add podman0 address 02:00:00:00:00:01 up type bridge; ip address add `+labGateway+`/24 dev podman0
 		ip route add local 10.96.0.0/12 dev lo; echo 1 > /proc/sys/net/ipv4/ip_forward`)
 	t.Cleanup(func() { shell(t, "ip link del podman0; ip route del local 10.96.0.0/12 dev lo; nft flush ruleset") })

@@ -26,11 +26,6 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// kernel is the need of a test that changes routes or the packet filter.
-func kernel() error {
-	return testenv.Missing(testenv.Time, testenv.Isolation, testenv.Program("ip"))
-}
-
 var (
 	services = netip.MustParsePrefix("10.96.0.0/12")
 	place    = network.Place{Range: services, Local: services, Pods: netip.MustParsePrefix("10.244.0.0/14"), PodSources: true}
@@ -51,7 +46,7 @@ func shell(t testing.TB, format string, args ...any) {
 
 // startPod gives this host the table of doors, and a pod that tells each client the address that it sees.
 func startPod(t testing.TB) {
-	testenv.Need(t, kernel)
+	testenv.Need(t, testenv.Network)
 	var doors nft.Doors
 	if _, err := doors.Follow(place, nil); err != nil {
 		t.Fatal(err)
