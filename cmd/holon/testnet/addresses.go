@@ -22,12 +22,12 @@ import (
 	"holon/cmd/holon/term"
 )
 
-// A testnet's addresses are reserved by an abstract socket. Like the addresses, it belongs to the network namespace and is the same for
-// all users, and released versions respect it. A socket needs a process, and all nodes may be off, so each testnet has one more process
-// from `up` until `down`: the holder.
+// A testnet reserves its addresses by listening on an abstract socket. That works across users, has the same scope as the addresses (the
+// network namespace), and released versions already check it. Some process has to keep the socket open even while all nodes are off, so
+// each testnet runs one extra process from `up` until `down`: the holder.
 //
-// The holder is found by its lock on the testnet's directory. A released version would drop a pid from the state file when it saves
-// that, and its `down` would fail on a file that it does not know.
+// We find the holder by its lock on the testnet's directory, because there is no safe place for its pid. A released version would drop
+// it from the state file, and that version's `down` fails if the directory has a file that it does not know.
 
 // reserve takes the socket of an octet, if nothing listens on the addresses of that many nodes.
 func reserve(octet, nodes int) (*os.File, error) {
