@@ -83,9 +83,10 @@ func (pl *Planner) Follow() {
 			pl.allDue, pl.rebuild = true, true
 		case ch.Is(step.ReachChanged):
 			pl.allDue = true
-		case ch.Is(step.RunTaken): // which slots still claim the run is not indexed
+		case ch.Is(step.RunTaken): // which slots still claim the run is not indexed, and they may be stable
 			pl.replan(uid)
 			pl.allDue = true
+			clear(pl.stable)
 		case ch.Is(step.WorkloadChanged | step.SlotChanged | step.ClaimChanged):
 			pl.replan(uid)
 		case ch.Is(step.RunChanged) && pl.stable[uid]:

@@ -114,6 +114,21 @@ func TestAWorkloadThatWaitsGetsTheRoomThatAnotherFrees(t *testing.T) {
 	}
 }
 
+// After a split, the record of the slot that took a run may be all that tells of it. The former slot runs nothing until it lets go.
+func TestASettledWorkloadLetsGoOfARunThatAnotherHasTaken(t *testing.T) {
+	n, _ := newPlanner(t, 1)
+	former, heir := n.Workload(state.Deployments, "former", 1), n.Workload(state.Deployments, "heir", 1)
+	n.Settle(0)
+	from, to := n.Catalog.Slot(former, 0), n.Catalog.Slot(heir, 0)
+	taken := state.Taken{Run: from.RunID(from.Run.Revision, "n0"), As: to.RunID(to.Run.Revision, "n0"), Revision: to.Run.Revision, Hops: 1}
+	if err := n.Env.Set(state.SlotKey(to.Namespace, to.ID), to.UID, map[string][]byte{state.SlotTaken: state.EncodeRegister(taken)}); err != nil {
+		t.Fatal(err)
+	}
+	if n.Settle(0); n.Catalog.Slot(former, 0).Run.Nonce == from.Run.Nonce {
+		t.Error("the former slot still claims the run")
+	}
+}
+
 func TestChangesOfManyRunsArePlannedInBatches(t *testing.T) {
 	n, pl := newPlanner(t, 2)
 	w := n.Workload(state.Jobs, "work", 1)
