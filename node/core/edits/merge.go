@@ -28,6 +28,7 @@ func (e Edits) Merged(key state.Key, ours, theirs, joined *crdt.Record) {
 	if kind.Custom {
 		e.mergedCustom(key, ours, theirs, joined)
 	}
+	e.spareBuried(key, ours, theirs)
 	now := e.Record(key) // what came back although it was purged is deleted by now
 	e.collapse(key, now)
 	e.keepValid(key, ours, theirs, now)
@@ -107,7 +108,7 @@ func (e Edits) collapse(key state.Key, joined *crdt.Record) {
 		if o := joined.Objects[uid]; o == live || o.Dead != nil || !e.kinds().Of(key).LastWins && state.KeepLoser(joined, uid) != nil {
 			continue
 		}
-		err := e.spareLoser(key, uid)
+		err := e.spareLoser(key, joined.Objects[uid])
 		if err == nil {
 			err = e.remove(key, uid)
 		}

@@ -67,10 +67,11 @@ func (e Edits) forgetLoser(key state.Key, live *crdt.Object, loser crdt.UID) err
 			return err
 		}
 	}
-	if o := e.Record(key).Objects[loser]; o == nil || o.Dead != nil {
+	o := e.Record(key).Objects[loser]
+	if o == nil || o.Dead != nil {
 		return nil
 	}
-	if err := e.spareLoser(key, loser); err != nil {
+	if err := e.spareLoser(key, o); err != nil {
 		return err
 	}
 	return e.remove(key, loser)
@@ -162,58 +163,4 @@ func (e Edits) dropValid(key state.Key, live *crdt.Object, after map[string]any,
 	if live.Registers[state.ValidPath].Value != nil && e.kinds().Of(key).Judge(key, live, after) == nil {
 		delta[state.ValidPath] = nil
 	}
-}
-
-// spareLoser keeps what is worth keeping of a claim or a Snapshot that is deleted because an
-// older one bears its name: the mark that nobody wanted its data gone, its own marks of those
-// that had lost to it before, whose data it may have, and where the data of a claim is, if the
-// other has none.
-func (e Edits) spareLoser(key state.Key, loser crdt.UID) error {
-	if rec := e.Record(key); state.IsCustom(rec.Live()) { // or what an operator has made for it would be collected, claims included
-		marks := map[string][]byte{}
-		state.Inherit(marks, rec.Objects[loser])
-		return e.set(key, rec.Live().UID, marks)
-	}
-	if key.Resource() != state.Claims && key.Resource() != state.Snapshots {
-		return nil
-	}
-	rec := e.Record(key)
-	live, marks := rec.Live(), map[string][]byte{}
-	mark := func(path string) {
-		if _, marked := live.Registers[path]; !marked {
-			marks[path] = nil
-		}
-	}
-	mark(state.ConflictPath(loser))
-	for path := range rec.Objects[loser].Registers {
-		if uid, ok := (&state.Conflict{Path: path}).LoserOf(); ok && uid != live.UID {
-			mark(path)
-		}
-	}
-	if len(marks) > 0 {
-		if err := e.set(key, live.UID, marks); err != nil {
-			return err
-		}
-	}
-	if key.Resource() == state.Snapshots {
-		return nil
-	}
-	theirs, ours := state.BindingOf(rec.Objects[loser]), state.BindingOf(live)
-	if theirs.Node == "" || ours != (state.Binding{}) {
-		return nil
-	}
-	// The binding alone would name the node that has made a replicated volume, and not its primary.
-	for _, path := range []string{state.ClaimClass, state.CustodyPath(theirs.Volume), state.ClaimBinding} {
-		g := rec.Objects[loser].Registers[path]
-		if g.Value == nil {
-			continue
-		}
-		err := e.Write(key, func(rec *crdt.Record, w crdt.Write) (*crdt.Record, error) {
-			return rec.SetRanked(live.UID, w, path, g.Stamp.Rank, g.Value)
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
