@@ -69,6 +69,9 @@ func (g *gate) ask(c *candidate) (p permit) {
 	if !ok || s.Run.Nonce != c.nonce || c.revision != s.Run.Revision && (c.revision != s.Run.Prev || w.Term > 0) {
 		return p // the pod was deleted, or its revision is over
 	}
+	if c.id != s.RunID(c.revision, g.env.Node) {
+		return p // the slot has taken over another run
+	}
 	if g.assigned(w, &s) {
 		p.awaitsPeers = workload.TraitsOf(w).Exclusive && !c.begun && g.takenElsewhere(c, &s)
 		p.assigned = !p.awaitsPeers && !workload.Spent(w, &s) && (c.record != nil || c.pod.ID != "" || !g.draining)

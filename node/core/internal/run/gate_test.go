@@ -1,6 +1,7 @@
 package run
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -167,4 +168,19 @@ func TestAStandInStopsWhenItsPermitEnds(t *testing.T) {
 	orders(t, s.Node, s.rn, 0)
 	orders(t, s.Node, s.rn, handback-1)
 	orders(t, s.Node, s.rn, 1, Stop)
+}
+
+// A released Pod can reach a scheduler before its slot does, and be started afresh. When the slot arrives, the run that it has taken
+// over has the same revision and nonce as the fresh one.
+func TestARunStopsWhenItsSlotHasTakenOverAnother(t *testing.T) {
+	s := newScene(t, state.Pods, []cue{home("n0"), runsHere})
+	slot, fresh := s.Catalog.Slot(s.w, 0), s.Ready(s.w, 0, "n0")
+	taken := state.Taken{Run: "released", As: fresh.Run, Revision: fresh.Revision, Hops: 1}
+	if err := s.Env.Set(state.SlotKey(slot.Namespace, slot.ID), slot.UID, map[string][]byte{state.SlotTaken: state.EncodeRegister(taken)}); err != nil {
+		t.Fatal(err)
+	}
+	s.Settle(0)
+	if !slices.ContainsFunc(s.rn.Take().Orders, func(o Order) bool { return o.Kind == Stop && o.Run == runtime.RunID(fresh.Run) }) {
+		t.Error("the slot has two runs")
+	}
 }
