@@ -8,6 +8,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"holon/crdt"
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
 	"holon/node/core/internal/parttest"
@@ -45,6 +46,20 @@ func TestANewClaimSettlesFirstAndBringsTheObjectsUpToDate(t *testing.T) {
 	n.expect(claimSettles-time.Second, "")
 	n.expect(time.Second, whole)
 	n.pass(time.Hour)
+	n.kept("", "26-03-10T12 26-03-10T13")
+}
+
+func TestTheObjectsFollowABackupFromAClockThatWasAhead(t *testing.T) {
+	n := backedUp(t, 2, "")
+	n.Loses("n1") // so the objects are this node's job
+	later := parttest.Key(state.Claims, "later")
+	n.addClaim(later, "n1")
+	outcome := n.c.claims[data].outcomes[nas]
+	outcome.Good = &state.Backup{ID: "theirs", Time: metav1.NewTime(noon.Add(time.Hour))}
+	if err := n.Env.Set(later, n.st.Locate(later).Claim.UID, map[string][]byte{state.ClaimBackupRegister("nas"): state.EncodeRegister(outcome)}); err != nil {
+		t.Fatal(err)
+	}
+	n.pass(3 * time.Hour)
 	n.kept("", "26-03-10T12 26-03-10T13")
 }
 
@@ -231,6 +246,37 @@ func TestRetentionSparesWhatIsPinnedOrOfAnAbsentMember(t *testing.T) {
 	n.Delete(pinned)
 	n.pass(day)
 	n.kept(repo, "26-03-14T03 26-03-15T03")
+}
+
+// Each side of a split has told its user that its own backup is kept, though the VolumeSnapshot shows only one of them after the heal.
+func TestRetentionSparesBothAnswersToOneRequest(t *testing.T) {
+	n := backedUp(t, 1, "keep: {last: 1}")
+	repo := n.repository()
+	n.pass(time.Hour)
+	key := n.request("pinned", false)
+	unanswered := n.Env.Records.Record(key)
+	n.pass(time.Minute)
+
+	outcome := n.c.snapshots[key].Outcome
+	outcome.Good = &state.Backup{ID: "theirs", ClaimUID: repo, Time: metav1.NewTime(noon.Add(2 * time.Hour))}
+	n.stored[repo] = append(n.stored[repo], *outcome.Good)
+	other := crdt.ReplicaID{9}
+	write := crdt.Write{Dot: crdt.Dot{Replica: other, Counter: 1}, Stamp: crdt.Stamp{Time: unanswered.Time() + 1, Replica: other}}
+	theirs, err := unanswered.Set(unanswered.Live().UID, write, map[string][]byte{state.BackupRegister: state.EncodeRegister(outcome)})
+	if err == nil {
+		err = n.Env.Edits.Write(key, func(ours *crdt.Record, w crdt.Write) (*crdt.Record, error) {
+			return crdt.Join(ours, theirs).Set(ours.Live().UID, w, nil)
+		})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	n.pass(2 * day)
+	n.kept(repo, "26-03-10T13 26-03-10T14 26-03-12T03")
+	n.Delete(key)
+	n.pass(day)
+	n.kept(repo, "26-03-13T03")
 }
 
 func TestRetentionSparesWhatAClaimIsToBeFilledFrom(t *testing.T) {

@@ -206,14 +206,17 @@ func (c *Controller) isDue(t *task) bool {
 
 // objectsLackClaim reports whether a claim has been backed up that is newer than the last backup of the
 // objects. After a disaster its data would be there, but not the workload that uses it.
-func (c *Controller) objectsLackClaim(t *target, objects *state.Backup) bool {
+func (c *Controller) objectsLackClaim(t *target, objects *state.Backup) (lacks bool) {
 	for _, cl := range c.claims {
-		good := cl.outcomes[t.Key].Good
-		if good != nil && !cl.created.Before(objects.Time.Time) && good.Time.After(objects.Time.Time) && !good.Time.After(c.clock.now) {
-			return true
+		switch good := cl.outcomes[t.Key].Good; {
+		case good == nil || cl.created.Before(objects.Time.Time) || !good.Time.After(objects.Time.Time):
+		case good.Time.After(c.clock.now): // its node's clock was ahead, so a backup from now would still look older
+			c.lookIn(good.Time.Sub(c.clock.now))
+		default:
+			lacks = true
 		}
 	}
-	return false
+	return lacks
 }
 
 // noteAttempt remembers how a backup has ended, and so when it is tried again.

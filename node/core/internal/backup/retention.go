@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -74,7 +75,21 @@ func expires(s *snapshot) bool {
 	return s.Typed.Labels[state.BackupExpires] == "true" && len(s.Typed.Finalizers) == 0
 }
 
-// pinned are the backups in a job's repository that stay whatever the target's retention says.
+// answers are the backups that were made for a VolumeSnapshot. It shows only one, but each side of a split may have made its own.
+func (c *Controller) answers(s *snapshot) (ids []string) {
+	if s.Outcome.Good != nil {
+		ids = append(ids, s.Outcome.Good.ID)
+	}
+	for _, sibling := range valid.Deref(c.env.Records.Record(s.Key).Live()).Registers[state.BackupRegister].Siblings {
+		var other state.BackupOutcome
+		if json.Unmarshal(sibling.Value, &other) == nil && other.Good != nil {
+			ids = append(ids, other.Good.ID)
+		}
+	}
+	return ids
+}
+
+// pinned are the backups that stay in a job's repository, whatever the target's retention says.
 func (c *Controller) pinned(j *job) map[string]bool {
 	last := c.targets[j.target.Key].Outcome
 	if j.claim != nil {
@@ -84,9 +99,11 @@ func (c *Controller) pinned(j *job) map[string]bool {
 	if last.Good != nil {
 		pinned[last.Good.ID] = true
 	}
-	for _, s := range c.snapshotsOf(j) {
+	for _, s := range c.snapshots {
 		if !expires(s) {
-			pinned[s.Outcome.Good.ID] = true
+			for _, id := range c.answers(s) {
+				pinned[id] = true
+			}
 		}
 	}
 	for key := range c.storage.Claims() { // a claim may be being filled from the oldest one
