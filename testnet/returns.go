@@ -135,13 +135,19 @@ const hearsMax = 10 * time.Second
 func (rt *returns) auditFormer(n *Node, pods []runtime.Status) {
 	w := rt.w
 	switch {
-	case !w.whole() || !rt.canLearn(n) || !slices.ContainsFunc(pods, func(p runtime.Status) bool { return alive(&p) }):
+	case !w.whole() || !rt.canLearn(n) || rt.hasNameBack(n) || !slices.ContainsFunc(pods, func(p runtime.Status) bool { return alive(&p) }):
 		rt.doubled[n] = 0
 	case rt.doubled[n] == 0:
 		rt.doubled[n] = w.now
 	case w.now-rt.doubled[n] > hearsMax:
 		w.violate("anytime: %s was replaced, and still runs pods after %v with all others", n.name, w.now-rt.doubled[n])
 	}
+}
+
+// hasNameBack reports whether the members have evicted the successor of a former machine, and count that machine instead.
+func (rt *returns) hasNameBack(n *Node) bool {
+	successor := rt.w.nodes[n.index]
+	return slices.ContainsFunc(rt.w.nodes, func(other *Node) bool { return other.farewells[successor.peer] != nil && other.admits(n.peer) })
 }
 
 // canLearn reports whether somebody can tell a former machine that its name is another's: a member
