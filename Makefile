@@ -89,7 +89,7 @@ bin/isolate:
 	go build -o $@ ./testnet/testenv/isolate
 
 # The live tests run nodes of these releases, which are built from the history. A shallow clone or a source archive lacks it.
-LIVE_RELEASES := 2738428 de1bc2fc
+LIVE_RELEASES := 2738428 921c3eb de1bc2fc
 IN_HISTORY    := $(foreach c,$(LIVE_RELEASES),$(shell git cat-file -e '$(c)^{commit}' 2>/dev/null && echo $(c)))
 .PHONY: released
 released: $(addprefix bin/released/,$(IN_HISTORY))

@@ -7,7 +7,7 @@ $(RCLONE):
 	micromamba create --yes --quiet --prefix $(abspath $@) --override-channels --channel conda-forge rclone
 
 test-volumes test-long: export PATH := $(PATH):$(abspath $(RCLONE))/bin
-test-long: $(RCLONE) bin/released/921c3eb
+test-long: $(RCLONE)
 
 .PHONY: test-volumes
 test-volumes: needs deps $(RCLONE) ## the long proofs of moves and backups: PostgreSQL, S3, 100 kills, a million files, 20 GB; needs micromamba

@@ -38,6 +38,7 @@ func TestDataOfEveryReleaseOpensWhole(t *testing.T) {
 		changes   string // what the changelog says an update changes
 	}{
 		{firstRelease, []string{"0.1.0.yaml"}, "|" + clusterAddress},
+		{secondRelease, []string{"0.1.0.yaml", "0.2.0.yaml"}, ``},
 		{lastRelease, []string{"0.1.0.yaml", "0.2.0.yaml"}, ``},
 	} {
 		t.Run(release.commit, func(t *testing.T) {
@@ -79,10 +80,19 @@ func TestDataOfEveryReleaseOpensWhole(t *testing.T) {
 	}
 }
 
-// Three nodes of the last release are updated one by one, and every pod keeps its process.
+// Three nodes of a release are updated one by one, and every pod keeps its process.
 func TestPodsRunOnThroughAnUpdate(t *testing.T) {
 	t.Parallel()
-	old, oldVersion := releasedProgram(t, lastRelease)
+	for _, commit := range []string{secondRelease, lastRelease} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			updateUnderPods(t, commit)
+		})
+	}
+}
+
+func updateUnderPods(t *testing.T, commit string) {
+	old, oldVersion := releasedProgram(t, commit)
 	f := upFleet(t, old, 3)
 	all := side{f.nodes, sleepers{replicas: 6}}
 	f.deploy("n1", all.want)

@@ -8,8 +8,8 @@ import (
 	"holon/testnet/testenv"
 )
 
-// The commits of the first version whose formats are kept, and of the latest.
-const firstRelease, lastRelease = "2738428", "de1bc2fc"
+// The commits of the releases.
+const firstRelease, secondRelease, lastRelease = "2738428", "921c3eb", "de1bc2fc"
 
 // releasedProgram is the holon of a release, which make builds from the history of this clone, and
 // what its nodes show as their kubeletVersion.
