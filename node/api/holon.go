@@ -11,7 +11,7 @@ import (
 	"holon/node/internal/kube/route/released"
 )
 
-// featured is a Backend that brings the routes of its features, as that of a node does.
+// featured is a Backend that lists the routes of its own features. A real node's backend does.
 type featured interface{ Routes() []route.Row }
 
 // ownRoutes are the rows of holon's own API group; package holonv1 has their paths.
@@ -43,7 +43,7 @@ func (o *ownRoutes) addTo(mux *http.ServeMux) {
 	}
 }
 
-// refine gives an intent the right and the patience of the row that will answer it, if one will.
+// refine looks up the row for a request. If there is one, it decides which permission is needed and whether the timeout applies.
 func (o *ownRoutes) refine(i *intent, r *http.Request) *intent {
 	if segments := route.Segments(r.URL.Path); segments != nil && i.target == nil {
 		found, _ := o.finder.Handler(r)
@@ -84,7 +84,7 @@ func objectOf(c *route.Call) (cache.Key, *kinds.Kind) {
 	return key, k
 }
 
-// ifServed refuses an object of a kind that is not served, and words the errors of serve for that object.
+// ifServed wraps a handler whose path names an object. It refuses unknown kinds, and puts the object's name into any error.
 func ifServed(serve route.Handler) route.Handler {
 	return func(c *route.Call) error {
 		key, k := objectOf(c)

@@ -122,7 +122,7 @@ func splitPath(path string) (gv schema.GroupVersion, rest []string) {
 // lasting are the subresources whose answers last as long as the client wants.
 var lasting = []string{"exec", "attach", "portforward", "log", "data", proxySub}
 
-// lasts tells requests that last as long as the client wants. Of holon's own routes, each row says that itself.
+// lasts reports whether a request may stay open as long as the client wants. For holon's own routes, see route.Row.Lasts.
 func lasts(r *http.Request, t *target) bool {
 	if t != nil {
 		return route.IsTrue(r, "watch") || slices.Contains(lasting, t.sub) && t.kind.Key() != state.Nodes
