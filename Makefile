@@ -195,6 +195,17 @@ include testnet/live/conformance/conformance.mk
 test: ## the first tier: vet, units, properties, formats, CLI scripts, a short simulation; needs only Go
 	go test $(GOTAGS) -vet=all -timeout 30m ./...
 
+# Its Go has a build cache of its own, so the first run compiles everything.
+bin/_bare:
+	@$(MAKE) --no-print-directory deps DEBIAN="mmdebstrap iproute2" COMMANDS="mmdebstrap ip"
+	mkdir -p bin && $(SUDO) rm -rf --one-file-system $@.new
+	$(SUDO) mmdebstrap --quiet --variant=essential --include=make bookworm $@.new && $(SUDO) mv $@.new $@
+
+.PHONY: test-bare
+test-bare: needs bin/_bare ## the last commit's first tier as an ordinary user without namespaces, in a Debian with only make and Go
+	go list $(GOTAGS) -deps -test ./... >/dev/null # downloads the modules
+	git archive HEAD | $(SUDO) unshare --mount --net testnet/bare.sh $(abspath bin/_bare) "$$(go env GOROOT)" "$$(go env GOMODCACHE)"
+
 # How many of the suites below run at once. Each waits for much of its time. JOBS=1 runs them in turn.
 JOBS := 4
 SIDE_BY_SIDE = --no-print-directory --jobs=$(JOBS) --keep-going --output-sync=line --assume-old=build --assume-old=bin/isolate
@@ -282,7 +293,7 @@ test-long: needs deps build web clients released bin/_real bin/_avahi bin/holon-
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -timeout 3h $(LIVE)
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) $(LEFT_OVER)
 	HOLON_TEST_LONG=1 $(MAKE) --no-print-directory test-kube test-modules
-	@$(MAKE) --no-print-directory test-differential test-volumes test-cuts test-fencing test-soak test-podman5 test-install test-arm
+	@$(MAKE) --no-print-directory test-bare test-differential test-volumes test-cuts test-fencing test-soak test-podman5 test-install test-arm
 
 NODES := 100
 SOAK  := 60m

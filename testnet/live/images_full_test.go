@@ -41,6 +41,7 @@ func smallPodman(t *testing.T) (n *network, url string) {
 // plainRegistry is one that the tests' Podmans may ask by HTTP.
 func plainRegistry(t *testing.T) *registry.Registry {
 	t.Helper()
+	testenv.Need(t, realNodes)
 	hub := registry.Start(t)
 	conf := filepath.Join(os.Getenv("HOME"), ".config", "containers", "registries.conf.d", hub.Host)
 	text := fmt.Appendf(nil, "[[registry]]\nlocation = %q\ninsecure = true\n", hub.Host)

@@ -95,6 +95,7 @@ func forge(t *testing.T, token string) string {
 // TestSecondNodeSeesTheCluster starts two nodes on one LAN, which is a network
 // namespace of its own: the second says that there is a cluster, and how to join.
 func TestSecondNodeSeesTheCluster(t *testing.T) {
+	testenv.Need(t, realNodes)
 	t.Parallel()
 	lan := exec.Command("unshare", "--net", "sh", "-ec",
 		"ip link set lo up; ip link add lan type veth peer name far; ip link set far up; ip address add 10.9.9.1/24 dev lan; ip address add 10.9.9.2/24 dev lan; "+
