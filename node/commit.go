@@ -159,7 +159,7 @@ func (n *Node) persist(ctx context.Context, b batch) bool {
 			n.host.Poke()
 			reshow = n.showDiskFailure(text)
 		}
-		n.asks.failAll(b.acks, fmt.Errorf("%w: %v", errNotDurable, err))
+		n.asks.failAll(fmt.Errorf("%w: %v", errNotDurable, err))
 		n.volume.Reserve.MakeRoom(ctx, b.expendable)
 		select {
 		case <-ctx.Done():
@@ -292,10 +292,12 @@ func (a *asks) answer(acks []core.Ack) {
 	}
 }
 
-func (a *asks) failAll(acks []core.Ack, err error) {
-	failed := make([]core.Ack, len(acks))
-	for i, ack := range acks {
-		failed[i] = core.Ack{ID: ack.ID, Err: err}
+// failAll answers everybody who waits. Batches are stored in order, so one that fails also holds up all requests behind it.
+func (a *asks) failAll(err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for id, answer := range a.waiting {
+		answer <- core.Ack{ID: id, Err: err}
 	}
-	a.answer(failed)
+	clear(a.waiting)
 }

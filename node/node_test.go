@@ -96,6 +96,31 @@ func TestStartsDoNotWaitForStops(t *testing.T) {
 	})
 }
 
+// The second write is let in while the disk still seems well, and then waits behind a batch that never gets through.
+func TestAWriteBehindAFailingOneIsRefusedToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		defer c.close()
+		n, answers := c.nodes[0], make(chan error, 2)
+		n.disk.breakWith(errBroken)
+		defer n.disk.breakWith(nil)
+		for _, name := range []string{"first", "second"} {
+			go func() { answers <- n.create(state.ConfigMaps, name, map[string]any{}) }()
+			synctest.Wait()
+		}
+		for range 2 {
+			select {
+			case err := <-answers:
+				if !errors.Is(err, holonv1.ErrNotDurable) {
+					t.Errorf("got %v, want ErrNotDurable", err)
+				}
+			case <-time.After(time.Minute):
+				t.Error("a write gets no answer")
+			}
+		}
+	})
+}
+
 func TestNothingIsAcknowledgedWhileTheDiskFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2)
