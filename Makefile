@@ -129,8 +129,12 @@ $(NODE_CLIENTS)/dist: $(wildcard $(addprefix $(NODE_CLIENTS)/,*.ts *.json eslint
 	cd $(NODE_CLIENTS) && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error && npm run --silent lint && npm run --silent build
 	@touch $@
 
+# The ACME server of the clients' suite, which has no network to fetch it over.
+bin/pebble: testnet/clients/go.mod
+	cd testnet/clients && go build -ldflags "-s -w" -o ../../$@ github.com/letsencrypt/pebble/v2/cmd/pebble
+
 .PHONY: clients
-clients: bin/kubectl bin/helm bin/kubectl-debian $(NODE_CLIENTS)/dist ## make kubectl, Debian's old one, helm and clients in TypeScript, for the tests
+clients: bin/kubectl bin/helm bin/kubectl-debian bin/pebble $(NODE_CLIENTS)/dist ## make kubectl, Debian's old one, helm, Pebble and clients in TypeScript, for the tests
 
 # The console's page. What `make console` writes is committed, so that `make build` needs no npm.
 CONSOLE       := node/web

@@ -106,17 +106,13 @@ func startPebble(t *testing.T, resolver string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := t.TempDir()
-	file, program := filepath.Join(dir, "pebble.json"), filepath.Join(dir, "pebble")
+	file := filepath.Join(t.TempDir(), "pebble.json")
 	if err := os.WriteFile(file, config, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("go", "build", "-o", program, "github.com/letsencrypt/pebble/v2/cmd/pebble").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
 	ctx, stop := context.WithCancel(context.Background())
 	var said bytes.Buffer
-	c := exec.CommandContext(ctx, program, "-config", file, "-dnsserver", resolver)
+	c := exec.CommandContext(ctx, testenv.Bin("pebble"), "-config", file, "-dnsserver", resolver)
 	c.Env = append(os.Environ(), "PEBBLE_VA_NOSLEEP=1")
 	c.Stdout, c.Stderr = &said, &said
 	if err := c.Start(); err != nil {
@@ -195,7 +191,7 @@ func shown(address, host string) *x509.Certificate {
 // TestCertificatesByACME: an Ingress that asks for one gets a certificate, and every node has it. It gets another
 // one for a new host, and when the server advises that.
 func TestCertificatesByACME(t *testing.T) {
-	testenv.Need(t, realNodes)
+	testenv.Need(t, realNodes, testenv.Built("pebble"))
 	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
 	if err != nil {
 		t.Fatal(err)
