@@ -63,6 +63,7 @@ func TestResticReadsWhatHolonWrote(t *testing.T) {
 }
 
 func TestHolonReadsWhatResticChanged(t *testing.T) {
+	testenv.Need(t, testenv.Root) // without it, restic stores the host's owners, and holon those that a rootless container sees
 	t.Parallel()
 	ctx, dir, repo := t.Context(), sample(t), t.TempDir()
 	r, restic := got(Init(ctx, target.Dir(repo), options))(t), resticAt(repo)
