@@ -195,9 +195,10 @@ needs:
 include testnet/live/real/real.mk
 include testnet/live/conformance/conformance.mk
 
+# Many tests wait, so one package more than there are cores runs at a time.
 .PHONY: test
 test: ## the first tier: vet, units, properties, formats, CLI scripts, a short simulation; needs only Go
-	go test $(GOTAGS) -vet=all -timeout 30m ./...
+	go test $(GOTAGS) -vet=all -p $$(($$(nproc) + 1)) -timeout 30m ./...
 
 # Its Go has a build cache of its own, so the first run compiles everything.
 bin/_bare:
