@@ -82,14 +82,16 @@ func TestIdleConnectionsAreBounded(t *testing.T) {
 		p := newPods(func(context.Context, backend) (net.Conn, error) {
 			here, there := net.Pipe()
 			open.Add(1)
-			dials.Add(1)
+			// Each pod answers at an instant of its own. net/http pools a connection before it hands over an answer without a body,
+			// and fails that request if podIdleMax others are pooled in between.
+			turn := dials.Add(1)
 			go func() {
 				defer open.Add(-1)
 				for in := bufio.NewReader(there); ; say(there, "HTTP/1.1 204 No Content\r\n\r\n") {
 					if _, err := http.ReadRequest(in); err != nil {
 						return
 					}
-					time.Sleep(time.Duration(takes.Load()))
+					time.Sleep(time.Duration(takes.Load() + turn))
 				}
 			}()
 			return here, nil
