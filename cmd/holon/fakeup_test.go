@@ -31,7 +31,7 @@ func fakeUp(args []string) int {
 	name := flags.String("name", "", "")
 	listen := flags.String("api-listen", "", "")
 	join := flags.String("join", "", "")
-	for _, ignored := range []string{"host-ip", "pod-subnet", "service-range", "service-listen", "runtime", "podman-url"} {
+	for _, ignored := range []string{"host-ip", "pod-subnet", "service-range", "service-listen", "service-path", "runtime", "podman-url"} {
 		flags.String(ignored, "", "")
 	}
 	flags.StringArray("listen", nil, "")

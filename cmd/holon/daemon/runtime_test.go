@@ -11,6 +11,7 @@ import (
 
 	"holon/cmd/holon/term"
 	"holon/node"
+	"holon/testnet/testenv"
 )
 
 // What the runtimes have in a data directory.
@@ -67,6 +68,9 @@ func TestTheRuntimeWithTheVolumesStays(t *testing.T) {
 			}}
 			d.identity = node.Identity{Name: "n1", Cluster: "c"}
 			err := d.chooseRuntime(t.Context())
+			if err != nil && c.want == "podman" && strings.Contains(err.Error(), "built without Podman") {
+				testenv.Need(t, testenv.That("the build tags that 'make test' sets", err))
+			}
 			if c.want == "" {
 				if !errors.As(err, new(term.PermanentError)) || !strings.Contains(err.Error(), c.says) {
 					t.Errorf("it says %v, want %q", err, c.says)

@@ -93,10 +93,11 @@ func sample(t testing.TB) string {
 		os.Chtimes(at("a"), time.Time{}, time.Unix(1e9, 123456789)), os.Chtimes(at("a.txt"), time.Time{}, time.Unix(0, 0)),
 	)
 	if os.Geteuid() == 0 {
+		testenv.Need(t, testenv.That("trusted attributes, which root in a container lacks", unix.Lsetxattr(at("dangling"), "trusted.link", []byte("l"), 0)))
 		netBindService := "\x01\x00\x00\x02\x00\x04\x00\x00" + strings.Repeat("\x00", 12)
 		must(t,
 			os.Chown(dir, 999, 998), os.Chown(at("a/b"), 70, 70), os.Lchown(at("dangling"), 5, 6), os.Chown(at("big"), 3_000_000, 33),
-			unix.Setxattr(at("big"), "security.capability", []byte(netBindService), 0), unix.Lsetxattr(at("dangling"), "trusted.link", []byte("l"), 0),
+			unix.Setxattr(at("big"), "security.capability", []byte(netBindService), 0),
 			unix.Setxattr(at("a"), "system.posix_acl_default", []byte(acl), 0), unix.Setxattr(at("zeros"), "system.posix_acl_access", []byte(acl), 0),
 			unix.Mknod(at("null"), unix.S_IFCHR|0o666, int(unix.Mkdev(1, 3))),
 		)
