@@ -13,18 +13,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Process is such a program. Whoever starts one must call Wait.
+// Process is a program running in a user namespace. The caller of Start must call Wait.
 type Process struct {
 	cmd    *exec.Cmd
 	stderr bytes.Buffer
 	reaper sync.WaitGroup
 }
 
-// Start runs a command, which gets files after its standard streams.
+// Start starts a command and passes it files as descriptors 3 and up.
 func Start(files []*os.File, command ...string) (*Process, error) {
 	p := &Process{cmd: exec.Command("unshare", append([]string{"--map-auto", "--map-root-user"}, command...)...)}
 	p.cmd.ExtraFiles, p.cmd.Stderr = files, &p.stderr
-	// Its own process group also keeps a Ctrl-C from it. That is for the parent, which may want to finish first.
+	// A separate process group lets us kill leftovers. It also means that Ctrl-C reaches only the parent, which may want to finish first.
 	p.cmd.SysProcAttr = &unix.SysProcAttr{Setpgid: true}
 	if err := p.cmd.Start(); err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func Run(command ...string) error {
 // Pid is the program's process ID.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }
 
-// Wait returns when the program has ended. If it has failed, the error is what it printed.
+// Wait waits for the program to exit. On failure it returns the program's stderr as the error, or the exit status if stderr is empty.
 func (p *Process) Wait() error {
 	p.reaper.Wait()
 	err := p.cmd.Wait()
@@ -55,8 +55,8 @@ func (p *Process) Wait() error {
 	return err
 }
 
-// killLeftovers kills the process group once the program has exited. Where the kernel refuses the namespace, unshare leaves a child
-// behind that keeps all files open, so whoever reads from one would wait for ever.
+// killLeftovers kills the process group once the program has exited. If the kernel refuses the namespace, unshare exits but leaves a
+// child running. That child holds our pipes and sockets open, so our reads would never see EOF.
 func (p *Process) killLeftovers() {
 	err := error(unix.EINTR)
 	for errors.Is(err, unix.EINTR) {

@@ -62,9 +62,7 @@ func TestAConflictIsToldAndSettled(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ours, theirs := one.records[key], other.records[key]
-	one.records[key] = crdt.Join(ours, theirs)
-	Edits{one}.Merged(key, ours, theirs, one.records[key])
+	one.merge(key, other.records[key])
 	if got := strings.Join(one.told, " "); got != "FieldConflict" {
 		t.Errorf("it tells %q", got)
 	}
