@@ -85,13 +85,13 @@ func (e ending) settle(other <-chan ending) {
 	case e.write != nil: // a pod that has heard enough may have answered before
 		_ = e.to.SetReadDeadline(time.Now().Add(lastWordsMax))
 		_ = e.from.SetWriteDeadline(time.Now().Add(lastWordsMax))
-		if back := <-other; back.read == nil && back.write == nil && closedFirst(e.write) {
+		if back := <-other; back.read == nil && back.write == nil && closedFirst(e.to, e.write) {
 			closeWrite(e.from)
 		}
 		passReset(e.to, e.from)
 	case wasReset(e.from): // a socket reports its reset once. If a write has got that, the read looks like an end
 		_ = e.to.SetReadDeadline(time.Now())
-		if back := <-other; back.write == nil || closedFirst(back.write) {
+		if back := <-other; closedFirst(e.from, back.write) {
 			closeWrite(e.to)
 		}
 		passReset(e.from, e.to)
@@ -114,9 +114,16 @@ func (e ending) settle(other <-chan ending) {
 	}
 }
 
-// closedFirst reports whether a write has failed because the other side had closed in good order, and not been reset.
-func closedFirst(err error) bool {
-	return !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.ETIMEDOUT) && !errors.Is(err, net.ErrClosed)
+// closedFirst reports whether the other side had closed in good order before the connection broke. c has been read to its end,
+// and write is the error of writing to it, if any.
+func closedFirst(c net.Conn, write error) bool {
+	// Splice drops an error that comes after it has moved some bytes. The next write then gets EPIPE, as if after a close.
+	if socket, plain := c.(*net.TCPConn); plain {
+		if fin, known := gotFIN(socket); known {
+			return fin
+		}
+	}
+	return !errors.Is(write, syscall.ECONNRESET) && !errors.Is(write, syscall.ETIMEDOUT) && !errors.Is(write, net.ErrClosed)
 }
 
 func closeWrite(c net.Conn) {

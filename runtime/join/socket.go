@@ -1,6 +1,7 @@
 package join
 
 import (
+	"encoding/binary"
 	"net"
 	"time"
 
@@ -51,6 +52,26 @@ func keepAlive(c net.Conn) {
 func wasReset(c net.Conn) bool {
 	info := infoOf(c)
 	return info != nil && info.State == unix.BPF_TCP_CLOSE
+}
+
+// gotFIN reports whether the other side has closed its half of a socket that has been read to its end.
+// TCP_INQ counts a FIN as one byte still to be read, also after a reset. Linux has it since 4.18.
+func gotFIN(socket *net.TCPConn) (fin, known bool) {
+	const countBytes = 4
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return false, false
+	}
+	_ = raw.Control(func(fd uintptr) {
+		if unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_INQ, 1) != nil {
+			return
+		}
+		control := make([]byte, unix.CmsgSpace(countBytes))
+		_, size, _, _, err := unix.Recvmsg(int(fd), make([]byte, 1), control, unix.MSG_PEEK|unix.MSG_DONTWAIT)
+		known = err == nil && size == len(control)
+		fin = known && binary.NativeEndian.Uint32(control[unix.CmsgLen(0):]) > 0
+	})
+	return fin, known
 }
 
 // unsent reports whether the other side has yet to acknowledge something.
