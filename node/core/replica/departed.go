@@ -43,7 +43,7 @@ func (d *departed) load(load Load) error {
 
 // depart remembers the objects that a purge takes out of a record.
 func (r *Replica) depart(before, after *crdt.Record) {
-	if before == after {
+	if before == after || before.Graves() == 0 {
 		return
 	}
 	for _, uid := range slices.SortedFunc(maps.Keys(before.Objects), crdt.UID.Compare) {

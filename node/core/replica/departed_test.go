@@ -52,3 +52,28 @@ func TestWhatComesBackIsDeletedAgain(t *testing.T) {
 		}
 	}
 }
+
+// Without that memory nothing proves the deletion, and the object's volume and dependents stay for ever.
+func TestATombstoneThatAPeerPurgedFirstIsRemembered(t *testing.T) {
+	disk := memory{}
+	r := disk.boot(t, 1)
+	key := state.MakeKey(state.ConfigMaps, "default", "c")
+	writeOne(t, r, "c", 1)
+	id := r.Record(key).Live().UID
+	if _, err := r.Write(1, key, func(rec *crdt.Record, w crdt.Write) (*crdt.Record, error) { return rec.Delete(id, w) }); err != nil {
+		t.Fatal(err)
+	}
+	peer := crdt.ReplicaID{9}
+	at := crdt.Write{Dot: crdt.Dot{Replica: peer, Counter: 1}, Stamp: crdt.Stamp{Time: 9, Replica: peer}}
+	theirs, err := r.Record(key).Without([]crdt.UID{id}).Set(crdt.UID{7}, at, map[string][]byte{"/data/a": []byte(`"b"`)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := r.join(packedRecord{Key: key, Record: theirs.Encode()}); err != nil || r.Record(key).Buried(id) {
+		t.Fatalf("the peer's record did not take the tombstone away: %v", err)
+	}
+	disk.keep(r.end())
+	if now, booted := r.Purged(id), disk.boot(t, 2).Purged(id); !now || !booted {
+		t.Errorf("the deletion is remembered: %v, and after a boot: %v", now, booted)
+	}
+}

@@ -70,7 +70,6 @@ func (r *Replica) purge(key state.Key) {
 		return
 	}
 	r.count.Purged += rec.Graves() - left.Graves()
-	r.depart(rec, left)
 	r.commit(key, left)
 }
 

@@ -219,6 +219,7 @@ func (s *store) drop(key state.Key) {
 func (r *Replica) commit(key state.Key, rec *crdt.Record) {
 	before, whole := r.store.record(key), rec
 	rec = rec.Purge(r.purgeable)
+	r.depart(before, whole) // a peer that has purged a tombstone first takes it away with its record
 	r.depart(whole, rec)
 	r.count.Purged += len(whole.Objects) - len(rec.Objects)
 	r.store.scratch = rec.AppendTo(r.store.scratch[:0])
