@@ -47,9 +47,9 @@ func (st *Storage) PairingEnds(m Mounts) (until step.Instant) {
 		switch {
 		case claim == nil || claim.Node != "" || claim.Remote != "" || m.Has[use.Volume] != "":
 		case st.pairs.Volume[use.Claim] != nil:
-			until = max(until, st.since[use.Claim]+pairedFor)
+			until = max(until, st.agreedAt(use.Claim, pairedFor))
 		case claim.MayWait():
-			until = max(until, st.since[use.Claim]+unpairedFor)
+			until = max(until, st.agreedAt(use.Claim, unpairedFor))
 		}
 	}
 	return until

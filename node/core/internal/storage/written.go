@@ -19,7 +19,19 @@ import (
 const (
 	pairedFor   = time.Second
 	unpairedFor = 3 * time.Second
+	// gapPatience bounds the wait for a write that is known to be missing, since its node may have died with it.
+	gapPatience = 10 * time.Second
 )
+
+// agreedAt is when the other nodes can be expected to pair a claim as this one does. A write that has not arrived here
+// may be a volume or a claim that changes the pairs, so while one is missing it is the time to look again.
+func (st *Storage) agreedAt(claim state.Key, wait time.Duration) step.Instant {
+	since := st.since[claim]
+	if st.env.Now >= since+wait && st.env.Records.Overtaken() {
+		return min(st.env.Now+pairedFor, since+gapPatience)
+	}
+	return since + wait
+}
 
 // Volume finds a PersistentVolume that a user wrote, and the claim that has it. Either may be nil.
 func (st *Storage) Volume(key state.Key) (*state.Volume, *state.Claim) {
