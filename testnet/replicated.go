@@ -42,9 +42,13 @@ func (rp *replicated) setUp() {
 	for i := range rp.claims {
 		rp.putClaim(first, simClaim(i), "16Mi", policy)
 	}
-	rp.putDatabase(first, []state.Key{database, state.MakeKey(state.Deployments, "default", "db")}[rp.rng.IntN(2)], rp.claims)
-	// A power cut in the first moment would take back the claims, which nobody has acknowledged yet.
+	key := []state.Key{database, state.MakeKey(state.Deployments, "default", "db")}[rp.rng.IntN(2)]
+	rp.putDatabase(first, key, rp.claims)
+	// A crash in the first moment would take back what nobody has acknowledged yet.
 	rp.w.Run(max(time.Duration(rp.rng.Int64N(int64(3*time.Second))), 100*time.Millisecond))
+	for limit := rp.w.now + time.Second; first.seen[key] == nil && rp.w.now < limit; {
+		rp.w.Run(rp.w.cfg.SyncMax)
+	}
 }
 
 func (rp *replicated) calm() {

@@ -117,6 +117,7 @@ func (rt *returns) watchParting(n *Node, boot int) {
 			w.after(300*time.Millisecond, func() {
 				w.did("the former %s ends", n.name)
 				n.up, n.parted = false, true
+				w.lan.powerOff(n) // a daemon that has left ends its network process
 				n.boot++
 				for _, other := range w.machines() {
 					if other != n {
