@@ -175,6 +175,9 @@ func (au *auditor) order(n *Node, o core.Order) {
 	n.stopped[o.Run] = true
 	spec := n.specs[o.Run]
 	s, ok := n.slotOf(&spec)
+	if ok && w.jobs.forgotEnd(n, &s, o.Run) {
+		return
+	}
 	if !ok || n.leaving || w.guards.lapsed(n, &spec) || hasReplicated(&spec) { // which stops with its volume
 		return
 	}

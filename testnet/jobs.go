@@ -2,6 +2,7 @@ package testnet
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"holon/crdt/state"
@@ -73,4 +74,14 @@ func (jb *jobs) count(j *state.Job) {
 	case state.JobFailed:
 		jb.w.Counts.JobsFailed++
 	}
+}
+
+// forgotEnd reports whether a pod has ended whose Job was compacted. The manual asks for that to be done while all nodes
+// are connected: otherwise the Job forgets the ends on the other side, and takes its slots in turn again.
+func (*jobs) forgotEnd(n *Node, s *state.Slot, run runtime.RunID) bool {
+	job, _ := n.workload(s.Owner)
+	return job != nil && job.Job != nil && job.ObjectUID != job.UID && job.Job.Ended(state.RunID(run)) == nil &&
+		slices.ContainsFunc(n.host.Statuses(n.w.now), func(p runtime.Status) bool {
+			return p.ID == run && len(p.Containers) > 0 && p.Containers[0].State == runtime.Exited && !alive(&p)
+		})
 }
