@@ -2,6 +2,7 @@ package testnet
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -102,7 +103,7 @@ func (ad *hostAddresses) auditAnew(n *Node, f core.Fact, orders []core.Order) {
 		}
 		for id, since := range n.place.anew {
 			other := n.specs[id]
-			if id != o.Run && sameWorkload(other.Slot, spec.Slot) && ad.onItsWay(n, &other, pods, since) {
+			if id != o.Run && sameWorkload(n.presentSlot(id), n.presentSlot(o.Run)) && ad.onItsWay(n, &other, pods, since) {
 				w.violate("anytime: %s makes %s anew, and %s of the same workload does not run again yet", n.name, f.About, other.Name)
 			}
 		}
@@ -124,6 +125,24 @@ func (ad *hostAddresses) onItsWay(n *Node, spec *runtime.Spec, pods []runtime.St
 		n.place.anew[spec.ID] = arrived
 	}
 	return wanted && here && n.runs(&s, spec.ID) && n.place.anew[spec.ID] != arrived && ad.w.now-since < 40*time.Second
+}
+
+// presentSlot is the slot that has a run by what this node knows. A pod that was released or adopted still names its first one.
+func (n *Node) presentSlot(run runtime.RunID) string {
+	var heir *state.Slot
+	for _, key := range slices.Sorted(maps.Keys(n.newest)) {
+		if key.Resource() != state.Slots {
+			continue
+		}
+		s, ok, _ := state.DecodeSlot(key, n.newest[key])
+		if ok && s.Taken.Run == state.RunID(run) && (heir == nil || s.Taken.Hops >= heir.Taken.Hops) {
+			heir = &s
+		}
+	}
+	if heir == nil {
+		return n.specs[run].Slot
+	}
+	return heir.ID.String()
 }
 
 func sameWorkload(a, b string) bool {
