@@ -1,6 +1,9 @@
 package runtime
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // A Freezer is a Runtime that can suspend all processes of a pod, so that its volumes can be read at one point in time.
 // A pod stays frozen when the daemon exits. Pods reports its containers as running, and StopPod and StopContainer thaw it.
@@ -15,4 +18,11 @@ type Freezer interface {
 
 	// Frozen lists the pods that are frozen in whole or in part, also by an earlier daemon.
 	Frozen(ctx context.Context) ([]RunID, error)
+}
+
+// A Thawer is a Freezer that can have pods thawed without the daemon.
+type Thawer interface {
+	// ThawLater starts a process that thaws some pods after a time, or as soon as this process has ended. Call it before Freeze,
+	// and dismiss after Thaw. It waits for the process of an earlier daemon, so that none can end the coming freeze early.
+	ThawLater(ctx context.Context, ids []RunID, after time.Duration) (dismiss func(), err error)
 }

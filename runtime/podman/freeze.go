@@ -8,12 +8,18 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
+	"github.com/containers/podman/v5/pkg/bindings"
 	"github.com/containers/podman/v5/pkg/bindings/containers"
 	"holon/runtime"
+	"holon/runtime/guard"
 )
 
-var _ runtime.Freezer = (*Runtime)(nil)
+var (
+	_ runtime.Freezer = (*Runtime)(nil)
+	_ runtime.Thawer  = (*Runtime)(nil)
+)
 
 // running returns the attempts that Podman has paused, or those that run and that it has not.
 // The infra container writes to no volume, and is left alone. v may be nil.
@@ -57,6 +63,32 @@ func (r *Runtime) Thaw(ctx context.Context, run runtime.RunID) error {
 		return err
 	}
 	return r.setPaused(ctx, v, false)
+}
+
+// ThawLater implements runtime.Thawer. It goes through Podman, whose database would otherwise go on calling the containers paused.
+// For a Podman on another host it does nothing.
+func (r *Runtime) ThawLater(ctx context.Context, runs []runtime.RunID, after time.Duration) (dismiss func(), err error) {
+	order := guard.Thaw{After: after}
+	err = r.look(ctx, "find Podman's socket", func(ctx context.Context) error {
+		conn, err := bindings.GetClient(ctx)
+		if err == nil && isLocal(ctx) {
+			order.Socket = conn.URI.Path
+		}
+		return err
+	})
+	if err != nil || order.Socket == "" || r.cfg.GuardProgram == nil {
+		return func() {}, err
+	}
+	for _, run := range runs {
+		v, err := r.view(ctx, run)
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range slices.Concat(v.running(false), v.running(true)) {
+			order.Posts = append(order.Posts, "/v4.0.0/libpod/containers/"+a.ID+"/unpause")
+		}
+	}
+	return order.Start(ctx, []string{r.cfg.GuardProgram.Path(), guard.ThawVerb}, GuardDir(r.cfg.Dir))
 }
 
 // Frozen implements runtime.Freezer.

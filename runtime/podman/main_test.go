@@ -33,6 +33,9 @@ const (
 var testService *Service
 
 func TestMain(m *testing.M) {
+	if len(os.Args) == 2 && os.Args[1] == guard.ThawVerb {
+		os.Exit(guard.RunThaw())
+	}
 	if guard.IsInit(os.Args) {
 		os.Exit(guard.Init(os.Args))
 	}

@@ -12,10 +12,14 @@ import (
 	"time"
 
 	"holon/runtime"
+	"holon/runtime/guard"
 	"holon/runtime/process/proc"
 )
 
-var _ runtime.Freezer = (*Runtime)(nil)
+var (
+	_ runtime.Freezer = (*Runtime)(nil)
+	_ runtime.Thawer  = (*Runtime)(nil)
+)
 
 const (
 	// freezeTimeout bounds the wait for processes that are in a system call which cannot be interrupted.
@@ -152,6 +156,17 @@ func (r *Runtime) Thaw(_ context.Context, id runtime.RunID) error {
 		return &runtime.Error{Kind: runtime.Failed, Op: "thaw pod " + string(id), Err: err}
 	}
 	return nil
+}
+
+// ThawLater implements runtime.Thawer.
+func (r *Runtime) ThawLater(ctx context.Context, ids []runtime.RunID, after time.Duration) (dismiss func(), err error) {
+	order := guard.Thaw{After: after, Files: map[string]string{}}
+	for _, id := range ids {
+		for _, f := range r.cgroups.freezables(string(id), anyAttempt) {
+			order.Files[filepath.Join(f.dir, f.control)] = f.off
+		}
+	}
+	return order.Start(ctx, r.program.command(guard.ThawVerb), r.program.dir)
 }
 
 // thawToStop lets the programs of a pod get their signals. If that fails, the stop says what is wrong.

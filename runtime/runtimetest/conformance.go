@@ -38,6 +38,7 @@ type subtest struct {
 var freezerCases = []subtest{
 	{"FreezeOutlivesDaemon", false, testFreezeOutlivesDaemon},
 	{"FreezeEndsWithStop", false, testStopThaws},
+	{"ThawLater", false, testThawLater},
 	{"FreezeStopsAllProcesses", true, testFreezeStopsWriters},
 }
 

@@ -127,3 +127,27 @@ func testFreezeStopsWriters(h *harness) {
 	awaitTicks(spec.ID, "one")
 	awaitTicks(spec.ID, "other")
 }
+
+// testThawLater: a pod thaws although the daemon does nothing, and the runtime goes on with it.
+func testThawLater(h *harness) {
+	thawer, ok := h.rt.(runtime.Thawer)
+	if !ok {
+		h.t.Skipf("%T is not a runtime.Thawer, which is optional", h.rt)
+	}
+	spec := h.pod(h.container("main", forever))
+	h.ensure(spec)
+	h.awaitState(spec.ID, "main", 0, runtime.Running)
+	if !h.freeze(spec.ID) {
+		return
+	}
+	dismiss, err := thawer.ThawLater(h.ctx, []runtime.RunID{spec.ID}, 0)
+	if err != nil {
+		h.t.Fatalf("ThawLater: %v", err)
+	}
+	defer dismiss()
+	h.eventually("the pod thaws", func() bool {
+		ids, err := h.freezer().Frozen(h.ctx)
+		return err == nil && !slices.Contains(ids, spec.ID)
+	}, func() string { return "it is frozen" })
+	h.awaitState(spec.ID, "main", 0, runtime.Running)
+}

@@ -15,6 +15,8 @@ import (
 
 const (
 	thawTimeout = 30 * time.Second
+	// backstopLag is how long after the limit the pods are thawed without this daemon, if that is there but does not get to it.
+	backstopLag = 10 * time.Second
 	hookTimeout = time.Hour
 	saidMax     = 512 // bytes of a hook's standard error that a failure quotes
 )
@@ -31,6 +33,14 @@ func whileFrozen(ctx context.Context, rt runtime.Runtime, pods []runtime.RunID, 
 	if !ok {
 		return 0, errCannotFreeze
 	}
+	unguarded := time.Now().Add(limit + backstopLag)
+	if backstop, ok := rt.(runtime.Thawer); ok {
+		dismiss, err := backstop.ThawLater(ctx, pods, limit+backstopLag)
+		if err != nil {
+			return 0, fmt.Errorf("its pods were not frozen, since nothing would thaw them if holon were killed: %w", err)
+		}
+		defer dismiss()
+	}
 	began := time.Now()
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errTooSlow)
 	defer cancel()
@@ -45,6 +55,8 @@ func whileFrozen(ctx context.Context, rt runtime.Runtime, pods []runtime.RunID, 
 	}
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
+	} else if err == nil && time.Now().After(unguarded) { // this process was stopped, and its timer has yet to fire
+		err = errTooSlow
 	}
 	frozen, stuck := end()
 	if stuck != nil && !errors.Is(err, errCannotFreeze) {

@@ -3,6 +3,8 @@ package shim
 import (
 	"fmt"
 	"os"
+
+	"holon/runtime/guard"
 )
 
 // File descriptors that the daemon hands to a shim.
@@ -24,12 +26,15 @@ type Answer struct {
 //	run DIR                 supervise the attempt in DIR
 //	exec DIR -- COMMAND...  become a command in its running container
 //	backstop DIR            kill that container when its lease or its shim ends
+//	thaw-later              thaw pods if the daemon does not; see guard.Thaw
 //	check                   do nothing, to show that the program can run here
 func Main(args []string) int {
 	dropOOMShield(oomScoreFile)
 	switch {
 	case len(args) == 1 && args[0] == "check":
 		return 0
+	case len(args) == 1 && args[0] == guard.ThawVerb:
+		return guard.RunThaw()
 	case len(args) == 2 && args[0] == "run":
 		return run(args[1])
 	case len(args) == 2 && args[0] == "backstop":
