@@ -266,7 +266,9 @@ func (a *archive) audit(n *Node, ready *core.Ready) {
 		case core.ForgetBackups:
 			a.auditForget(n, o)
 		case core.CloseBackup:
-			s.claim = nil
+			if o.Claim != nil { // the objects may be saved beside a backup that waits for its pods
+				s.claim = nil
+			}
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 
 	"holon/crdt/state"
 	"holon/node/core"
@@ -28,13 +29,16 @@ type SaverConfig struct {
 // A Saver takes orders once it runs.
 type Saver struct {
 	cfg   SaverConfig
-	queue chan queued
+	queue chan core.BackupOrder
 	meter meter
+}
 
-	// Of the backup that the last order was for. Only Order uses them.
-	job    uint64
-	ctx    context.Context
+// A job is a backup that has not been closed.
+type job struct {
+	open   *session
+	ctx    context.Context // ends when it is closed
 	cancel context.CancelFunc
+	idle   chan struct{} // closed when its last order is done; nil: it has had none
 }
 
 type queued struct {
@@ -42,45 +46,72 @@ type queued struct {
 	ctx context.Context // ends when its backup is closed
 }
 
-// queueMax is the most that the core can have ordered and not heard of: the close of one backup, and a step and the close of the next.
-const queueMax = 3
+// queueMax only has to last until Run begins, which takes each order at once.
+const queueMax = 16
 
 // NewSaver returns a Saver.
-func NewSaver(cfg SaverConfig) *Saver { return &Saver{cfg: cfg, queue: make(chan queued, queueMax)} }
+func NewSaver(cfg SaverConfig) *Saver {
+	return &Saver{cfg: cfg, queue: make(chan core.BackupOrder, queueMax)}
+}
 
-// Order queues an order for Run. It must not be called concurrently.
+// Order queues an order for Run.
 func (s *Saver) Order(ctx context.Context, o core.BackupOrder) {
-	if o.Job != s.job {
-		s.job = o.Job
-		s.ctx, s.cancel = context.WithCancel(ctx)
-	}
-	if o.Kind == core.CloseBackup {
-		s.cancel()
-	}
 	select {
-	case s.queue <- queued{o, s.ctx}:
+	case s.queue <- o:
 	case <-ctx.Done():
 	}
 }
 
-// Run carries out the orders in turn. When it returns, no pod is left frozen by it.
+// Run carries out the orders of each backup in turn, and those of different ones side by side. The core bounds their number.
+// When it returns, no pod is left frozen by it.
 func (s *Saver) Run(ctx context.Context) {
-	open := &session{cfg: &s.cfg, meter: &s.meter}
-	defer open.close()
+	var steps sync.WaitGroup
+	var lastClose chan struct{} // a new backup waits for it, since that may still hold a lock in the same repository
+	jobs := map[uint64]*job{}
 	for {
+		var o core.BackupOrder
 		select {
 		case <-ctx.Done():
+			steps.Wait()
+			for _, j := range jobs {
+				j.open.close()
+			}
 			return
-		case q := <-s.queue:
-			if q.Kind == core.CloseBackup {
-				open.close()
-				continue
-			}
-			answer := s.perform(ctx, q, open)
-			if ctx.Err() == nil {
-				s.cfg.Tell(ctx, core.BackupStepped{Order: q.BackupOrder, BackupAnswer: answer})
-			}
+		case o = <-s.queue:
 		}
+		if o.Kind == core.ThawPods || o.Kind == core.HooksAfter { // these also come after the close, and need nothing that is open
+			steps.Go(func() { s.answer(ctx, queued{o, ctx}, nil) })
+			continue
+		}
+		j := jobs[o.Job]
+		if j == nil {
+			j = &job{open: &session{cfg: &s.cfg, meter: &s.meter}, idle: lastClose}
+			j.ctx, j.cancel = context.WithCancel(ctx)
+			jobs[o.Job] = j
+		}
+		before, done := j.idle, make(chan struct{})
+		if j.idle = done; o.Kind == core.CloseBackup {
+			j.cancel()
+			delete(jobs, o.Job)
+			lastClose = done
+		}
+		steps.Go(func() {
+			defer close(done)
+			if before != nil {
+				<-before
+			}
+			if o.Kind == core.CloseBackup {
+				j.open.close()
+			} else {
+				s.answer(ctx, queued{o, j.ctx}, j.open)
+			}
+		})
+	}
+}
+
+func (s *Saver) answer(node context.Context, q queued, open *session) {
+	if a := s.perform(node, q, open); node.Err() == nil {
+		s.cfg.Tell(node, core.BackupStepped{Order: q.BackupOrder, BackupAnswer: a})
 	}
 }
 

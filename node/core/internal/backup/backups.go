@@ -2,12 +2,13 @@
 // backups stand.
 //
 // A claim is backed up by the node that has its data, and the cluster's objects by one node on each side of a
-// split. A node makes one backup at a time. Outcomes are written to hidden registers, from which every node
+// split. A node makes one backup at a time, unless that waits for its pods. Outcomes are written to hidden registers, from which every node
 // derives the same statuses.
 package backup
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"holon/crdt"
@@ -30,7 +31,7 @@ type Pods interface {
 	Unpause()
 }
 
-// Controller holds the BackupTargets and VolumeSnapshots of this view, and this node's backup.
+// Controller holds the BackupTargets and VolumeSnapshots of this view, and this node's backups.
 type Controller struct {
 	env     *step.Env
 	roster  *roster.Roster
@@ -53,9 +54,9 @@ type Controller struct {
 	clock   clockWatch
 	warned  map[subject]step.Instant // when each overdue backup was last in an Event
 	thawed  bool                     // what an earlier daemon left frozen has been seen to
-	leftOff state.Key                // the claim whose pods that daemon had disturbed when it ended
+	leftOff map[string]state.Key     // by their marks, the claims whose pods that daemon had disturbed when it ended
 
-	job   *job
+	jobs  []*job
 	count uint64 // of jobs since boot
 	out   []Order
 }
@@ -79,7 +80,7 @@ type claim struct {
 // A subject is what one repository holds: a claim, or without one the cluster's objects, at one target.
 type subject struct{ target, claim state.Key }
 
-// diskMark is in the store from before a backup disturbs pods until it has undone that. It holds the claim's key.
+// diskMark begins a key that is in the store from before a backup disturbs pods until it has undone that. It holds the claim's key.
 const diskMark = "m/backup"
 
 // New makes a controller without targets. moving reports whether a claim's data is being moved from here.
@@ -87,11 +88,11 @@ func New(env *step.Env, ro *roster.Roster, st *storage.Storage, pods Pods, movin
 	c := &Controller{
 		env: env, roster: ro, storage: st, pods: pods, moving: moving, board: board,
 		targets: map[state.Key]*target{}, snapshots: map[state.Key]*snapshot{}, requests: map[state.Key]bool{}, attempts: map[subject]*attempts{},
-		reread: map[state.Key]bool{}, reshow: map[state.Key]bool{},
+		reread: map[state.Key]bool{}, reshow: map[state.Key]bool{}, leftOff: map[string]state.Key{},
 	}
 	return c, load(diskMark, func(key string, value []byte) error {
-		if key == diskMark {
-			c.leftOff = state.Key(value)
+		if isMark(key) {
+			c.leftOff[key] = state.Key(value)
 		}
 		return nil
 	})
@@ -163,21 +164,23 @@ func (t *target) secret() state.Key {
 	return state.MakeKey(state.Secrets, t.Typed.Spec.SecretRef.Namespace, t.Typed.Spec.SecretRef.Name)
 }
 
-// Step advances the backup that is under way, begins the next one, and shows what has changed.
+// Step advances the backups that are under way, begins the next one, and shows what has changed.
 func (c *Controller) Step() {
 	if c.Follow(); c.env.Passive {
 		return
 	}
 	c.clock.watch(c.env)
 	c.recover()
-	c.advance()
+	for _, j := range slices.Clone(c.jobs) {
+		c.advance(j)
+	}
 	if c.Follow(); c.stale || c.lookAt != 0 && c.env.Now >= c.lookAt {
 		c.stale, c.lookAt = false, 0
 		c.readClaims()
 		c.beginNext()
 		c.show()
 	}
-	if c.lookAt != 0 {
+	if c.watchSlow(); c.lookAt != 0 {
 		c.env.Wake(c.lookAt)
 	}
 }

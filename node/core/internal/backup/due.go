@@ -83,7 +83,7 @@ func (t *task) requested() bool { return len(t.requests) > 0 || t.request != t.o
 
 // beginNext begins the backup that has waited longest, so that nobody's requests keep the others from their turn.
 func (c *Controller) beginNext() {
-	if c.job != nil || len(c.targets) == 0 {
+	if c.busy() || len(c.targets) == 0 {
 		return
 	}
 	if !c.able() {
@@ -94,7 +94,7 @@ func (c *Controller) beginNext() {
 	var since step.Instant
 	for _, t := range c.tasks() {
 		switch last := c.attemptsAt(t.subject()).last; {
-		case !t.due && !t.requested():
+		case !t.due && !t.requested(), c.queued(&t):
 		case last != 0 && c.env.Now < last+spacing:
 			c.lookIn(last + spacing - c.env.Now)
 		case next == nil || last < since:
@@ -144,7 +144,7 @@ func (c *Controller) tasks() (list []task) {
 		for _, key := range claims {
 			switch cl := c.claims[key]; {
 			case cl.Node != c.env.Node || c.storage.Lost(cl.Claim) || c.storage.Arrived(cl.Claim):
-			case c.moving(key):
+			case c.moving(key), c.unmounted(cl.Claim):
 				c.lookIn(pollEvery)
 			default:
 				t := task{target: target, claim: cl, requests: requests[subject{target.Key, key}]}

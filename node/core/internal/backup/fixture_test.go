@@ -73,14 +73,19 @@ func newNode(t *testing.T, members int) *node {
 
 // boot makes the controller from what has been persisted.
 func (n *node) boot() {
-	var mark []byte
+	marks := map[string][]byte{}
 	for _, kv := range n.Env.Out.Persist {
-		if kv.Key == diskMark {
-			mark = kv.Value
+		if delete(marks, kv.Key); isMark(kv.Key) && kv.Value != nil {
+			marks[kv.Key] = kv.Value
 		}
 	}
 	n.c, _ = New(n.Env, n.Roster, n.st, &n.pods, func(state.Key) bool { return n.moving }, n.show.Board(),
-		func(key string, f func(string, []byte) error) error { return f(key, mark) })
+		func(_ string, f func(string, []byte) error) error {
+			for key, mark := range marks {
+				_ = f(key, mark)
+			}
+			return nil
+		})
 	n.Readers[state.BackupTargets], n.Readers[state.VolumeSnapshots], n.Parts = n.c.ReadTarget, n.c.ReadSnapshot, []parttest.Part{n.st, n.c}
 	for _, key := range n.Env.Records.Keys() {
 		if r := key.Resource(); r == state.BackupTargets || r == state.VolumeSnapshots {

@@ -35,7 +35,7 @@ const (
 	forgetting
 )
 
-// A job is the backup under way. One without a target only undoes what an earlier daemon left.
+// A job is a backup under way. One without a target only undoes what an earlier daemon left.
 type job struct {
 	task
 	id      uint64
@@ -44,10 +44,12 @@ type job struct {
 	ordered OrderKind    // that is under way; 0: none
 	closed  bool
 	stuck   bool // a thaw has failed
+	pauses  bool // the runner leaves its pods alone
 
 	mode      valid.BackupMode
 	time      time.Time
-	disturbed bool          // diskMark is set, or was
+	disturbed bool          // its diskMark is set, or was
+	mark      string        // the key of that
 	owed      int           // the hooks after the backup that its pods had when it began to disturb them
 	paused    time.Duration // for how long they were frozen or stopped
 	known     []*snapshot   // those of the repository when it was listed
@@ -59,49 +61,33 @@ type job struct {
 
 func (c *Controller) newJob(t task, at phase) *job {
 	c.count++
-	c.job = &job{task: t, id: c.count, phase: at, since: c.env.Now}
-	return c.job
+	j := &job{task: t, id: c.count, phase: at, since: c.env.Now}
+	c.jobs = append(c.jobs, j)
+	return j
 }
 
 func (c *Controller) begin(t *task) {
-	switch j := c.newJob(*t, uploading); {
+	j := c.newJob(*t, uploading)
+	switch {
 	case t.claim == nil:
 		j.phase, j.time = committing, c.clock.now
 	case t.claim.policy.Mode == valid.BackupNone:
 		j.failure = fmt.Sprintf("the claim has the annotation %s: %s; remove that to back it up", valid.BackupModeAnnotation, valid.BackupNone)
 	}
-	if c.advance(); c.stale { // it has ended already
+	if c.advance(j); c.stale { // it has ended already
 		c.env.Wake(c.env.Now)
-	}
-}
-
-// recover thaws what an earlier daemon left frozen, and runs the hooks that it owed. The mark is not trusted to be
-// there, since the store may have been lost. Without it and without a target, pods that a person froze are left alone.
-func (c *Controller) recover() {
-	if c.thawed || c.leftOff == "" && len(c.targets) == 0 || c.env.Ablate == step.ThawRule {
-		return
-	}
-	c.thawed = true
-	j := c.newJob(task{}, thawing)
-	j.disturbed = c.leftOff != ""
-	if stored := c.storage.Locate(c.leftOff).Claim; stored != nil && stored.Node == c.env.Node {
-		j.claim = &claim{Claim: stored}
 	}
 }
 
 func (c *Controller) enter(j *job, p phase) { j.phase, j.since = p, c.env.Now }
 
-// advance gives the job its next order, as soon as it has none and need not wait.
-func (c *Controller) advance() {
-	j := c.job
-	if j == nil {
-		return
-	}
+// advance gives a job its next order, as soon as it has none and need not wait.
+func (c *Controller) advance(j *job) {
 	if j.target != nil && !j.interrupted && c.obstructed(j) {
 		j.interrupted = true
 		c.close(j)
 	}
-	for c.job == j && j.ordered == 0 {
+	for slices.Contains(c.jobs, j) && j.ordered == 0 {
 		before := j.phase
 		if c.act(j); j.phase == before {
 			return
@@ -119,7 +105,7 @@ func (c *Controller) obstructed(j *job) bool {
 	}
 	now := c.storage.Locate(j.claim.Key).Claim
 	switch {
-	case now == nil || now.UID != j.claim.UID || now.Binding != j.claim.Binding, c.moving(j.claim.Key), c.pods.Ending():
+	case now == nil || now.UID != j.claim.UID || now.Binding != j.claim.Binding, c.moving(j.claim.Key), c.pods.Ending(), c.unmounted(now):
 		return true
 	case !j.due && !slices.ContainsFunc(j.requests, c.stillThere):
 		return true
@@ -216,7 +202,8 @@ func (c *Controller) tellBefore(j *job) {
 		j.mode = cmp.Or(j.claim.policy.Mode, valid.BackupLive)
 	}
 	if j.disturbed = j.mode != valid.BackupLive || len(before)+len(after) > 0; j.disturbed {
-		c.env.Persist(diskMark, []byte(j.claim.Key))
+		j.mark = markOf(j.claim.Key)
+		c.env.Persist(j.mark, []byte(j.claim.Key))
 	}
 	switch j.time = c.clock.now; {
 	case len(before) > 0:
@@ -252,13 +239,24 @@ func (c *Controller) capture(j *job) {
 			freeze = append(freeze, w.Run)
 		}
 	}
+	if !c.mayFreeze(j) {
+		return
+	}
+	j.pauses = true
 	c.pods.Pause(j.claim.Claim)
 	c.order(j, Order{Kind: Capture, Freeze: freeze, Limit: j.claim.policy.FreezeLimit})
 }
 
 // release lets the pods go on.
 func (c *Controller) release(j *job) {
-	if c.pods.Unpause(); j.claim != nil {
+	if j.pauses {
+		j.pauses = false
+		c.pods.Unpause()
+	}
+	if len(c.jobs) > 1 { // one may be waiting for its turn to freeze
+		c.env.Wake(c.env.Now)
+	}
+	if j.claim != nil {
 		c.storage.Hold(j.claim.Key, storage.ForBackup, false)
 	}
 	c.enter(j, tellingAfter)
@@ -288,17 +286,18 @@ func (c *Controller) tellAfter(j *job) {
 // undone notes that the pods are owed nothing more.
 func (c *Controller) undone(j *job) {
 	if j.disturbed {
-		c.env.Persist(diskMark, nil)
+		c.env.Persist(j.mark, nil)
 	}
 	c.enter(j, committing)
 }
 
 // Answered takes the outcome of an order.
 func (c *Controller) Answered(o Order, a Answer) {
-	j := c.job
-	if j == nil || j.id != o.Job || j.ordered != o.Kind {
+	at := slices.IndexFunc(c.jobs, func(j *job) bool { return j.id == o.Job && j.ordered == o.Kind })
+	if at < 0 {
 		return
 	}
+	j := c.jobs[at]
 	c.clock.watch(c.env)
 	if j.ordered = 0; a.Failure != "" && slices.Contains([]OrderKind{Upload, RunBefore, Capture, Commit, SaveObjects}, o.Kind) {
 		j.failure, j.full = explain(j, a), a.Cause == TargetFull
@@ -383,5 +382,5 @@ func (c *Controller) close(j *job) {
 
 func (c *Controller) end(j *job) {
 	c.close(j)
-	c.job, c.stale = nil, true
+	c.jobs, c.stale = slices.DeleteFunc(c.jobs, func(other *job) bool { return other == j }), true
 }

@@ -28,7 +28,7 @@ func (c *Controller) record(j *job, made *state.Backup) {
 	}
 	if j.claim == nil {
 		c.announce(j, t.Key, "the cluster's objects", made)
-		c.written(t.Key, c.env.Set(t.Key, t.Object.UID, map[string][]byte{state.BackupRegister: state.EncodeRegister(overall)}))
+		c.written(j, t.Key, c.env.Set(t.Key, t.Object.UID, map[string][]byte{state.BackupRegister: state.EncodeRegister(overall)}))
 		return
 	}
 	c.announce(j, j.claim.Key, "the claim", made)
@@ -36,27 +36,27 @@ func (c *Controller) record(j *job, made *state.Backup) {
 	for _, s := range j.requests {
 		if c.stillThere(s) {
 			answered = true
-			c.recordIn(s, single)
+			c.recordIn(j, s, single)
 		}
 	}
 	if now := c.storage.Locate(j.claim.Key).Claim; now == nil || now.UID != j.claim.UID {
 		return
 	}
-	c.written(j.claim.Key, c.env.Set(j.claim.Key, j.claim.UID, map[string][]byte{state.ClaimBackupRegister(t.Name()): state.EncodeRegister(overall)}))
+	c.written(j, j.claim.Key, c.env.Set(j.claim.Key, j.claim.UID, map[string][]byte{state.ClaimBackupRegister(t.Name()): state.EncodeRegister(overall)}))
 	if made != nil && !answered {
 		c.createSnapshot(j, single)
 	}
 }
 
-func (c *Controller) recordIn(s *snapshot, o state.BackupOutcome) {
-	c.written(s.Key, c.env.Set(s.Key, s.Object.UID, map[string][]byte{state.BackupRegister: state.EncodeRegister(o)}))
+func (c *Controller) recordIn(j *job, s *snapshot, o state.BackupOutcome) {
+	c.written(j, s.Key, c.env.Set(s.Key, s.Object.UID, map[string][]byte{state.BackupRegister: state.EncodeRegister(o)}))
 }
 
 // written takes the result of a write. A backup whose outcome could not be stored would be due again at once.
-func (c *Controller) written(key state.Key, err error) {
+func (c *Controller) written(j *job, key state.Key, err error) {
 	if err != nil {
 		c.env.Warn(key, "BackupFailed", "cannot record what became of a backup: %v", err)
-		c.attempts[c.job.subject()] = &attempts{last: c.env.Now, retryAt: c.env.Now + retryMax}
+		c.attempts[j.subject()] = &attempts{last: c.env.Now, retryAt: c.env.Now + retryMax}
 	}
 }
 
@@ -88,5 +88,5 @@ func (c *Controller) createSnapshot(j *job, o state.BackupOutcome) {
 		registers[state.BackupRegister] = state.EncodeRegister(o)
 		err = c.env.Create(key, "volume snapshot", registers)
 	}
-	c.written(key, err)
+	c.written(j, key, err)
 }

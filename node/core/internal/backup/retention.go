@@ -55,10 +55,10 @@ func (c *Controller) retained(j *job, a Answer) {
 		missing := !listed[id] && slices.ContainsFunc(j.known, func(k *snapshot) bool { return k.Outcome.Good.ID == id })
 		switch {
 		case missing && !expires(s):
-			c.recordIn(s, state.BackupOutcome{Target: s.Outcome.Target, URL: s.Outcome.URL, Error: "its backup " + id + " is no longer at the target"})
+			c.recordIn(j, s, state.BackupOutcome{Target: s.Outcome.Target, URL: s.Outcome.URL, Error: "its backup " + id + " is no longer at the target"})
 		case !missing && pinned[id]:
 		case missing || slices.Contains(expired, id) || shown >= shownMax:
-			c.written(s.Key, gc.Delete(c.env, s.Key, state.Background))
+			c.written(j, s.Key, gc.Delete(c.env, s.Key, state.Background))
 		default:
 			shown++
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -176,6 +177,8 @@ func (c *Controller) awaited(s *snapshot) string {
 		return "its data is on an NFS server, which holon does not back up; do that on the server"
 	case cl.Node == "":
 		return "the claim has no data yet"
+	case cl.Replicated():
+		return cmp.Or(c.hindrance(cl), fmt.Sprintf("%s is making it, or another backup before it, or waits for its volume to be mounted", cl.Node))
 	default:
 		return cmp.Or(c.hindrance(cl), fmt.Sprintf("%s is making it, or another backup before it", cl.Node))
 	}
@@ -185,8 +188,9 @@ func (c *Controller) awaited(s *snapshot) string {
 // than the records say, and for a backup that is due and that nobody begins.
 func (c *Controller) Audit(say step.Say) {
 	for key := range c.storage.Claims() {
-		j := c.job
-		needed := j != nil && j.claim != nil && j.claim.Key == key && (j.phase == capturing || j.phase == thawing)
+		needed := slices.ContainsFunc(c.jobs, func(j *job) bool {
+			return j.claim != nil && j.claim.Key == key && (j.phase == capturing || j.phase == thawing)
+		})
 		if c.storage.HeldFor(key, storage.ForBackup) && !needed {
 			say("%s is held for a backup that does not need that", key)
 		}
@@ -211,7 +215,7 @@ func (c *Controller) Audit(say step.Say) {
 			say("%s is not shown as its backup stands", key)
 		}
 	}
-	if polls := c.lookAt != 0 && c.lookAt <= c.env.Now+pollEvery; c.job == nil && c.able() && !polls {
+	if polls := c.lookAt != 0 && c.lookAt <= c.env.Now+pollEvery; len(c.jobs) == 0 && c.able() && !polls {
 		for _, t := range c.tasks() {
 			if t.due || t.requested() {
 				say("the backup of %v is due, and nobody begins it", t.subject())
