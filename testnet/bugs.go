@@ -80,6 +80,8 @@ const (
 	AnyCopy      Bug = "any-copy"     // P4
 	NoSeal       Bug = "no-seal"      // P5
 	AnyTerm      Bug = "any-term"     // P6
+	BreakWaiver  Bug = "break-waiver" // P7: a copy takes over from a term that it has waived
+	HastyWaiver  Bug = "hasty-waiver" // P7: it waives while the voters may have let it take over
 	NoCopySync   Bug = "no-copy-sync"
 	NoMark       Bug = "no-mark"       // a copy catches up without saying so
 	MissWrites   Bug = "miss-writes"   // those during a comparison
@@ -97,6 +99,7 @@ func (b Bug) ablates() core.Rule {
 		AnyDisk: core.Rule(quorum.DiskRule), LateKill: core.Rule(quorum.MarginRule), NoCalm: core.Rule(quorum.CalmRule), StrictEpochs: core.Rule(quorum.LearnRule),
 		AnyEpoch: core.Rule(quorum.EpochRule), NoCarryWait: core.Rule(quorum.CarryRule), NoWriteBack: core.Rule(quorum.WriteBackRule),
 		DropFirst: core.DropRule, ListFirst: core.PinRule, AnyCopy: core.CurrentRule, AnyTerm: core.TermRule, KeepName: core.ForkRule, HastyDiscard: core.SpareRule,
+		BreakWaiver: core.WaiverRule, HastyWaiver: core.AttemptRule,
 		ForgetWaits:  core.WaitRule,
 		KeepGrant:    core.GrantRule,
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
@@ -121,7 +124,7 @@ func (b Bug) Rule() string {
 		LateKill: "runs twice", NoCalm: "runs twice", StrictEpochs: "stuck", NoJoint: "two holders", AnyDisk: "runs twice",
 		AnyEpoch: "two holders", NoCarryWait: "runs twice", NoWriteBack: "two holders",
 		NoCopyWait: "(D1)", DropFirst: "(D1)", ListFirst: "(D1)", AnyCopy: "(D1)", NoSeal: "(D5)", AnyTerm: "(D2)", NoCopySync: "(D1)",
-		NoMark: "(D3)", MissWrites: "(D1)", KeepName: "(D1)", HastyDiscard: "(D5)",
+		NoMark: "(D3)", MissWrites: "(D1)", KeepName: "(D1)", HastyDiscard: "(D5)", BreakWaiver: "(D1)", HastyWaiver: "(D1)",
 		DeafSync:     "differs between",
 		EvictEagerly: "MiB left", EvictAll: "after another pod", TakeBack: "that it has evicted",
 		TwoBearers: "was replaced", DropUnseen: "does not know what some",

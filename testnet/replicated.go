@@ -33,7 +33,8 @@ var replicatedFeature = feature{
 // replicated are the people who run that database.
 type replicated struct {
 	part
-	claims int // one or two
+	claims int                       // one or two
+	tie    func(spec map[string]any) // keeps the database off some nodes; nil: nothing does
 }
 
 func (rp *replicated) setUp() {
@@ -73,7 +74,8 @@ const databaseApp = "db"
 
 var database = state.MakeKey(state.StatefulSets, "default", "db")
 
-func simClaim(i int) state.Key { return state.MakeKey(state.Claims, "default", fmt.Sprint("data", i)) }
+func simClaim(i int) state.Key  { return state.MakeKey(state.Claims, "default", simClaimName(i)) }
+func simClaimName(i int) string { return fmt.Sprint("data", i) }
 
 func (rp *replicated) putClaim(n *Node, key state.Key, size string, policy map[string]any) {
 	n.put(key, map[string]any{"metadata": map[string]any{"annotations": policy}, "spec": map[string]any{
@@ -86,10 +88,12 @@ func (rp *replicated) putDatabase(n *Node, key state.Key, claims int) {
 	spec := claiming("")
 	var volumes []any
 	for i := range claims {
-		_, _, name := simClaim(i).Split()
+		name := simClaimName(i)
 		volumes = append(volumes, map[string]any{"name": name, "persistentVolumeClaim": map[string]any{"claimName": name}})
 	}
-	spec["volumes"] = volumes
+	if spec["volumes"] = volumes; rp.tie != nil {
+		rp.tie(spec)
+	}
 	n.put(key, map[string]any{"spec": map[string]any{"replicas": int64(1), "template": map[string]any{
 		"metadata": map[string]any{"labels": map[string]any{"app": databaseApp}}, "spec": spec,
 	}}})

@@ -363,11 +363,16 @@ func TestEachRuleOfReplicatedVolumesIsNeeded(t *testing.T) {
 			primary, spare, other := v.cast()
 			raid.play(v, primary, spare, other)
 			v.Run(40 * time.Second)
-			bad := v.Violations()
-			if caught := slices.ContainsFunc(bad, func(b string) bool { return strings.Contains(b, bug.Rule()) }); planted == NoBug && len(bad) > 0 || planted == bug && !caught {
-				t.Errorf("the raid for %s finds %q with the bug %q", bug, bad, planted)
-			}
+			v.caught(bug, planted)
 		}
+	}
+}
+
+// caught wants the raid for a bug to have broken its rule if it was planted, and else none.
+func (v vault) caught(bug, planted Bug) {
+	bad := v.Violations()
+	if caught := slices.ContainsFunc(bad, func(b string) bool { return strings.Contains(b, bug.Rule()) }); planted == NoBug && len(bad) > 0 || planted == bug && !caught {
+		v.t.Errorf("the raid for %s finds %q with the bug %q", bug, bad, planted)
 	}
 }
 

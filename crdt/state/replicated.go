@@ -160,6 +160,10 @@ type Image struct {
 
 	// Refused says that the voters do not let it take over, whatever the Custody says.
 	Refused bool `cbor:"12,keyasint,omitempty"`
+	// AsksWaivers says that a primary has stopped and cannot reach the voters. A copy answers with Waived, the term from which it
+	// has promised never to take over.
+	AsksWaivers bool   `cbor:"22,keyasint,omitempty"`
+	Waived      uint64 `cbor:"23,keyasint,omitempty"`
 
 	Primary bool `cbor:"8,keyasint,omitempty"` // the node takes itself for that, or is asking the voters for it
 	Mounted bool `cbor:"9,keyasint,omitempty"`

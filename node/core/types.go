@@ -240,4 +240,7 @@ const (
 	TermRule     = step.TermRule
 	ForkRule     = step.ForkRule
 	SpareRule    = step.SpareRule
+	WaiverRule   = step.WaiverRule
+	AttemptRule  = step.AttemptRule
+	HostRule     = step.HostRule
 )

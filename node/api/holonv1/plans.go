@@ -93,7 +93,7 @@ type Fate struct {
 	Why       string          `json:"why"`
 }
 
-// VolumeFate is what would become of a replicated volume. State is degraded, fails over, needs promotion, writes wait or lost.
+// VolumeFate is what would become of a replicated volume. State is degraded, fails over, needs promotion, stays, writes wait or lost.
 type VolumeFate struct {
 	Namespace string `json:"namespace"`
 	Claim     string `json:"claim"`

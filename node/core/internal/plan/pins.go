@@ -11,11 +11,12 @@ import (
 
 // Pin says where the claims of a slot tie it. A claim without data yet goes where another
 // slot is placed that uses it, since the two will need the same node.
-func (pl *Planner) Pin(w *state.Workload, id state.SlotID) scheduler.Pin { return pl.pin(w, id, nil) }
+func (pl *Planner) Pin(w *state.Workload, id state.SlotID) scheduler.Pin {
+	return pl.pin(w, id, w.Claims(w.Template, id.Index), nil)
+}
 
-// pin takes the volumes that would fail over for having done so.
-func (pl *Planner) pin(w *state.Workload, id state.SlotID, then map[state.Key]*VolumeFate) scheduler.Pin {
-	uses := w.Claims(w.Template, id.Index)
+// pin goes by some of the slot's claims, and takes the volumes that would fail over for having done so.
+func (pl *Planner) pin(w *state.Workload, id state.SlotID, uses []state.ClaimUse, then map[state.Key]*VolumeFate) scheduler.Pin {
 	pin := scheduler.Pin{Keeps: len(uses) > 0}
 	remote, many := 0, 0
 	home := pl.catalog.Slots(w.UID)[id.Index].Home.Node

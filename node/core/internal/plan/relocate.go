@@ -33,6 +33,35 @@ func (pl *Planner) Users(claim state.Key) (users []User) {
 	return users
 }
 
+// Group adds to some claims the other claims of their pods, and those of the other pods of these, and so
+// on. It returns those that are bound or are among the first, sorted, and all their slots.
+func (pl *Planner) Group(first []state.Key) (keys []state.Key, users []User) {
+	seen, counted := map[state.Key]bool{}, map[state.SlotID]bool{}
+	for next := slices.Clone(first); len(next) > 0; next = next[1:] {
+		key := next[0]
+		if seen[key] {
+			continue
+		}
+		seen[key] = true
+		if at := pl.storage.Locate(key); at.Node != "" || at.Volume != nil && !at.Volume.Remote() || slices.Contains(first, key) {
+			keys = append(keys, key)
+		}
+		if pl.storage.Locate(key).Volume.Remote() { // its other users need not follow
+			continue
+		}
+		for _, u := range pl.Users(key) {
+			if !counted[u.Slot.ID] {
+				counted[u.Slot.ID], users = true, append(users, u)
+				for _, use := range u.Workload.Claims(u.Workload.Template, u.Slot.ID.Index) {
+					next = append(next, use.Claim)
+				}
+			}
+		}
+	}
+	slices.Sort(keys)
+	return keys, users
+}
+
 // Borrower finds a workload that mounts the directory of a volume as a hostPath, as Compose does with a volume of
 // another project; empty if there is none.
 func (pl *Planner) Borrower(volume string) state.Key {
@@ -51,6 +80,7 @@ func (pl *Planner) Borrower(volume string) state.Key {
 // were there: the node that is wished for, or else the best. Otherwise it says why there is none.
 func (pl *Planner) Together(users []User, wish string) (node, why string) {
 	view := pl.CopyView()
+	release(view, users)
 	view.Refused = func(slot state.SlotID, node string) (string, bool) {
 		if node == pl.env.Node {
 			return "the data is leaving that node", true

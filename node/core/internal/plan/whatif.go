@@ -36,6 +36,7 @@ const (
 	VolumeGoesOn         = "degraded" // its primary would go on with fewer copies
 	VolumeFailsOver      = "fails over"
 	VolumeNeedsPromotion = "needs promotion"
+	VolumeStays          = "stays" // with its lost primary, since no other node can run its pods
 	VolumeHeld           = "writes wait"
 	VolumeLost           = "lost"
 )
@@ -87,7 +88,9 @@ func (pl *Planner) WhatIf(lose []string, volumes []VolumeFate) (*Fates, error) {
 	for i := range volumes {
 		then[volumes[i].Claim] = &volumes[i]
 	}
-	view.Pin = func(w *state.Workload, id state.SlotID) scheduler.Pin { return pl.pin(w, id, then) }
+	view.Pin = func(w *state.Workload, id state.SlotID) scheduler.Pin {
+		return pl.pin(w, id, w.Claims(w.Template, id.Index), then)
+	}
 	b := booking{view: view, of: map[crdt.UID]booked{}}
 	b.bookAll(pl.cluster)
 	voters := pl.cluster.Votes

@@ -53,6 +53,9 @@ const (
 	PinRule      Rule = "pin"      // P3
 	CurrentRule  Rule = "current"  // P4
 	TermRule     Rule = "term"     // P6
+	WaiverRule   Rule = "waiver"   // P7: a copy keeps its waiver
+	AttemptRule  Rule = "attempt"  // P7: and gives none while it asks the voters
+	HostRule     Rule = "host"     // a replicated volume moves to where its pods can run
 	ForkRule     Rule = "fork"     // a forced promotion begins another volume
 	SpareRule    Rule = "spare"    // an image that is no copy any more stays until its volume is healthy
 )

@@ -74,15 +74,16 @@ func (rl *Relocator) prepare(first []state.Key, wish string) (claims []*state.Cl
 	case wish != "" && !rl.roster.Live(wish):
 		return stays("%s is unreachable", wish)
 	}
-	keys, users := rl.group(first)
+	keys, users := rl.plan.Group(first)
 	for _, key := range keys {
 		switch at := rl.storage.Locate(key); {
+		case key != first[0] && at.Node != "" && at.Node == wish: // the others are joining it
+		case key != first[0] && at.Claim != nil && at.Claim.Replicated() && at.Node != rl.env.Node: // its own primary brings it along
 		case at.Volume != nil || at.Claim != nil && at.Claim.Written():
 			return stays("%s has a PersistentVolume that you defined, and holon does not move those", key)
 		case at.Node == "" && key != first[0]: // it is bound where its pod starts next
 		case at.Node == "":
 			return stays("%s has no data yet; it is created where its first pod starts", key)
-		case at.Node == wish && key != first[0]: // a replicated one has failed over without the others
 		case at.Node != rl.env.Node:
 			return stays("the data of %s is on %s, not on %s", key, at.Node, rl.env.Node)
 		case !slices.Contains(rl.storage.Local(), at.Claim.Volume):
@@ -103,6 +104,9 @@ func (rl *Relocator) prepare(first []state.Key, wish string) (claims []*state.Cl
 		}
 	}
 	to, why := rl.plan.Together(users, cmp.Or(wish, rl.nearest(claims, users)))
+	if wish != "" && rl.custody.Strands(claims, wish) { // more of its pods can run there than here, if not all
+		to = wish
+	}
 	if to == "" {
 		return stays("its pods cannot run on %s: %s", cmp.Or(wish, "any other node"), why)
 	}
@@ -124,33 +128,4 @@ func (rl *Relocator) nearest(claims []*state.Claim, users []plan.User) string {
 		}
 	}
 	return ""
-}
-
-// group adds to some claims the other claims of their pods, and those of the other pods of these, and so
-// on. It returns those that are bound or are among the first, sorted, and all their slots.
-func (rl *Relocator) group(first []state.Key) (keys []state.Key, users []plan.User) {
-	seen, counted := map[state.Key]bool{}, map[state.SlotID]bool{}
-	for next := slices.Clone(first); len(next) > 0; next = next[1:] {
-		key := next[0]
-		if seen[key] {
-			continue
-		}
-		seen[key] = true
-		if at := rl.storage.Locate(key); at.Node != "" || at.Volume != nil && !at.Volume.Remote() || slices.Contains(first, key) {
-			keys = append(keys, key)
-		}
-		if rl.storage.Locate(key).Volume.Remote() { // its other users need not follow
-			continue
-		}
-		for _, u := range rl.plan.Users(key) {
-			if !counted[u.Slot.ID] {
-				counted[u.Slot.ID], users = true, append(users, u)
-				for _, use := range u.Workload.Claims(u.Workload.Template, u.Slot.ID.Index) {
-					next = append(next, use.Claim)
-				}
-			}
-		}
-	}
-	slices.Sort(keys)
-	return keys, users
 }

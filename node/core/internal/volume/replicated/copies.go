@@ -21,7 +21,7 @@ const (
 )
 
 // chooseCopies says where a primary's copies are to be. One that is replaced stays until the others are in step.
-func (k *Keeper) chooseCopies(v *volume, claim *state.Claim) []string {
+func (k *Keeper) chooseCopies(v *volume, claim *state.Claim, g *group) []string {
 	l, want := &v.lead, claim.Policy().Copies-1
 	var kept, spare []string
 	away := map[string]step.Instant{}
@@ -38,25 +38,31 @@ func (k *Keeper) chooseCopies(v *volume, claim *state.Claim) []string {
 		}
 	}
 	l.away = away
-	group := k.group(claim)
-	rank := func(node string) int { return 2*step.Count(!v.inStep(node)) + step.Count(!shares(group, node)) }
-	slices.SortStableFunc(kept, func(a, b string) int { return rank(a) - rank(b) })
+	merits := k.merits(claim, g, kept)
+	slices.SortStableFunc(kept, func(a, b string) int {
+		return cmp.Or(step.Count(v.inStep(b))-step.Count(v.inStep(a)), merits[b].compare(merits[a]))
+	})
 	if len(kept) > want {
 		kept, spare = kept[:want:want], slices.Concat(kept[want:], spare)
 	}
 	if len(kept) < want && k.reached(l.searched+searchAgain) && k.informed() {
-		if node := k.bestNode(claim, group, slices.Concat(kept, spare), kept); node != "" {
+		if node, _ := k.bestNode(claim, g, slices.Concat(kept, spare), kept); node != "" {
 			kept = append(kept, node)
 			k.lookAgain()
 		} else {
 			l.searched = k.env.Now
 		}
 	}
-	if len(kept) == want && !slices.ContainsFunc(kept, func(node string) bool { return !v.inStep(node) }) {
+	complete := len(kept) == want && !slices.ContainsFunc(kept, func(node string) bool { return !v.inStep(node) })
+	if complete {
 		spare = nil
 	}
-	if l.heir != "" && !slices.Contains(kept, l.heir) {
-		kept, spare = append(kept, l.heir), without(spare, l.heir)
+	wish := k.betterPrimary(g)
+	if wish.node == "" && complete {
+		wish = k.betterCopy(claim, g, kept)
+	}
+	if extra := cmp.Or(l.heir, k.pursue(v, claim, wish)); extra != "" && !slices.Contains(kept, extra) {
+		kept, spare = append(kept, extra), without(spare, extra)
 	}
 	all := slices.Concat(kept, spare)
 	return slices.Sorted(slices.Values(all[:min(len(all), disk.PeersMax)]))
@@ -64,32 +70,54 @@ func (k *Keeper) chooseCopies(v *volume, claim *state.Claim) []string {
 
 func (v *volume) inStep(node string) bool { return v.copyOn(node).Phase == disk.Following }
 
-// shares reports whether a node has an image of another claim of the same pods.
-func shares(group []*state.Claim, node string) bool {
-	return slices.ContainsFunc(group, func(c *state.Claim) bool { return c.Replicated() && slices.Contains(c.Custody.Nodes(), node) })
+// merit is how good a node is for a copy. The earlier fields weigh more.
+type merit struct {
+	suits    bool // the pods are not barred from it
+	holdsAll bool // it has room for all their replicated volumes
+	runs     int  // how many of them could run there now
+	gathered bool // the copies of the group's anchor are there
+	apart    bool // its zone has no other image
 }
 
-// bestNode finds one for another copy; empty if none can take it. It prefers the nodes of the pods' other claims, then those on which
-// the pods could run, then other zones, then room.
-func (k *Keeper) bestNode(claim *state.Claim, group []*state.Claim, taken, kept []string) (best string) {
-	view, users := k.plan.View(), k.plan.Users(claim.Key)
-	if view == nil {
-		return ""
+func (m merit) compare(o merit) int {
+	list := func(m merit) []int {
+		return []int{step.Count(m.suits), step.Count(m.holdsAll), m.runs, step.Count(m.gathered), step.Count(m.apart)}
 	}
+	return slices.Compare(list(m), list(o))
+}
+
+// meritOf judges a node as the place of a copy beside some others.
+func (k *Keeper) meritOf(claim *state.Claim, g *group, node string, others []string) merit {
 	zone := func(node string) string { return k.catalog.Node(node).Labels[corev1.LabelTopologyZone] }
+	anchor := g.anchor()
+	return merit{
+		suits: !g.hosts[node].Barred, holdsAll: k.holdsAll(node, g), runs: g.hosts[node].Runs,
+		gathered: anchor.Key != claim.Key && slices.Contains(anchor.Custody.Nodes(), node),
+		apart:    zone(node) != zone(k.env.Node) && !slices.ContainsFunc(others, func(other string) bool { return zone(other) == zone(node) }),
+	}
+}
+
+func (k *Keeper) merits(claim *state.Claim, g *group, copies []string) map[string]merit {
+	merits := map[string]merit{}
+	for _, node := range copies {
+		merits[node] = k.meritOf(claim, g, node, without(copies, node))
+	}
+	return merits
+}
+
+// bestNode finds one for another copy; empty if none can take it. Among equals it prefers one that has images of the group, and then room.
+func (k *Keeper) bestNode(claim *state.Claim, g *group, taken, kept []string) (best string, its merit) {
 	var most []int64
-	for _, n := range view.Nodes {
-		if n.Name == k.env.Node || slices.Contains(taken, n.Name) || n.Health != scheduler.Serving || k.unable(n.Name, claim) != "" {
+	for _, node := range k.roster.Nodes() {
+		if node == k.env.Node || slices.Contains(taken, node) || k.catalog.Health(node) != scheduler.Serving || k.unable(node, claim) != "" {
 			continue
 		}
-		host, _ := k.plan.Together(users, n.Name)
-		apart := !slices.ContainsFunc(append(kept, k.env.Node), func(other string) bool { return zone(other) == zone(n.Name) })
-		score := []int64{int64(step.Count(shares(group, n.Name))), int64(step.Count(host != "")), int64(step.Count(apart)), k.statuses.Of(n.Name).Disks.Free}
-		if slices.Compare(score, most) > 0 {
-			best, most = n.Name, score
+		m, rest := k.meritOf(claim, g, node, kept), []int64{int64(g.images(node)), k.statuses.Of(node).Disks.Free}
+		if best == "" || cmp.Or(m.compare(its), slices.Compare(rest, most)) > 0 {
+			best, its, most = node, m, rest
 		}
 	}
-	return best
+	return best, its
 }
 
 // unable says why a node cannot have a copy of a claim's volume; empty if it can.

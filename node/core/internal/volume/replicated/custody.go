@@ -9,7 +9,7 @@
 //	P4  Only a copy in the register may promote itself, to the next term. That empties the list.
 //	P6  A change is refused if the register has a later term, and always writes, so that no earlier proposal can be chosen after it.
 //
-// P1 and P5 are in node/disk/mirror. No rule depends on a clock. A forced promotion breaks none of them: it renames an image,
+// P1 and P5 are in node/disk/mirror, and P7 in waiver.go. No rule depends on a clock. A forced promotion breaks none of them: it renames an image,
 // which makes it the first of another volume, and leaves all other images as they are.
 package replicated
 
@@ -49,6 +49,7 @@ type Keeper struct {
 	claims   []*state.Claim // see bound
 	volumes  map[string]*volume
 	serial   uint64 // of the last order or attempt
+	plans    uint64 // counts the changes after which the scheduler may answer otherwise
 
 	stale  bool // claims is
 	due    bool
@@ -60,18 +61,22 @@ type Keeper struct {
 
 // volume is one that this node has an image of, or is to have.
 type volume struct {
-	name  string
-	note  note
-	order disk.Order
-	state disk.State
-	// primary and waits are what the last look has found; see state.Image.
-	primary bool
-	waits   string
+	name string
+	note note
+	// waived is the term from which this node will not take over; 0: none.
+	waived uint64
+	order  disk.Order
+	state  disk.State
+	// These are what the last look has found; see state.Image.
+	primary     bool
+	asksWaivers bool
+	waits       string
 
 	asking  bool // the voters
 	retryAt step.Instant
 	lead    lead
 	watch   watch
+	survey  survey
 }
 
 // New reads the notes. seed is another one at every start.
@@ -80,7 +85,7 @@ func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, rn *run.Run
 		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, votes: c.Votes, storage: st, plan: pl, run: rn,
 		volumes: map[string]*volume{}, serial: seed, stale: true,
 	}
-	return k, k.load(load)
+	return k, cmp.Or(k.load(load), k.loadWaivers(load))
 }
 
 func (k *Keeper) volume(name string) *volume {
@@ -105,9 +110,10 @@ func (k *Keeper) Reported(r disk.Report) {
 
 // Follow reads the journal.
 func (k *Keeper) Follow() {
-	const concerns = step.StatusHeard | step.ReachChanged | step.MemberChanged | step.VotersChanged | step.PodsListed | step.ReportChanged | step.ContextGrew
+	const concerns = step.StatusHeard | step.ReachChanged | step.MemberChanged | step.VotersChanged | step.PodsListed | step.ReportChanged | step.ContextGrew | step.PlanMade
 	for ch := range k.env.Journal.Read(&k.changes) {
 		k.stale = k.stale || ch.Is(step.StorageChanged)
+		k.plans += uint64(step.Count(ch.Is(step.PlanMade | step.StorageChanged)))
 		k.due = k.due || k.stale || len(k.volumes) > 0 && ch.Is(concerns)
 	}
 }
@@ -156,7 +162,7 @@ func (k *Keeper) review() {
 		k.look(v)
 		mounted := v.state.Mount == disk.Mounted && (v.order.Mount || v.order.Volume == "")
 		images[name] = storage.Image{Usable: v.state.Usable(), Mounted: mounted, Waits: v.waits, Renamed: v.watch.forced}
-		if v.state.Volume == "" && v.note.isZero() && v.order.Role == disk.Idle && !v.asking && !v.watch.forced {
+		if v.state.Volume == "" && v.note.isZero() && v.waived == 0 && v.order.Role == disk.Idle && !v.asking && !v.watch.forced {
 			delete(k.volumes, name)
 		}
 	}
@@ -171,7 +177,7 @@ func (k *Keeper) review() {
 // look does what is due for one volume.
 func (k *Keeper) look(v *volume) {
 	claim := k.storage.ClaimOf(v.name)
-	switch v.primary, v.waits = false, ""; {
+	switch v.primary, v.asksWaivers, v.waits = false, false, ""; {
 	case claim == nil && !k.storage.Deleted(v.name):
 		k.awaitClaim(v)
 	case claim == nil || claim.Volume != v.name:

@@ -73,7 +73,10 @@ func (x *released) register(next *register) (r register) {
 func (x *released) primary(term, origin uint64) *Keeper {
 	pl := plan.New(x.Cluster, gc.New(x.Env, x.Roster, x.Catalog), x.st, plan.Config{})
 	rn := run.New(x.Cluster, x.st, pl, fences.New(x.Env, x.Roster, x.Cluster.Votes, nil), nil, run.Config{})
-	k, err := New(x.Cluster, x.st, pl, rn, 0, func(_ string, each func(string, []byte) error) error {
+	k, err := New(x.Cluster, x.st, pl, rn, 0, func(prefix string, each func(string, []byte) error) error {
+		if prefix != notePrefix {
+			return nil
+		}
 		return each(notePrefix+x.volume, state.EncodeRegister(note{Term: term, Pinned: []string{"n1"}, Origin: origin}))
 	})
 	if err != nil {

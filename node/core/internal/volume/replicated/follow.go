@@ -48,6 +48,7 @@ func (k *Keeper) follow(v *volume, claim *state.Claim) {
 			v.waits = fmt.Sprintf("its image on %s has failed (%s)", k.env.Node, s.Failed)
 		}
 	}
+	k.waive(v, claim)
 	since := k.orphanedSince(v, claim)
 	if since == 0 {
 		v.watch.asked, v.watch.refused = false, false
@@ -101,13 +102,15 @@ func (k *Keeper) unfit(claim *state.Claim) bool {
 
 // succeed takes over when it is this node's turn. The Custody may lag, so a copy that it does not call current asks the voters last.
 func (k *Keeper) succeed(v *volume, claim *state.Claim, since step.Instant) {
-	policy, group := claim.Policy(), k.group(claim)
+	policy := claim.Policy()
 	if policy.Failover == valid.FailoverManual || !k.reached(since) {
 		return
 	}
-	line := slices.DeleteFunc(k.current(claim), func(node string) bool { return !k.mayHost(node, claim, group) })
-	turn := slices.Index(line, k.env.Node)
+	g := k.recentGroup(v, claim)
+	s, group := k.succession(claim, g, nil), g.others(claim)
+	line, turn := s.line, slices.Index(s.line, k.env.Node)
 	switch {
+	case s.useless != "":
 	case turn >= 0 && k.reached(since+time.Duration(turn)*turnPause):
 		k.takeOver(v, claim)
 	case turn >= 0 || !k.reached(since+time.Duration(len(line))*turnPause):
@@ -124,25 +127,6 @@ func (k *Keeper) current(claim *state.Claim) []string {
 	return slices.DeleteFunc(slices.Sorted(slices.Values(claim.Custody.Current)), func(node string) bool {
 		image := k.imageOn(node, claim)
 		return image != nil && (image.Refused || !image.Usable)
-	})
-}
-
-// group lists the other claims of a claim's pods that tie them to a node.
-func (k *Keeper) group(claim *state.Claim) (others []*state.Claim) {
-	for _, u := range k.plan.Users(claim.Key) {
-		for _, use := range u.Workload.Claims(u.Workload.Template, u.Slot.ID.Index) {
-			if other := k.storage.Locate(use.Claim).Claim; other != nil && other.Key != claim.Key && other.Node != "" && !slices.Contains(others, other) {
-				others = append(others, other)
-			}
-		}
-	}
-	return others
-}
-
-// mayHost reports whether a node in reach could take over all claims of a pod. Half of them would be of no use there.
-func (k *Keeper) mayHost(node string, claim *state.Claim, group []*state.Claim) bool {
-	return k.roster.Live(node) && !slices.ContainsFunc(group, func(other *state.Claim) bool {
-		return other.Node != node && (other.Node != claim.Node || !slices.Contains(k.current(other), node))
 	})
 }
 
@@ -168,7 +152,7 @@ func (k *Keeper) newest(claim *state.Claim, group []*state.Claim) (node string) 
 // takeOver asks the voters for the next term (P4). An attempt is stored first, and repeated until they have answered it: if it was chosen,
 // nobody else can go on.
 func (k *Keeper) takeOver(v *volume, claim *state.Claim) {
-	if !k.mayAsk(v) {
+	if !k.mayAsk(v) || v.note.Attempt == 0 && k.hasWaived(v) {
 		return
 	}
 	seat, term := k.seat(v), v.state.Term
@@ -241,7 +225,7 @@ func (k *Keeper) Promote(key state.Key, force, dryRun bool) (*Promotion, error) 
 		return nil, fmt.Errorf("%w: %s is the primary, and works; 'holon volume move' takes the volume elsewhere without a loss", step.ErrStays, claim.Node)
 	}
 	p := &Promotion{Written: v.state.Written}
-	for _, other := range k.group(claim) {
+	for _, other := range k.members(claim).others(claim) {
 		if other.Node != me {
 			p.With = append(p.With, other.Key)
 		}

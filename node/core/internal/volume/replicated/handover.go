@@ -1,13 +1,10 @@
 package replicated
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"holon/crdt/state"
-	"holon/node/core/internal/step"
 	"holon/node/disk"
 )
 
@@ -64,42 +61,4 @@ func (k *Keeper) HandOver(claim *state.Claim, heir string) error {
 		k.lookAgain()
 	}
 	return err
-}
-
-// Stray is a claim that is to move to a node, because another claim of its pods is there.
-type Stray struct {
-	Claim state.Key
-	To    string
-}
-
-// apartFor is how long the claims of a pod are on different nodes before one moves. Those that fail over together do so within that.
-const apartFor = 10 * time.Second
-
-// rejoin notices that only some claims of a pod have failed over, as when one image fails. The one moves that the other's node has a
-// copy of, or else the later one.
-func (k *Keeper) rejoin(v *volume, claim *state.Claim) {
-	group := k.group(claim)
-	at := slices.IndexFunc(group, func(other *state.Claim) bool {
-		if other.Node == k.env.Node || !k.roster.Live(other.Node) {
-			return false
-		}
-		if !other.Replicated() {
-			return true
-		}
-		theirs := k.judge(other)
-		here := slices.ContainsFunc(theirs.Images, func(i Image) bool { return i.Node == k.env.Node && i.State.InStep() })
-		return theirs.Images[0].State == state.ReplicaPrimary && cmp.Or(step.Count(v.inStep(other.Node))-step.Count(here), cmp.Compare(claim.Key, other.Key)) > 0
-	})
-	if l := &v.lead; at < 0 || l.heir != "" {
-		l.apartSince = 0
-	} else if l.apartSince = cmp.Or(l.apartSince, k.env.Now); k.reached(l.apartSince + apartFor) {
-		l.apartSince, k.strays = 0, append(k.strays, Stray{claim.Key, group[at].Node})
-		k.lookAgain()
-	}
-}
-
-// TakeStrays returns those that were found since the last call.
-func (k *Keeper) TakeStrays() (strays []Stray) {
-	strays, k.strays = k.strays, nil
-	return strays
 }

@@ -36,7 +36,9 @@ type lead struct {
 	searched  step.Instant            // for further copies, in vain
 	told      map[string]bool         // the copies whose differences have been reported
 
-	apartSince step.Instant // another claim of its pods has been on another node
+	wish     wish         // a better place for it or for a copy
+	wishedAt step.Instant // since when
+	strayed  step.Instant // when it last asked to be moved there
 
 	heir      string // the target of a move
 	releasing bool   // its pods have stopped
@@ -72,11 +74,12 @@ func (k *Keeper) lead(v *volume, claim *state.Claim) {
 		k.order(v, disk.Order{})
 		return
 	}
-	policy, copies := claim.Policy(), k.chooseCopies(v, claim)
-	k.pin(v, claim.Key, copies, policy)
+	g := k.recentGroup(v, claim)
+	policy, copies := claim.Policy(), k.chooseCopies(v, claim, g)
+	// A copy that the pods cannot use would never take over, so writes need not wait for the voters to drop it.
+	k.pin(v, claim.Key, slices.DeleteFunc(slices.Clone(copies), g.bars), policy)
 	k.publish(v, claim, copies)
 	k.tellDifferences(v, claim.Key)
-	k.rejoin(v, claim)
 	if k.givesUp(v, policy) {
 		if v.order.Role == disk.Primary {
 			k.env.Warn(claim.Key, "VolumeStopped", "%s has stopped using its volume: %s", k.env.Node, v.waits)
@@ -105,7 +108,7 @@ func (k *Keeper) written(claim *state.Claim) bool {
 }
 
 // beginTerm replaces a term whose stream has ended, as at a reboot. The copies may be ahead of this image by writes that were never
-// acknowledged, so they leave the register first.
+// acknowledged, so they first leave the register, or waive the term.
 func (k *Keeper) beginTerm(v *volume, claim *state.Claim) bool {
 	switch {
 	case k.run.Ending():
@@ -114,12 +117,12 @@ func (k *Keeper) beginTerm(v *volume, claim *state.Claim) bool {
 		v.waits = k.env.Node + " has just started, and asks the others what has happened meanwhile"
 	case v.state.Mount != disk.Unmounted || k.written(claim):
 		v.waits = "its last mount has failed, and the pods that have it are being stopped"
-	case len(v.note.Pinned) > 0:
+	case len(v.note.Pinned) > 0 && !k.allWaived(v, claim):
 		k.agree(v, claim.Key, map[string]string{})
-		v.waits = k.consent(v)
+		v.waits, v.asksWaivers = k.consent(v), !k.votes.View().InReach
 	case !v.asking:
 		n := v.note
-		n.Term, n.Floor = v.state.Term+1, v.state.Term
+		n.Term, n.Floor, n.Pinned = v.state.Term+1, v.state.Term, nil
 		k.keep(v, n)
 		v.lead.agreed, v.lead.heldSince = nil, 0
 		return true
@@ -137,7 +140,8 @@ func (k *Keeper) consent(v *volume) string {
 }
 
 // givesUp reports whether writes have waited for so long that they are to fail, which ends the pods. A primary that is cut off
-// does that a little before a copy takes over, since its pods could still answer with old data.
+// does that a little before a copy takes over, since its pods could still answer with old data. One that reaches its copies does it
+// to begin a new term with their waivers.
 func (k *Keeper) givesUp(v *volume, policy valid.ReplicaPolicy) bool {
 	s, l := &v.state, &v.lead
 	stuck := slices.ContainsFunc(v.note.Pinned, func(node string) bool { return v.copyOn(node).Phase < disk.Connecting })
@@ -153,7 +157,7 @@ func (k *Keeper) givesUp(v *volume, policy valid.ReplicaPolicy) bool {
 		v.waits = fmt.Sprintf("%s asks for %d copies of each write, and fewer are in step", valid.MinCopiesAnnotation, policy.MinCopies)
 	}
 	l.heldSince = cmp.Or(l.heldSince, k.env.Now)
-	cutOff := stuck && !k.votes.View().InReach && policy.Failover != valid.FailoverManual && k.informed()
+	cutOff := stuck && !k.votes.View().InReach && (policy.Failover != valid.FailoverManual || k.pinnedInReach(v)) && k.informed()
 	return k.run.Ending() && k.reached(l.heldSince+endPatience) || cutOff && k.reached(l.heldSince+policy.Delay*4/5-mirror.Silence)
 }
 

@@ -38,8 +38,9 @@ func (k *Keeper) describe() state.Disks {
 		}
 		image := state.Image{
 			Volume: name, Term: s.Term, Usable: s.Usable(), Failed: s.Failed != "" || s.ID == "" && s.Problem != "", Problem: short(cmp.Or(s.Failed, s.Problem)),
-			Position: s.Position, Refused: v.watch.refused, Primary: v.primary || v.watch.forced || v.note.Attempt != 0, Mounted: s.Mount == disk.Mounted, Waits: short(v.waits),
+			Position: s.Position, Refused: v.watch.refused || k.hasWaived(v), Primary: v.primary || v.watch.forced || v.note.Attempt != 0, Mounted: s.Mount == disk.Mounted, Waits: short(v.waits),
 		}
+		image.AsksWaivers, image.Waived = v.asksWaivers, v.waived
 		if !s.Written.IsZero() {
 			image.Written = s.Written.Unix()
 		}
@@ -87,6 +88,8 @@ type Volume struct {
 	Health Health
 	// Why says what is missing, unless it is Healthy.
 	Why string
+	// Tied says that it waits for its primary because no other node could run its pods.
+	Tied bool
 	// Images has the primary first.
 	Images []Image
 }
@@ -121,7 +124,7 @@ func (k *Keeper) judge(claim *state.Claim) Volume {
 	}
 	switch {
 	case primary == nil:
-		v.Health, v.Why = k.judgeOrphan(claim, v.Images)
+		v.Health, v.Why = k.judgeOrphan(claim, &v)
 	case primary.Waits != "" || !primary.Mounted:
 		v.Health, v.Why = Waiting, cmp.Or(primary.Waits, "it is being mounted on "+claim.Node)
 	case inStep < v.Policy.Copies:
@@ -196,7 +199,7 @@ func (k *Keeper) shortage(claim *state.Claim, images []Image) string {
 }
 
 // judgeOrphan says how a volume stands whose primary is away, or says that it is none.
-func (k *Keeper) judgeOrphan(claim *state.Claim, images []Image) (Health, string) {
+func (k *Keeper) judgeOrphan(claim *state.Claim, v *Volume) (Health, string) {
 	gone := "its primary " + claim.Node + " is out of reach"
 	if own := k.imageOn(claim.Node, claim); own != nil && own.Waits != "" {
 		gone = own.Waits
@@ -205,18 +208,20 @@ func (k *Keeper) judgeOrphan(claim *state.Claim, images []Image) (Health, string
 	} else if k.roster.Live(claim.Node) {
 		gone = "its image on " + claim.Node + " is missing"
 	}
-	usable := slices.DeleteFunc(slices.Clone(images), func(i Image) bool { return i.State != state.ReplicaCurrent && i.State != state.ReplicaBehind })
+	usable := slices.DeleteFunc(slices.Clone(v.Images), func(i Image) bool { return i.State != state.ReplicaCurrent && i.State != state.ReplicaBehind })
 	if len(usable) == 0 {
 		return Waiting, gone + ", and no node in reach has a complete copy"
 	}
 	slices.SortStableFunc(usable, func(a, b Image) int { return step.Count(b.TakesOver) - step.Count(a.TakesOver) })
-	node, group := usable[0].Node, k.group(claim)
-	why := k.unsafe(claim, node)
+	s, why := k.succession(claim, k.group(claim), nil), k.unsafe(claim, usable[0].Node)
 	switch failover := claim.Policy().Failover; {
+	case s.useless != "":
+		v.Tied = true
+		return Waiting, gone + ", and " + s.useless
 	case failover == valid.FailoverManual:
 		why = fmt.Sprintf("%s is %s", valid.FailoverAnnotation, failover)
-	case why == "" && !slices.ContainsFunc(usable, func(i Image) bool { return i.TakesOver && k.mayHost(i.Node, claim, group) }):
-		why = "no node has current copies of all claims of its pods"
+	case why == "" && len(s.line) == 0:
+		why = groupBehind
 	case why == "", failover == valid.FailoverLossy && k.roster.Majority():
 		return Waiting, gone + "; a copy takes over"
 	}

@@ -10,6 +10,9 @@ func (k *Keeper) retire(v *volume) {
 	if v.note.Origin != 0 {
 		k.release(v)
 	}
+	if v.state.Volume == "" {
+		k.setWaived(v, 0)
+	}
 	k.keep(v, note{})
 	k.order(v, disk.Order{})
 }

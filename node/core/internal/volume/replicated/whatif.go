@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -15,8 +16,8 @@ func (k *Keeper) WhatIf(lose []string) (fates []plan.VolumeFate) {
 	l.quorum = l.voters > 0 && k.votes.QuorumWithout(lose...)
 	for _, claim := range k.bound() {
 		if slices.ContainsFunc(claim.Custody.Nodes(), l.takes) {
-			v, group := k.judge(claim), k.group(claim)
-			fates = append(fates, l.fate(&v, func(node string) bool { return k.mayHost(node, claim, group) }, func(node string) bool { return k.hasAll(node, group) }))
+			v, g := k.judge(claim), k.group(claim)
+			fates = append(fates, l.fate(&v, k.succession(claim, g, lose), func(node string) bool { return k.hasAll(node, g.others(claim)) }))
 		}
 	}
 	return fates
@@ -39,11 +40,10 @@ type loss struct {
 
 func (l *loss) takes(node string) bool { return slices.Contains(l.lose, node) }
 
-// fate follows the decisions of lead and succeed. current reports whether a node has current copies of the other claims of the
-// volume's pods, and usable whether it has any.
-func (l *loss) fate(v *Volume, current, usable func(node string) bool) plan.VolumeFate {
+// fate follows the decisions of lead and succeed. usable reports whether a node has images of the other claims of the volume's pods.
+func (l *loss) fate(v *Volume, s succession, usable func(node string) bool) plan.VolumeFate {
 	f := plan.VolumeFate{Claim: v.Claim, From: v.Images[0].Node}
-	var inStep, behind, line []string
+	var inStep, behind []string
 	pinnedGone := false
 	for _, image := range v.Images {
 		switch {
@@ -52,11 +52,10 @@ func (l *loss) fate(v *Volume, current, usable func(node string) bool) plan.Volu
 		case image.State == state.ReplicaBehind:
 			behind = append(behind, image.Node)
 		case image.State != state.ReplicaInconsistent && image.State != state.ReplicaFailed:
-			if inStep = append(inStep, image.Node); image.TakesOver && current(image.Node) {
-				line = append(line, image.Node)
-			}
+			inStep = append(inStep, image.Node)
 		}
 	}
+	line := slices.DeleteFunc(slices.Clone(s.line), func(node string) bool { return !slices.Contains(inStep, node) })
 	f.Left = slices.Concat(inStep, behind)
 	few := fmt.Sprintf("writes would wait, because %s asks for %d copies, until a node returns or another copy is built after %v",
 		valid.MinCopiesAnnotation, v.Policy.MinCopies, rebuildAfter)
@@ -72,9 +71,14 @@ func (l *loss) fate(v *Volume, current, usable func(node string) bool) plan.Volu
 		f.State, f.Why = plan.VolumeHeld, few
 	case f.Left[0] == f.From:
 		f.State, f.Why = plan.VolumeGoesOn, fmt.Sprintf("%s would go on with %d of %d copies", f.From, len(inStep), v.Policy.Copies)
+	case s.useless != "":
+		f.State, f.Why = plan.VolumeStays, "it would wait for "+f.From+", because "+s.useless
 	case v.Policy.Failover != valid.FailoverManual && len(line) > 0 && l.quorum:
-		f.State, f.To, f.After = plan.VolumeFailsOver, slices.Min(line), v.Policy.Delay
-		f.Why = fmt.Sprintf("%s would take over after %v, with every acknowledged write", f.To, f.After)
+		f.State, f.To, f.After = plan.VolumeFailsOver, cmp.Or(s.onward, line[0]), v.Policy.Delay
+		f.Why = fmt.Sprintf("%s would take over after %v, with every acknowledged write", line[0], f.After)
+		if f.To != line[0] {
+			f.Why += ", and then move it to " + f.To + " for its pods"
+		}
 	case v.Policy.Failover == valid.FailoverLossy && len(line) == 0 && l.majority && newest >= 0:
 		f.State, f.To, f.After = plan.VolumeFailsOver, f.Left[newest], v.Policy.Delay
 		f.Why = fmt.Sprintf("%s would take over after %v, and may lack the last writes", f.To, f.After)
@@ -97,7 +101,7 @@ func (l *loss) obstacle(v *Volume, line []string) string {
 	case !l.quorum:
 		return "the voters would have no majority"
 	case len(line) == 0 && slices.ContainsFunc(v.Images, func(i Image) bool { return i.TakesOver && !l.takes(i.Node) }):
-		return "no node has current copies of all claims of its pods"
+		return groupBehind
 	}
 	return "none is known to have every acknowledged write"
 }

@@ -2,6 +2,7 @@ package replicated
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,7 +39,7 @@ func TestWhatWouldBecomeOfAVolume(t *testing.T) {
 		"manual":            {three("n1"), pinned, "failover=manual", false, "needs promotion  [n2]: you would have to promote a copy: holon.dev/failover is manual"},
 		"async":             {three("n1"), async, "mode=async", false, "needs promotion  [n2]: you would have to promote a copy: none is known"},
 		"lossy":             {three("n1"), async, "failover=lossy", false, "fails over n2 [n2]: n2 would take over after 10s, and may lack"},
-		"a local claim too": {three("n1"), pinned, "failover=lossy", true, "needs promotion  [n2]: you would have to promote a copy: no node has current"},
+		"another claim too": {three("n1"), pinned, "failover=lossy", true, "needs promotion  [n2]: you would have to promote a copy: another claim of its pods"},
 		"a pair's primary":  {loss{lose: []string{"n1"}, voters: 1}, unpinned, "", false, "needs promotion  [n2]: you would have to promote a copy: it takes a third"},
 		"a pair's copy":     {loss{lose: []string{"n2"}, voters: 1}, unpinned, "", false, "degraded  [n1]"},
 	} {
@@ -47,8 +48,13 @@ func TestWhatWouldBecomeOfAVolume(t *testing.T) {
 			Policy: valid.ReplicaPolicyOf(map[string]string{valid.ParameterPrefix + key: value}),
 			Images: append([]Image{image("n1", state.ReplicaPrimary, false)}, c.copies...),
 		}
-		together := func(string) bool { return !c.apart }
-		f := c.fate(&v, together, together)
+		var s succession
+		for _, i := range slices.Backward(c.copies) {
+			if i.TakesOver && !c.apart {
+				s.line = append(s.line, i.Node)
+			}
+		}
+		f := c.fate(&v, s, func(string) bool { return !c.apart })
 		if got := fmt.Sprintf("%s %s %v: %s", f.State, f.To, f.Left, f.Why); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
