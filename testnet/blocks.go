@@ -28,6 +28,7 @@ type blockImage struct {
 	blocks   []uint64 // as they are read
 	unsynced []blockWrite
 	broken   time.Duration // since when writes and syncs fail; 0: they do not
+	passes   time.Duration // when that is over; 0: never
 	before   func()        // is called before each change
 }
 

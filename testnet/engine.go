@@ -125,6 +125,9 @@ func (e *engine) serve(volume string, s *attached) {
 	if s.mount == nodedisk.Unmounting && s.term == nil && !e.written(volume) {
 		s.mount = nodedisk.Unmounted
 	}
+	if image != nil && image.label.Failed != "" && o.Revive != nil && s.mount == nodedisk.Unmounted && image.passes != 0 && w.now >= image.passes {
+		e.revive(volume, s, image)
+	}
 	if image != nil && o.Role == nodedisk.Primary && s.term == nil && s.mount == nodedisk.Unmounted && o.Term > image.label.Term {
 		s.log = mirror.Log{Ring: make([]byte, ringBytes), Head: &cell{}, Tail: &cell{}, Flushed: &cell{}}
 		p, err := mirror.Promote(e.options(), image, s.log, o.Term, w.now)
@@ -138,6 +141,19 @@ func (e *engine) serve(volume string, s *attached) {
 	if s.term != nil {
 		e.lead(volume, s, image)
 	}
+}
+
+// revive loses what a power cut would, since the kernel may have dropped any write that was not synced.
+func (e *engine) revive(volume string, s *attached, image *blockImage) {
+	es := e.n.w.engines
+	e.n.w.did("the image of %s on %s is revived", volume, e.n.name)
+	s.in.hangUp()
+	s.place.Term.Store(0)
+	image.powerCut(es.rng)
+	if image.broken, image.passes, image.label.Failed = 0, 0, ""; s.order.Revive.Anew {
+		image.label.ID = e.newID()
+	}
+	es.chronicle(volume).judge(e.n, image)
 }
 
 func (s *attached) endTerm() {

@@ -176,7 +176,9 @@ func (rp *replicated) fault() {
 	case k < 37:
 		e.trap, e.spring = 1+rp.rng.IntN(12), func() { w.cutPower(n) }
 	case k < 38:
-		rp.breakImage(e)
+		if image := rp.breakImage(e); image != nil && rp.rng.IntN(3) > 0 {
+			image.passes = w.now + time.Duration(rp.rng.Int64N(int64(10*time.Second)))
+		}
 	case w.joinsKnown(n) && k < 39:
 		w.loseDisk(n)
 	case w.joinsKnown(n):
@@ -185,11 +187,13 @@ func (rp *replicated) fault() {
 	}
 }
 
-func (rp *replicated) breakImage(e *engine) {
+func (rp *replicated) breakImage(e *engine) (image *blockImage) {
 	if volumes := slices.Sorted(maps.Keys(e.images)); len(volumes) > 0 {
 		rp.w.did("the disk of %s fails under an image", e.n.name)
-		e.images[volumes[rp.rng.IntN(len(volumes))]].broken = rp.w.now
+		image = e.images[volumes[rp.rng.IntN(len(volumes))]]
+		image.broken, image.passes = rp.w.now, 0
 	}
+	return image
 }
 
 // judge does what `holon status` advises, and then wants each volume to have its copies and its pod (D7).

@@ -34,6 +34,8 @@ type Order struct {
 	Seat string `json:"seat"`
 	// Peers are the copies of a primary, or the nodes from which a copy takes a stream.
 	Peers []Peer `json:"peers,omitempty"`
+	// Revive lets an image that has failed be used again once its disk works.
+	Revive *Revival `json:"revive,omitempty"`
 
 	// The rest is for a primary. Each term has one stream, so the engine begins only one above that of the image.
 	Term      uint64 `json:"term,omitempty"`
@@ -41,6 +43,14 @@ type Order struct {
 	Async     bool   `json:"async,omitempty"`
 	MinCopies int    `json:"minCopies,omitempty"` // on how many disks a flush has to be, this one included
 	Scrub     string `json:"scrub,omitempty"`     // a new value has the copies compared now
+}
+
+// Revival says how a failed image comes back. It is then as after a power cut: it has what was synced, and no place in any stream.
+type Revival struct {
+	// Anew gives it another ID, so that it counts as current only after it has been compared with its primary.
+	Anew bool `json:"anew,omitempty"`
+	// Last says that no other image can stand in for it, so it comes back even if its disk cannot read all of it.
+	Last bool `json:"last,omitempty"`
 }
 
 // Peer is the engine of another node.
@@ -92,7 +102,22 @@ type State struct {
 	Deposed bool        `json:"deposed,omitempty"` // a copy has seen a later term
 	Held    bool        `json:"held,omitempty"`    // no flush could be acknowledged now
 	Copies  []CopyState `json:"copies,omitempty"`
+	Flaw    Flaw        `json:"flaw,omitzero"`
 }
+
+// Flaw is what is wrong with the file system of a volume, however well its copies are. It is zero if nothing is.
+type Flaw struct {
+	Kind string `json:"kind"`
+	Why  string `json:"why"`
+}
+
+// The kinds of Flaw, from the least to the worst.
+const (
+	NearlyFull = "NearlyFull"
+	Full       = "Full"
+	ReadOnly   = "ReadOnly"
+	Damaged    = "Damaged" // so that it is not mounted
+)
 
 // Label is stored with an image.
 type Label struct {
@@ -102,7 +127,8 @@ type Label struct {
 	Term uint64 `json:"term,omitempty"`
 	// Inconsistent says that the image is empty, or a mix of times. Nothing may mount it.
 	Inconsistent bool `json:"inconsistent,omitempty"`
-	// Failed is the error of a write or sync, or of a read that a copy can answer instead. The kernel may have dropped data, so that is final.
+	// Failed is the error of a write or sync, or of a read that a copy can answer instead. The kernel may have dropped data, so nothing
+	// uses the image until a Revival.
 	Failed string `json:"failed,omitempty"`
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,6 +28,9 @@ var (
 	}}}
 )
 
+// later leaves out the fields that are newer than the samples, as long as they read as absent.
+var later = strings.NewReplacer(" Revive:<nil>", "", " Flaw:{Kind: Why:}", "")
+
 func lines(values ...any) []byte {
 	var text bytes.Buffer
 	for _, v := range values {
@@ -39,7 +43,7 @@ func TestGolden(t *testing.T) {
 	golden.Check(t, golden.Format{Name: "diskorders.v1", Text: true, Make: func(*testing.T) []byte { return lines(sampleSaved) },
 		Read: func(data []byte) (string, error) {
 			s, err := decodeSaved(data)
-			return fmt.Sprintf("%+v\nport %d\n%+v\n", s.Setup, s.Port, s.Orders), err
+			return later.Replace(fmt.Sprintf("%+v\nport %d\n%+v\n", s.Setup, s.Port, s.Orders)), err
 		}})
 	golden.Check(t, golden.Format{Name: "diskcontrol.v1", Text: true, Make: func(*testing.T) []byte { return lines(sampleRequest, sampleAnswer) },
 		Read: func(data []byte) (string, error) {
@@ -50,8 +54,8 @@ func TestGolden(t *testing.T) {
 				return "", err
 			}
 			err := in.Decode(&a)
-			return fmt.Sprintf("%+v\n%+v\n%+v\nunmount %t, restart %t\nversion %s, port %d\n%+v\n%+v\n",
-				r.Setup, r.Orders, r.Change, r.Unmount, r.Restart, a.Version, a.Port, a.Changed, a.Volumes), err
+			return later.Replace(fmt.Sprintf("%+v\n%+v\n%+v\nunmount %t, restart %t\nversion %s, port %d\n%+v\n%+v\n",
+				r.Setup, r.Orders, r.Change, r.Unmount, r.Restart, a.Version, a.Port, a.Changed, a.Volumes)), err
 		}})
 }
 

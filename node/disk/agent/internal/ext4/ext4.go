@@ -1,4 +1,4 @@
-// Package ext4 makes, mounts and grows the file system of a replicated volume.
+// Package ext4 makes, checks, mounts and grows the file system of a replicated volume.
 //
 // What touches a mounted volume waits for the process that serves it, and cannot be killed meanwhile. So that process never calls
 // Mount, Grow, Unmount or Drop itself: killed in one of them, it would wait for ever, and keep its successor out.
@@ -56,6 +56,21 @@ func Make(ctx context.Context, file *os.File, fill func(dir string) error) error
 	if err != nil {
 		return err
 	}
+	return withRoot(file, func(root string) error {
+		data := filepath.Join(root, Data)
+		if err := makeData(data); err != nil {
+			return err
+		}
+		return fill(data)
+	})
+}
+
+func makeData(path string) error {
+	return errors.Join(os.Mkdir(path, 0o777), os.Chmod(path, 0o777)) // chmod: umask
+}
+
+// withRoot mounts the file system in a file for one change, and syncs that.
+func withRoot(file *os.File, change func(root string) error) error {
 	loop, err := attach(file, file.Name(), 0)
 	if err != nil {
 		return err
@@ -71,11 +86,7 @@ func Make(ctx context.Context, file *os.File, fill func(dir string) error) error
 		return err
 	}
 	defer root.Close()
-	data := filepath.Join(mount.Name(), Data)
-	if err := errors.Join(os.Mkdir(data, 0o777), os.Chmod(data, 0o777)); err != nil { // chmod: umask
-		return err
-	}
-	if err := fill(data); err != nil {
+	if err := change(mount.Name()); err != nil {
 		return err
 	}
 	return unix.Syncfs(int(root.Fd()))
@@ -122,14 +133,11 @@ func Mount(file, point string) (short, err error) {
 	if !growsOnline() {
 		short = growOffline(loop)
 	}
-	mount, err := mountOf(loop)
+	mount, err := mountChecked(loop)
 	if err != nil {
 		return nil, err
 	}
 	defer mount.Close()
-	if info, err := os.Lstat(filepath.Join(mount.Name(), Data)); err != nil || !info.IsDir() {
-		return nil, fmt.Errorf("its file system has lost the directory %q; repair the image with e2fsck, or restore a backup", Data)
-	}
 	if err := os.MkdirAll(point, 0o700); err != nil {
 		return nil, err
 	}

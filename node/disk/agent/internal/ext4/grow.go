@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
+	"strings"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -79,10 +79,10 @@ func growOffline(loop *os.File) error {
 	if blocks, err := room(loop); blocks == 0 {
 		return err
 	}
-	var exit *exec.ExitError
-	const corrected = 1
-	if err := run(context.Background(), "e2fsck", "-f", "-p", loop.Name()); err != nil && (!errors.As(err, &exit) || exit.ExitCode() != corrected) {
+	if status, said, err := fsck(context.Background(), loop.Name(), "-p"); err != nil {
 		return err
+	} else if status >= uncorrected {
+		return fmt.Errorf("e2fsck: %.300s", strings.Join(strings.Fields(said), " "))
 	}
 	return run(context.Background(), "resize2fs", loop.Name())
 }

@@ -40,6 +40,14 @@ type Image struct {
 	// The kernel reports a failed write to one caller only, so the next one must not begin before the label says so.
 	syncing       sync.Mutex
 	dirty, cached atomic.Int64
+
+	// While there is a twin, it gets every write too. Whoever copies into it, or changes the size, has twinning alone.
+	twin        atomic.Pointer[os.File]
+	twinning    sync.RWMutex
+	reserveOnce sync.Once
+	reserving   sync.WaitGroup
+	closing     chan struct{}
+	closeOnce   sync.Once
 }
 
 func openLocked(path string, flags int) (*os.File, error) {
@@ -61,7 +69,7 @@ func openLocked(path string, flags int) (*os.File, error) {
 
 // Open opens the image of a volume. mark is a file in memory that remembers a failure which the disk did not let into the label.
 func (s Store) Open(volume, mark string) (_ *Image, err error) {
-	m := &Image{store: s, volume: volume, mark: mark}
+	m := &Image{store: s, volume: volume, mark: mark, closing: make(chan struct{})}
 	defer func() {
 		if err != nil {
 			m.Close()
@@ -71,6 +79,7 @@ func (s Store) Open(volume, mark string) (_ *Image, err error) {
 		return nil, err
 	}
 	m.fd = int(m.file.Fd())
+	os.Remove(s.twinFile(volume)) // of a process that was killed
 	if m.labels, err = os.OpenFile(filepath.Join(s.dir(volume), labelName), os.O_RDWR, 0); err != nil {
 		return nil, err
 	}
@@ -83,7 +92,7 @@ func (s Store) Open(volume, mark string) (_ *Image, err error) {
 	if err = errors.Join(err, atomicfile.SyncDir(string(s))); err != nil { // a rename may not be durable yet
 		return nil, err
 	}
-	if failed, _ := os.ReadFile(m.markFile()); len(failed) > 0 {
+	if failed, _ := os.ReadFile(markFile(mark, label)); len(failed) > 0 {
 		_ = m.fail(errors.New(string(failed)))
 	} else if info.Size() < label.Size {
 		_ = m.fail(fmt.Errorf("%s has lost its last %d bytes", m.file.Name(), label.Size-info.Size()))
@@ -91,10 +100,12 @@ func (s Store) Open(volume, mark string) (_ *Image, err error) {
 	return m, nil
 }
 
-func (m *Image) markFile() string { return m.mark + "." + m.Label().ID }
+func markFile(mark string, label disk.Label) string { return mark + "." + label.ID }
 
 // Close syncs nothing.
 func (m *Image) Close() {
+	m.closeOnce.Do(func() { close(m.closing) })
+	m.reserving.Wait()
 	m.labels.Close()
 	m.file.Close()
 }
@@ -118,14 +129,14 @@ func (m *Image) failure() error {
 	return nil
 }
 
-// fail is final. It returns its argument.
+// fail ends all writes until Store.Revive. It returns its argument.
 func (m *Image) fail(err error) error {
 	m.labeling.Lock()
 	defer m.labeling.Unlock()
 	if label := m.Label(); label.Failed == "" {
 		label.Failed = fmt.Sprintf("%.*s", disk.FailedMax, err)
 		m.label.Store(&label)
-		_ = os.WriteFile(m.markFile(), []byte(label.Failed), 0o600) // either may fail, and nothing more can be done
+		_ = os.WriteFile(markFile(m.mark, label), []byte(label.Failed), 0o600) // either may fail, and nothing more can be done
 		_ = storeLabel(m.labels, m.volume, label)
 	}
 	return err
@@ -169,8 +180,15 @@ func (m *Image) Write(p []byte, at int64) error {
 	if err := m.failure(); err != nil {
 		return err
 	}
+	m.twinning.RLock()
+	defer m.twinning.RUnlock()
 	if _, err := m.file.WriteAt(p, at); err != nil {
 		return m.fail(err)
+	}
+	if twin := m.twin.Load(); twin != nil {
+		if _, err := twin.WriteAt(p, at); err != nil {
+			m.twin.Store(nil)
+		}
 	}
 	m.dirty.Add(int64(len(p)))
 	return nil
@@ -208,9 +226,12 @@ func forget(fd int) { _ = unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) } // only a
 
 // Resize implements mirror.Image. A lack of room is no failure of the image.
 func (m *Image) Resize(size int64) error {
+	m.twinning.Lock()
+	defer m.twinning.Unlock()
 	label := m.Label()
 	before := label.Size
 	if label.Size = size; size < before {
+		m.twin.Store(nil)
 		if err := m.Relabel(label); err != nil {
 			return err
 		}

@@ -97,7 +97,7 @@ func TestRenameBeginsAnotherVolume(t *testing.T) {
 	}
 }
 
-func TestAFailureIsFinalAlsoIfTheLabelCannotSaySo(t *testing.T) {
+func TestAFailureLastsAlsoIfTheLabelCannotSaySo(t *testing.T) {
 	s := newStore(t, formatted)
 	m := open(t, s, "v")
 	sound := m.Label()

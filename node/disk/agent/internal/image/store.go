@@ -65,7 +65,7 @@ func (s Store) Free() int64 {
 		return 0
 	}
 	unit := uint64(st.Frsize)
-	return max(int64(st.Bavail*unit)-int64(min(reserveMax, st.Blocks*unit/reserveShare)), 0)
+	return max(int64(st.Bavail*unit)-int64(min(reserveMax, st.Blocks*unit/reserveShare))-s.owed(), 0)
 }
 
 // reserve gives a file all its blocks. A sparse image would fail a write while its file system shows room.
@@ -101,6 +101,9 @@ func (s Store) Draft(prefix, volume string, size int64, write func(*os.File) err
 }
 
 func (s Store) fill(draft, volume string, size int64, write func(*os.File) error) error {
+	if err := writeInPlace(s.dir(draft)); err != nil {
+		return err
+	}
 	f, err := openLocked(s.File(draft), os.O_CREATE)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -56,6 +57,11 @@ type Volume struct {
 	sender *stream.Sender // nil: it does not lead
 	mount  *mount
 	obeyed *disk.Order
+
+	failed   *failure // set in place of image
+	relapses relapses
+	// damage keeps a term from being mounted. Another try would only check the whole file system again.
+	damage string
 
 	opening, promoting, growing, mounting attempts
 	reports                               reports
@@ -198,15 +204,29 @@ func (v *Volume) close() {
 // step does what is due, reports, and says when to look again at the latest.
 func (v *Volume) step() time.Duration {
 	o := v.order.Load()
-	if v.image == nil {
+	if v.failed != nil && o.Revive != nil {
+		v.revive(o.Revive)
+	}
+	if v.image == nil && v.failed == nil {
 		v.opening.try(func() error { return v.openImage(o) })
 	}
 	if m := v.mount; m != nil && closed(m.done) {
 		v.mount = nil
-		v.mounting.note(m.failure)
+		if v.mounting.note(m.failure); strings.HasPrefix(v.mounting.problem, ext4.ErrDamaged.Error()) { // a helper's error is only text
+			v.damage = v.mounting.problem
+		}
 	}
 	if v.sender != nil && !v.leads(o) {
 		v.endStream()
+	}
+	if v.sender == nil || !o.Mount {
+		v.damage = ""
+	}
+	if v.image != nil && v.image.Label().Failed != "" && v.sender == nil && v.mount == nil {
+		v.putAway()
+	}
+	if v.image != nil && o.Role != disk.Idle {
+		v.image.Reserve()
 	}
 	if v.mount != nil && (v.sender == nil || !o.Mount) {
 		v.mount.release()
@@ -245,7 +265,7 @@ func (v *Volume) lead(o *disk.Order) {
 	switch {
 	case !o.Mount, v.mount != nil && v.mount.phase() == disk.Mounted:
 		v.mounting = attempts{}
-	case v.mount == nil && v.mounting.due():
+	case v.mount == nil && v.damage == "" && v.mounting.due():
 		if err := v.beginMount(); err != nil {
 			v.mounting.note(err)
 		}
@@ -294,7 +314,12 @@ func (v *Volume) report(o *disk.Order) (wait time.Duration) {
 	if s.Problem = cmp.Or(v.opening.problem, v.promoting.problem, v.mounting.problem, s.Problem, v.growing.problem); s.Problem != "" {
 		wait = retryFirst
 	}
+	if v.damage != "" {
+		s.Flaw = disk.Flaw{Kind: disk.Damaged, Why: v.damage}
+	}
 	switch {
+	case v.failed != nil:
+		s.Label, s.Written, s.Problem, wait = v.failed.label, v.failed.written, v.failed.tries.problem, retryFirst
 	case v.image == nil:
 	case v.sender != nil:
 		v.sender.Describe(&s)
