@@ -141,11 +141,12 @@ type ProblemNews struct {
 	Flapping bool   `json:"flapping,omitempty"`
 }
 
-// DeliveryFailure says that nothing gets through to a receiver.
+// DeliveryFailure says that nothing gets through to a receiver, or that a message missed some of its addresses.
 type DeliveryFailure struct {
-	By    Edition `json:"by"`
-	Since string  `json:"since,omitempty"`
-	Error string  `json:"error"`
+	By      Edition `json:"by"`
+	Since   string  `json:"since,omitempty"`
+	Error   string  `json:"error"`
+	Partial bool    `json:"partial,omitempty"`
 }
 
 // Clone returns a ledger that shares nothing with l.

@@ -97,6 +97,7 @@ func (ProblemNews) SwaggerDoc() map[string]string {
 // SwaggerDoc documents the fields.
 func (DeliveryFailure) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"": "DeliveryFailure says that nothing gets through to a receiver.", "by": "The change that wrote this.", "since": "The first failed attempt.", "error": "Why it failed.",
+		"": "DeliveryFailure says that nothing gets through to a receiver, or not everything.", "by": "The change that wrote this.",
+		"since": "The first failed attempt.", "error": "Why it failed.", "partial": "The last e-mail reached some addresses, and not others.",
 	}
 }

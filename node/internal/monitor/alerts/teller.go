@@ -100,6 +100,7 @@ type Ready struct {
 type Order struct {
 	Message *state.Notification // nil: a heartbeat
 	Via     string              // the node that connects to the receiver
+	To      []string            // nil: all addresses of an e-mail
 }
 
 // Teller is one node's part in telling one Receiver.
@@ -178,8 +179,11 @@ func (t *Teller) absorbed(m *Moment, ledgers map[string]state.Ledger, sender boo
 	return names
 }
 
-// Sent reports what became of the last Order. An empty failure means that it arrived.
-func (t *Teller) Sent(failure string) { t.courier.answered, t.courier.failure = true, failure }
+// Sent reports what became of the last Order.
+func (t *Teller) Sent(a Answer) { t.courier.answer = &a }
+
+// Mended says that an address which missed the last message is no problem any more: a test has reached all, or the list has changed.
+func (t *Teller) Mended() { t.courier.mended = true }
 
 // Retry says that the Receiver or its Secret has changed, so that a failed delivery is tried again at once.
 func (t *Teller) Retry() { t.courier.hurry() }

@@ -25,7 +25,8 @@ type world struct {
 	spec     state.ReceiverSpec
 	nodes    []*node
 	problems []Problem
-	down     bool // the receiver
+	down     bool                // the receiver
+	answers  func(*Order) Answer // nil: it takes everything
 
 	got           []state.Notification
 	beats, writes int
@@ -154,16 +155,20 @@ func (w *world) step(n *node) bool {
 		write(name, nil)
 	}
 	if o := ready.Send; o != nil {
-		failure := ""
+		var answer Answer
+		if w.answers != nil {
+			answer = w.answers(o)
+		}
 		switch via := w.nodes[slices.IndexFunc(w.nodes, func(n *node) bool { return n.name == o.Via })]; {
 		case w.down || via.walled:
-			failure = "no route"
+			answer = Answer{Failure: "no route"}
+		case answer.Failure != "":
 		case o.Message == nil:
 			w.beats++
 		default:
 			w.got = append(w.got, *o.Message)
 		}
-		n.teller.Sent(failure)
+		n.teller.Sent(answer)
 	}
 	return true
 }

@@ -23,6 +23,8 @@ const (
 	// secretBytesMax keeps a delivery small enough to be a question to another node.
 	secretBytesMax = 16 << 10
 	errorBytesMax  = 300
+	// shortBytesMax is the text of a second try. No chat service that we know of takes less.
+	shortBytesMax = 2000
 )
 
 // A delivery is all that a node needs for one attempt.
@@ -46,37 +48,91 @@ type attempt struct {
 	url            *url.URL // without user and password
 	user, password string
 	tls            *tls.Config
+	textMax        int // bytes, if the receiver has refused more
+	missed         []alerts.Miss
 }
 
-// deliver makes one attempt. now is cluster time, or zero. The error is one line without secrets.
-func (d *delivery) deliver(ctx context.Context, cluster string, now time.Time) error {
+// A refusal is an error by which the receiver has said more than that it failed.
+type refusal struct {
+	error
+	ofMessage bool // it may take another message, or a shorter one
+	wait      time.Duration
+}
+
+// deliver makes one attempt. now is cluster time, or zero. The answer's texts are single lines without secrets.
+func (d *delivery) deliver(ctx context.Context, cluster string, now time.Time) alerts.Answer {
 	if now.IsZero() {
 		now = time.Now()
 	}
-	a := &attempt{delivery: d, cluster: cluster, now: now}
-	if err := a.readSecret(); err != nil {
-		return err
+	a := &attempt{delivery: new(*d), cluster: cluster, now: now}
+	switch err := a.readSecret(); {
+	case err != nil:
+		return failure(err)
+	case !slices.Contains(state.ReceiverTypes(), d.Spec.Type):
+		return failure(fmt.Errorf("this version of holon has no receivers of the type %.40q", d.Spec.Type))
+	case d.Message == nil && d.Spec.Type != state.ReceiverHeartbeat:
+		return failure(errors.New("there is no message"))
 	}
 	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
-	var err error
-	switch {
-	case !slices.Contains(state.ReceiverTypes(), d.Spec.Type):
-		return fmt.Errorf("this version of holon has no receivers of the type %.40q", d.Spec.Type)
-	case d.Message == nil && d.Spec.Type != state.ReceiverHeartbeat:
-		return errors.New("there is no message")
-	case d.Spec.Type == state.ReceiverEmail:
-		err = a.mail(ctx)
-	default:
-		err = a.request(ctx)
+	send := a.request
+	if d.Spec.Type == state.ReceiverEmail {
+		send = a.mail
+	}
+	err := send(ctx)
+	refused, _ := errors.AsType[refusal](err)
+	for refused.ofMessage && a.shorten() {
+		err = send(ctx)
+		refused, _ = errors.AsType[refusal](err)
 	}
 	switch {
 	case err == nil:
-		return nil
-	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return fmt.Errorf("%s did not answer in time", a.url.Host)
+		for i := range a.missed {
+			a.missed[i].Why = alerts.Plain(a.redact(a.missed[i].Why), errorBytesMax)
+		}
+		return alerts.Answer{Missed: a.missed}
+	case refused.error == nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return failure(fmt.Errorf("%s did not answer in time", a.url.Host))
 	}
-	return errors.New(alerts.Plain(a.redact(err.Error()), errorBytesMax))
+	return alerts.Answer{Failure: alerts.Plain(a.redact(err.Error()), errorBytesMax), Refused: refused.ofMessage, Wait: refused.wait}
+}
+
+func failure(err error) alerts.Answer { return alerts.Answer{Failure: err.Error()} }
+
+// shorten makes less of a message that was refused, and reports whether it could. We cannot know every service's limit or
+// filter, and part of an alarm is better than none. First the text is cut, and then only one problem's summary is left.
+func (a *attempt) shorten() bool {
+	n := a.Message
+	if n == nil || len(n.Items) == 0 {
+		return false
+	}
+	if len(a.write(a.limit()).Text) > shortBytesMax {
+		a.textMax = shortBytesMax
+		return true
+	}
+	bare, first := *n, n.Items[0]
+	first.Cause, first.Next, first.Command = "", "", "holon status"
+	bare.Items = []state.ProblemNews{first}
+	for _, item := range n.Items[1:] {
+		if item.Change == state.ProblemEnded {
+			bare.MoreEnded++
+		} else {
+			bare.MoreBegan++
+		}
+	}
+	a.Message = &bare
+	return !slices.Equal(bare.Items, n.Items)
+}
+
+// write is alerts.Write, which leaves out problems but never its last lines, with a bound that always holds.
+func (a *attempt) write(most int) alerts.Letter {
+	l := alerts.Write(*a.Message, a.cluster, a.now, most)
+	l.Text = cut(l.Text, most)
+	return l
+}
+
+func cut(text string, most int) string {
+	return strings.ToValidUTF8(text[:min(len(text), most)], "")
 }
 
 func (a *attempt) readSecret() (err error) {

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"mime"
@@ -14,6 +15,7 @@ import (
 	"net/http/httptest"
 	"net/mail"
 	"net/textproto"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -43,8 +45,12 @@ func deliveryTo(kind, url string) *delivery {
 
 func (d *delivery) try(t *testing.T) error {
 	t.Helper()
-	err := d.deliver(t.Context(), "cluster", time.Time{})
-	if err != nil && (strings.Contains(err.Error(), "s3cret") || strings.Contains(err.Error(), "\n")) {
+	answer := d.deliver(t.Context(), "cluster", time.Time{})
+	if answer.Failure == "" {
+		return nil
+	}
+	err := errors.New(answer.Failure)
+	if strings.Contains(err.Error(), "s3cret") || strings.Contains(err.Error(), "\n") {
 		t.Errorf("the error tells too much: %q", err)
 	}
 	return err
@@ -141,6 +147,8 @@ type mailServer struct {
 	implicit, startTLS bool
 	auth               string
 	refuses            bool
+	replies            map[string]string // by the command's line
+	spam               string            // a text with this is refused
 
 	login, text string
 }
@@ -163,6 +171,8 @@ func (s *mailServer) serve(conn net.Conn, config *tls.Config) {
 	for line := ask("220 here"); line != ""; {
 		reply := "250 ok"
 		switch words := strings.Fields(line); {
+		case s.replies[line] != "":
+			reply = s.replies[line]
 		case words[0] == "EHLO" && s.startTLS:
 			reply = "250-here\r\n250 STARTTLS"
 		case words[0] == "EHLO":
@@ -181,7 +191,11 @@ func (s *mailServer) serve(conn net.Conn, config *tls.Config) {
 		case words[0] == "DATA":
 			c.PrintfLine("354 go")
 			text, _ := c.ReadDotBytes()
-			s.text = string(text)
+			if s.spam != "" && strings.Contains(string(text), s.spam) {
+				reply = "554 spam"
+			} else {
+				s.text = string(text)
+			}
 		case words[0] == "QUIT":
 			reply = "221 bye"
 		}
@@ -259,7 +273,7 @@ func FuzzDelivery(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		a := &attempt{delivery: new(delivery)}
+		a := &attempt{delivery: new(delivery), url: new(url.URL)}
 		if json.Unmarshal(data, a.delivery) != nil || a.Message == nil {
 			return
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -14,12 +13,7 @@ import (
 	"holon/node/internal/monitor/alerts"
 )
 
-const (
-	ntfyBytesMax        = 4000 // ntfy turns more than 4,096 bytes into an attachment
-	slackBytesMax       = 2000 // Discord's limit for webhooks in Slack's style
-	textBytesMax        = 16 << 10
-	answerHeadsBytesMax = 64 << 10
-)
+const answerHeadsBytesMax = 64 << 10
 
 // webhookBody is what a webhook gets. docs/monitoring.md describes it.
 type webhookBody struct {
@@ -45,7 +39,7 @@ func (a *attempt) content() (method string, h http.Header, body []byte) {
 	case state.ReceiverHeartbeat:
 		return http.MethodGet, http.Header{}, nil
 	case state.ReceiverNtfy:
-		l := alerts.Write(*n, a.cluster, a.now, ntfyBytesMax)
+		l := a.write(a.limit())
 		priority, tag := "default", "warning"
 		switch {
 		case l.State != alerts.Firing:
@@ -59,7 +53,7 @@ func (a *attempt) content() (method string, h http.Header, body []byte) {
 	case state.ReceiverSlack:
 		body, _ = json.Marshal(map[string]any{"text": a.slackText(), "unfurl_links": false, "unfurl_media": false}) // plain data
 	default:
-		l := alerts.Write(*n, a.cluster, a.now, textBytesMax)
+		l := a.write(a.limit())
 		body, _ = json.Marshal(webhookBody{ // plain data
 			Version: 1, ID: a.id(), State: l.State, Severity: l.Severity, Title: l.Title, Text: l.Text, Cluster: a.cluster, Node: n.By.Node, Time: n.Time,
 			Unreached: append([]string{}, n.Unreached...), Open: n.Open, Problems: append([]state.ProblemNews{}, n.Items...), More: n.MoreBegan + n.MoreEnded,
@@ -72,10 +66,12 @@ func (a *attempt) content() (method string, h http.Header, body []byte) {
 // a link with another text, or mention anybody.
 func (a *attempt) slackText() string {
 	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "`", "'", "@", "@\u200b")
-	for most := slackBytesMax; ; most = most * 3 / 4 {
+	const begin, end = "```\n", "\n```"
+	room := a.limit() - len(begin+end)
+	for most := room; ; most = most * 3 / 4 {
 		l := alerts.Write(*a.Message, a.cluster, a.now, most)
-		if text := "```\n" + escape.Replace(l.Title+"\n\n"+l.Text) + "\n```"; len(text) <= slackBytesMax || most == 0 {
-			return text
+		if text := escape.Replace(l.Title + "\n\n" + l.Text); len(text) <= room || most == 0 {
+			return begin + cut(text, room) + end
 		}
 	}
 }
@@ -103,19 +99,8 @@ func (a *attempt) request(ctx context.Context) error {
 	if err != nil {
 		return withoutURL(err)
 	}
-	_ = answer.Body.Close() // unread, since it may quote the URL
-	advice := ""
-	switch code := answer.StatusCode; {
-	case code/100 == 2:
-		return nil
-	case code/100 == 3:
-		advice = "; holon follows no redirects, so give it the final URL"
-	case code == http.StatusUnauthorized || code == http.StatusForbidden:
-		advice = "; check the password or token"
-	case code == http.StatusNotFound:
-		advice = "; check the URL"
-	}
-	return fmt.Errorf("%s answered %d %s%s", a.url.Host, answer.StatusCode, http.StatusText(answer.StatusCode), advice)
+	defer answer.Body.Close()
+	return a.judge(answer)
 }
 
 func withoutURL(err error) error {

@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/mail"
 	"net/smtp"
+	"net/textproto"
 	"slices"
 	"strings"
 	"time"
@@ -19,8 +20,12 @@ import (
 	"holon/node/internal/monitor/alerts"
 )
 
-// answersBytesMax bounds all that a mail server says in one session.
-const answersBytesMax = 1 << 20
+const (
+	// answersBytesMax bounds all that a mail server says in one session.
+	answersBytesMax = 1 << 20
+	// sendersMax is how many recipients are tried as the sender if none is named: the first may be the mailbox that was closed.
+	sendersMax = 3
+)
 
 // mail speaks SMTP: inside TLS for smtps, and with STARTTLS for smtp. Only a server on this machine may do without.
 func (a *attempt) mail(ctx context.Context) error {
@@ -31,11 +36,6 @@ func (a *attempt) mail(ctx context.Context) error {
 		return errors.New("the URL must end after the host and the port")
 	case a.password != "" && a.user == "":
 		return errors.New("a password needs a user, as in smtp://USER@HOST")
-	}
-	from := cmp.Or(a.Spec.From, a.Spec.To[0])
-	text, err := a.mailText(from)
-	if err != nil {
-		return err
 	}
 	secure, port := a.url.Scheme == "smtps", "587"
 	if secure {
@@ -71,7 +71,21 @@ func (a *attempt) mail(ctx context.Context) error {
 			return fmt.Errorf("%s refused the login: %w", a.url.Host, err)
 		}
 	}
-	return submit(c, from, a.Spec.To, text)
+	senders := a.Spec.To[:min(len(a.Spec.To), sendersMax)]
+	if a.Spec.From != "" {
+		senders = []string{a.Spec.From}
+	}
+	var first error
+	for _, from := range senders {
+		err := a.submit(c, from)
+		if _, early := errors.AsType[envelopeError](err); !early {
+			return err
+		}
+		if first = cmp.Or(first, err); !forGood(err) || c.Reset() != nil {
+			break
+		}
+	}
+	return first
 }
 
 // staysHere reports whether a session needs no encryption: it is with this machine's own relay, and has no password and no CA.
@@ -80,13 +94,24 @@ func (a *attempt) staysHere(conn net.Conn) bool {
 	return ok && at.IP.IsLoopback() && a.user == "" && a.tls.RootCAs == nil
 }
 
-func submit(c *smtp.Client, from string, to []string, text []byte) error {
-	if err := c.Mail(from); err != nil {
-		return fmt.Errorf("the sender %s was refused: %w", from, err)
+// submit sends the message to the addresses that the server takes, and notes the others.
+func (a *attempt) submit(c *smtp.Client, from string) error {
+	text, err := a.mailText(from)
+	if err != nil {
+		return err
 	}
-	for _, address := range to {
-		if err := c.Rcpt(address); err != nil {
-			return fmt.Errorf("the address %s was refused: %w", address, err)
+	if err := c.Mail(from); err != nil {
+		return envelopeError{fmt.Errorf("the sender %s was refused: %w", from, err)}
+	}
+	a.missed = nil
+	for _, address := range a.Spec.To {
+		err := c.Rcpt(address)
+		if err == nil {
+			continue
+		}
+		a.missed = append(a.missed, alerts.Miss{Address: address, Why: err.Error(), Passing: !forGood(err)})
+		if _, replied := errors.AsType[*textproto.Error](err); !replied || len(a.missed) == len(a.Spec.To) {
+			return envelopeError{fmt.Errorf("the address %s was refused: %w", address, err)}
 		}
 	}
 	w, err := c.Data()
@@ -97,10 +122,21 @@ func submit(c *smtp.Client, from string, to []string, text []byte) error {
 		return err
 	}
 	if err := w.Close(); err != nil {
-		return err
+		return refusal{error: fmt.Errorf("the message was not taken: %w", err), ofMessage: forGood(err)}
 	}
 	_ = c.Quit() // the server has taken the message
 	return nil
+}
+
+// An envelopeError may be due to the sender. Some servers object to that only when they are given a recipient.
+type envelopeError struct{ error }
+
+func (e envelopeError) Unwrap() error { return e.error }
+
+// forGood reports whether an error is a server's permanent refusal.
+func forGood(err error) bool {
+	reply, is := errors.AsType[*textproto.Error](err)
+	return is && reply.Code >= 500
 }
 
 func (a *attempt) mailText(from string) ([]byte, error) {
@@ -109,7 +145,7 @@ func (a *attempt) mailText(from string) ([]byte, error) {
 			return nil, fmt.Errorf("%.80q is not a plain e-mail address", address)
 		}
 	}
-	l := alerts.Write(*a.Message, a.cluster, a.now, textBytesMax)
+	l := a.write(a.limit())
 	written, err := time.Parse(time.RFC3339, a.Message.Time)
 	if err != nil {
 		written = a.now

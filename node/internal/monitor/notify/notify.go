@@ -44,11 +44,13 @@ type Notifier struct {
 	cfg      Config
 	attempts chan struct{} // a place for each delivery that a client or another node has asked for
 	list     atomic.Pointer[[]view.Problem]
+	posts    atomic.Pointer[map[string]*post] // by UID; a stored map never changes
 }
 
 // New makes a Notifier, and registers its protocol.
 func New(cfg Config) *Notifier {
 	n := &Notifier{cfg: cfg, attempts: make(chan struct{}, 2*problems.ReceiversMax)}
+	n.posts.Store(new(map[string]*post))
 	n.relay().Serve(cfg.Peers)
 	return n
 }
@@ -75,6 +77,7 @@ func (n *Notifier) Run(ctx context.Context) {
 				unfollow = nil
 			}
 			posts = n.staff(ctx, &group, posts, receivers)
+			n.posts.Store(new(posts))
 		}
 		for _, p := range posts {
 			poke(p.poked)
@@ -167,13 +170,14 @@ func (n *Notifier) moment() *alerts.Moment {
 // sendersLevel is the first level whose nodes serve Receivers.
 const sendersLevel = 7
 
-// problemsFor is the list as a Receiver is to hear it. That it cannot be reached is news only to the others.
+// problemsFor is the list as a Receiver is to hear it. That it cannot be reached is news only to the others,
+// but those of its addresses that get mail should hear of one that does not.
 func (n *Notifier) problemsFor(receiver string) []alerts.Problem {
 	list, trusted := *n.list.Load(), n.cfg.View().ClockOff == 0
 	out := make([]alerts.Problem, 0, len(list))
 	for i := range list {
 		p := &list[i]
-		if p.Object.Resource == state.Receivers && p.Object.Name == receiver {
+		if p.Object.Resource == state.Receivers && p.Object.Name == receiver && p.Reason != problems.AddressRefused {
 			continue
 		}
 		a := alerts.Problem{

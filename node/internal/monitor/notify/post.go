@@ -1,9 +1,12 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -24,6 +27,7 @@ type post struct {
 	name, uid string
 	poked     chan struct{}
 	stop      func()
+	tested    atomic.Bool // a test message has arrived since the last step
 
 	teller           *alerts.Teller
 	stored           *cache.Object
@@ -66,6 +70,9 @@ func (p *post) read() bool {
 		if p.receiver != nil && !reflect.DeepEqual(p.receiver.Spec, typed[0].Spec) {
 			p.teller.Retry()
 		}
+		if p.receiver != nil && !slices.Equal(p.receiver.Spec.To, typed[0].Spec.To) {
+			p.teller.Mended()
+		}
 		p.stored, p.receiver = stored, typed[0]
 	}
 	if secret := now.Find(secretKey(&p.receiver.Spec)); secret != nil && secret.RV != p.secretRV {
@@ -80,6 +87,9 @@ func (p *post) step(ctx context.Context) (wake time.Duration) {
 	if p.receiver.Spec.Type != state.ReceiverHeartbeat {
 		m.Problems = p.problemsFor(p.name)
 	}
+	if p.tested.Swap(false) {
+		p.teller.Mended()
+	}
 	ready := p.teller.Step(m, p.receiver)
 	if ready.Write != nil || len(ready.Remove) > 0 {
 		err := p.write(ctx, &ready)
@@ -89,20 +99,27 @@ func (p *post) step(ctx context.Context) (wake time.Duration) {
 		p.unwritten = err != nil
 	}
 	if order := ready.Send; order != nil {
-		secret, err := p.secretOf(&p.receiver.Spec)
-		if err == nil {
-			err = p.send(ctx, order.Via, &delivery{Spec: p.receiver.Spec, Secret: secret, Receiver: p.uid, Message: order.Message})
+		answer := p.carryOut(ctx, order)
+		failed := answer.Failure != ""
+		if failed && !p.stuck && ctx.Err() == nil {
+			p.cfg.Log.Warn("cannot reach a receiver", "receiver", p.name, "from", order.Via, "error", answer.Failure)
 		}
-		failure := ""
-		if err != nil {
-			if failure = err.Error(); !p.stuck && ctx.Err() == nil {
-				p.cfg.Log.Warn("cannot reach a receiver", "receiver", p.name, "from", order.Via, "error", err)
-			}
-		}
-		p.stuck = err != nil || p.stuck && order.Via != p.cfg.Node
-		p.teller.Sent(failure)
+		p.stuck = failed || p.stuck && order.Via != p.cfg.Node
+		p.teller.Sent(answer)
 	}
 	return ready.Wake
+}
+
+func (p *post) carryOut(ctx context.Context, order *alerts.Order) alerts.Answer {
+	spec := p.receiver.Spec
+	secret, err := p.secretOf(&spec)
+	if err != nil {
+		return failure(err)
+	}
+	if order.To != nil {
+		spec.From, spec.To = cmp.Or(spec.From, spec.To[0]), order.To
+	}
+	return p.send(ctx, order.Via, &delivery{Spec: spec, Secret: secret, Receiver: p.uid, Message: order.Message})
 }
 
 // write changes only the registers of the ledgers that it names.

@@ -21,24 +21,20 @@ const relayProtocol = "/holon/notify/1"
 // testTimeout lets all attempts at a test end before its client gives up.
 const testTimeout = 9 * time.Second
 
-type relayAnswer struct {
-	Error string `json:"error,omitempty"`
-}
-
-func (n *Notifier) relay() peers.Call[delivery, relayAnswer] {
-	return peers.Call[delivery, relayAnswer]{Protocol: relayProtocol, Here: n.answerRelay, Timeout: deliveryTimeout + 5*time.Second, Silent: peers.AsItIs}
+func (n *Notifier) relay() peers.Call[delivery, alerts.Answer] {
+	return peers.Call[delivery, alerts.Answer]{Protocol: relayProtocol, Here: n.answerRelay, Timeout: deliveryTimeout + 5*time.Second, Silent: peers.AsItIs}
 }
 
 // send makes one attempt from this node or from another.
-func (n *Notifier) send(ctx context.Context, via string, d *delivery) error {
+func (n *Notifier) send(ctx context.Context, via string, d *delivery) alerts.Answer {
 	if via == n.cfg.Node {
 		return d.deliver(ctx, n.cfg.Cluster, n.moment().Time)
 	}
 	answer, err := n.relay().Ask(ctx, n.cfg.Peers, via, *d)
-	if err == nil && answer.Error != "" {
-		err = errors.New(answer.Error)
+	if err != nil {
+		return failure(err)
 	}
-	return err
+	return answer
 }
 
 // bounded runs a delivery that somebody else has asked for, if there is room for it.
@@ -52,16 +48,16 @@ func (n *Notifier) bounded(do func() error) error {
 	}
 }
 
-func (n *Notifier) answerRelay(ctx context.Context, d delivery) (answer relayAnswer, _ error) {
-	if err := n.bounded(func() error { return n.send(ctx, n.cfg.Node, &d) }); err != nil {
-		answer.Error = err.Error()
+func (n *Notifier) answerRelay(ctx context.Context, d delivery) (answer alerts.Answer, _ error) {
+	if err := n.bounded(func() error { answer = n.send(ctx, n.cfg.Node, &d); return nil }); err != nil {
+		answer = failure(err)
 	}
 	return answer, nil
 }
 
 // TestReceiver implements api.ReceiverTester.
 func (n *Notifier) TestReceiver(ctx context.Context, test holonv1.ReceiverTest) (result holonv1.ReceiverTested, err error) {
-	d := &delivery{Spec: test.Spec, Secret: test.Secret}
+	d, uid := &delivery{Spec: test.Spec, Secret: test.Secret}, ""
 	if test.Name != "" {
 		stored, ok := n.cfg.Cache.Get(cache.Key{Resource: state.Receivers, Name: test.Name})
 		if !ok {
@@ -71,7 +67,7 @@ func (n *Notifier) TestReceiver(ctx context.Context, test holonv1.ReceiverTest) 
 		if err != nil {
 			return result, err
 		}
-		d.Spec = typed[0].Spec
+		d.Spec, uid = typed[0].Spec, string(typed[0].UID)
 		if d.Secret, err = n.secretOf(&d.Spec); err != nil {
 			return result, err
 		}
@@ -85,17 +81,25 @@ func (n *Notifier) TestReceiver(ctx context.Context, test holonv1.ReceiverTest) 
 	err = n.bounded(func() (first error) {
 		for _, via := range append([]string{n.cfg.Node}, others[:min(len(others), alerts.HelpersMax)]...) {
 			limited, cancel := context.WithTimeout(ctx, testTimeout)
-			err := n.send(limited, via, d)
+			answer := n.send(limited, via, d)
 			cancel()
-			if err == nil {
+			switch {
+			case len(answer.Missed) > 0:
+				return errors.New(answer.Misses() + "; the other addresses got it")
+			case answer.Failure == "":
 				result.Node = via
 				return nil
-			}
-			if first == nil {
-				first, result.Failure = err, fmt.Sprintf("%s could not send it: %v", via, err)
+			case answer.Refused || answer.Wait > 0: // it would tell another node the same
+				return errors.New(answer.Failure)
+			case first == nil:
+				first, result.Failure = errors.New(answer.Failure), via+" could not send it: "+answer.Failure
 			}
 		}
 		return first
 	})
+	if p := (*n.posts.Load())[uid]; err == nil && p != nil {
+		p.tested.Store(true)
+		poke(p.poked)
+	}
 	return result, err
 }

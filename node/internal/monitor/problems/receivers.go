@@ -13,6 +13,9 @@ import (
 // ReceiversMax is how many Receivers are served: the first by name.
 const ReceiversMax = 16
 
+// AddressRefused is the reason of a Receiver whose e-mails reach only some of its addresses.
+const AddressRefused = "AddressRefused"
+
 // Receivers lists those that can be read, by name.
 func Receivers(now *cache.State) (all []*state.Receiver) {
 	for _, o := range now.List(state.Receivers, "") {
@@ -23,7 +26,7 @@ func Receivers(now *cache.State) (all []*state.Receiver) {
 	return all
 }
 
-// receivers finds those to which nothing gets through.
+// receivers finds those to which nothing gets through, or not everything.
 func receivers(in *Input) (list []view.Problem) {
 	for i, r := range Receivers(in.Cache) {
 		p := view.Problem{
@@ -40,6 +43,10 @@ func receivers(in *Input) (list []view.Problem) {
 		case len(failing) > 0:
 			last := failing[len(failing)-1]
 			p.Cause, p.Next, p.Command = "From "+last.By.Node+": "+last.Error+".", "Check the receiver and the way to it. holon keeps trying.", "holon notify test "+r.Name
+			if last.Partial {
+				p.ID, p.Reason, p.Summary = "receiver/"+r.Name+"/address", AddressRefused, "An address of the receiver "+r.Name+" gets no e-mail"
+				p.Next = "Mend the mailbox and send a test, or remove the address with 'holon notify add --replace'. The other addresses get their mail."
+			}
 			p.Since, _ = time.Parse(time.RFC3339, last.Since) // zero: not known
 		default:
 			continue
