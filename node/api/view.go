@@ -26,13 +26,14 @@ type Viewer interface {
 func viewRoutes(b Members, viewer Viewer) []route.Row {
 	h := viewHandlers{b, viewer}
 	status := route.Row{Method: "GET", Path: holonv1.StatusPath, Serve: h.status, Lasts: route.Watched}
+	surroundings := route.ForDeployers(holonv1.SurroundingsPath, route.Row{Method: "GET", Serve: route.JSON(h.surroundings)})
 	if viewer == nil {
-		return []route.Row{status}
+		return []route.Row{status, surroundings}
 	}
 	reach := func(c *route.Call, _ route.None) (view.ReachList, error) { return viewer.Reach(c.Context()), nil }
 	why := func(*route.Call, route.None) (view.WhyList, error) { return viewer.WhyAll(), nil }
 	return []route.Row{
-		status,
+		status, surroundings,
 		{Method: "GET", Path: holonv1.ViewPath, Serve: h.view, Lasts: route.Watched},
 		{Method: "GET", Path: holonv1.ProblemsPath, Serve: h.problems, Lasts: route.Watched},
 		{Method: "GET", Path: holonv1.ReachPath, Serve: route.JSON(reach)},

@@ -35,9 +35,6 @@ const (
 // pullersMax is how many nodes try to pull an image: another may have the credentials, or the right architecture.
 const pullersMax = 3
 
-// errNoImages says that the node which is asked cannot tell about images.
-var errNoImages = errors.New("cannot look at images")
-
 // images finds and pulls those of a project, so that their IDs, VOLUMEs and HEALTHCHECKs are known before a workload is written.
 type images struct {
 	*commands
@@ -46,8 +43,9 @@ type images struct {
 	status  holonv1.ClusterStatus
 	home    string // the project's node
 
-	held map[string][]convert.Holding // by name
-	uses map[string]convert.ImageUse
+	held   map[string][]convert.Holding // by name
+	uses   map[string]convert.ImageUse
+	pulled map[string]bool
 }
 
 // usersOfImages lists the selected services by the names of their images.
@@ -61,17 +59,17 @@ func usersOfImages(p *project, built map[string]string) map[string][]string {
 }
 
 // find returns the images of the selected services, by name. flag is that of --pull.
+// It fails for one that it cannot look into: without a claim for its VOLUME, the next container would start empty.
 func (m *images) find(ctx context.Context, p *project, built map[string]string, flag string) (map[string]convert.Image, error) {
 	found, users := map[string]convert.Image{}, usersOfImages(p, built)
-	if !slices.ContainsFunc(m.status.Members, hasImages) && len(m.status.Members) > 0 {
+	plain := strings.HasPrefix(m.status.Runtime, "process") // then so are the members that have not been heard from
+	if !slices.ContainsFunc(m.status.Members, func(n holonv1.MemberInfo) bool { return hasImages(n) && (n.Runtime != "" || !plain) }) {
 		return found, nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(users)) {
 		image, err := m.findOne(ctx, p, name, users[name], flag)
-		if errors.Is(err, errNoImages) {
-			m.Warn(err.Error() + ". Nothing is pulled beforehand, a new image under an old name goes unnoticed, " +
-				"and an image's VOLUME lasts only as long as its container")
-			return found, nil
+		if err == nil && image.Config == nil && flag != pullNothing {
+			err = fmt.Errorf("no node that answered can tell the VOLUMEs of image %s; try again when all do, or run: holon image load %[1]s", name)
 		}
 		if err != nil {
 			service := users[name][0]
@@ -125,8 +123,8 @@ func (m *images) findOne(ctx context.Context, p *project, name string, services 
 	}
 	undescribed := len(all) > 0 && !slices.ContainsFunc(all, func(h convert.Holding) bool { return h.Config != nil })
 	if undescribed && policy != pullNothing { // only older nodes have it
-		if err := m.post(ctx, "copy", holonv1.ImageCopy{Name: name, Nodes: []string{m.status.Node}}); err != nil {
-			m.Warn(fmt.Sprintf("a VOLUME of %s would last only as long as its container: %v", name, err))
+		if err := m.post(ctx, holonv1.CopyImagePath, holonv1.ImageCopy{Name: name, Nodes: []string{m.status.Node}}); err != nil {
+			m.Warn(fmt.Sprintf("only nodes with an older holon have %s, and it cannot be copied: %v", name, err))
 		}
 	}
 	if len(pulled) > 0 || undescribed {
@@ -139,20 +137,23 @@ func (m *images) findOne(ctx context.Context, p *project, name string, services 
 	}
 	if m.held == nil {
 		m.held, m.uses = map[string][]convert.Holding{}, map[string]convert.ImageUse{}
+		m.pulled = map[string]bool{}
 	}
-	m.held[name], m.uses[name] = all, use
+	m.held[name], m.uses[name], m.pulled[name] = all, use, len(pulled) > 0
 	return use.Choose(all, silent, m.status.Node, pulled), nil
 }
 
 func (m *images) holdings(ctx context.Context, name string) (all []convert.Holding, silent []string, err error) {
 	var found holonv1.ImageHoldings
-	switch err := m.cluster.Get(ctx, holonv1.FindImagePath, url.Values{"name": {name}}, &found); {
+	query := url.Values{"name": {name}}
+	if err = m.cluster.Get(ctx, holonv1.FindImagePath, query, &found); apierrors.IsForbidden(err) {
+		err = confinedError(err, m.cluster.Get(ctx, holonv1.FindImageForPath+"/"+m.cluster.Namespace, query, &found))
+	}
+	switch {
 	case apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err):
-		return nil, nil, fmt.Errorf("%w: the holon on %s is too old", errNoImages, m.status.Node)
-	case apierrors.IsForbidden(err), apierrors.IsBadRequest(err) && strings.HasPrefix(m.status.Runtime, "process"):
-		return nil, nil, fmt.Errorf("%w: %s", errNoImages, client.ErrorText(err))
+		return nil, nil, fmt.Errorf("the holon on %s is too old to tell the VOLUMEs of an image; update it, or ask another node", m.status.Node)
 	case err != nil:
-		return nil, nil, err
+		return nil, nil, fmt.Errorf("cannot look at image %s: %s", name, client.ErrorText(err))
 	}
 	for _, h := range found.Items {
 		all = append(all, convert.Holding(h))
@@ -179,19 +180,24 @@ func (m *images) pull(ctx context.Context, use convert.ImageUse) (pulled []strin
 			continue
 		}
 		tried, request.Node = append(tried, node), node
-		switch failure := m.post(ctx, "pull", request); {
-		case failure == nil:
+		if failure := m.askToPull(ctx, request); failure == nil {
 			pulled = append(pulled, node)
-		case apierrors.IsForbidden(failure):
-			return nil, fmt.Errorf("%w: %s", errNoImages, client.ErrorText(failure))
-		default:
+		} else {
 			err = cmp.Or(err, fmt.Errorf("%s cannot pull %s: %w; check the name and the credentials, or use 'holon image load'", node, use.Name, failure))
 		}
 	}
 	if len(pulled) > 0 {
 		return pulled, nil
 	}
-	return nil, cmp.Or(err, fmt.Errorf("%w: no node can be told to pull one", errNoImages))
+	return nil, cmp.Or(err, fmt.Errorf("no node in reach can be told to pull %s; update holon on one that has Podman", use.Name))
+}
+
+func (m *images) askToPull(ctx context.Context, request holonv1.ImagePull) error {
+	err := m.post(ctx, holonv1.PullImagePath, request)
+	if apierrors.IsForbidden(err) {
+		err = confinedError(err, m.post(ctx, holonv1.PullImageForPath+"/"+m.cluster.Namespace, request))
+	}
+	return err
 }
 
 func noRegistry(err error) bool {
@@ -235,7 +241,10 @@ func (m *images) spread(ctx context.Context, chosen map[string]convert.Image) er
 			if id == "" {
 				continue
 			}
-			err := m.post(ctx, "copy", holonv1.ImageCopy{Name: name, ID: id, Nodes: []string{h.Node}})
+			err := m.post(ctx, holonv1.CopyImagePath, holonv1.ImageCopy{Name: name, ID: id, Nodes: []string{h.Node}})
+			if apierrors.IsForbidden(err) && m.pulled[name] { // only the registry may decide what a name means to other namespaces
+				err = m.askToPull(ctx, holonv1.ImagePull{Name: name, Node: h.Node, DockerConfigs: m.pullSecrets(ctx)})
+			}
 			if err != nil && slices.Contains(m.uses[name].Nodes, h.Node) {
 				return fmt.Errorf("%s runs an old %s, and cannot get the new one: %w", h.Node, name, err)
 			} else if err != nil {
@@ -248,12 +257,12 @@ func (m *images) spread(ctx context.Context, chosen map[string]convert.Image) er
 }
 
 // post makes a node pull or copy an image, and waits for the outcome.
-func (m *images) post(ctx context.Context, verb string, request any) error {
+func (m *images) post(ctx context.Context, path string, request any) error {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
-	answer, err := m.cluster.Open(ctx, client.Request{Method: http.MethodPost, Path: holonv1.ImagesPath + "/" + verb, Body: body})
+	answer, err := m.cluster.Open(ctx, client.Request{Method: http.MethodPost, Path: path, Body: body})
 	if err != nil {
 		return err
 	}

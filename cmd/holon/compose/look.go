@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -35,7 +34,7 @@ type sight struct {
 }
 
 // look reads the cluster. The project's node is the named one, the one it had, or the one that is asked.
-// A user who has rights in one namespace only gets fewer checks.
+// A user who has rights in one namespace only gets fewer checks, but the same objects: if what they depend on cannot be read, look fails.
 func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName string) (*sight, error) {
 	s := &sight{}
 	var err error
@@ -54,14 +53,14 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 	case len(live) == 0:
 		s.Defaults, s.New = defaults.New(defaults.Project), true
 	}
-	var status holonv1.ClusterStatus
 	if nodeName = cmp.Or(nodeName, live.Node()); c.checkout != nil {
 		nodeName = cmp.Or(nodeName, c.checkout.Node)
 	}
-	if err := k.Get(ctx, holonv1.StatusPath, nil, &status); err != nil && (nodeName == "" || !apierrors.IsForbidden(err)) {
+	status, err := k.status(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if s.Node, err = k.node(ctx, cmp.Or(nodeName, status.Node)); err != nil && (c.checkout == nil || !apierrors.IsForbidden(err)) {
+	if s.Node, err = k.node(ctx, cmp.Or(nodeName, status.Node)); err != nil {
 		return nil, err
 	}
 	var nodes corev1.NodeList
@@ -78,7 +77,7 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 		}
 		s.Cluster.Services = all.Items
 	}
-	if s.Elsewhere, err = c.elsewhere(ctx, k, p); err != nil {
+	if s.Elsewhere, err = k.elsewhere(ctx, p); err != nil {
 		return nil, err
 	}
 	s.Built, s.Cluster.Nodes = live.Built(p.Project), nodes.Items
@@ -91,9 +90,6 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 func (s *sight) readAbilities(status *holonv1.ClusterStatus) {
 	k := &s.Cluster
 	isolated := hasPolicies(k.Live) // then a node that joins later, and cannot enforce them, only goes without these pods
-	if len(status.Members) == 0 && !isolated {
-		k.NoPolicies = "you may not read which nodes can enforce NetworkPolicies"
-	}
 	for _, m := range status.Members {
 		if m.State == "left" || m.Level == 0 {
 			continue
@@ -162,25 +158,31 @@ func (k *cluster) podsThatMatter(ctx context.Context, p *project) ([]corev1.Pod,
 }
 
 // elsewhere finds the volumes that the project has in common with others, and their directories.
-func (c *commands) elsewhere(ctx context.Context, k *cluster, p *project) (map[string]convert.Elsewhere, error) {
+func (k *cluster) elsewhere(ctx context.Context, p *project) (map[string]convert.Elsewhere, error) {
 	keys := convert.HostWide(p.Project)
 	if len(keys) == 0 {
 		return nil, nil
 	}
 	claims, err := k.listOfAllProjects(ctx, claimKinds)
 	if apierrors.IsForbidden(err) {
-		c.Warn("the volumes " + strings.Join(keys, ", ") + " are not shared with other projects: you may not list their claims")
-		return nil, nil
+		unknown := map[string]convert.Elsewhere{}
+		for _, key := range keys {
+			unknown[key] = convert.Elsewhere{Unknown: "list the claims of all namespaces"}
+		}
+		return unknown, nil
 	}
 	found := convert.Namesakes(p.Project, k.Namespace, claims)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
 	var volumes holonv1.VolumeList
-	if err := k.Get(ctx, holonv1.VolumesPath, nil, &volumes); err != nil && !apierrors.IsForbidden(err) {
+	if err = k.Get(ctx, holonv1.VolumesPath, nil, &volumes); err != nil && !apierrors.IsForbidden(err) {
 		return nil, err
 	}
 	for key, e := range found {
+		if err != nil && !e.Unsure {
+			e.Unknown = "list volumes"
+		}
 		for _, v := range volumes.Items {
 			if v.Namespace == e.Namespace && v.Claim == e.Claim && v.Node == e.Node && v.State == "bound" {
 				e.Path = v.Path
@@ -192,19 +194,55 @@ func (c *commands) elsewhere(ctx context.Context, k *cluster, p *project) (map[s
 	return found, nil
 }
 
-func (k *cluster) node(ctx context.Context, name string) (convert.Node, error) {
+// surroundings is for a user who was refused the status or a Node.
+func (k *cluster) surroundings(ctx context.Context, refusal error) (s holonv1.Surroundings, err error) {
+	err = k.Get(ctx, holonv1.SurroundingsPath+"/"+k.Namespace, nil, &s)
+	return s, confinedError(refusal, err)
+}
+
+// confinedError explains the failure of a route for one namespace, which was tried after that for the whole cluster was refused.
+func confinedError(refusal, err error) error {
+	if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) { // as older nodes answer
+		return fmt.Errorf("%s; ask for that right, or for that to create Deployments here, which is enough from holon 0.4.0 on", client.ErrorText(refusal))
+	}
+	return err
+}
+
+func (k *cluster) status(ctx context.Context) (status holonv1.ClusterStatus, err error) {
+	if err = k.Get(ctx, holonv1.StatusPath, nil, &status); !apierrors.IsForbidden(err) {
+		return status, err
+	}
+	s, err := k.surroundings(ctx, err)
+	return s.Status, err
+}
+
+// address is the internal one of a node.
+func (k *cluster) address(ctx context.Context, name string) (address string, there bool, err error) {
 	var object corev1.Node
-	node := convert.Node{Name: name}
-	switch err := k.Get(ctx, client.MustResource("nodes").Path("", name), nil, &object); {
+	switch err = k.Get(ctx, client.MustResource("nodes").Path("", name), nil, &object); {
 	case apierrors.IsNotFound(err):
-		return node, fmt.Errorf("the project's node %s is not in the cluster; choose one of 'holon get nodes' with --node", name)
+		return "", false, nil
+	case apierrors.IsForbidden(err):
+		s, err := k.surroundings(ctx, err)
+		address, there = s.Addresses[name]
+		return address, there, err
+	}
+	for _, a := range object.Status.Addresses {
+		if a.Type == corev1.NodeInternalIP {
+			address = a.Address
+		}
+	}
+	return address, true, err
+}
+
+func (k *cluster) node(ctx context.Context, name string) (convert.Node, error) {
+	address, there, err := k.address(ctx, name)
+	node := convert.Node{Name: name, Address: address}
+	switch {
 	case err != nil:
 		return node, err
-	}
-	for _, address := range object.Status.Addresses {
-		if address.Type == corev1.NodeInternalIP {
-			node.Address = address.Address
-		}
+	case !there:
+		return node, fmt.Errorf("the project's node %s is not in the cluster; choose one of 'holon get nodes' with --node", name)
 	}
 	own, err := net.InterfaceAddrs()
 	ip := net.ParseIP(node.Address)

@@ -32,6 +32,8 @@ type Elsewhere struct {
 	Away bool `json:"-"`
 	// Replicated says that its directory is mounted on whichever node is its primary.
 	Replicated bool `json:"-"`
+	// Unknown is what the user would have to be allowed to do, to learn whether there is such a claim and where its data is.
+	Unknown string `json:"-"`
 }
 
 func (e Elsewhere) String() string { return "pvc/" + e.Claim + " in namespace " + e.Namespace }
@@ -84,6 +86,13 @@ func (s *service) borrow(key string, at corev1.VolumeMount) bool {
 	case borrowed && last.Volume == name && e.Path == "": // nothing starts empty because a node is away
 		e = last
 	case !found:
+		return false
+	case e.Unknown != "":
+		// An external volume is never made, so it cannot start empty.
+		if !c.Cluster.has("PersistentVolumeClaim", claimName(c.project, name)) && c.Defaults.Has(defaults.ShareNamedVolumes) {
+			note(!bool(c.project.Volumes[key].External), "another project may have the data of %s, and to find it you need the right to %s; "+
+				"for a volume of this project's own, remove its name", name, e.Unknown)
+		}
 		return false
 	case c.Cluster.has("PersistentVolumeClaim", claimName(c.project, name)) && !(borrowed && last.Volume == name):
 		note(false, "%s has its own data here, which is not shared with %s", name, e)

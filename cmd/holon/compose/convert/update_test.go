@@ -317,6 +317,13 @@ func TestAVolumesNameIsTheHosts(t *testing.T) {
 	}
 	s.Elsewhere = away
 	s.expect("its node has gone away", orders, "")
+	unknown := map[string]Elsewhere{"data": {Unknown: "list the claims"}}
+	s.Elsewhere = unknown
+	s.expect("a confined user keeps what was borrowed", orders, "")
+
+	s = newSite(t)
+	s.Elsewhere = unknown
+	s.expect("and does not start on an empty volume", orders, "refused", "the right to list the claims")
 
 	s = newSite(t)
 	s.Elsewhere, s.Defaults = lent, nil
