@@ -63,6 +63,7 @@ type GitSourceSpec struct {
 	MajorityOnly       bool   `json:"majorityOnly,omitempty"`
 	Sync               string `json:"sync,omitempty"`
 	Rewind             string `json:"rewind,omitempty"`
+	Prune              string `json:"prune,omitempty"`
 }
 
 // Period is Interval. One that is missing or out of bounds is the default.
@@ -76,7 +77,7 @@ func (s *GitSourceSpec) Period() time.Duration {
 // Line names a history. Only commits of one line are older or newer than each other.
 func (s *GitSourceSpec) Line() string { return gitDigest(s.URL, s.Branch, s.Rewind) }
 
-// Digest changes with everything that calls for applying again.
+// Digest changes with everything that calls for applying again. Prune is left out, as older nodes must get the same digest.
 func (s *GitSourceSpec) Digest() string {
 	return gitDigest(s.Line(), s.Path, s.ServiceAccountName, s.SecretName, s.TargetNamespace, s.Sync, strconv.FormatBool(s.MajorityOnly))
 }
@@ -122,6 +123,7 @@ type GitReport struct {
 	Spec    string `json:"spec,omitempty"`
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message,omitempty"`
+	Waiting string `json:"waiting,omitempty"`
 	Run     GitRun `json:"run,omitzero"`
 }
 
@@ -206,7 +208,7 @@ func (s *GitSourceStatus) Latest(digest string) (node string, latest GitReport) 
 	return node, latest
 }
 
-// The states of a GitSource. The last six are also the reasons of its problem.
+// The states of a GitSource. The last seven are also the reasons of its problem.
 const (
 	GitPending     = "Pending"
 	GitApplying    = "Applying"
@@ -218,11 +220,13 @@ const (
 	GitReadFailed  = "ReadFailed"
 	GitApplyFailed = "ApplyFailed"
 	GitNoMajority  = "NoMajority"
+	GitPruneWaits  = "PruneWaits"
 )
 
 // GitSummary is what the reports of all nodes come to.
 type GitSummary struct {
 	State, Message, Node string
+	Waiting              string // with GitPruneWaits, the commit
 	Failed               bool
 	Run                  GitRun // the newest
 }
@@ -238,6 +242,7 @@ func (g *GitSource) Summary() GitSummary {
 		s.State = GitSuspended
 	case report.Reason != "":
 		s.State, s.Message, s.Node, s.Failed = report.Reason, report.Message, reporter, true
+		s.Waiting = report.Waiting
 	case current && run.Error != "":
 		s.State, s.Message, s.Failed = GitApplyFailed, run.Error, true
 	case current && run.Complete && !g.Status.Mixed(node):

@@ -24,6 +24,7 @@ func (GitSourceSpec) SwaggerDoc() map[string]string {
 		"majorityOnly":       "Only a side of a split that has more than half of the members applies commits.",
 		"sync":               "Any new text here has the repository asked and applied at once.",
 		"rewind":             "Any new text here has the branch's head applied even if it is older than the last applied commit.",
+		"prune":              "A commit, by 7 or more digits of its hash, that may prune most of what was applied. Without this, such a commit waits.",
 	}
 }
 
@@ -38,8 +39,9 @@ func (GitReport) SwaggerDoc() map[string]string {
 		"":        "GitReport is what one node last found in the repository, and what it last applied.",
 		"seq":     "Higher than that of every report that the node had seen.",
 		"spec":    "A digest of the spec that reason and message are about.",
-		"reason":  "Why the branch's head is not applied: GitMissing, FetchFailed, OlderCommit, ReadFailed or NoMajority.",
+		"reason":  "Why the branch's head is not applied: GitMissing, FetchFailed, OlderCommit, ReadFailed, NoMajority or PruneWaits.",
 		"message": "The same in words.",
+		"waiting": "With PruneWaits, the commit that waits until spec.prune names it.",
 		"run":     "What the node last applied.",
 	}
 }

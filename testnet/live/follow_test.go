@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -158,6 +159,37 @@ func TestFollowingARepository(t *testing.T) {
 	if r := command(t, "", "--kubeconfig", n.at("eve"), "follow", g.url, "--service-account", "default"); !strings.Contains(r.err, "cannot impersonate") {
 		t.Fatal(r)
 	}
+}
+
+func TestACommitThatPrunesMostWaits(t *testing.T) {
+	t.Parallel()
+	n, g := up(t, 1, "process"), serveGit(t)
+	var many []string
+	for i := range 4 {
+		many = append(many, followedMap(fmt.Sprint("m", i), ""))
+	}
+	g.commit("a.yaml", followedMap("a", "v: one"), "many.yaml", strings.Join(many, "---\n"))
+	n.says(0, "applied commit", "n1", "follow", g.url, "--interval", "24h")
+	n.apply("n1", fmt.Sprintf(`{apiVersion: v1, kind: PersistentVolumeClaim, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}},
+  metadata: {name: data, ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: m0, uid: "%s"}]}}`,
+		n.on("n1", "get", "cm/m0", "-o", "jsonpath={.metadata.uid}")))
+
+	g.commit("a.yaml", followedMap("a", "v: two"), "many.yaml", "")
+	words := strings.Fields(n.says(1, "would prune 3 of 4 objects", "n1", "follow", "sync", "home"))
+	commit := words[slices.Index(words, "--prune")+1]
+	n.says(1, "would prune", "n1", "follow", "sync", "home", "--prune", "0000000")
+	testenv.Eventually(t, "the problem has the command", func() error {
+		if r := n.ask("n1", "status", "-o", "json"); !strings.Contains(r.out, "--prune "+commit) {
+			return fmt.Errorf("%v", r)
+		}
+		return nil
+	})
+	n.says(0, "one", "n1", "get", "cm/a", "-o", "jsonpath={.data.v}")
+	n.on("n1", "get", "cm/m1")
+
+	n.says(0, "m0 is not pruned, because PersistentVolumeClaim default/data", "n1", "follow", "sync", "home", "--prune", commit)
+	n.says(1, "not found", "n1", "get", "cm/m1")
+	n.on("n1", "get", "cm/m0", "pvc/data")
 }
 
 func TestFollowingThroughASplit(t *testing.T) {

@@ -23,6 +23,8 @@ type Checkout struct {
 	Node  string // the one that is asked, which an account of one namespace may not find out
 	// Prunes reports whether an object that the files no longer have may be deleted.
 	Prunes func(*unstructured.Unstructured) bool
+	// Admit, unless it is nil, may refuse the project before anything is written. live is what the cluster has of it.
+	Admit func(namespace, project string, live []*unstructured.Unstructured) error
 }
 
 // ApplyCheckout is Apply for a project in a followed repository.
@@ -33,7 +35,12 @@ func ApplyCheckout(ctx context.Context, app *client.App, verbs Verbs, checkout C
 }
 
 // adjust fits an up to a checkout. Removed services go first if they may go at all, because a new one may need their ports.
-func (k *Checkout) adjust(p *project, s *sight, o *upOptions) error {
+func (k *Checkout) adjust(p *project, s *sight, o *upOptions, namespace string) error {
+	if k.Admit != nil {
+		if err := k.Admit(namespace, p.Name, s.Cluster.Live); err != nil {
+			return err
+		}
+	}
 	orphans := s.Cluster.Live.Orphans(p.Project)
 	s.Node.Remote, o.removeOrphans = true, len(k.prunable(orphans)) == len(orphans)
 	var errs []error

@@ -99,7 +99,7 @@ func (c *commands) up(ctx context.Context, o upOptions, services []string) (*clu
 		return nil, err
 	}
 	if c.checkout != nil {
-		if err := c.checkout.adjust(p, sight, &o); err != nil {
+		if err := c.checkout.adjust(p, sight, &o, k.Namespace); err != nil {
 			return nil, err
 		}
 	}
@@ -219,7 +219,11 @@ func (s *starter) makeRoom(ctx context.Context, p *project, sight *sight, remove
 		evicted = append(evicted, service.Evicts.Without(evicted)...)
 	}
 	if orphans := s.before.Orphans(p.Project); removeOrphans {
-		if err := s.retire(ctx, s.cluster, orphans, sight.Defaults); err != nil {
+		adopted := sight.Defaults
+		if s.checkout != nil {
+			adopted = nil // a commit may be reverted, and the service must then find its anonymous volumes again
+		}
+		if err := s.retire(ctx, s.cluster, orphans, adopted); err != nil {
 			return err
 		}
 	} else if len(orphans) > 0 {

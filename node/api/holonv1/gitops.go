@@ -14,7 +14,8 @@ type GitOrder struct {
 	Root, Path string // the checkout, and what is followed in it
 	Check      bool   // only read
 	Prune      bool
-	Applied    []GitObject // by earlier runs
+	Applied    []GitObject       // by earlier runs
+	Others     map[string]string // the other sources, as NAMESPACE/NAME by UID
 }
 
 // GitObject is an object that has a GitSource's mark.
@@ -22,10 +23,14 @@ type GitObject struct {
 	APIVersion, Kind, Resource, Namespace, Name string
 	// Lost are the texts that were applied to it on another side of a split, and whose annotation has lost the merge.
 	Lost []string
+	// Lasts says that objects of its kind are never pruned. Owns names one of such a kind that would be deleted with it.
+	Lasts bool
+	Owns  string
 }
 
 // GitOutcome is what a run that did not fail has done.
 type GitOutcome struct {
 	Objects, Unpruned int32
 	Pruned            []string
+	Marks             []string // after a check: of the objects that the commit has
 }

@@ -33,7 +33,10 @@ func gitSourceRow(g *state.GitSource) []any {
 
 const gitTextMax = 255 // bytes of a branch, a path or a request
 
-var gitBranch = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+@#=,-]*$`)
+var (
+	gitBranch = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+@#=,-]*$`)
+	gitCommit = regexp.MustCompile(`^[0-9a-f]{7,64}$`)
+)
 
 func validGitSource(g *state.GitSource) field.ErrorList {
 	errs := apivalidation.ValidateObjectMeta(&g.ObjectMeta, true, apivalidation.NameIsDNSLabel, field.NewPath("metadata"))
@@ -61,6 +64,7 @@ func validGitSource(g *state.GitSource) field.ErrorList {
 		{"serviceAccountName", spec.ServiceAccountName, validation.IsDNS1123Subdomain(spec.ServiceAccountName) == nil, "the name of a ServiceAccount"},
 		{"secretName", spec.SecretName, validation.IsDNS1123Subdomain(spec.SecretName) == nil, "the name of a Secret"},
 		{"targetNamespace", spec.TargetNamespace, validation.IsDNS1123Label(spec.TargetNamespace) == nil, "the name of a namespace"},
+		{"prune", spec.Prune, gitCommit.MatchString(spec.Prune), "7 or more digits of a commit's hash"},
 		{"sync", spec.Sync, true, ""}, {"rewind", spec.Rewind, true, ""},
 	} {
 		if len(f.value) > gitTextMax {

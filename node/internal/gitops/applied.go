@@ -30,6 +30,7 @@ type rival struct {
 // wrote just before it died.
 func (t *task) applied() (objects []holonv1.GitObject, rivals []rival) {
 	now := t.cfg.Cache.Now()
+	owners := ownersOfData(now)
 	for kind := range kinds.In(now).Rows() {
 		if !kind.Shown() || kind.Source != state.Stored {
 			continue
@@ -43,6 +44,7 @@ func (t *task) applied() (objects []holonv1.GitObject, rivals []rival) {
 			lost := t.lostTexts(o, conflicts, mark)
 			objects = append(objects, holonv1.GitObject{
 				APIVersion: kind.APIVersion, Kind: kind.Kind, Resource: o.Resource, Namespace: o.Namespace, Name: o.Name, Lost: lost,
+				Lasts: slices.Contains(neverPruned, kind.Kind), Owns: owners[o.Key],
 			})
 			for i := range conflicts {
 				c := &conflicts[i]
@@ -62,7 +64,7 @@ func (t *task) rivalSyncs() (rivals []rival) {
 		differs := slices.ContainsFunc(c.Losers, func(loser state.Version) bool {
 			var spec state.GitSourceSpec
 			err := json.Unmarshal(loser.Value, &spec)
-			spec.Sync = g.Spec.Sync
+			spec.Sync, spec.Prune = g.Spec.Sync, g.Spec.Prune
 			return err != nil || spec != g.Spec
 		})
 		if c.Path == "/spec" && !differs {

@@ -29,9 +29,15 @@ const (
 
 func (t *task) order() *holonv1.GitOrder {
 	g := t.source
+	others := map[string]string{}
+	for _, o := range t.cfg.Cache.Now().List(state.GitSources, "") {
+		if uid := cache.UIDOf(o.Value()); uid != string(g.UID) {
+			others[uid] = o.Namespace + "/" + o.Name
+		}
+	}
 	return &holonv1.GitOrder{
 		SourceUID: string(g.UID), User: rbac.AccountPrefix + g.Namespace + ":" + g.Spec.ServiceAccountName,
-		Namespace: g.Spec.TargetNamespace, Root: t.root(), Path: g.Spec.Path,
+		Namespace: g.Spec.TargetNamespace, Root: t.root(), Path: g.Spec.Path, Others: others,
 	}
 }
 

@@ -49,8 +49,12 @@ func (t *task) look(ctx context.Context, look *plan.Look) plan.Sight {
 	if _, run := t.source.Status.Newest(t.source.Spec.Line()); sight.Head.ID == run.Commit.ID && run.Spec == t.source.Spec.Digest() {
 		return sight
 	}
-	if err := t.check(ctx, &checkout); err != nil {
+	waits, err := t.check(ctx, &checkout)
+	switch allowed := t.source.Spec.Prune; {
+	case err != nil:
 		sight.Reason, sight.Message = state.GitReadFailed, "commit "+sight.Head.Short()+": "+err.Error()
+	case waits != "" && (allowed == "" || !strings.HasPrefix(sight.Head.ID, allowed)):
+		sight.Reason, sight.Message = state.GitPruneWaits, "commit "+sight.Head.Short()+" "+waits
 	}
 	return sight
 }
@@ -114,19 +118,22 @@ func (t *task) secret() (map[string][]byte, error) {
 	return secrets[0].Data, nil
 }
 
-// check reads a checkout without changing anything.
-func (t *task) check(ctx context.Context, checkout *git.Checkout) error {
+// check reads a checkout without changing anything. waits is set if it would prune too much to go unasked.
+func (t *task) check(ctx context.Context, checkout *git.Checkout) (waits string, err error) {
 	followed := strings.TrimSuffix(path.Join("/", t.source.Spec.Path), "/") + "/"
 	for _, name := range checkout.Submodules { // its files would count as removed
 		if dir := "/" + name + "/"; strings.HasPrefix(dir, followed) || strings.HasPrefix(followed, dir) {
-			return fmt.Errorf("%s is a submodule, which is not fetched; follow its repository too, and a path without it here", name)
+			return "", fmt.Errorf("%s is a submodule, which is not fetched; follow its repository too, and a path without it here", name)
 		}
 	}
 	order := t.order()
 	order.Check, order.Prune = true, true
 	order.Applied, _ = t.applied()
-	_, _, err := t.child(ctx, checkout.Commit.ID, order)
-	return err
+	done, _, err := t.child(ctx, checkout.Commit.ID, order)
+	if err != nil {
+		return "", err
+	}
+	return prunesMost(t.cfg.Cache.Now(), order.Applied, done.Marks), nil
 }
 
 func (t *task) apply(ctx context.Context, a *plan.Apply) plan.Outcome {

@@ -41,8 +41,9 @@ func NewCommand(a *client.App) *cobra.Command {
 		Use:   "follow URL [PATH]",
 		Short: "Apply a git repository at each new commit",
 		Long: `Make the cluster apply the manifests and Compose files under PATH at each new
-commit, and delete what a commit removes. Claims and namespaces are never
-deleted. At least one node needs git.
+commit, and delete what a commit removes. Claims, namespaces and their owners
+are never deleted, and a commit that removes most objects waits for you.
+At least one node needs git.
 
 The repository acts as a ServiceAccount. Unless you name one, holon makes one
 that may do everything in the cluster, or with -n everything in that namespace.
@@ -206,7 +207,7 @@ func await(ctx context.Context, a *client.App, c *client.Client, name string) er
 		if s.State != last.State || s.Node != last.Node {
 			last, since = s, time.Now()
 		}
-		switch final := s.State == state.GitReadFailed || s.State == state.GitApplyFailed; {
+		switch final := s.State == state.GitReadFailed || s.State == state.GitApplyFailed || s.State == state.GitPruneWaits; {
 		case s.State == state.GitSuspended:
 			return errors.New("it is suspended; 'holon follow resume " + name + "' lets it go on")
 		case s.Failed && (final || time.Since(since) > failurePatience):
@@ -235,6 +236,9 @@ func failure(g *state.GitSource, s *state.GitSummary) error {
 	}
 	if s.State == state.GitOlderCommit {
 		return fmt.Errorf("%s; if it was reset on purpose, run: holon follow sync %s --rewind", s.Message, name)
+	}
+	if s.State == state.GitPruneWaits {
+		return fmt.Errorf("%s; if that is meant, run: holon follow sync %s --prune %s", s.Message, name, s.Waiting)
 	}
 	return fmt.Errorf("%s: %s; the cluster keeps trying until 'holon follow rm %s'", s.Node, s.Message, name)
 }

@@ -80,10 +80,14 @@ func verb(a *client.App, word, short string, run func(cmd *cobra.Command, c *cli
 
 func newSyncCommand(a *client.App) *cobra.Command {
 	var rewind, noWait bool
+	var prune string
 	c := verb(a, "sync", "Fetch and apply now, which also undoes edits by hand", func(cmd *cobra.Command, c *client.Client, name string) error {
 		spec := map[string]any{"sync": request()}
 		if rewind {
 			spec["rewind"] = request()
+		}
+		if prune != "" {
+			spec["prune"] = prune
 		}
 		if err := patchSpec(cmd.Context(), c, name, spec); err != nil || noWait {
 			return err
@@ -91,6 +95,7 @@ func newSyncCommand(a *client.App) *cobra.Command {
 		return await(cmd.Context(), a, c, name)
 	})
 	c.Flags().BoolVar(&rewind, "rewind", false, "accept a head that is older than the applied commit")
+	c.Flags().StringVar(&prune, "prune", "", "let this `COMMIT` prune most of what was applied")
 	c.Flags().BoolVar(&noWait, "no-wait", false, "return before it is applied")
 	return c
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -25,11 +26,6 @@ import (
 )
 
 const checkoutObjectsMax = 2000
-
-// neverPruned hold data, or other objects, that no commit could bring back.
-var neverPruned = []string{
-	"PersistentVolumeClaim", "PersistentVolume", "Namespace", "CustomResourceDefinition", "VolumeSnapshot", "Snapshot", "Node", "Revocation",
-}
 
 // checkoutRun applies one commit.
 type checkoutRun struct {
@@ -66,6 +62,9 @@ func (run *checkoutRun) all(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := run.admitManifests(ctx, c, docs, resources); err != nil {
+		return err
+	}
 	if err := run.projects(ctx, files.projects, true); err != nil {
 		return err
 	}
@@ -75,6 +74,7 @@ func (run *checkoutRun) all(ctx context.Context) error {
 	case len(run.present) > checkoutObjectsMax:
 		return fmt.Errorf("there are more than %d objects; follow their directories one by one", checkoutObjectsMax)
 	case run.order.Check:
+		run.outcome.Marks = slices.Sorted(maps.Keys(run.present))
 		return nil
 	}
 	clear(run.present) // a dry run knows no images, so it may name a project's objects differently
@@ -166,22 +166,50 @@ func (run *checkoutRun) write(
 // projects goes on after a project that fails.
 func (run *checkoutRun) projects(ctx context.Context, projects [][]compose.File, dryRun bool) (failed error) {
 	verbs := composeVerbs(run.app, &Options{DryRun: "none", Validate: "strict"}, run.write)
-	apply := verbs.Apply
+	apply, remove := verbs.Apply, verbs.Delete
+	var file string             // of the project at hand
+	from := map[string]string{} // the file of each project and of each object
+	once := func(key, what string) error {
+		if first := cmp.Or(from[key], file); first != file {
+			return fmt.Errorf("%s: %s is in the repository twice, also in %s; give one project another name, or follow it into another namespace",
+				file, what, first)
+		}
+		from[key] = file
+		return nil
+	}
 	verbs.Apply = func(ctx context.Context, c *client.Client, item client.Item) (err error) {
 		// Only a project's first up writes its record, so the next commit would seem to have removed it.
 		if item.Kind != "ConfigMap" || !strings.HasPrefix(item.Object.GetName(), defaults.ProjectRecord("")) {
 			item.Object, err = run.marked(item.Resource, item.Object)
+		}
+		if err == nil && item.Kind != "Namespace" {
+			err = once(run.mark(item.Resource, item.Object), item.Name(item.Object.GetName()))
 		}
 		if err != nil || dryRun {
 			return err
 		}
 		return apply(ctx, c, item)
 	}
+	verbs.Delete = func(ctx context.Context, c *client.Client, item client.Item) error { // also what is replaced, not only what is pruned
+		if o := run.earlier[run.mark(item.Resource, item.Object)]; o != nil && o.Owns != "" {
+			return fmt.Errorf("%s is not replaced, because %s would go with it; delete it yourself", item.Name(o.Name), o.Owns)
+		}
+		return remove(ctx, c, item)
+	}
+	admit := func(namespace, project string, live []*unstructured.Unstructured) error {
+		err := once(namespace+"/"+project, "the project "+project)
+		for _, o := range live {
+			err = cmp.Or(err, run.admit(file, client.MustResource(o.GetKind()), o))
+		}
+		return err
+	}
 	prunes := func(o *unstructured.Unstructured) bool {
-		return run.order.Prune && run.earlier[run.mark(client.MustResource(o.GetKind()), o)] != nil
+		earlier := run.earlier[run.mark(client.MustResource(o.GetKind()), o)]
+		return run.order.Prune && earlier != nil && earlier.Owns == ""
 	}
 	for _, files := range projects {
-		err := compose.ApplyCheckout(ctx, run.app, verbs, compose.Checkout{Files: files, Node: run.node, Prunes: prunes}, dryRun)
+		file = files[0].Name
+		err := compose.ApplyCheckout(ctx, run.app, verbs, compose.Checkout{Files: files, Node: run.node, Prunes: prunes, Admit: admit}, dryRun)
 		if err != nil && !errors.Is(err, term.ErrPrinted) {
 			run.app.PrintError(client.ErrorText(err))
 		}
@@ -195,7 +223,7 @@ func (run *checkoutRun) projects(ctx context.Context, projects [][]compose.File,
 func (run *checkoutRun) prune(ctx context.Context, c *client.Client) (failed error) {
 	for _, o := range run.order.Applied {
 		mark := state.GitMark(run.order.SourceUID, o.Resource, o.Namespace, o.Name)
-		if run.present[mark] || slices.Contains(neverPruned, o.Kind) {
+		if run.present[mark] || o.Lasts {
 			continue
 		}
 		if err := run.pruneOne(ctx, c, &o, mark); err != nil {
@@ -221,6 +249,8 @@ func (run *checkoutRun) pruneOne(ctx context.Context, c *client.Client, o *holon
 		return err
 	}
 	switch policy, _, _ := unstructured.NestedString(live.Object, "spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted"); {
+	case o.Owns != "":
+		run.app.Warn(name + " is not pruned, because " + o.Owns + " would go with it; delete it yourself")
 	case policy == "Delete":
 		run.app.Warn(name + " is not pruned, because its claims would go with it; delete it yourself")
 	case !run.order.Prune:

@@ -149,7 +149,10 @@ func (f *Follower) Next(m *Moment) Step {
 	f.against = newest.Commit.ID
 	sight := f.judge(&newest.Commit, allowed, settled)
 	if isNews(status, &own, digest, &sight) {
-		own.Spec, own.Reason, own.Message = digest, sight.Reason, sight.Message
+		own.Spec, own.Reason, own.Message, own.Waiting = digest, sight.Reason, sight.Message, ""
+		if sight.Reason == state.GitPruneWaits {
+			own.Waiting = sight.Head.Short()
+		}
 		return report(m, own)
 	}
 	switch {

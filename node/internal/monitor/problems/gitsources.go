@@ -14,6 +14,7 @@ var gitSteps = map[string]string{
 	state.GitReadFailed:  "Push a commit that mends it. Nothing of this one was applied.",
 	state.GitApplyFailed: "Push a commit that mends it, or give the ServiceAccount the right that it lacks. Nothing is pruned meanwhile.",
 	state.GitNoMajority:  "Bring the missing nodes back, or evict those that are gone for good.",
+	state.GitPruneWaits:  "If that is meant, let the commit through. Otherwise push one that brings them back. Nothing of this one was applied.",
 }
 
 func gitSources(in *Input) (list []view.Problem) {
@@ -39,6 +40,9 @@ func gitSources(in *Input) (list []view.Problem) {
 		}
 		if s.State == state.GitOlderCommit {
 			p.Command += " --rewind"
+		}
+		if s.State == state.GitPruneWaits {
+			p.Command += " --prune " + s.Waiting
 		}
 		list = append(list, p)
 	}
