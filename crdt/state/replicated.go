@@ -150,7 +150,7 @@ type Disks struct {
 type Image struct {
 	Volume string `cbor:"1,keyasint"`
 	Term   uint64 `cbor:"2,keyasint,omitempty"`
-	// Usable says that it holds some state of the volume. Failed says that it never will again, or could not be created.
+	// Usable says that it holds some state of the volume. Failed says that its disk has refused it, or that it could not be created.
 	Usable  bool   `cbor:"3,keyasint,omitempty"`
 	Failed  bool   `cbor:"4,keyasint,omitempty"`
 	Problem string `cbor:"5,keyasint,omitempty"`
@@ -170,6 +170,13 @@ type Image struct {
 	// Waits says for what a primary waits before it mounts the volume, or acknowledges writes.
 	Waits  string      `cbor:"10,keyasint,omitempty"`
 	Copies []ImageCopy `cbor:"11,keyasint,omitempty"`
+	Flaw   Flaw        `cbor:"20,keyasint,omitzero"`
+}
+
+// Flaw is what is wrong with the file system in a primary's image: NearlyFull, Full, ReadOnly or Damaged. It is zero if nothing is.
+type Flaw struct {
+	Kind string `cbor:"1,keyasint,omitempty"`
+	Why  string `cbor:"2,keyasint,omitempty"`
 }
 
 // ImageCopy is a copy as its primary sees it.

@@ -55,6 +55,7 @@ const (
 	MovesPath       = VolumesPath + "/moves"                  // POST VolumeMoveRequest, GET or DELETE ?from=NODE: VolumeMove
 	PromotionsPath  = VolumesPath + "/promotions"             // POST VolumePromotionRequest: VolumePromotion
 	ConversionsPath = VolumesPath + "/conversions"            // POST VolumeConversionRequest, GET or DELETE ?node=NODE: VolumeConversion
+	RepairsPath     = VolumesPath + "/repairs"                // POST VolumeRepairRequest: a VolumeConversion, to be followed at ConversionsPath
 )
 
 // SnapshotPath answers GET with the cluster's objects, in the format of crdt/snapshot.

@@ -55,6 +55,8 @@ type VolumeInfo struct {
 	// Of the image of a replicated volume: it holds no state that the volume ever had; when it was last written, unless it is in use.
 	Incomplete bool      `json:"incomplete,omitempty"`
 	Written    time.Time `json:"written,omitzero"`
+	// Flaw is NearlyFull, Full or ReadOnly if the file system of a bound volume is.
+	Flaw string `json:"flaw,omitempty"`
 }
 
 // HoldsClaim reports whether the volume is the one to which its claim is bound, in reach or not.
@@ -192,6 +194,21 @@ type VolumeConversion struct {
 	// The size of the files, and how much of that the pass under way has gone through.
 	TotalBytes int64 `json:"totalBytes"`
 	DoneBytes  int64 `json:"doneBytes,omitempty"`
+	// Repair is set if this is one. The bytes are then those of the image, and Volume stays empty if nothing was wrong.
+	Repair *VolumeRepair `json:"repair,omitempty"`
+}
+
+// VolumeRepairRequest asks for the repair of a replicated volume's file system.
+type VolumeRepairRequest struct {
+	DryRun bool `json:"dryRun,omitempty"`
+}
+
+// VolumeRepair is what a repair has found.
+type VolumeRepair struct {
+	Log string `json:"log,omitempty"` // the beginning of what e2fsck has printed
+	// Orphans is the directory of the volume with the files that have lost their names.
+	Orphans   string `json:"orphans,omitempty"`
+	LostBytes int64  `json:"lostBytes,omitempty"` // of the image, which could not be read
 }
 
 // Over reports whether the conversion has ended.

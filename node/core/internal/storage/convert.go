@@ -38,8 +38,9 @@ func (st *Storage) Readable(claim *state.Claim, b state.Binding) error {
 
 // EndConversion releases a claim. If the second half of its rebinding has not reached the core, BringBack takes that over.
 func (st *Storage) EndConversion(key state.Key) {
+	held := st.HeldFor(key, ForConversion) // also by a repair, after which the kind is the same
 	st.Hold(key, ForConversion, false)
-	if claim := st.ClaimOf(st.awaited); claim != nil && claim.Key == key && state.Replicated(st.awaited) != claim.Replicated() {
+	if claim := st.ClaimOf(st.awaited); claim != nil && claim.Key == key && (held || state.Replicated(st.awaited) != claim.Replicated()) {
 		st.awaited = ""
 	}
 }

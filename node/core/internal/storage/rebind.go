@@ -19,6 +19,8 @@ type Rebinding struct {
 	UID   crdt.UID // zero: whichever claim has that name
 	// Converts is set if the data is a copy of the claim's own, which is to be the other kind of volume. It names the original.
 	Converts state.Binding
+	// Repairs says that the copy is one of its image instead, and stays replicated. The original is not mounted meanwhile.
+	Repairs bool
 }
 
 // Rebindable finds a claim whose data may be replaced.
@@ -32,6 +34,7 @@ func (st *Storage) Rebindable(r Rebinding) (*state.Claim, error) {
 	case at.Volume != nil || at.Waits != "" || claim.Written():
 		return nil, fmt.Errorf("%w: %s uses a PersistentVolume that you define, and holon does not replace what is in those; "+
 			"use another claim, or copy the files into that directory", step.ErrStays, r.Claim)
+	case r.Repairs && claim.Binding == r.Converts:
 	case r.Converts != state.Binding{}:
 		return claim, st.Readable(claim, r.Converts)
 	}
@@ -52,6 +55,8 @@ func (st *Storage) BeginRebind(r Rebinding) (volume string, err error) {
 	// those, and is never taken for the volume that they name.
 	if volume = claim.VolumeOfRound(round + 2); r.Converts == (state.Binding{}) {
 		volume = st.ofClass(claim, volume)
+	} else if r.Repairs {
+		volume = st.Founded(volume)
 	} else if volume, err = st.Converted(claim, volume); err != nil {
 		return "", err
 	}

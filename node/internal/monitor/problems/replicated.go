@@ -12,6 +12,7 @@ import (
 	"holon/crdt/state/valid"
 	"holon/node/api/view"
 	"holon/node/core"
+	"holon/node/disk"
 	"holon/node/internal/shell/object"
 )
 
@@ -28,10 +29,10 @@ func replicated(in *Input) (list []view.Problem) {
 		v := &in.View.Replicated[i]
 		uid, _ := state.ClaimOfVolume(v.Name)
 		claims[uid] = v
-		switch v.Health {
-		case core.VolumeDegraded:
+		switch list = append(list, in.flawed(v)...); {
+		case v.Health == core.VolumeDegraded:
 			list = append(list, in.degraded(v)...)
-		case core.VolumeWaiting, core.VolumeNeedsPromotion:
+		case v.Health != core.VolumeHealthy && v.Flaw.Kind != disk.Damaged:
 			list = append(list, in.stalled(v)...)
 		}
 		list = append(list, differences(v)...)
@@ -74,7 +75,8 @@ func (in *Input) degraded(v *core.ReplicatedVolume) []view.Problem {
 	if at := slices.IndexFunc(v.Images, func(i core.VolumeImage) bool { return i.State == state.ReplicaFailed }); at >= 0 {
 		node := v.Images[at].Node
 		p.Reason, p.Summary = "VolumeCopyFailed", "The copy of volume "+claimName(v)+" on "+node+" has failed"
-		p.Next = "Check the disk of " + node + " with 'dmesg' and 'df -h'. Another node gets a copy if one can. To build it there again, remove the failed one."
+		p.Next = "Check the disk of " + node + " with 'dmesg' and 'df -h'. The copy comes back by itself once that disk works and has room, " +
+			"and meanwhile another node gets one if it can. To build it there anew, remove the failed one."
 		p.Command = "holon volume rm " + node + "/" + v.Name
 		return []view.Problem{p}
 	}
@@ -106,6 +108,9 @@ func (in *Input) stalled(v *core.ReplicatedVolume) []view.Problem {
 				"the command first says what that may lose.", primary.Node, heir.Node)
 			p.Command += " --force"
 		}
+		if primary.State == state.ReplicaFailed {
+			p.Next = "The image on " + primary.Node + " comes back by itself once its disk works and has room; see 'dmesg' and 'df -h' there. " + p.Next
+		}
 		overdue = overdue || away && broken
 	case away && heir == nil:
 		p.Next = "Bring " + primary.Node + " back, or a node with a copy. If they are gone for good, restore a backup."
@@ -113,6 +118,9 @@ func (in *Input) stalled(v *core.ReplicatedVolume) []view.Problem {
 	case away:
 		p.Next = fmt.Sprintf("A copy waits for %v of silence. If %s is cut off but goes on feeding it, the copy waits for 5 minutes.", v.Policy.Delay, primary.Node)
 		p.CausedBy = blamed
+	case primary.State == state.ReplicaFailed:
+		p.Next = "Check the disk of " + primary.Node + " with 'dmesg' and 'df -h'. The image comes back by itself once that works and has room. " +
+			"If a part of it is lost, 'holon volume repair " + claimName(v) + "' goes on with the rest."
 	case !in.View.Quorum.InReach:
 		p.Next, p.CausedBy = "Bring the voters back, or the nodes of its copies.", votersID
 	default:

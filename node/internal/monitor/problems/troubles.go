@@ -9,6 +9,7 @@ import (
 	"holon/node/api/view"
 	"holon/node/core"
 	"holon/node/internal/shell/object"
+	"holon/node/internal/volume/gauge"
 )
 
 // troubleKind has the words for a reason of state.Trouble. NODE stands for the name of the node.
@@ -36,6 +37,15 @@ var troubleKinds = map[string]troubleKind{
 	"MoreNetworkTroubles":      {"", view.Warning, "The network on NODE has more problems than are listed", "", warnings},
 	"DiskNearlyFull":           {"disk", view.Warning, "Node NODE has a nearly full disk", freeSpace("NODE"), "holon volume ls"},
 	diskShort:                  {"disk", view.Warning, "Node NODE has a nearly full disk", "", "holon image ls --node NODE"},
+	gauge.MoreFlaws:            {"", view.Warning, "More volumes on NODE have problems than are listed", freeSpace("NODE"), "holon volume ls"},
+	gauge.NotReserved: {
+		"", view.Notice, "The room of replicated volumes on NODE is not reserved",
+		"Keep that disk from filling up, or mount one with ext4 or XFS, such as a zvol, at the directory disks of the data directory.", "",
+	},
+	gauge.AtRisk: {
+		"", view.Warning, "Replicated volumes on NODE may run out of room on its disk",
+		"Free some space on NODE, or delete snapshots of that disk. A copy that you remove is built again with its room reserved.", "holon volume ls",
+	},
 	"ClockWrong": {
 		"", view.Warning, "The clock of NODE is wrong", "Set the clock on NODE, or run 'timedatectl set-ntp true' there.", "",
 	},
@@ -132,6 +142,10 @@ func (in *Input) wholeText(node string, t state.Trouble) string {
 }
 
 func ofTrouble(t *state.Trouble, nodes, texts []string) view.Problem {
+	if p, is := ofLocalFlaw(t, nodes[0]); is {
+		p.Since = time.Unix(t.Since, 0)
+		return p
+	}
 	kind, known := troubleKinds[t.Reason]
 	if !known {
 		kind = troubleKind{severity: view.Warning, summary: "Node NODE reports " + t.Reason, command: warnings}

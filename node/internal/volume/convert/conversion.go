@@ -1,5 +1,6 @@
 // Package convert serves `holon volume convert`: it copies the files of a claim into the other kind of volume on the same
 // node, and binds the claim to that. A node converts one claim at a time, and goes on if the client goes away.
+// `holon volume repair` takes the same way.
 package convert
 
 import (
@@ -37,6 +38,7 @@ type Config struct {
 	Scratch string // a directory on disk
 	Log     *slog.Logger
 	Store   runtime.VolumeStore
+	Images  Images
 	Peers   *peers.Peers
 	Cache   *cache.Cache
 	Binder  *rebind.Binder
@@ -71,6 +73,7 @@ func New(cfg Config) *Converter {
 type question struct {
 	Claim  state.Key `json:"claim"`
 	Class  string    `json:"class,omitempty"`
+	Repair bool      `json:"repair,omitempty"`
 	DryRun bool      `json:"dryRun,omitempty"`
 	Cancel bool      `json:"cancel,omitempty"`
 }
@@ -82,12 +85,17 @@ type reply struct {
 
 // ConvertVolume asks the node that has the data of a claim to convert it.
 func (c *Converter) ConvertVolume(ctx context.Context, namespace, name string, r holonv1.VolumeConversionRequest) (holonv1.VolumeConversion, error) {
+	return c.askFor(ctx, namespace, name, question{Class: r.Class, DryRun: r.DryRun})
+}
+
+func (c *Converter) askFor(ctx context.Context, namespace, name string, q question) (holonv1.VolumeConversion, error) {
 	claim, ok := c.cfg.Cache.Get(cache.Key{Resource: state.Claims, Namespace: namespace, Name: name})
 	if !ok {
 		return holonv1.VolumeConversion{}, holonv1.ErrNotFound
 	}
 	node := state.DataNode(cache.MetaMap(claim.Value(), "annotations"))
-	return c.ask(ctx, cmp.Or(node, c.cfg.Node), question{Claim: state.MakeKey(state.Claims, namespace, name), Class: r.Class, DryRun: r.DryRun})
+	q.Claim = state.MakeKey(state.Claims, namespace, name)
+	return c.ask(ctx, cmp.Or(node, c.cfg.Node), q)
 }
 
 // VolumeConversion asks a node how its latest conversion of a claim is, and cancels that if asked to.
@@ -109,7 +117,7 @@ func (c *Converter) ask(ctx context.Context, node string, q question) (holonv1.V
 // answer answers for the claims whose data is on this node.
 func (c *Converter) answer(ctx context.Context, q question) (reply, error) {
 	r := c.look(q)
-	if q.Class == "" || r.Conversion.Class == q.Class && !r.Conversion.Over() {
+	if q.Class == "" || r.Conversion.Class == q.Class && (r.Conversion.Repair != nil) == q.Repair && !r.Conversion.Over() {
 		return r, nil
 	}
 	status, err := c.begin(ctx, q)
@@ -140,7 +148,7 @@ func (c *Converter) look(q question) reply {
 
 // begin checks all that can be known before a pod stops, and hands the conversion to Run.
 func (c *Converter) begin(ctx context.Context, q question) (status holonv1.VolumeConversion, err error) {
-	op := core.ConvertVolume{Rebinding: core.Rebinding{Claim: q.Claim}, Replicated: q.Class == valid.ReplicatedClass}
+	op := core.ConvertVolume{Rebinding: core.Rebinding{Claim: q.Claim, Repairs: q.Repair}, Replicated: q.Class == valid.ReplicatedClass}
 	ack, err := c.cfg.Ask(ctx, op)
 	if err != nil {
 		return status, object.EvictionError(err)
@@ -148,13 +156,19 @@ func (c *Converter) begin(ctx context.Context, q question) (status holonv1.Volum
 	op.Rebinding = ack.Converting.Rebinding
 	_, namespace, name := q.Claim.Split()
 	status = holonv1.VolumeConversion{Claim: namespace + "/" + name, Node: c.cfg.Node, Class: q.Class, Phase: holonv1.ConversionCopying, From: op.Converts.Volume}
-	if status.TotalBytes, err = c.measure(ctx, op, ack.Converting.Size); err != nil {
+	if q.Repair {
+		status.Phase, status.Repair = holonv1.ConversionStopping, new(holonv1.VolumeRepair)
+		status.TotalBytes, err = c.cfg.Images.RoomToRepair(op.Converts.Volume)
+	} else {
+		status.TotalBytes, err = c.measure(ctx, op, ack.Converting.Size)
+	}
+	if err != nil {
 		return status, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if last := len(c.jobs) - 1; last >= 0 && !c.jobs[last].status.Over() {
-		return status, fmt.Errorf("%s is converting a volume already; try again when that has ended", c.cfg.Node)
+		return status, fmt.Errorf("%s is converting or repairing a volume already; try again when that has ended", c.cfg.Node)
 	}
 	if !q.DryRun {
 		j := &job{op: op, status: status}

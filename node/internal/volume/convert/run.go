@@ -58,10 +58,14 @@ func (c *Converter) enter(j *job, phase string) {
 
 func (c *Converter) run(ctx context.Context, j *job) {
 	defer j.cancel()
-	volume, err := c.convert(ctx, j)
+	work, what := c.convert, "conversion"
+	if j.op.Repairs {
+		work, what = c.repair, "repair"
+	}
+	volume, err := work(ctx, j)
 	c.release(ctx, j)
 	if err != nil {
-		c.cfg.Record(core.Fact{Warning: true, About: j.op.Claim, Reason: "VolumeConversionFailed", Message: "its conversion has ended: " + words(err)})
+		c.cfg.Record(core.Fact{Warning: true, About: j.op.Claim, Reason: "VolumeConversionFailed", Message: "its " + what + " has ended: " + words(err)})
 	}
 	c.update(j, func(s *holonv1.VolumeConversion) {
 		if s.Phase, s.Volume = holonv1.ConversionDone, volume; err != nil {

@@ -41,6 +41,7 @@ type Request struct {
 	Why    string   // completes "its data is now ..."
 	// Converts names the claim's own data, if the new data is a copy of that for the other kind of volume.
 	Converts state.Binding
+	Repairs  bool // the copy is a repaired image instead
 }
 
 // Result says which volume a claim has got.
@@ -67,7 +68,7 @@ func (b *Binder) Bind(ctx context.Context, r Request, rename func(volume string)
 	// A client that goes away now must not leave the core waiting for the second half.
 	before, cancel := context.WithTimeout(context.WithoutCancel(ctx), bindTimeout)
 	defer cancel()
-	which := core.Rebinding{Claim: r.Claim, UID: r.UID, Converts: r.Converts}
+	which := core.Rebinding{Claim: r.Claim, UID: r.UID, Converts: r.Converts, Repairs: r.Repairs}
 	begun, err := b.cfg.Ask(before, core.BeginRebind(which))
 	if err != nil {
 		return Result{}, object.EvictionError(err)

@@ -219,6 +219,9 @@ func (d *Disks) attend(ctx context.Context, conn *agent.Conn) error {
 			if last == nil {
 				continue
 			}
+			if d.change == nil && d.overlooked(last) {
+				conn.Send(*d.request(true))
+			}
 		case a, open := <-conn.Answers:
 			if !open && last == nil {
 				return errSilent
@@ -239,6 +242,15 @@ func (d *Disks) attend(ctx context.Context, conn *agent.Conn) error {
 			return d.cfg.Engine.Dirs.Kill(ctx)
 		}
 	}
+}
+
+// overlooked reports whether there is an image that the process has not opened, as when a disk has been mounted again. It looks for
+// images at each request.
+func (d *Disks) overlooked(a *agent.Answer) bool {
+	names, _ := d.cfg.Engine.Dirs.Volumes() // then it cannot open them either
+	return slices.ContainsFunc(names, func(name string) bool {
+		return !slices.ContainsFunc(a.Volumes, func(s disk.State) bool { return s.Volume == name })
+	})
 }
 
 // doWithout reports the images of a node whose process cannot be started. While one is there and silent, nothing is known.
@@ -271,7 +283,7 @@ func (d *Disks) report(ctx context.Context, a agent.Answer) {
 	if err := d.link(a.Volumes, !sameImages); err != nil {
 		d.cfg.Log.Warn("pods cannot find a replicated volume", "error", err)
 	}
-	r := disk.Report{Unable: cmp.Or(unfit(host), d.unable), Key: d.key, Free: d.free, Volumes: a.Volumes}
+	r := disk.Report{Unable: cmp.Or(unfit(host), d.unable), Key: d.key, Free: d.free, Volumes: d.withFlaws(a.Volumes, before)}
 	if len(a.Volumes) >= disk.VolumesMax {
 		r.Free = 0
 	}

@@ -13,6 +13,7 @@ import (
 //	Convert (pods run, first pass) -> Convert with Stop, until Stopped (last pass) -> the two steps of a rebinding -> EndConversion
 //
 // Nothing of it is stored but the new binding, so the pods run again on the old volume after any failure, and after a crash.
+// A repair takes the same steps, but stops the pods first, and has the volume unmounted.
 
 // Conversion asks whether a claim can get the other kind of volume. After the first answer, it has the Rebinding of that.
 type Conversion struct {
@@ -34,8 +35,11 @@ func (rl *Relocator) Convert(c Conversion) (*Converting, error) {
 	if err != nil {
 		return nil, err
 	}
-	if why := rl.unconvertible(claim, c.Replicated); why != "" {
+	if why := rl.unconvertible(claim, c); why != "" {
 		return nil, fmt.Errorf("%w: %s", step.ErrStays, why)
+	}
+	if c.Repairs {
+		return rl.repair(claim, c.Stop)
 	}
 	if err := rl.storage.Readable(claim, claim.Binding); err != nil {
 		return nil, err
@@ -50,17 +54,34 @@ func (rl *Relocator) Convert(c Conversion) (*Converting, error) {
 	return &Converting{Rebinding: r, Size: claim.ImageSize(), Stopped: c.Stop && !rl.run.InUse(claim.Volume)}, nil
 }
 
-// EndConversion lets the pods of a claim run again.
-func (rl *Relocator) EndConversion(claim state.Key) { rl.storage.EndConversion(claim) }
+func (rl *Relocator) repair(claim *state.Claim, stop bool) (*Converting, error) {
+	unmounted, err := rl.custody.Repair(claim, stop)
+	if err != nil {
+		return nil, err
+	}
+	if stop {
+		rl.storage.Hold(claim.Key, storage.ForConversion, true)
+	}
+	r := storage.Rebinding{Claim: claim.Key, UID: claim.UID, Converts: claim.Binding, Repairs: true}
+	return &Converting{Rebinding: r, Size: claim.ImageSize(), Stopped: unmounted}, nil
+}
 
-func (rl *Relocator) unconvertible(claim *state.Claim, replicated bool) string {
-	me, key := rl.env.Node, claim.Key
+// EndConversion lets the pods of a claim run again.
+func (rl *Relocator) EndConversion(claim state.Key) {
+	rl.storage.EndConversion(claim)
+	rl.custody.EndRepair(claim)
+}
+
+func (rl *Relocator) unconvertible(claim *state.Claim, c Conversion) string {
+	me, key, replicated := rl.env.Node, claim.Key, c.Replicated
 	switch {
+	case c.Repairs && !claim.Replicated():
+		return fmt.Sprintf("%s has no replicated volume, so its file system is that of a node's disk; check that with fsck", key)
 	case claim.Node == "":
 		return fmt.Sprintf("%s has no data yet; delete it, and create it with the other class", key)
-	case claim.Replicated() && replicated:
+	case claim.Replicated() && replicated && !c.Repairs:
 		return fmt.Sprintf("the volume of %s is replicated already", key)
-	case claim.Replicated() == replicated:
+	case !claim.Replicated() && !replicated:
 		return fmt.Sprintf("the volume of %s is local already", key)
 	case claim.Node != me:
 		return fmt.Sprintf("the data of %s is on %s, not on %s", key, claim.Node, me)
@@ -72,7 +93,7 @@ func (rl *Relocator) unconvertible(claim *state.Claim, replicated bool) string {
 		return fmt.Sprintf("%s mounts the directory of %s as a hostPath", rl.plan.Borrower(claim.Volume), key)
 	case rl.run.FinishedPod(claim.Volume) != "":
 		return fmt.Sprintf("%s has finished, and would run again on the new volume; delete it first", rl.run.FinishedPod(claim.Volume))
-	case !replicated:
+	case !replicated || c.Repairs:
 		return ""
 	case claim.TooLarge():
 		return fmt.Sprintf("%s asks for %s, and a replicated volume has at most %dTi", key, claim.Request, state.ReplicatedMost>>40)

@@ -76,6 +76,7 @@ type volume struct {
 	retryAt step.Instant
 	lead    lead
 	watch   watch
+	mending mending
 	survey  survey
 }
 
@@ -195,7 +196,7 @@ func (k *Keeper) look(v *volume) {
 
 // order says what a volume is to be.
 func (k *Keeper) order(v *volume, o disk.Order) {
-	o.Volume, o.Serial, o.Seat = v.name, v.order.Serial, k.database()
+	o.Volume, o.Serial, o.Seat, o.Revive = v.name, v.order.Serial, k.database(), k.revival(v)
 	if !reflect.DeepEqual(o, v.order) {
 		k.serial++
 		o.Serial = k.serial

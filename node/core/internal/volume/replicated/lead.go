@@ -87,9 +87,12 @@ func (k *Keeper) lead(v *volume, claim *state.Claim) {
 		k.order(v, disk.Order{})
 		return
 	}
+	if v.mending.repairing {
+		v.waits = "it is being repaired on " + k.env.Node
+	}
 	o := disk.Order{
 		Role: disk.Primary, Term: v.note.Term, Size: claim.ImageSize(), Async: policy.Async, MinCopies: policy.MinCopies,
-		Scrub: claim.Annotations()[valid.ScrubAnnotation], Mount: !v.lead.releasing && (!k.run.Ending() || k.written(claim)),
+		Scrub: claim.Annotations()[valid.ScrubAnnotation], Mount: !v.lead.releasing && !k.rests(v, claim) && (!k.run.Ending() || k.written(claim)),
 		Peers: k.peers(slices.Compact(slices.Sorted(slices.Values(slices.Concat(copies, v.note.Pinned))))),
 	}
 	for i := range o.Peers {

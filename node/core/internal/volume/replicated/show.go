@@ -41,6 +41,7 @@ func (k *Keeper) describe() state.Disks {
 			Position: s.Position, Refused: v.watch.refused || k.hasWaived(v), Primary: v.primary || v.watch.forced || v.note.Attempt != 0, Mounted: s.Mount == disk.Mounted, Waits: short(v.waits),
 		}
 		image.AsksWaivers, image.Waived = v.asksWaivers, v.waived
+		image.Flaw = state.Flaw{Kind: s.Flaw.Kind, Why: short(s.Flaw.Why)}
 		if !s.Written.IsZero() {
 			image.Written = s.Written.Unix()
 		}
@@ -90,6 +91,8 @@ type Volume struct {
 	Why string
 	// Tied says that it waits for its primary because no other node could run its pods.
 	Tied bool
+	// Flaw is that of its file system, which Health leaves out.
+	Flaw state.Flaw
 	// Images has the primary first.
 	Images []Image
 }
@@ -115,6 +118,9 @@ func (k *Keeper) judge(claim *state.Claim) Volume {
 	primary := k.imageOn(claim.Node, claim)
 	if primary != nil && !primary.Primary {
 		primary = nil
+	}
+	if primary != nil {
+		v.Flaw = primary.Flaw
 	}
 	inStep := 0
 	for _, node := range claim.Custody.Nodes() {
