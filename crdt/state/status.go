@@ -142,6 +142,8 @@ type ContainerStatus struct {
 	Started  string      `cbor:"10,keyasint,omitempty"` // RFC 3339, display only
 	Finished string      `cbor:"11,keyasint,omitempty"` // RFC 3339, display only
 	Size     Size        `cbor:"14,keyasint,omitzero" json:",omitzero"`
+	// Spared is how many of its attempts had ended before the node's daemon started. A reboot may have ended them, so they are no crashes.
+	Spared int `cbor:"15,keyasint,omitempty" json:",omitempty"`
 }
 
 // Termination is how one attempt of a container ended.

@@ -31,6 +31,7 @@ type Pod struct {
 type Memory struct {
 	watched map[string]*watched // containers with probes or hooks
 	restart map[string]*backoff
+	spared  map[string]int // see state.ContainerStatus; nil: this daemon has made the pod
 	start   start
 	warm    Instant // since when it has been ready; 0: it is not
 

@@ -69,7 +69,7 @@ func (p Pod) Report(now Instant, serves bool, t *Trouble) (s state.RunStatus, al
 func (p Pod) reportContainer(now Instant, at int, spec *corev1.Container, seen *runtime.ContainerStatus, begun bool, t *Trouble) state.ContainerStatus {
 	name, plain := spec.Name, p.Role(at) == Init
 	cs := state.ContainerStatus{
-		Name: name, ID: seen.ID, Image: seen.Image, Restarts: seen.Attempt, Message: seen.Message,
+		Name: name, ID: seen.ID, Image: seen.Image, Restarts: seen.Attempt, Spared: p.spared[name], Message: seen.Message,
 		ExitCode: seen.ExitCode, Started: stamp(seen.StartedAt), Finished: stamp(seen.FinishedAt),
 	}
 	if seen.Last != (runtime.Ended{}) {

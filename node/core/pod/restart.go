@@ -58,6 +58,22 @@ func restarts(policy corev1.RestartPolicy, exitCode int) bool {
 	return true
 }
 
+// spare notes, at the first sight of a pod that a former daemon has made, which attempts are over. Nobody has seen how they ended,
+// and an exit code does not tell a crash from a shutdown.
+func (p Pod) spare() {
+	if p.spared != nil || len(p.Seen) == 0 {
+		return
+	}
+	p.spared = map[string]int{}
+	for i := range p.Seen {
+		if seen := &p.Seen[i]; seen.State == runtime.Exited {
+			p.spared[seen.Name] = seen.Attempt + 1
+		} else if seen.Attempt > 0 {
+			p.spared[seen.Name] = seen.Attempt
+		}
+	}
+}
+
 // mayRestart advances the back-off of a container that has exited and reports
 // whether its time has come.
 func (m *Memory) mayRestart(seen *runtime.ContainerStatus, now Instant) bool {
@@ -68,6 +84,9 @@ func (m *Memory) mayRestart(seen *runtime.ContainerStatus, now Instant) bool {
 			m.restart = map[string]*backoff{}
 		}
 		m.restart[seen.Name] = b
+	}
+	if seen.Attempt < m.spared[seen.Name] {
+		return true
 	}
 	if b.attempt != seen.Attempt { // a new crash
 		switch {

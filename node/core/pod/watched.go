@@ -70,6 +70,9 @@ func watch(c *corev1.Container, attempt int, now Instant, adopted bool) *watched
 // and so do probes. Main containers start at once; none waits for another one's hook. One
 // that a daemon finds running has had its hook: nobody knows better, and twice is worse.
 func (p Pod) Watch(now Instant, wanted, found bool) (begun []*corev1.Container, watches bool) {
+	if found {
+		p.spare()
+	}
 	all := p.Containers()
 	for i := range all {
 		spec := &all[i]
