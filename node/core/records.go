@@ -72,6 +72,9 @@ func (c *Core) read(key state.Key, rec *crdt.Record) {
 	if read := c.readers[key.Resource()]; read != nil {
 		if err := read(key, rec); err != nil {
 			c.env.Warn(key, "InvalidRecord", "%v; the last valid state stays in effect", err)
+			c.env.Failing(key, "InvalidRecord", step.UntilMended, err.Error())
+		} else {
+			c.env.Mended(key, "InvalidRecord")
 		}
 	}
 	c.gc.Read(key, rec)

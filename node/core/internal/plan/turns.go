@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -50,6 +51,7 @@ func (pl *Planner) perform(uid crdt.UID, actions []step.Action) {
 	for _, d := range actions {
 		if err := d.Apply(pl.env); err != nil {
 			pl.env.Warn("", "PlanNotWritten", "%s: %v", d, err)
+			pl.env.Failing("", "PlanNotWritten", pl.cfg.RankDelay, fmt.Sprintf("%s: %v", d, err))
 			pl.postpone(uid, unwritten{what: what, since: pl.env.Now, turn: pl.env.Now + pl.cfg.RankDelay})
 		}
 	}

@@ -73,13 +73,20 @@ func (rp *Reporter) describe() *state.NodeStatus {
 		Floating: rp.env.Floating, Balancing: balancing(h), Devices: h.Offered(), Witness: h.Witness, Votes: rp.votes.Report(),
 		Disks: rp.custody.Report(),
 	}
-	s.Troubles = h.Troubles[:min(len(h.Troubles), state.TroublesMax)]
+	s.Troubles = rp.troubles()
 	s.Conditions = rp.since(slices.Concat(rp.run.Conditions(), rp.roster.Conditions(), networkConditions(h), []state.Condition{ready(h, runner.ShuttingDown)}))
 	if rp.cfg.ServiceRange != state.ServiceRange {
 		s.Range = rp.cfg.ServiceRange.String()
 	}
 	s.Abridge()
 	return s
+}
+
+// troubles are those of the shell and of the core. Each has half of the room at least.
+func (rp *Reporter) troubles() []state.Trouble {
+	host, own := rp.env.Host.Troubles, append(rp.env.Troubles(), rp.storage.Unused()...)
+	all := slices.Concat(host[:min(len(host), max(state.TroublesMax/2, state.TroublesMax-len(own)))], own)
+	return all[:min(len(all), state.TroublesMax)]
 }
 
 func ready(h *step.Host, shuttingDown bool) state.Condition {

@@ -42,6 +42,11 @@ func (sn *Subnets) claim() {
 		sn.env.Warn(about, "CIDRNotAvailable", "%s has no subnet left for %s, so other hosts reach its pods through Services only; "+
 			"give all nodes a larger --pod-range", sn.roster.cfg.PodRange, sn.env.Node)
 	}
+	if full {
+		sn.env.Failing("", "CIDRNotAvailable", step.UntilMended, "the range "+sn.roster.cfg.PodRange.String()+" is full, so other hosts reach its pods through Services only")
+	} else {
+		sn.env.Mended("", "CIDRNotAvailable")
+	}
 	if sn.full = full; !subnet.IsValid() {
 		tunnel = nil
 	}

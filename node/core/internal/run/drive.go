@@ -139,6 +139,7 @@ func (rn *Runner) Arrived(id runtime.RunID) {
 // drop makes every part forget a run.
 func (rn *Runner) drop(r *record) {
 	rn.table.remove(r)
+	rn.env.Mended(r.about(), failedMount)
 	rn.agenda.forget(r.id)
 	delete(rn.admission.outside, r.id)
 	delete(rn.prober.watched, r.id)

@@ -64,6 +64,8 @@ func (fl *files) changed(key state.Key) {
 	}
 }
 
+const failedMount = "FailedMount"
+
 // update orders that the files of a pod that runs become what its objects say now.
 // A volume of which one is gone keeps what it has, until they change again; one with tokens,
 // which end, asks again after a while.
@@ -74,7 +76,10 @@ func (fl *files) update(r *record) {
 	spec, sealed, err := fl.specs.podOf(r).Files()
 	if err != nil {
 		fl.renewIn(r, min(age, orderRetryMax))
-		fl.env.Warn(r.about(), "FailedMount", "cannot update the files of the pod: %v", err)
+		fl.env.Warn(r.about(), failedMount, "cannot update the files of the pod: %v", err)
+		fl.env.Failing(r.about(), failedMount, step.UntilMended, err.Error())
+	} else {
+		fl.env.Mended(r.about(), failedMount)
 	}
 	if spec != nil {
 		fl.outbox.give(r, Order{Kind: Update, Spec: spec, Sealed: sealed})
@@ -85,7 +90,8 @@ func (fl *files) update(r *record) {
 // with the next order, or after a while. The pod itself is no worse for it.
 func (fl *files) failed(r *record, err *runtime.Error) {
 	r.stale, r.retryAt = err.Kind.Retry() && err.Kind != runtime.NotFound, fl.env.Now+orderRetryMax
-	fl.env.Warn(r.about(), "FailedMount", "%s", err.Error())
+	fl.env.Warn(r.about(), failedMount, "%s", err.Error())
+	fl.env.Failing(r.about(), "FilesNotWritten", orderRetryMax, err.Error())
 }
 
 // marksChanged has the runs looked at again whose labels or annotations may be different.

@@ -52,6 +52,7 @@ func (rn *Runner) resized(r *record, to *corev1.PodTemplateSpec, err *runtime.Er
 	if err != nil {
 		r.size.why, r.resizeAt = state.ResizeError, rn.env.Now+orderRetryMax
 		rn.env.Warn(r.about(), "ResizeError", "%s", err.Error())
+		rn.env.Failing(r.about(), "ResizeError", orderRetryMax, err.Error())
 		return
 	}
 	was := state.Containers(&r.sized().Spec)

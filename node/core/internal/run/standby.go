@@ -136,7 +136,12 @@ func (sb *standbys) ordered(o *Order, err *runtime.Error) {
 
 func (sb *standbys) fail(id state.RunID, err error) {
 	for _, some := range sb.wanted {
-		if r := some[id]; r != nil && sb.later[id].message != err.Error() {
+		r := some[id]
+		if r == nil {
+			continue
+		}
+		sb.env.Failing(r.workload.Key, "StandbyFailed", orderRetryMax, err.Error())
+		if sb.later[id].message != err.Error() {
 			sb.env.Warn(r.workload.Key, "StandbyFailed", "%s has no warm standby of slot %d: %v", sb.env.Node, r.slot.ID.Index, err)
 		}
 	}

@@ -120,6 +120,7 @@ func (sr *starter) restartExited(r *record) bool {
 	}
 	if err != nil {
 		r.reason, r.message, r.retryAt = configError, err.Error(), sr.env.Now+orderRetryMax
+		sr.env.Journal.Note(step.ReportChanged)
 		return true
 	}
 	sr.env.Warn(r.about(), "Restarting", "container %s exited with code %d; starting it again (attempt %d)", seen.Name, seen.ExitCode, seen.Attempt+1)

@@ -36,6 +36,7 @@ func (c *Controller) Ended(o Order, file state.SnapshotCopy) {
 	switch gone := o.Remove; {
 	case gone && file.State == state.CopyKept, !gone && file.State != state.CopyKept:
 		c.retryAt = c.env.Now + copyRetry
+		c.env.Failing("", "CopyFailed", copyRetry, o.Name+": "+file.Message)
 		if c.failed[uid].Message != file.Message {
 			c.env.Warn(about, "CopyFailed", "%s: %s", c.env.Node, file.Message)
 		}

@@ -38,6 +38,8 @@ type Env struct {
 	Edits   edits.Edits
 	Journal Journal
 	Out     Output
+
+	failures map[failed]failure // see Failing
 }
 
 // Records is read access to the replica.

@@ -119,6 +119,7 @@ func (st *Storage) changed(name string, about state.Key, reason string, err *run
 		return
 	}
 	st.retryAt = st.env.Now + removalRetry
+	st.env.Failing("", "VolumeNotTidied", removalRetry, name+": "+err.Error())
 	if !st.failed[name] {
 		st.failed[name] = true
 		st.env.Warn(about, reason, "%v", err)

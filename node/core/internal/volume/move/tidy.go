@@ -92,6 +92,7 @@ func (rl *Relocator) tidied(o Order, failure string) {
 	case failure != "":
 		rl.pausing[o.Volume] = rl.env.Now + tidyRetry
 		rl.env.Warn(about, "VolumeMoveFailed", "cannot tidy up after a move on %s, and will try again: %s", rl.env.Node, failure)
+		rl.env.Failing("", "VolumeNotTidied", tidyRetry, o.Volume+": "+failure)
 	case o.Kind == Remove:
 		rl.env.Info(about, "VolumeDelete", "removed the copy that its move left on %s", rl.env.Node)
 	}
