@@ -59,6 +59,6 @@ func Build(n *feature.Node, needs Needs) *Parts {
 		OpenSecret: needs.Keys.Open, Mutate: n.Mutate, Problems: p.Explainer.Problems, AwaitProblems: p.Explainer.AwaitProblems,
 	})
 	p.Routes = slices.Concat(released.Usage(p.Usage), released.Receivers(p.Notifier))
-	p.Loops = []feature.Loop{p.Notifier.Run, p.Usage.Run}
+	p.Loops = []feature.Loop{p.Notifier.Run, p.Usage.Run, p.Explainer.WatchProblems}
 	return p
 }

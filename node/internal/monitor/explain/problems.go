@@ -11,6 +11,7 @@ import (
 	"holon/node/api/view"
 	"holon/node/core"
 	"holon/node/internal/monitor/problems"
+	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/traffic"
 )
@@ -83,7 +84,12 @@ func (x *Explainer) problemInput(now time.Time, basis *problemBasis) problems.In
 	for key := range x.conflicts.Range {
 		in.Conflicts[object.APIKey(key.(state.Key)).Namespace]++
 	}
-	for _, c := range x.cfg.Ingresses.Certificates(basis.cache) {
+	survey := x.cfg.Ingresses.Survey(basis.cache)
+	in.Ingresses, in.IngressFaults = survey.Ingresses, survey.Problems
+	for _, w := range survey.Wishes {
+		in.Orders = append(in.Orders, problems.Order{Namespace: w.Namespace, Ingress: w.Ingress, Secret: w.Secret, Hosts: w.Hosts, Lack: w.Lack()})
+	}
+	for _, c := range survey.Certificates {
 		in.Certificates = append(in.Certificates, problems.Certificate{
 			Namespace: c.Namespace, Ingress: c.Ingress, Secret: c.Secret, Hosts: c.Leaf.DNSNames, From: c.Leaf.NotBefore, Until: c.Leaf.NotAfter, Renewed: c.Renewed,
 		})
@@ -127,6 +133,26 @@ func (x *Explainer) AwaitProblems(ctx context.Context, last []view.Problem) ([]v
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// watchEvery is how often at most the list is derived while nobody reads it.
+const watchEvery = 10 * time.Second
+
+// WatchProblems derives the list now and then until ctx ends. Some problems count only once this node has seen them for a while,
+// and the first to ask after an hour must not be told that all is well.
+func (x *Explainer) WatchProblems(ctx context.Context) {
+	for host.Sleep(ctx, watchEvery) {
+		x.currentProblems()
+	}
+}
+
+// Unsettled reports whether a problem is listed, or it is too early to tell that it is over.
+func (x *Explainer) Unsettled(id string) bool {
+	x.currentProblems()
+	m := &x.problems
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.finder.Undecided(id) || slices.ContainsFunc(*m.list, func(p view.Problem) bool { return p.ID == id })
 }
 
 func (x *Explainer) problemEntries(view.Entries) view.Entries {

@@ -30,6 +30,8 @@ func nearEnd(from, until time.Time) time.Time {
 	return until.Add(-min(endNear, until.Sub(from)/endNearShare))
 }
 
+func certificateID(namespace, secret string) string { return "certificate/" + namespace + "/" + secret }
+
 func day(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }
 
 func certificates(in *Input) (list []view.Problem) {
@@ -40,7 +42,7 @@ func certificates(in *Input) (list []view.Problem) {
 		}
 		name := "The certificate of Ingress " + c.Namespace + "/" + c.Ingress
 		p := view.Problem{
-			ID: "certificate/" + c.Namespace + "/" + c.Secret, Severity: view.Warning, Reason: "CertificateExpiring", Since: near,
+			ID: certificateID(c.Namespace, c.Secret), Severity: view.Warning, Reason: "CertificateExpiring", Since: near,
 			Object:  view.RefOf(cache.Key{Resource: state.Ingresses, Namespace: c.Namespace, Name: c.Ingress}),
 			Summary: name + " expires on " + day(c.Until), Cause: "holon did not order it, so it does not renew it.",
 			Next: "Put a new certificate into the Secret " + c.Secret + ".", Command: command(c.Namespace, "why", "ingress/"+c.Ingress),

@@ -2,6 +2,7 @@ package problems
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -93,13 +94,20 @@ func (c *cluster) workload(resource, name string, value fields, runs ...run) {
 			Workload: &state.Workload{Key: key, Namespace: "shop", Name: name}, Slot: id, Name: fmt.Sprint(name, "-", i), Node: r.node, NodeLost: r.lost,
 			Status: r.status, Why: r.pending,
 		}
+		face.Run = state.RunID(face.Name)
+		for _, m := range c.View.Members {
+			if m.Status.Runs = slices.DeleteFunc(m.Status.Runs, func(s state.RunStatus) bool { return s.Run == face.Run }); m.Name == r.node && r.status != nil {
+				m.Status.Runs = append(m.Status.Runs, *r.status)
+				m.Status.Runs[len(m.Status.Runs)-1].Run = face.Run
+			}
+		}
 		shown, err := face.Value()
 		if err != nil {
 			c.t.Fatal(err)
 		}
 		objects = append(objects, cache.Object{
 			Key:    cache.Key{Resource: state.Pods, Namespace: "shop", Name: face.Name},
-			Source: object.Pod{Decoded: shown, Ref: &core.PodRef{Workload: key, Slot: id, Node: r.node}},
+			Source: object.Pod{Decoded: shown, Ref: &core.PodRef{Workload: key, Slot: id, Run: face.Run, Node: r.node}},
 		})
 		if r.slot == len(c.slots[key]) {
 			c.slots[key] = append(c.slots[key], core.SlotExplanation{Slot: state.Slot{ID: id}})

@@ -43,12 +43,14 @@ const (
 
 // pod is what the sources need of one.
 type pod struct {
-	workload state.Key
-	slot     state.SlotIndex
-	node     string
-	state    podState
-	leased   bool  // it is a bare Pod that runs at most once, and has not ended
-	flaw     *flaw // nil for a pod that is ready and has not crashed, and for one that is over or lost
+	workload  state.Key
+	slot      state.SlotIndex
+	node      string
+	run       state.RunID
+	state     podState
+	leased    bool  // it is a bare Pod that runs at most once, and has not ended
+	flaw      *flaw // nil for a pod that is ready, over or lost
+	restarted []restarted
 }
 
 // flaw is what is wrong with a pod, or will be if it lasts.
@@ -56,10 +58,19 @@ type flaw struct {
 	reason     string // of the problem
 	cause      string
 	container  string
-	since      time.Time // zero: not known
-	due        time.Time // when a starting pod has failed; zero: never
-	calm       time.Time // when a container that runs again stops counting as crashing
-	unreported bool      // no node has told of its containers
+	since      time.Time     // zero: not known
+	due        time.Time     // when a starting pod has failed; zero: never
+	patience   time.Duration // instead of due: how long this node may see it so
+	slowly     string        // what a pod does that may take long
+	finishing  bool          // some containers have ended, and the others are ready
+	unreported bool          // no node has told of its containers
+}
+
+// restarted is a container that is crashing, unless it was reboots that ended it.
+type restarted struct {
+	flaw
+	ends int       // of its attempts
+	calm time.Time // when it has run for long enough; zero: it does not run
 }
 
 // The reasons of the problems of workloads.
@@ -70,6 +81,7 @@ const (
 	unplaced     = "Unschedulable"
 	notReady     = "NotReady"
 	podFailed    = "PodFailed"
+	noPod        = "NoPod"
 	waitsForNode = "WaitsForNode"
 	awaitsLease  = state.AwaitsLease
 
@@ -80,7 +92,7 @@ func (in *Input) pods() []item[pod] { return in.finder.pods.of(in.Cache, state.P
 
 func podOf(o cache.Object) pod {
 	ref, value := object.PodRef(o), o.Value()
-	p := pod{workload: ref.Workload, slot: ref.Slot.Index, node: ref.Node}
+	p := pod{workload: ref.Workload, slot: ref.Slot.Index, node: ref.Node, run: ref.Run}
 	status, _ := value["status"].(map[string]any)
 	p.leased = ref.Workload.Resource() == state.Pods && kinds.LeaseTerm(value) > 0 &&
 		status["phase"] != string(corev1.PodSucceeded) && status["phase"] != string(corev1.PodFailed)
@@ -95,6 +107,7 @@ func podOf(o cache.Object) pod {
 		var typed corev1.Pod
 		if kinds.IntoGo(map[string]any{"status": status}, &typed) == nil {
 			p.state, p.flaw = judge(&typed.Status, timeOf(cache.MetaString(value, "creationTimestamp")))
+			p.restarted = restartedOf(&typed.Status)
 		}
 	}
 	return p
@@ -136,27 +149,53 @@ func judge(s *corev1.PodStatus, created time.Time) (podState, *flaw) {
 	if s.Reason != "" {
 		return failing, &flaw{reason: cannotStart, cause: sentence(quote(s.Reason + ": " + s.Message))}
 	}
-	f := slow(s, containers, created)
-	for i := range containers {
-		c := &containers[i]
-		if last := c.LastTerminationState.Terminated; c.RestartCount >= crashesMin && last != nil && c.State.Running != nil {
-			if ran := last.FinishedAt.Sub(last.StartedAt.Time); ran < steadyAfter {
-				f.calm, f.container = c.State.Running.StartedAt.Add(max(2*ran, calmMin)), c.Name
-				f.reason, f.cause = crashing, crash(c.Name, last)
-			}
+	if isReady {
+		return ready, nil
+	}
+	return starting, cmp.Or(stopped(s, containers), slow(s, containers, created))
+}
+
+func restartedOf(s *corev1.PodStatus) (list []restarted) {
+	if s.Phase == corev1.PodFailed {
+		return nil
+	}
+	for _, c := range slices.Concat(s.InitContainerStatuses, s.ContainerStatuses) {
+		last, r := c.LastTerminationState.Terminated, restarted{ends: int(c.RestartCount)}
+		switch {
+		case c.State.Terminated != nil && c.State.Terminated.ExitCode != 0:
+			last, r.ends = c.State.Terminated, r.ends+1
+		case c.State.Running != nil && last != nil && last.FinishedAt.Sub(last.StartedAt.Time) < steadyAfter:
+			r.calm = c.State.Running.StartedAt.Add(max(2*last.FinishedAt.Sub(last.StartedAt.Time), calmMin))
+		default:
+			continue
+		}
+		if r.flaw = (flaw{reason: crashing, cause: crash(c.Name, last), container: c.Name}); r.ends >= crashesMin {
+			list = append(list, r)
 		}
 	}
-	if isReady {
-		return ready, f
+	return list
+}
+
+// stopped is the flaw of a pod with a container that has ended and cannot be started again, as after a reboot. The container
+// shows only its end then, and the reason is in the pod's condition.
+func stopped(s *corev1.PodStatus, containers []corev1.ContainerStatus) *flaw {
+	at := slices.IndexFunc(s.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady })
+	if at < 0 || !slices.ContainsFunc(containers, func(c corev1.ContainerStatus) bool { return c.State.Terminated != nil && !c.Ready }) {
+		return nil
 	}
-	return starting, f
+	switch why := s.Conditions[at].Message; {
+	case awaitedVolume.MatchString(why):
+		return &flaw{reason: waitsForVolume, cause: sentence(quote(why))}
+	case why != "" && !strings.HasPrefix(why, "containers with unready status"):
+		return &flaw{reason: cannotStart, cause: "It cannot be started again: " + sentence(quote(why)), patience: readyPatience}
+	case slices.ContainsFunc(containers, func(c corev1.ContainerStatus) bool { return c.State.Running != nil }):
+		return nil
+	}
+	return &flaw{reason: cannotStart, cause: "Its containers have ended, and its node has not started them again.", patience: readyPatience}
 }
 
 // stuck is what keeps a container from running, unless that passes by itself.
 func stuck(c *corev1.ContainerStatus, created time.Time) *flaw {
-	if t := c.State.Terminated; t != nil && c.RestartCount > 0 && t.ExitCode != 0 {
-		return &flaw{reason: crashing, cause: crash(c.Name, t), container: c.Name}
-	}
 	w := c.State.Waiting
 	if w == nil {
 		return nil
@@ -182,7 +221,7 @@ func slow(s *corev1.PodStatus, containers []corev1.ContainerStatus, created time
 		switch w, r := c.State.Waiting, c.State.Running; {
 		case c.Ready:
 		case w != nil && w.Reason == state.Restoring:
-			return &flaw{}
+			return &flaw{slowly: "Its volume is still being restored."}
 		case w != nil && w.Reason == "ContainerCreating" && w.Message != "": // such as a path that the host does not have
 			return &flaw{reason: cannotStart, cause: sentence(quote(w.Message)), since: created, due: created.Add(placePatience)}
 		case w != nil:
@@ -190,12 +229,12 @@ func slow(s *corev1.PodStatus, containers []corev1.ContainerStatus, created time
 		case r != nil && init && (c.Started == nil || !*c.Started):
 			return &flaw{reason: notReady, cause: "Init container " + c.Name + " has not finished.", container: c.Name, since: r.StartedAt.Time, due: r.StartedAt.Add(createPatience)}
 		case r != nil && c.Started != nil && !*c.Started:
-			return &flaw{} // its startup probe says how long it may take
+			return &flaw{slowly: "Container " + c.Name + " has not passed its startup probe or its postStart hook."}
 		case r != nil:
 			return &flaw{reason: notReady, cause: "Container " + c.Name + " runs, but fails its readiness probe or health check.", container: c.Name, due: r.StartedAt.Add(readyPatience)}
 		}
 	}
-	return &flaw{}
+	return &flaw{finishing: true}
 }
 
 // failure says why a pod has ended badly.

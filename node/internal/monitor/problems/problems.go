@@ -11,6 +11,8 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/view"
 	"holon/node/core"
+	"holon/node/ingress"
+	"holon/node/network"
 )
 
 // sources are all that find problems. Each runs whenever somebody reads the list and something has changed, so it must be cheap.
@@ -24,13 +26,18 @@ var sources = []func(*Input) []view.Problem{
 	troubles,
 	replicated, // before the workloads, which blame volumes
 	workloads,
+	invalidMerges,
+	autoscalers, // after the workloads, whose pods they need
 	failedJobs,
 	backups,
 	certificates,
+	orders,
+	ingresses,
 	credentials,
 	conflicts,
 	addresses,
 	balancers,
+	sharedNodePorts,
 	receivers,
 	gitSources,
 }
@@ -50,7 +57,11 @@ type Input struct {
 	Unabridged   []state.Trouble // this node's, with their whole texts
 	Conflicts    map[string]int  // how many objects have some, by namespace
 	Certificates []Certificate
+	Orders       []Order
 	Selected     map[string][]string // by node, the running pods that NetworkPolicies select; needed only if a node cannot enforce them
+	// Ingresses are those that holon serves, and IngressFaults what their compiler has found.
+	Ingresses     []network.Ingress
+	IngressFaults []ingress.Problem
 
 	finder *Finder
 	again  time.Time
@@ -73,16 +84,25 @@ func (in *Input) Reached(t time.Time) bool {
 }
 
 // lasted reports whether something that has no time of its own has been asked about in every round for so long.
+// If what is the ID of a problem, that is Undecided meanwhile.
 func (in *Input) lasted(what string, d time.Duration) bool {
 	in.waits[what] = cmp.Or(in.finder.waits[what], in.Now)
-	return in.Reached(in.waits[what].Add(d))
+	reached := in.Reached(in.waits[what].Add(d))
+	if !reached {
+		in.finder.undecided[what] = true
+	}
+	return reached
 }
 
 // Finder derives the list, and remembers what it needs from one time to the next. The zero value is ready.
 type Finder struct {
 	since, waits map[string]time.Time
+	undecided    map[string]bool // see Undecided
 
 	pods        digest[pod]
+	workloads   [len(workloadResources)]digest[workload]
+	autoscalers digest[autoscaler]
+	nodePorts   digest[[]int64]
 	jobs        digest[job]
 	backups     digest[[]backupTrouble]
 	credentials digest[credential]
@@ -96,6 +116,7 @@ type Finder struct {
 func (f *Finder) Find(in Input) (list []view.Problem, again time.Time) {
 	in.finder, in.waits, in.broken = f, map[string]time.Time{}, map[string]string{}
 	in.stalledBy, list = map[state.Key]string{}, []view.Problem{}
+	f.undecided = map[string]bool{}
 	at := map[string]int{}
 	for _, source := range sources {
 		for _, p := range source(&in) {

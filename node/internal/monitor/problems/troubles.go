@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -12,7 +13,7 @@ import (
 	"holon/node/internal/volume/gauge"
 )
 
-// troubleKind has the words for a reason of state.Trouble. NODE stands for the name of the node.
+// troubleKind has the words for a reason of state.Trouble. NODE stands for the name of the node, and OBJECT for what it is about.
 type troubleKind struct {
 	topic    string // of the ID; empty: the reason
 	severity view.Severity
@@ -22,8 +23,10 @@ type troubleKind struct {
 }
 
 const (
-	warnings  = "holon events -A --types Warning"
-	diskShort = "DiskShort" // and no image can be removed
+	warnings     = "holon events -A --types Warning"
+	diskShort    = "DiskShort" // and no image can be removed
+	volumeUnused = "VolumeUnused"
+	readJournal  = "Read 'journalctl -u holon' on NODE."
 )
 
 var troubleKinds = map[string]troubleKind{
@@ -52,6 +55,25 @@ var troubleKinds = map[string]troubleKind{
 	"SyncHeld": {
 		"", view.Warning, "Node NODE waits for you before it catches up", "If those objects were deleted on purpose, run this on NODE.", "holon sync confirm",
 	},
+	// The core reports these once they have failed for a minute.
+	"FailedMount": {
+		"", view.Warning, "The files of OBJECT are not updated, and it could not start again", "Bring back what it mounts, or take that out of its manifest.", warnings,
+	},
+	"FilesNotWritten": {"", view.Warning, "NODE cannot update the files of OBJECT", readJournal, warnings},
+	"ResizeError":     {"", view.Warning, "NODE cannot resize OBJECT", "Ask for another size, or delete the pod so that it starts with this one.", warnings},
+	"StandbyFailed":   {"", view.Warning, "OBJECT has no warm standby on NODE", "Supply what it lacks there. A failover takes longer meanwhile.", warnings},
+	"InvalidRecord":   {"", view.Warning, "The latest state of OBJECT is not in effect", "Apply it again, or delete it and create it anew.", warnings},
+	"PlanNotWritten":  {"", view.Warning, "NODE cannot carry out what a workload asks for", "Correct the workload that is named.", warnings},
+	"VolumeNotTidied": {"", view.Warning, "NODE cannot remove or rename a volume", "Check its disk with 'dmesg', and what still uses the volume.", "holon volume ls"},
+	"CopyFailed":      {"", view.Warning, "NODE cannot write or remove its copy of a Snapshot", "Check the disk with its data directory.", "holon get snapshots"},
+	"ThawFailed":      {"", view.Critical, "Pods that a backup has frozen on NODE may still be frozen", readJournal + " Deleting a pod thaws it.", warnings},
+	"CIDRNotAvailable": {
+		"", view.Warning, "No subnet is left for the pods of NODE", "Give all nodes a larger 'holon up --pod-range'.", "holon get nodes -o wide",
+	},
+	volumeUnused: {
+		"", view.Notice, "NODE keeps data of OBJECT that is no longer used",
+		"The claim has gone on with a volume on another node. If this one has nothing that you need, remove it with 'holon volume rm'.", "holon volume ls",
+	},
 }
 
 // rootCommands precedes the commands at the end of what a firewall's probes have found.
@@ -71,10 +93,13 @@ func troubles(in *Input) (list []view.Problem) {
 			continue
 		}
 		for _, t := range m.Status.Troubles {
-			if saidElsewhere(m, &t) {
+			if saidElsewhere(m, &t) || in.ordered(&t) {
 				continue
 			}
 			id := troubleID(m.Name, &t)
+			if t.Reason == volumeUnused && !in.lasted(id, copyPatience) { // a move looks like that for a moment
+				continue
+			}
 			if byID[id] == nil {
 				byID[id] = &report{trouble: t}
 				reports = append(reports, byID[id])
@@ -99,7 +124,7 @@ func saidElsewhere(m *core.MemberView, t *state.Trouble) bool {
 	if t.Reason == "DiskNearlyFull" {
 		return troubleText(m.Status, diskShort) != ""
 	}
-	if t.Reason == "IngressNotServed" && strings.HasSuffix(t.Text, "the certificate has expired") {
+	if t.Reason == certificateFailed || t.Reason == "IngressNotServed" && strings.HasSuffix(t.Text, "the certificate has expired") {
 		return true
 	}
 	return t.Reason == "ServiceNotCarried" && t.About == "" && slices.ContainsFunc(m.Status.Conditions, func(c state.Condition) bool {
@@ -163,7 +188,10 @@ func ofTrouble(t *state.Trouble, nodes, texts []string) view.Problem {
 		if of := state.Builtin().Look(key.Resource); of != nil {
 			p.Object.Kind = of.Kind
 		}
-		if key.Resource == state.Services || key.Resource == state.Ingresses {
+		name := cmp.Or(p.Object.Kind, key.Resource) + " " + strings.TrimPrefix(key.Namespace+"/"+key.Name, "/")
+		if about := strings.NewReplacer("NODE", some(nodes), "OBJECT", name); strings.Contains(kind.summary, "OBJECT") {
+			p.Summary = about.Replace(kind.summary)
+		} else if key.Resource == state.Services || key.Resource == state.Ingresses {
 			p.Summary = p.Object.Kind + " " + key.Namespace + "/" + key.Name + " does not fully work on " + some(nodes)
 			p.Command = command(key.Namespace, "why", strings.ToLower(p.Object.Kind)+"/"+key.Name)
 		}

@@ -30,10 +30,15 @@ func workloads(in *Input) (list []view.Problem) {
 	all := in.pods()
 	suspects := map[state.Key][]*item[pod]{}
 	for i := range all {
-		if p := &all[i].summary; p.state != over && (p.state != ready || p.flaw != nil && in.Now.Before(p.flaw.calm)) {
+		if p := &all[i].summary; in.doubtful(p) {
 			suspects[p.workload] = nil
 		}
 	}
+	in.eachWorkload(func(w *item[workload]) {
+		if w.summary.short {
+			suspects[state.MakeKey(w.Resource, w.Namespace, w.Name)] = nil
+		}
+	})
 	if len(suspects) == 0 {
 		return nil
 	}
@@ -50,6 +55,11 @@ func workloads(in *Input) (list []view.Problem) {
 	return list
 }
 
+// doubtful reports whether a pod is not ready, or has not run for long since it was restarted.
+func (in *Input) doubtful(p *pod) bool {
+	return p.state != over && (p.state != ready || slices.ContainsFunc(p.restarted, func(r restarted) bool { return !in.Reached(r.calm) }))
+}
+
 func (in *Input) ofWorkload(key state.Key, pods []*item[pod]) (p view.Problem, is bool) {
 	bySlot := map[state.SlotIndex][]*item[pod]{}
 	for _, p := range pods {
@@ -58,10 +68,15 @@ func (in *Input) ofWorkload(key state.Key, pods []*item[pod]) (p view.Problem, i
 	var worst, replacement *finding
 	slots, serving, wanted := in.Why(key), 0, 0
 	for i := range slots {
-		best, f := in.ofSlot(&slots[i], bySlot[slots[i].Slot.ID.Index], key.Resource() == state.Jobs)
-		switch {
-		case best == lost && key.Resource() == state.DaemonSets: // it has nothing to do without its node
+		of := bySlot[slots[i].Slot.ID.Index]
+		best, f := in.ofSlot(&slots[i], of, key.Resource() == state.Jobs)
+		if best == lost && key.Resource() == state.DaemonSets { // it has nothing to do without its node
 			continue
+		}
+		if best != ready {
+			f = cmp.Or(f, in.unaccounted(key, &slots[i], of, best))
+		}
+		switch {
 		case best == ready:
 			serving, replacement = serving+1, cmp.Or(replacement, f)
 		case f != nil && (worst == nil || worst.causedBy != "" && f.causedBy == ""): // a node's trouble must not hide the workload's own
@@ -69,12 +84,13 @@ func (in *Input) ofWorkload(key state.Key, pods []*item[pod]) (p view.Problem, i
 		}
 		wanted++
 	}
-	f := cmp.Or(worst, replacement)
-	if f == nil {
-		return p, false
-	}
 	o := in.Cache.Find(object.APIKey(key))
 	if o == nil {
+		return p, false
+	}
+	f := cmp.Or(worst, replacement)
+	if f == nil {
+		in.undecide(o, serving < wanted || len(slots)+len(pods) == 0, pods)
 		return p, false
 	}
 	value := o.Value()
@@ -107,6 +123,22 @@ func (in *Input) ofWorkload(key state.Key, pods []*item[pod]) (p view.Problem, i
 		p.Summary = fmt.Sprintf("%s has only %d of %d pods ready", name, serving, wanted)
 	}
 	return p, true
+}
+
+// undecide notes if a workload is not well, although nothing is wrong with it yet.
+func (in *Input) undecide(o *cache.Object, short bool, pods []*item[pod]) {
+	id := idOf(o.Key)
+	unwell := short || slices.ContainsFunc(pods, func(p *item[pod]) bool { return p.summary.state != lost && in.doubtful(&p.summary) })
+	if o.Resource == state.Jobs {
+		j := jobOf(*o)
+		if j.cron != "" {
+			id = idOf(cache.Key{Resource: state.CronJobs, Namespace: o.Namespace, Name: j.cron})
+		}
+		unwell = !j.ended && !slices.ContainsFunc(pods, func(p *item[pod]) bool { return p.summary.state == ready })
+	}
+	if unwell {
+		in.finder.undecided[id] = true
+	}
 }
 
 // nameOf calls a workload what its user does.
@@ -173,12 +205,18 @@ func (in *Input) ofSlot(slot *core.SlotExplanation, pods []*item[pod], finite bo
 // stateNow lets time pass for a pod. Only one that is failing has a flaw.
 func (in *Input) stateNow(slot *core.SlotExplanation, of *item[pod]) (podState, *flaw) {
 	p := &of.summary
+	if p.state == failing {
+		return failing, p.flaw
+	}
+	for i := range p.restarted {
+		if r := &p.restarted[i]; (r.calm.IsZero() || !in.Reached(r.calm)) && r.ends-in.spared(p, r.container) >= crashesMin {
+			return failing, &r.flaw
+		}
+	}
 	switch f := p.flaw; {
 	case f == nil:
-		return p.state, nil
-	case p.state == failing, !f.calm.IsZero() && !in.Reached(f.calm):
+	case f.patience != 0 && in.lasted("stopped/"+of.Namespace+"/"+of.Name, f.patience):
 		return failing, f
-	case p.state == ready:
 	case f.reason == awaitsLease && in.leaseOverdue(of):
 		return failing, f
 	case f.reason == waitsForVolume:
@@ -191,6 +229,22 @@ func (in *Input) stateNow(slot *core.SlotExplanation, of *item[pod]) (podState, 
 		return failing, f
 	}
 	return p.state, nil
+}
+
+// spared is how many ends of a container were no crashes as far as its node knows. A Pod has no field for that.
+func (in *Input) spared(p *pod, container string) int {
+	for i := range in.View.Members {
+		if m := &in.View.Members[i]; m.Name == p.node && m.Status != nil {
+			if at := slices.IndexFunc(m.Status.Runs, func(r state.RunStatus) bool { return r.Run == p.run }); at >= 0 {
+				for _, c := range slices.Concat(m.Status.Runs[at].Init, m.Status.Runs[at].Containers) {
+					if c.Name == container {
+						return c.Spared
+					}
+				}
+			}
+		}
+	}
+	return 0
 }
 
 // dataIsOn reads the reason of a slot that begins with scheduler.VolumeOnUnreachableNode.

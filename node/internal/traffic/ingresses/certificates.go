@@ -39,6 +39,7 @@ func (ic *Controller) orderCertificates(ctx context.Context) {
 	var planner acme.Planner
 	var wishes []acme.Wish
 	var seen ingressMarks
+	var failed failedOrders
 	for ctx.Err() == nil {
 		changed, now := ic.cfg.Cache.Changed(), ic.cfg.Cache.Now()
 		if marks := ingressMarksOf(now); marks != seen {
@@ -49,9 +50,10 @@ func (ic *Controller) orderCertificates(ctx context.Context) {
 			}
 			seen, wishes = marks, certificateWishes(now, all, ic.cfg.Open)
 		}
+		ic.cfg.Host.SetTroubles("certificates", failed.troubles(wishes))
 		switch task, ok := planner.Next(ic.certifyMoment(), wishes); {
 		case ok && task.Order != "":
-			ic.order(ctx, &task)
+			failed.note(&task.Wish, ic.order(ctx, &task))
 		case ok:
 			limited, cancel := context.WithTimeout(ctx, adviceTimeout)
 			if advice, err := acme.Advise(limited, task.Server, task.Leaf); err == nil { // many servers give none
@@ -116,14 +118,15 @@ func issuerOf(opened cache.Object) string {
 	return server
 }
 
-// order tells in an Event what became of it.
-func (ic *Controller) order(ctx context.Context, task *acme.Task) {
+// order tells in an Event what became of it, and returns why it has failed.
+func (ic *Controller) order(ctx context.Context, task *acme.Task) error {
 	limited, cancel := context.WithTimeout(ctx, certifyTimeout)
 	defer cancel()
 	began, fact := ic.cfg.Now(), core.Fact{Reason: "CertificateIssued", About: state.MakeKey(state.Ingresses, task.Namespace, task.Ingress)}
-	switch err := ic.obtain(limited, task); {
+	err := ic.obtain(limited, task)
+	switch {
 	case ctx.Err() != nil || errors.Is(err, errOvertaken):
-		return
+		return nil
 	case err != nil:
 		fact.Warning, fact.Reason = true, "CertificateFailed"
 		fact.Message = fmt.Sprintf("%s got no certificate for %v: %.600v; next try in %v",
@@ -132,6 +135,35 @@ func (ic *Controller) order(ctx context.Context, task *acme.Task) {
 		fact.Message = fmt.Sprintf("Secret %s has a certificate for %v (ordered because %s)", task.Secret, task.Hosts, task.Order)
 	}
 	ic.cfg.Record(fact)
+	return err
+}
+
+// failedOrders are this node's last ones, for the wishes that still stand as they did.
+type failedOrders []failedOrder
+
+type failedOrder struct {
+	wish acme.Wish
+	err  error
+}
+
+func (f *failedOrder) isFor(w acme.Wish) bool {
+	was := &f.wish
+	return was.Namespace == w.Namespace && was.Secret == w.Secret && was.Server == w.Server && was.Serial() == w.Serial() && slices.Equal(was.Hosts, w.Hosts)
+}
+
+func (all *failedOrders) note(w *acme.Wish, err error) {
+	if *all = slices.DeleteFunc(*all, func(f failedOrder) bool { return f.isFor(*w) }); err != nil {
+		*all = append(*all, failedOrder{*w, err})
+	}
+}
+
+// troubles forgets those whose certificate has come meanwhile, from whichever node, and puts the others into words.
+func (all *failedOrders) troubles(wishes []acme.Wish) (list []state.Trouble) {
+	*all = slices.DeleteFunc(*all, func(f failedOrder) bool { return !slices.ContainsFunc(wishes, f.isFor) })
+	for _, f := range *all {
+		list = append(list, state.Trouble{Reason: "CertificateFailed", About: state.MakeKey(state.Secrets, f.wish.Namespace, f.wish.Secret), Text: f.err.Error()})
+	}
+	return list
 }
 
 var errOvertaken = errors.New("somebody else has written the Secret meanwhile")

@@ -8,6 +8,8 @@ import (
 	"holon/crdt/state"
 	"holon/node/acme"
 	"holon/node/api/cache"
+	"holon/node/ingress"
+	"holon/node/network"
 )
 
 // Served is a certificate that an Ingress has.
@@ -17,39 +19,48 @@ type Served struct {
 	Renewed                    bool // by holon
 }
 
-// servedMemo spares opening the Secrets for each reader.
-type servedMemo struct {
-	mu    sync.Mutex
-	marks ingressMarks
-	list  []Served
+// Survey is how the Ingresses of the cluster stand. Every node comes to the same.
+type Survey struct {
+	Ingresses    []network.Ingress // without their certificates
+	Problems     []ingress.Problem
+	Wishes       []acme.Wish
+	Certificates []Served
 }
 
-// Certificates lists those of all Ingresses, or the last list while a Secret cannot be opened. Do not change the slice.
-func (ic *Controller) Certificates(now *cache.State) []Served {
+// servedMemo spares opening the Secrets for each reader.
+type servedMemo struct {
+	mu     sync.Mutex
+	marks  ingressMarks
+	survey Survey
+}
+
+// Survey returns that of a state, or the last one while a Secret cannot be opened. Do not change its slices.
+func (ic *Controller) Survey(now *cache.State) Survey {
 	m := &ic.served
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	marks := ingressMarksOf(now)
 	if marks == m.marks {
-		return m.list
+		return m.survey
 	}
 	if len(now.List(state.Ingresses, "")) == 0 {
-		m.marks, m.list = marks, nil
-		return nil
+		m.marks, m.survey = marks, Survey{}
+		return m.survey
 	}
-	all, _, err := ic.ingressesIn(now)
+	all, problems, err := ic.ingressesIn(now)
 	if err != nil {
-		return m.list
+		return m.survey
 	}
-	wishes := certificateWishes(now, all, ic.cfg.Open)
-	m.marks, m.list = marks, nil
+	s := Survey{Ingresses: all, Problems: problems, Wishes: certificateWishes(now, all, ic.cfg.Open)}
 	for i := range all {
 		for _, c := range all[i].Certificates {
 			if leaf := acme.Leaf(c.Chain, c.Key); leaf != nil {
-				renewed := slices.ContainsFunc(wishes, func(w acme.Wish) bool { return w.Namespace == all[i].Namespace && w.Secret == c.Secret })
-				m.list = append(m.list, Served{all[i].Namespace, all[i].Name, c.Secret, leaf, renewed})
+				renewed := slices.ContainsFunc(s.Wishes, func(w acme.Wish) bool { return w.Namespace == all[i].Namespace && w.Secret == c.Secret })
+				s.Certificates = append(s.Certificates, Served{all[i].Namespace, all[i].Name, c.Secret, leaf, renewed})
 			}
 		}
+		all[i].Certificates = nil
 	}
-	return m.list
+	m.marks, m.survey = marks, s
+	return s
 }
