@@ -2,6 +2,7 @@ package target
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"crypto/tls"
@@ -14,10 +15,12 @@ import (
 	"net"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/lifecycle"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
@@ -205,6 +208,32 @@ func (b *bucket) Remove(ctx context.Context, name string) error {
 		return nil
 	}
 	return err
+}
+
+// hoards asks for what a key may not be allowed to see, and many a server does not know. No answer counts as no.
+func (b *bucket) hoards(ctx context.Context) bool {
+	if versioning, err := b.core.GetBucketVersioning(ctx, b.name); err != nil || !versioning.Enabled() {
+		return false
+	}
+	rules, err := b.core.GetBucketLifecycle(ctx, b.name)
+	return err != nil || !slices.ContainsFunc(rules.Rules, func(r lifecycle.Rule) bool {
+		covers := strings.HasPrefix(b.prefix+"/", cmp.Or(r.RuleFilter.Prefix, r.RuleFilter.And.Prefix, r.Prefix)) &&
+			r.RuleFilter.Tag.IsEmpty() && len(r.RuleFilter.And.Tags) == 0
+		return r.Status == "Enabled" && covers && !r.NoncurrentVersionExpiration.IsDaysNull()
+	})
+}
+
+// Hoards reports whether a target is known to keep what is removed from it for ever: a bucket with versioning, and no rule
+// that expires old versions.
+func Hoards(ctx context.Context, t Target) (hoards bool) {
+	if r, ok := t.(*retrying); ok {
+		_, _ = r.try(ctx, connectTimeout, func(ctx context.Context, conn Target) error { // no answer counts as no
+			b, ok := conn.(*bucket)
+			hoards = ok && b.hoards(ctx)
+			return nil
+		})
+	}
+	return hoards
 }
 
 // Close has no request to end: each ends with its context.

@@ -212,7 +212,7 @@ func (s *sftpServer) write(name string, data []byte, publish func(temporary, nam
 	}
 	var status *sftp.StatusError
 	if err = errors.Join(err, f.Close()); errors.As(err, &status) && status.FxCode() == sftp.ErrSSHFxFailure {
-		err = fmt.Errorf("%w (a full disk or quota looks like this)", status)
+		err = fmt.Errorf("%w, which is all that SFTP says when %w", status, ErrFull)
 	}
 	if err == nil {
 		err = publish(temporary, name)
