@@ -2,6 +2,7 @@ package restic
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -26,19 +27,23 @@ func (r *Repository) Check(ctx context.Context, progress func(done, total int64)
 		return result, err
 	}
 	defer unlock()
-	rd, snapshots, err := r.markUsed(ctx)
+	x, err := r.loadIndex(ctx)
 	if err != nil {
 		return result, err
 	}
-	result.Snapshots = len(snapshots)
 	var total int64
-	for _, p := range rd.index.packs {
+	for _, p := range x.packs {
 		total += p.size
 	}
-	for _, p := range rd.index.packs {
-		if err := checkPack(ctx, rd, p); errors.Is(err, fs.ErrNotExist) {
-			return result, damaged("%s has vanished", fileName(dataDir, p.id))
-		} else if err != nil {
+	rd := r.newReader(x, cacheForTrees)
+	var damage error // it does not end the check, so that one backup can replace all that is bad
+	for _, p := range x.packs {
+		switch err := rd.examine(ctx, p); {
+		case errors.Is(err, fs.ErrNotExist):
+			damage = cmp.Or(damage, damaged("%s has vanished", fileName(dataDir, p.id)))
+		case errors.Is(err, ErrDamaged) && !errors.Is(err, ErrUnnoted):
+			damage = cmp.Or(damage, err)
+		case err != nil:
 			return result, err
 		}
 		result.Packs++
@@ -46,7 +51,22 @@ func (r *Repository) Check(ctx context.Context, progress func(done, total int64)
 			progress(result.Bytes, total)
 		}
 	}
-	return result, nil
+	result.Snapshots, err = r.judge(ctx)
+	return result, cmp.Or(damage, err, r.Present(ctx))
+}
+
+// judge fails unless every snapshot has all its data, and no pack is known to be damaged. It reads no data.
+func (r *Repository) judge(ctx context.Context) (snapshots int, err error) {
+	rd, all, err := r.markUsed(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, p := range rd.index.packs {
+		if _, noted := rd.index.noted[p.id]; noted {
+			return len(all), changedPack(p)
+		}
+	}
+	return len(all), nil
 }
 
 // markUsed reads the snapshots, the index and all trees, and marks the blobs
@@ -64,12 +84,25 @@ func (r *Repository) markUsed(ctx context.Context) (*reader, []Snapshot, error) 
 		return nil, nil, x.damage
 	}
 	rd := r.newReader(x, cacheForTrees)
-	for _, s := range snapshots {
-		if err := markTree(ctx, rd, s.tree, nil); err != nil {
-			return nil, nil, fmt.Errorf("snapshot %.8s: %w", s.ID, err)
-		}
+	if _, err := markSnapshots(ctx, rd, snapshots); err != nil {
+		return nil, nil, err
 	}
 	return rd, snapshots, nil
+}
+
+// markSnapshots goes on after damage, and returns the IDs of the snapshots that lack data with an ErrDamaged.
+func markSnapshots(ctx context.Context, rd *reader, snapshots []Snapshot) (lacking []string, damage error) {
+	for _, s := range snapshots {
+		if err := markTree(ctx, rd, s.tree, nil); errors.Is(err, ErrDamaged) {
+			lacking, damage = append(lacking, s.ID), fmt.Errorf("%.8s of %s: %w", s.ID, s.Time.UTC().Format("2006-01-02 15:04 MST"), err)
+		} else if err != nil {
+			return nil, fmt.Errorf("snapshot %.8s: %w", s.ID, err)
+		}
+	}
+	if damage == nil {
+		return nil, nil
+	}
+	return lacking, rd.examineSuspects(ctx, fmt.Errorf("data is missing from %d of %d backups, the newest being %w", len(lacking), len(snapshots), damage))
 }
 
 func markTree(ctx context.Context, rd *reader, treeID id, above *treeReader) error {
@@ -92,6 +125,7 @@ func markTree(ctx context.Context, rd *reader, treeID id, above *treeReader) err
 			err = markTree(ctx, rd, n.Subtree, t)
 		}
 	}
+	b.used = err == nil // or the next snapshot with this tree would pass for sound
 	return err
 }
 
@@ -106,8 +140,9 @@ func markContent(x *index, n *node) error {
 	return nil
 }
 
-// checkPack checks a pack against its name, its header against the index, and each blob against its ID.
-func checkPack(ctx context.Context, rd *reader, p pack) error {
+// checkPack checks a pack against its name, its header against the index, and each blob against its ID. With an ErrDamaged
+// it returns the blobs that cannot be used.
+func checkPack(ctx context.Context, rd *reader, p pack) (bad []id, damage error) {
 	blobs, sum := rd.index.blobsOf(p), sha256.New()
 	var (
 		sealed []byte
@@ -122,28 +157,29 @@ func checkPack(ctx context.Context, rd *reader, p pack) error {
 	}
 	for _, b := range blobs {
 		if err := next(int(b.Length)); err != nil {
-			return err
+			return nil, err
 		}
-		data, ok := rd.repo.key.open(sealed)
-		if !ok {
-			return changedPack(p)
-		}
-		if err := rd.verify(packed{b.Kind, b.ID, data, b.PlainLength}); err != nil {
-			return err
+		if data, ok := rd.repo.key.open(sealed); !ok {
+			bad, damage = append(bad, b.ID), changedPack(p)
+		} else if err := rd.verify(packed{b.Kind, b.ID, data, b.PlainLength}); err != nil {
+			bad, damage = append(bad, b.ID), err
 		}
 	}
+	if damage != nil {
+		return bad, damage
+	}
 	if err := next(int(p.size - offset)); err != nil {
-		return err
+		return nil, err
 	}
 	end := len(sealed) - headerLengthSize
 	header, ok := rd.repo.key.open(sealed[:end])
 	if !ok || int(binary.LittleEndian.Uint32(sealed[end:])) != end || id(sum.Sum(nil)) != p.id {
-		return changedPack(p)
+		return nil, changedPack(p)
 	}
 	if !bytes.Equal(header, appendHeader(nil, blobs)) {
-		return damaged("the index describes pack %s wrongly", p.id.short())
+		return nil, damaged("the index describes pack %s wrongly", p.id.short())
 	}
-	return nil
+	return nil, nil
 }
 
 // verify checks a blob against its ID.

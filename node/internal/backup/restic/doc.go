@@ -4,7 +4,8 @@
 // A file is cut into pieces, and a directory is described by a tree. Both are
 // blobs, named by their SHA-256. Blobs are compressed, encrypted and gathered
 // in packs; index files say which pack has which blob; a snapshot names the
-// top tree. No file of a repository is ever changed.
+// top tree. No file of restic's is ever changed. Beside them holon has notes:
+// which snapshots are kept, which blobs are damaged, and how far it has read back.
 //
 // A repository is sound after a crash at any request, because of two orders:
 //
@@ -15,5 +16,6 @@
 // Locks keep a prune away from a backup. A lock can be taken for stale, so no
 // one relies on it blindly: a backup is complete only if its lock is still
 // there after the snapshot is, and a prune looks for its lock before each
-// removal. Readers take no lock.
+// removal. Readers take no lock. On a full target a prune bends the second
+// order and this rule, only for packs that no snapshot needs; see full.go.
 package restic

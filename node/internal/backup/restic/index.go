@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io/fs"
+	"maps"
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
@@ -42,6 +43,7 @@ type blob struct {
 	ID          id       `json:"id"`
 	Kind        blobKind `json:"type"`
 	used        bool     // by a snapshot; see markUsed
+	bad         bool     // it could not be read, so find passes over it; see damageNote
 	Offset      uint32   `json:"offset"`
 	Length      uint32   `json:"length"`                        // in the pack
 	PlainLength uint32   `json:"uncompressed_length,omitempty"` // 0 if it is not compressed
@@ -91,11 +93,15 @@ type index struct {
 	temporary []string // what interrupted writes left in data/
 	stale     bool     // they list a pack twice, or one that is gone
 	damage    error    // one of them could not be read
+
+	noted map[id]damageNote // by pack
 }
 
 const blobsPerPage = 1024
 
-func newIndex() *index { return &index{table: make([]uint32, 16), seed: maphash.MakeSeed()} }
+func newIndex() *index {
+	return &index{table: make([]uint32, 16), seed: maphash.MakeSeed(), noted: map[id]damageNote{}}
+}
 
 func (x *index) at(i int) *blob { return &x.blobs[i/blobsPerPage][i%blobsPerPage] }
 
@@ -105,7 +111,7 @@ func (x *index) slot(kind blobKind, i id) *uint32 {
 		if *s == 0 {
 			return s
 		}
-		if b := x.at(int(*s - 1)); b.ID == i && b.Kind == kind {
+		if b := x.at(int(*s - 1)); b.ID == i && b.Kind == kind && !b.bad {
 			return s
 		}
 	}
@@ -140,11 +146,26 @@ func (x *index) addPack(packID id, size int64, blobs []blob) error {
 		return fmt.Errorf("the repository has more than %d pieces, which holon does not hold in memory; keep fewer backups, or use restic", maxBlobs)
 	}
 	x.packs = append(x.packs, pack{id: packID, size: size, first: x.count, count: len(blobs)})
+	bad := x.noted[packID].Blobs
 	for _, b := range blobs {
-		b.pack, b.used = int32(len(x.packs)-1), false
+		b.pack, b.used, b.bad = int32(len(x.packs)-1), false, slices.Contains(bad, b.ID)
 		x.add(b)
 	}
 	return nil
+}
+
+// trustAgain lets find return the bad blobs of which there is no other copy. A restore has nothing to lose by trying them.
+func (x *index) trustAgain() {
+	for i := range x.count {
+		if b := x.at(i); b.bad && x.find(b.Kind, b.ID) == nil {
+			b.bad = false
+		}
+	}
+}
+
+// uses reports whether a snapshot needs any blob of a pack.
+func (x *index) uses(p pack) bool {
+	return slices.ContainsFunc(x.blobsOf(p), func(b blob) bool { return b.used })
 }
 
 func (x *index) blobsOf(p pack) []blob {
@@ -185,6 +206,10 @@ func (r *Repository) readIndex(ctx context.Context) (x *index, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if x.noted, err = readNotes[damageNote](ctx, r, damagedDir); err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(x.noted, func(packID id, _ damageNote) bool { return sizes[packID] == 0 })
 	for _, f := range x.files {
 		var doc indexFile
 		if err := r.readDocument(ctx, indexDir, f, maxIndexFile, &doc); errors.Is(err, ErrDamaged) {
@@ -260,7 +285,7 @@ func (r *Repository) writeIndex(ctx context.Context, z *zstd.Encoder, x *index, 
 		}
 		f := file{id: hash(data), size: int64(len(data))}
 		if err := r.target.Put(ctx, fileName(indexDir, f.id), data); err != nil {
-			return nil, err
+			return written, err
 		}
 		written, doc, blobs = append(written, f), indexFile{}, 0
 	}

@@ -132,13 +132,14 @@ type packed struct {
 // A packer gathers blobs in packs, writes those, and adds them to an index.
 // After an error it is of no more use.
 type packer struct {
-	repo    *Repository
-	index   *index
-	z       *zstd.Encoder
-	open    [2]openPack // by kind, since a pack has only one
-	indexed int         // so many of index.packs are in index files
-	added   int64       // bytes written
-	scratch []byte
+	repo      *Repository
+	index     *index
+	z         *zstd.Encoder
+	open      [2]openPack // by kind, since a pack has only one
+	indexed   int         // so many of index.packs are in index files
+	added     int64       // bytes written
+	packBytes int
+	scratch   []byte
 }
 
 type openPack struct {
@@ -148,7 +149,7 @@ type openPack struct {
 }
 
 func (r *Repository) newPacker(x *index) *packer {
-	return &packer{repo: r, index: x, z: newCompressor(nil), indexed: len(x.packs), open: [2]openPack{{has: map[id]bool{}}, {has: map[id]bool{}}}}
+	return &packer{repo: r, index: x, z: newCompressor(nil), indexed: len(x.packs), packBytes: packBytes, open: [2]openPack{{has: map[id]bool{}}, {has: map[id]bool{}}}}
 }
 
 func (p *packer) has(kind blobKind, i id) bool {
@@ -194,7 +195,7 @@ func (p *packer) add(ctx context.Context, b packed) error {
 	o.data = p.repo.key.seal(o.data, b.data)
 	o.blobs = append(o.blobs, blob{ID: b.id, Kind: b.kind, Offset: uint32(at), Length: uint32(len(o.data) - at), PlainLength: b.plainLength})
 	o.has[b.id] = true
-	if len(o.data) >= packBytes || len(o.blobs) >= packBlobs {
+	if len(o.data) >= p.packBytes || len(o.blobs) >= packBlobs {
 		return p.writePack(ctx, o)
 	}
 	return nil

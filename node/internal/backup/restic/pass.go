@@ -95,6 +95,10 @@ func (p *pass) enter(ctx context.Context, path string, n node, old id, above *tr
 			d.was = d.old.packed
 		} else if !errors.Is(err, ErrDamaged) {
 			return err
+		} else if rd, ok := p.from.(*reader); ok { // an unchanged directory would get the same tree again
+			if err := rd.examineSuspects(ctx, err); errors.Is(err, ErrUnnoted) {
+				return err
+			}
 		}
 	}
 	p.open = append(p.open, d)

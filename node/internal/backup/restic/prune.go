@@ -22,18 +22,18 @@ const (
 // and returns by how much the packs have shrunk. It removes nothing from a
 // damaged repository.
 func (r *Repository) Prune(ctx context.Context) (freed int64, err error) {
-	l, err := r.lock(ctx, true)
+	l, freed, err := r.lockForPrune(ctx)
 	if err != nil {
-		return 0, err
+		return freed, err
 	}
 	defer l.unlock()
 	rd, snapshots, err := r.markUsed(ctx)
 	if err != nil {
-		return 0, err
+		return freed, err
 	}
-	p := &pruner{reader: rd, packer: r.newPacker(rd.index), lock: l}
+	p := &pruner{reader: rd, packer: r.newPacker(rd.index), lock: l, freed: freed}
 	if err := p.removeTemporary(ctx); err != nil {
-		return 0, err
+		return freed, err
 	}
 	// A lost directory of snapshots looks the same as an empty one.
 	if len(snapshots) == 0 && !r.forgot.Load() {
@@ -52,6 +52,9 @@ func (r *Repository) Prune(ctx context.Context) (freed int64, err error) {
 	}
 	if len(sparse) > 0 {
 		err = p.repack(ctx, keep, sparse)
+	}
+	if errors.Is(err, ErrDamaged) {
+		err = rd.examineSuspects(ctx, err)
 	}
 	return p.freed, err
 }
@@ -72,10 +75,10 @@ func sortPacks(x *index) (keep, sparse, unused []pack) {
 				waste += int64(b.Length)
 			}
 		}
-		switch {
+		switch _, damaged := x.noted[p.id]; {
 		case used == 0:
 			unused = append(unused, p)
-		case float64(waste) >= repackAt*float64(used+waste):
+		case damaged, float64(waste) >= repackAt*float64(used+waste):
 			candidates = append(candidates, candidate{p, used})
 		default:
 			keep = append(keep, p)
@@ -135,6 +138,11 @@ func (p *pruner) removePacks(ctx context.Context, packs []file) error {
 			return err
 		}
 		p.freed += f.size
+		if _, noted := p.reader.index.noted[f.id]; noted {
+			if err := p.remove(ctx, fileName(damagedDir, f.id)); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
@@ -147,10 +155,18 @@ func filesOf(packs []pack) []file {
 	return files
 }
 
-// replace writes an index of the packs to keep, removes the former index, and then the packs to drop.
+// replace writes an index of the packs to keep, removes the former index, and then the packs to drop. Those go first if
+// they are all that can make room for the index, and no snapshot needs them.
 func (p *pruner) replace(ctx context.Context, keep, drop []pack) error {
 	x := p.reader.index
 	written, err := p.lock.repo.writeIndex(ctx, p.packer.z, x, keep)
+	if errors.Is(err, target.ErrFull) && len(drop) > 0 && !slices.ContainsFunc(drop, x.uses) {
+		if err := p.removePacks(ctx, filesOf(drop)); err != nil {
+			return err
+		}
+		x.files = append(x.files, written...)
+		return p.replace(ctx, keep, nil)
+	}
 	if err != nil {
 		return err
 	}
@@ -169,8 +185,11 @@ func (p *pruner) repack(ctx context.Context, keep, sparse []pack) error {
 	before := len(x.packs)
 	err := p.copyUsed(ctx, sparse)
 	p.freed -= p.packer.added
-	if errors.Is(err, target.ErrFull) { // the next backup has better use for the room
-		return p.removePacks(ctx, filesOf(x.packs[before:]))
+	if errors.Is(err, target.ErrFull) {
+		if err := p.removePacks(ctx, filesOf(x.packs[before:])); err != nil {
+			return err
+		}
+		return p.repackTightly(ctx, keep, sparse)
 	}
 	if err != nil {
 		return err

@@ -33,6 +33,8 @@ type reader struct {
 	reloads int    // how often it may still read the index again
 	plain   []byte
 	sealed  []byte
+
+	suspects map[id]bool // the packs in which read has met damage
 }
 
 // A span is a part of a pack.
@@ -103,17 +105,21 @@ func (r *reader) read(ctx context.Context, b *blob) (packed, error) {
 	}
 	data, ok := r.repo.key.open(sealed)
 	if !ok {
+		if r.suspects == nil {
+			r.suspects = map[id]bool{}
+		}
+		r.suspects[p.id] = true
 		return packed{}, changedPack(p)
 	}
 	return packed{b.Kind, b.ID, data, b.PlainLength}, nil
 }
 
 func changedPack(p pack) error {
-	return damaged("%s has changed since it was written (move that file away, and the next backup uploads again what the volume still has)", fileName(dataDir, p.id))
+	return damaged("%s has changed since it was written", fileName(dataDir, p.id))
 }
 
 func missing(kind blobKind, i id) error {
-	return damaged("%s blob %s is in no pack that the index lists and the target has", kind, i.short())
+	return damaged("%s blob %s is damaged, or in no pack that the index lists and the target has", kind, i.short())
 }
 
 // load finds a blob and reads it. If it is not where the index says, a prune
@@ -140,6 +146,7 @@ func (r *reader) load(ctx context.Context, kind blobKind, i id) (packed, error) 
 		if err != nil {
 			return packed{}, err
 		}
+		x.trustAgain()
 		r.index = x
 	}
 }

@@ -30,7 +30,7 @@ var (
 
 // damaged returns an ErrDamaged.
 func damaged(format string, args ...any) error {
-	return fmt.Errorf("%w: %s; `restic check` tells more", ErrDamaged, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
 }
 
 // The directories of a repository.
@@ -61,6 +61,8 @@ type Options struct {
 	// a snapshot. A lock of the same Writer and Host is cleared at once,
 	// unless this process holds it.
 	Writer, Host string
+	// Damaged hears of the damage that a restore meets. If it is nil, a restore writes no note of that either.
+	Damaged func(context.Context, error)
 }
 
 // A Repository is safe for concurrent use. It keeps only its key: each
@@ -70,6 +72,7 @@ type Repository struct {
 	key          *key
 	config       config
 	writer, host string
+	damaged      func(context.Context, error)
 	forgot       atomic.Bool // Forget has removed a snapshot
 }
 
@@ -81,7 +84,7 @@ type config struct {
 
 // Open opens an existing repository. It writes nothing.
 func Open(ctx context.Context, t target.Target, o Options) (*Repository, error) {
-	r := &Repository{target: t, writer: o.Writer, host: o.Host}
+	r := &Repository{target: t, writer: o.Writer, host: o.Host, damaged: o.Damaged}
 	sealed, err := r.readConfig(ctx)
 	if err != nil {
 		return nil, err
@@ -139,6 +142,19 @@ func Init(ctx context.Context, t target.Target, o Options) (*Repository, error) 
 		}
 	}
 	return Open(ctx, t, o)
+}
+
+// ID tells the repository from any other that is made in its place.
+func (r *Repository) ID() string { return r.config.ID.String() }
+
+// Present fails with ErrNoRepository if the repository has gone since it was opened. Listings do not tell, since a missing
+// directory is an empty one.
+func (r *Repository) Present(ctx context.Context) error {
+	sealed, err := r.readConfig(ctx)
+	if err == nil && !r.fits(sealed) {
+		return ErrNoRepository
+	}
+	return err
 }
 
 // createConfig returns the config that is at the target afterwards, which may be another's.

@@ -123,16 +123,20 @@ type firstLink struct {
 	unseen uint64
 }
 
-func (r *Repository) walk(ctx context.Context, snapshotID string, paths []string, visit Visitor, pass func(*tree.Entry) error) error {
+func (r *Repository) walk(ctx context.Context, snapshotID string, paths []string, visit Visitor, pass func(*tree.Entry) error) (err error) {
+	w := &walker{reader: r.newReader(newIndex(), cacheForData), visit: visit, pass: pass, links: map[id]*firstLink{}}
+	defer func() {
+		if r.damaged != nil && errors.Is(err, ErrDamaged) {
+			r.damaged(ctx, w.reader.examineSuspects(ctx, err))
+		}
+	}()
 	s, err := r.Snapshot(ctx, snapshotID)
 	if err != nil {
 		return err
 	}
-	x, err := r.loadIndex(ctx)
-	if err != nil {
+	if w.reader.index, err = r.loadIndex(ctx); err != nil {
 		return err
 	}
-	w := &walker{reader: r.newReader(x, cacheForData), visit: visit, pass: pass, links: map[id]*firstLink{}}
 	w.reader.reloads = maxReloads
 	for _, p := range paths {
 		w.paths = append(w.paths, path.Join(".", path.Join("/", p)))

@@ -152,8 +152,12 @@ func (r *Repository) Snapshot(ctx context.Context, snapshotID string) (Snapshot,
 }
 
 // Forget removes snapshots; Prune then frees their data. If one of them is
-// another Writer's, it removes none. It is no error if one is gone already.
+// another Writer's or is kept, it removes none. It is no error if one is gone already.
 func (r *Repository) Forget(ctx context.Context, ids ...string) error {
+	kept, err := r.list(ctx, keptDir)
+	if err != nil {
+		return err
+	}
 	var names []string
 	for _, snapshotID := range ids {
 		s, err := r.Snapshot(ctx, snapshotID)
@@ -162,6 +166,8 @@ func (r *Repository) Forget(ctx context.Context, ids ...string) error {
 			continue
 		case err != nil:
 			return err
+		case slices.ContainsFunc(kept, func(f file) bool { return f.id.String() == s.ID }):
+			return fmt.Errorf("snapshot %.8s is to be kept", s.ID)
 		case s.Writer == "" || s.Writer != r.writer:
 			return fmt.Errorf("this cluster did not write snapshot %.8s, and leaves it alone; `restic forget` removes it", s.ID)
 		}
