@@ -34,10 +34,11 @@ var backupsFeature = feature{
 // target some time before its node hears so, and a daemon may be killed at any step.
 type archive struct {
 	part
-	stored   map[repository][]state.Backup // the oldest first
-	reported map[string]bool               // the key of a record and the ID of a backup that has been in it
-	pinned   map[string][]state.Key        // backups that a user has asked to keep, by ID, and their VolumeSnapshots
-	released map[state.Key]bool            // VolumeSnapshots that a user has deleted
+	stored   map[repository][]state.Backup                // the oldest first
+	reported map[string]bool                              // the key of a record and the ID of a backup that has been in it
+	pinned   map[string][]state.Key                       // backups that a user has asked to keep, by ID, and their VolumeSnapshots
+	released map[state.Key]bool                           // VolumeSnapshots that a user has deleted
+	notes    map[repository]map[string]state.BackupKeeper // which backups are kept
 	sessions map[*Node]*backupSession
 	made     int
 }
@@ -57,7 +58,7 @@ const keptLast = 2
 func newArchive(p part) *archive {
 	return &archive{
 		part: p, stored: map[repository][]state.Backup{}, reported: map[string]bool{}, pinned: map[string][]state.Key{},
-		released: map[state.Key]bool{}, sessions: map[*Node]*backupSession{},
+		released: map[state.Key]bool{}, sessions: map[*Node]*backupSession{}, notes: map[repository]map[string]state.BackupKeeper{},
 	}
 }
 
@@ -194,6 +195,10 @@ func (a *archive) begin(n *Node, o *core.BackupOrder) error {
 
 func (a *archive) finish(n *Node, o *core.BackupOrder, answer *core.BackupAnswer, begun bool) error {
 	repo := repositoryOf(o)
+	if a.notes[repo] == nil {
+		a.notes[repo] = map[string]state.BackupKeeper{}
+	}
+	notes := a.notes[repo]
 	switch {
 	case o.Kind == core.ThawPods:
 		frozen, err := n.host.Frozen()
@@ -212,6 +217,9 @@ func (a *archive) finish(n *Node, o *core.BackupOrder, answer *core.BackupAnswer
 		answer.Cause = core.TargetFull
 		return errors.New("the target is full")
 	case a.unlucky(20):
+		if o.Kind == core.ForgetBackups {
+			answer.Found = findingOf(o, "a pack is lost")
+		}
 		return errors.New("it has failed")
 	case o.Kind == core.CommitBackup || o.Kind == core.SaveObjects:
 		a.made++
@@ -219,15 +227,34 @@ func (a *archive) finish(n *Node, o *core.BackupOrder, answer *core.BackupAnswer
 			a.w.Counts.ReplicatedBackups++
 		}
 		answer.Backup = &state.Backup{ID: fmt.Sprintf("%08x", 1<<28+a.made), Time: metav1.NewTime(o.Time), Target: o.Target, ClaimUID: repo.claimUID, Node: n.name, Mode: o.Mode}
-		a.stored[repo] = append(a.stored[repo], *answer.Backup)
+		if a.stored[repo] = append(a.stored[repo], *answer.Backup); o.Keeper != nil {
+			notes[answer.Backup.ID] = *o.Keeper
+		}
 		slices.SortStableFunc(a.stored[repo], func(x, y state.Backup) int { return x.Time.Compare(y.Time.Time) })
 	case o.Kind == core.ListBackups:
-		answer.Listed = slices.Clone(a.stored[repo])
+		answer.Listed, answer.Kept = slices.Clone(a.stored[repo]), maps.Clone(notes)
+	case o.Kind == core.ReadBackups:
+		answer.Found = findingOf(o, "") // the backup before it has mended everything
 	case o.Kind == core.ForgetBackups:
+		for _, k := range o.Keep {
+			notes[k.ID] = k.By
+		}
+		maps.DeleteFunc(notes, func(id string, _ state.BackupKeeper) bool { return slices.Contains(o.Release, id) })
+		if slices.ContainsFunc(o.IDs, func(id string) bool { _, kept := notes[id]; return kept }) {
+			return errors.New("one of them is to be kept")
+		}
 		a.w.Counts.BackupsForgotten += len(o.IDs)
 		a.stored[repo] = slices.DeleteFunc(a.stored[repo], func(b state.Backup) bool { return slices.Contains(o.IDs, b.ID) })
 	}
 	return nil
+}
+
+func findingOf(o *core.BackupOrder, message string) *state.BackupFinding {
+	f := &state.BackupFinding{BackupDamage: state.BackupDamage{Message: message}}
+	if o.Claim != nil {
+		f.Namespace, f.Name, f.UID = o.Claim.Namespace, o.Claim.Name, o.Claim.UID.String()
+	}
+	return f
 }
 
 func (a *archive) thaw(n *Node, ids []runtime.RunID) (err error) {
@@ -392,6 +419,10 @@ func (a *archive) troubles() (list []string) {
 				return []string{err.Error()}
 			}
 			for _, c := range append(t.Status.Claims, state.ClaimBackup{Name: "the objects", BackupState: t.Status.Objects}) {
+				// A kept backup is rightly missed if its VolumeSnapshot was deleted, and a lost disk has undone the deletion.
+				if c.Phase == state.BackupDamaged && strings.HasPrefix(c.Message, "the kept backup") {
+					c.Phase = state.BackupCurrent
+				}
 				if c.Phase != state.BackupExcluded && (c.Phase != state.BackupCurrent || !a.has(t.Spec.URL, c.LastGood) || a.w.clocks.sane().Sub(c.LastGood.Time.Time).Abs() > 4*time.Minute) {
 					list = append(list, fmt.Sprintf("%s shows for %s at %s: %s %s, last %+v", n.name, c.Name, key, c.Phase, c.Message, c.LastGood))
 				}

@@ -15,6 +15,7 @@ import (
 
 // The places of a fake node: one whose URL has "gone" cannot be reached, and one with "used" has backups whose
 // password is "right". An SFTP server has another key once the ConfigMap new-key exists. A claim named "broken" fails.
+// A place with "full" or "versions" in its URL says so.
 
 func (f *fakeNode) LocateBackups(_ context.Context, url string) (holonv1.BackupPlace, error) {
 	words := strings.FieldsFunc(url, func(r rune) bool { return strings.ContainsRune(":/@", r) })
@@ -39,14 +40,19 @@ func (f *fakeNode) ProbeBackups(_ context.Context, access holonv1.BackupAccess) 
 		return holonv1.BackupProbe{}, errors.New("the target does not answer")
 	}
 	used := strings.Contains(access.URL, "used")
-	return holonv1.BackupProbe{Used: used, WrongPassword: used && string(access.Secret[state.BackupPassword]) != "right"}, nil
+	return holonv1.BackupProbe{
+		Used: used, WrongPassword: used && string(access.Secret[state.BackupPassword]) != "right",
+		Full: strings.Contains(access.URL, "full"), Versioned: strings.Contains(access.URL, "versions"),
+	}, nil
 }
 
 func (f *fakeNode) CheckBackups(_ context.Context, check holonv1.BackupCheck, report func(holonv1.BackupChecked)) error {
 	result := holonv1.BackupChecked{Namespace: check.Namespace, Claim: check.Claim, Read: 1024, Total: 2048}
 	report(result)
 	result.Read, result.Ended, result.Backups = 2048, true, 2
-	if check.Claim == "broken" {
+	if check.ForgetDamaged {
+		result.Forgotten = 1
+	} else if check.Claim == "broken" {
 		result.Problem = "a pack has changed"
 	}
 	report(result)

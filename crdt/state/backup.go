@@ -43,8 +43,9 @@ type Retention struct {
 
 // BackupTargetStatus is derived from what the nodes have recorded of their backups.
 type BackupTargetStatus struct {
-	Objects BackupState   `json:"objects"`
-	Claims  []ClaimBackup `json:"claims,omitempty"`
+	Objects BackupState    `json:"objects"`
+	Claims  []ClaimBackup  `json:"claims,omitempty"`
+	Damaged []BackupDamage `json:"damaged,omitempty"`
 }
 
 // ClaimBackup is how the backups of one claim stand at one target.
@@ -63,12 +64,18 @@ type BackupState struct {
 	Request  string  `json:"request,omitempty"`
 }
 
+// Troubled reports whether the backups need a person.
+func (s *BackupState) Troubled() bool {
+	return s.Phase == BackupFailed || s.Phase == BackupOverdue || s.Phase == BackupDamaged
+}
+
 // The phases of a BackupState.
 const (
 	BackupPending  = "Pending" // the first one is not due yet, or under way
 	BackupCurrent  = "Current"
 	BackupFailed   = "Failed" // the last attempt
 	BackupOverdue  = "Overdue"
+	BackupDamaged  = "Damaged"  // it would be Current, but some of its backups cannot be restored
 	BackupExcluded = "Excluded" // by the claim's annotation
 )
 
@@ -170,6 +177,7 @@ func (t *BackupTarget) DeepCopyObject() runtime.Object {
 	out := *t
 	t.ObjectMeta.DeepCopyInto(&out.ObjectMeta)
 	out.Status.Objects.LastGood, out.Status.Claims = clonePointer(t.Status.Objects.LastGood), slices.Clone(t.Status.Claims)
+	out.Status.Damaged = slices.Clone(t.Status.Damaged)
 	for i := range out.Status.Claims {
 		out.Status.Claims[i].LastGood = clonePointer(t.Status.Claims[i].LastGood)
 	}

@@ -42,6 +42,7 @@ func (BackupTargetStatus) SwaggerDoc() map[string]string {
 		"":        "BackupTargetStatus is derived and never stored.",
 		"objects": "The backups of the cluster's objects.",
 		"claims":  "The backups of each claim that has data.",
+		"damaged": "The damage that a node has found in the backups, and that is not mended yet.",
 	}
 }
 
@@ -59,8 +60,8 @@ func (ClaimBackup) SwaggerDoc() map[string]string {
 func (BackupState) SwaggerDoc() map[string]string {
 	return map[string]string{
 		"":         "BackupState is how the backups of a claim, or of the cluster's objects, stand.",
-		"phase":    "Pending: there is none yet. Current. Failed: the last attempt did. Overdue. Excluded: by an annotation of the claim.",
-		"message":  "Why it has failed or is overdue.",
+		"phase":    "Pending: there is none yet. Current. Failed: the last attempt did. Overdue. Damaged: the last attempt succeeded, but damage was found. Excluded: by an annotation of the claim.",
+		"message":  "Why it has failed, is overdue or is damaged.",
 		"lastGood": "The last complete backup.",
 		"request":  "The last value of the annotation holon.dev/backup-request that was acted on.",
 	}

@@ -16,6 +16,8 @@ type BackupOutcome struct {
 	Good    *Backup `json:"good,omitempty"`    // the last complete backup
 	Error   string  `json:"error,omitempty"`   // why the last attempt failed; empty if it did not
 	Request string  `json:"request,omitempty"` // the last BackupRequest that was acted on
+	// Repository is the ID of the one that has Good. Earlier versions leave it out.
+	Repository string `json:"repository,omitempty"`
 }
 
 // BackupRegister holds the BackupOutcome of a BackupTarget or a VolumeSnapshot.

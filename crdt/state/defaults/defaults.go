@@ -26,6 +26,7 @@ const (
 	AggregateRoles        Name = "aggregate-roles"
 	AdoptPods             Name = "adopt-pods"
 	Preemption            Name = "preemption"
+	ReadBackups           Name = "read-backups"
 	RenewAnonymousVolumes Name = "renew-anonymous-volumes"
 	IsolateNetworks       Name = "isolate-networks"
 	ImageHealthchecks     Name = "image-healthchecks"
@@ -64,6 +65,7 @@ var All = []Default{
 	{Name: AggregateRoles, Scope: Cluster, Effect: "the roles view, edit and admin also grant what ClusterRoles add to them by their labels"},
 	{Name: AdoptPods, Scope: Cluster, Effect: "workloads release pods whose labels no longer match, and adopt matching ones that have no owner"},
 	{Name: Preemption, Scope: Cluster, Effect: "pods that fit nowhere take the room of pods of lower priority, and NoExecute taints delete bare Pods"},
+	{Name: ReadBackups, Scope: Cluster, Effect: "after each backup a part of the backups is downloaded and verified, so that all are within 30 days"},
 	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
 	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
 	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},

@@ -15,6 +15,9 @@ import (
 // VolumeNode is the annotation of a PersistentVolume that names the node with its data.
 const VolumeNode = "holon.dev/node"
 
+// VolumeMount is the annotation of a PersistentVolume that names the mount which has its data, as NODE:/PATH.
+const VolumeMount = "holon.dev/mount"
+
 // DefaultVolume fills in what a PersistentVolume does not say.
 func DefaultVolume(v *corev1.PersistentVolume) {
 	orDefault(&v.Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)

@@ -181,7 +181,7 @@ var shownAnnotations = map[string][]string{
 	"Pod":  {"holon.dev/slot", "holon.dev/run"},
 	"Node": {DrainAnnotation, "holon.dev/server", "holon.dev/peer", DeviceNamesAnnotation, NoReplicasAnnotation},
 
-	"PersistentVolume": {VolumeNode},
+	"PersistentVolume": {VolumeNode, VolumeMount},
 	"Ingress":          {ACMEServerAnnotation},
 	"Secret":           {ACMEServerAnnotation},
 }

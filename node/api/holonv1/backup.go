@@ -17,13 +17,16 @@ type BackupPlace struct {
 	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
-// BackupProbe is what was found at a place that can be written to.
+// BackupProbe is what was found at a place that can be written to, or that is full of this cluster's backups.
 type BackupProbe struct {
 	// Used says that this cluster has backups there, and WrongPassword that the password does not open them.
 	Used          bool `json:"used,omitempty"`
 	WrongPassword bool `json:"wrongPassword,omitempty"`
 	// Others counts the other clusters that have backups there.
 	Others int `json:"others,omitempty"`
+	// Full says that the place has no room, and Versioned that it keeps what is removed from it for ever.
+	Full      bool `json:"full,omitempty"`
+	Versioned bool `json:"versioned,omitempty"`
 }
 
 // BackupCheck asks that this cluster's backups at a BackupTarget are read back: all, or those of one claim.
@@ -31,6 +34,8 @@ type BackupCheck struct {
 	Target    string `json:"target"`
 	Namespace string `json:"namespace,omitempty"`
 	Claim     string `json:"claim,omitempty"`
+	// ForgetDamaged also removes the backups that cannot be restored whole.
+	ForgetDamaged bool `json:"forgetDamaged,omitempty"`
 }
 
 // BackupChecked is how far the check of one repository has come. Without a Claim it is that of the cluster's objects.
@@ -43,6 +48,7 @@ type BackupChecked struct {
 	Ended     bool   `json:"ended,omitempty"`
 	Backups   int    `json:"backups,omitempty"`
 	Problem   string `json:"problem,omitempty"`
+	Forgotten int    `json:"forgotten,omitempty"`
 }
 
 // BackupCheckLine is one line of the answer to a BackupCheck: some with Repository, then one with Done or Error.

@@ -20,7 +20,7 @@ type BackupTarget struct {
 	Troubles []BackupTrouble `json:"troubles,omitempty"`
 }
 
-// BackupTrouble is a backup that has failed or is overdue.
+// BackupTrouble is a backup that has failed, is overdue or is damaged.
 type BackupTrouble struct {
 	Namespace string `json:"namespace,omitempty"`
 	Claim     string `json:"claim,omitempty"` // empty: the cluster's objects
@@ -39,7 +39,7 @@ func BackupTargetOf(o cache.Object) BackupTarget {
 		if c.LastGood != nil && c.LastGood.Time.After(summary.Last) {
 			summary.Last = c.LastGood.Time.UTC()
 		}
-		if t.Spec.Suspend || c.Phase != state.BackupFailed && c.Phase != state.BackupOverdue {
+		if t.Spec.Suspend || !c.Troubled() {
 			continue
 		}
 		if summary.Troubled++; summary.Troubled <= troublesMax {

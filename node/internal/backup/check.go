@@ -34,14 +34,19 @@ func (c *Checker) CheckBackups(ctx context.Context, check holonv1.BackupCheck, r
 	for _, p := range places {
 		result := holonv1.BackupChecked{Namespace: p.Namespace, Claim: p.Name, ClaimUID: p.UID}
 		report(result)
-		read, err := c.readBack(ctx, v, check.Target, p, func(done, total int64) {
-			result.Read, result.Total = done, total
-			report(result)
-		})
+		err := c.readBack(ctx, v, check, p, &result, report)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if result.Ended, result.Backups = true, read.Snapshots; err != nil {
+		// Other failures, such as a broken connection, say nothing about the backups.
+		if err == nil || errors.Is(err, restic.ErrDamaged) || errors.As(err, new(lostError)) {
+			f := p.Finding(err)
+			f.Whole = err == nil || errors.Is(err, restic.ErrDamaged) && result.Read == result.Total && result.Total > 0
+			if failed := c.cfg.Found(ctx, check.Target, f); failed != nil && err != nil {
+				err = fmt.Errorf("%w; the cluster could not record that: %v", err, failed)
+			}
+		}
+		if result.Ended = true; err != nil {
 			result.Problem = err.Error()
 		}
 		report(result)
@@ -104,28 +109,79 @@ func (c *Checker) promised(name string) (map[vault.Place][]*state.Backup, error)
 	return all, err
 }
 
+// A lostError says that backups are gone which the cluster has records of.
+type lostError struct{ error }
+
 // readBack also looks for the promised backups, because a repository that has lost whole backups is sound in itself.
-func (c *Checker) readBack(ctx context.Context, v *vault.Vault, name string, p vault.Place, progress func(done, total int64)) (restic.CheckResult, error) {
-	promised, err := c.promised(name) // anew, since retention may have removed one while others were read
+func (c *Checker) readBack(
+	ctx context.Context, v *vault.Vault, check holonv1.BackupCheck, p vault.Place, result *holonv1.BackupChecked, report func(holonv1.BackupChecked),
+) error {
+	before, err := c.promised(check.Target) // anew, since retention may have removed one while others were read
 	if err != nil {
-		return restic.CheckResult{}, err
+		return err
 	}
 	r, err := v.Repository(ctx, p)
 	if errors.Is(err, restic.ErrNoRepository) {
-		return restic.CheckResult{}, fmt.Errorf("the target has no repository in %s; if a disk is not mounted there, mount it, "+
-			"or else run 'holon backup now'", p.Dir())
+		err = fmt.Errorf("the target has no repository in %s; if a disk is not mounted there, mount it", p.Dir())
+		if len(before[p]) > 0 {
+			return lostError{fmt.Errorf("%w, or else begin again with 'holon backup to URL --anew'", err)}
+		}
+		return fmt.Errorf("%w, or else run 'holon backup now'", err)
 	} else if err != nil {
-		return restic.CheckResult{}, err
+		return err
+	}
+	read := func() error {
+		checked, err := r.Check(ctx, func(done, total int64) {
+			result.Read, result.Total = done, total
+			report(*result)
+		})
+		result.Backups = checked.Snapshots
+		return err
+	}
+	err = whenUnlocked(ctx, read)
+	if check.ForgetDamaged && errors.Is(err, restic.ErrDamaged) {
+		damage := err
+		if err = whenUnlocked(ctx, func() error { return forgetDamaged(ctx, r, result) }); err != nil {
+			return fmt.Errorf("%w; removing the damaged backups has failed: %v", damage, err)
+		}
+		err = whenUnlocked(ctx, read)
+	}
+	if err != nil {
+		return err
 	}
 	there, err := r.Snapshots(ctx)
 	if err != nil {
-		return restic.CheckResult{}, err
+		return err
 	}
-	for _, b := range promised[p] {
-		if !slices.ContainsFunc(there, func(s restic.Snapshot) bool { return s.ID == b.ID }) {
-			return restic.CheckResult{}, fmt.Errorf("the backup %.8s of %s is gone from the target; run 'holon backup now'",
-				b.ID, b.Time.UTC().Format(time.RFC3339))
+	still, err := c.promised(check.Target)
+	for _, b := range before[p] {
+		if !slices.ContainsFunc(there, func(s restic.Snapshot) bool { return s.ID == b.ID }) &&
+			slices.ContainsFunc(still[p], func(other *state.Backup) bool { return other.ID == b.ID }) {
+			return lostError{fmt.Errorf("the backup %.8s of %s is gone from the target; run 'holon backup now'", b.ID, b.Time.UTC().Format(time.RFC3339))}
 		}
 	}
-	return r.Check(ctx, progress)
+	return err
+}
+
+func forgetDamaged(ctx context.Context, r *restic.Repository, result *holonv1.BackupChecked) error {
+	forgotten, err := r.ForgetDamaged(ctx)
+	if result.Forgotten += len(forgotten); err == nil {
+		_, err = r.Prune(ctx)
+	}
+	return err
+}
+
+// whenUnlocked waits a little for a lock that is in the way, since a prune follows the backup that a user has just waited for.
+func whenUnlocked(ctx context.Context, do func() error) error {
+	const tries, pause = 30, time.Second
+	for try := 1; ; try++ {
+		if err := do(); !errors.Is(err, restic.ErrLocked) || try == tries {
+			return err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
 	"holon/node/internal/backup/restic"
@@ -40,7 +41,8 @@ type CheckerConfig struct {
 	Cache         *cache.Cache
 	Vaults        Vaults
 	Peers         *peers.Peers
-	Progress      func() holonv1.BackupProgress // of this node's backup
+	Progress      func() holonv1.BackupProgress                                         // of this node's backup
+	Found         func(ctx context.Context, target string, f state.BackupFinding) error // records it for the cluster
 }
 
 // Checker implements api.BackupInspector.
@@ -102,8 +104,12 @@ func (c *Checker) ProbeBackups(ctx context.Context, access holonv1.BackupAccess)
 	}
 	defer v.Close()
 	trial := c.cfg.Cluster + "/trial-" + strings.ToLower(rand.Text())
-	if err := tryFile(ctx, v.Target, trial); err != nil {
-		return found, errors.New(strings.Replace(err.Error(), " "+trial, " a trial file", 1)) // its name would only hide the cause
+	refusal := tryFile(ctx, v.Target, trial)
+	if found.Full = errors.Is(refusal, target.ErrFull); refusal != nil {
+		refusal = errors.New(strings.Replace(refusal.Error(), " "+trial, " a trial file", 1)) // its name would only hide the cause
+		if !found.Full {
+			return found, refusal
+		}
 	}
 	clusters, err := v.Clusters(ctx)
 	if err != nil {
@@ -113,10 +119,14 @@ func (c *Checker) ProbeBackups(ctx context.Context, access holonv1.BackupAccess)
 	// No claim gets a repository before the objects have theirs.
 	_, err = v.Repository(ctx, vault.Place{Cluster: c.cfg.Cluster})
 	found.Used, found.WrongPassword = !errors.Is(err, restic.ErrNoRepository), errors.Is(err, restic.ErrWrongPassword)
-	if !found.Used || found.WrongPassword {
-		return found, nil
+	switch {
+	case found.Full && !found.Used: // otherwise keeping fewer backups may be what the user is here for
+		return found, refusal
+	case found.Used && !found.WrongPassword && err != nil:
+		return found, err
 	}
-	return found, err
+	found.Versioned = target.Hoards(ctx, v.Target)
+	return found, nil
 }
 
 // tryFile does with one file what backups do with theirs.

@@ -24,12 +24,18 @@ type site struct {
 	*Checker
 	t   *testing.T
 	dir string
+
+	found map[string]state.BackupFinding // what has been recorded, by claim
 }
 
 func newSite(t *testing.T) *site {
 	t.Parallel()
-	s := &site{t: t, dir: t.TempDir()}
+	s := &site{t: t, dir: t.TempDir(), found: map[string]state.BackupFinding{}}
 	s.Checker = NewChecker(CheckerConfig{Cluster: "ours", Cache: cache.New(1, 1, nil), Vaults: s, Peers: peers.New(peers.Config{})})
+	s.cfg.Found = func(_ context.Context, _ string, f state.BackupFinding) error {
+		s.found[f.Name] = f
+		return nil
+	}
 	return s
 }
 
@@ -112,9 +118,12 @@ func TestCheckFindsWhatIsLost(t *testing.T) {
 		t.Errorf("the objects: %+v", c)
 	}
 	for claim, words := range map[string]string{"changed": "damaged", "forgotten": "is gone from the target", "removed": "has no repository"} {
-		if c := got[claim]; !c.Ended || !strings.Contains(c.Problem, words) {
-			t.Errorf("%s: %+v, want %q", claim, c, words)
+		if c := got[claim]; !c.Ended || !strings.Contains(c.Problem, words) || s.found[claim].Message != c.Problem {
+			t.Errorf("%s: %+v, recorded as %+v, want %q", claim, c, s.found[claim], words)
 		}
+	}
+	if f := s.found[""]; f.Message != "" || !f.Whole {
+		t.Errorf("the objects are recorded as %+v", f)
 	}
 	if err := s.CheckBackups(t.Context(), holonv1.BackupCheck{Target: "nas", Namespace: "shop", Claim: "typo"}, nil); err == nil {
 		t.Error("a claim without backups passes")

@@ -17,10 +17,14 @@
 //     VolumeSnapshot.
 //  6. The core applies retention to a listing of the repository. It deletes the VolumeSnapshots first, and their backups
 //     afterwards.
+//  7. When no backup waits, the node reads a part of the repository back. Damage is recorded in the BackupTarget.
 //
 // # Invariants
 //
 //   - A backup is at its target before it is reported, and stays while its VolumeSnapshot is shown as ready (D6, D7).
+//   - No repository is made in the place of one that the records know, and no volume is saved without its disk.
+//   - A kept backup goes only when its VolumeSnapshot is known to be deleted or to expire.
+//   - No backup builds on data that is known to be bad, and damage is shown until a look finds it mended.
 //   - Nothing can write to a volume while it is captured, and no pod stays frozen after a killed daemon.
 //   - Backups that are dated in the future push out no others.
 //   - A volume that was made for a backup holds that backup when a run gets it. The volume that it replaces stays until a

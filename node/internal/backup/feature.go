@@ -5,11 +5,14 @@ import (
 	"io"
 	"slices"
 
+	"holon/crdt/state"
+	"holon/node/core"
 	"holon/node/internal/backup/restore"
 	"holon/node/internal/backup/vault"
 	"holon/node/internal/kube/route/released"
 	"holon/node/internal/security/keys"
 	"holon/node/internal/shell/feature"
+	"holon/node/internal/volume/ownmount"
 	"holon/runtime"
 )
 
@@ -32,12 +35,19 @@ type Parts struct {
 
 // Build makes the parts.
 func Build(n *feature.Node, needs Needs) *Parts {
-	p := &Parts{Vaults: vault.New(vault.Config{Node: n.Name, Cluster: n.Cluster, DataDir: n.DataDir, Cache: n.Cache, Peers: n.Peers, OpenSecret: needs.Keys.Open})}
+	found := func(ctx context.Context, target string, f state.BackupFinding) error {
+		_, err := n.Ask(ctx, core.RecordBackupFinding{Target: target, Finding: f})
+		return err
+	}
+	mounts := &ownmount.Guard{Node: n.Name, Cache: n.Cache, Mutate: n.Mutate}
+	p := &Parts{Vaults: vault.New(vault.Config{
+		Node: n.Name, Cluster: n.Cluster, DataDir: n.DataDir, Cache: n.Cache, Peers: n.Peers, OpenSecret: needs.Keys.Open, Found: found,
+	})}
 	p.Saver = NewSaver(SaverConfig{
 		Node: n.Name, Cluster: n.Cluster, DataDir: n.DataDir, DiskFree: n.DiskFree, Runtime: n.Runtime, Volumes: needs.Volumes,
-		Open: p.Vaults.OpenSpec, Objects: needs.Objects, DataKeys: needs.Keys.Held, Tell: n.Tell,
+		Open: p.Vaults.OpenSpec, Objects: needs.Objects, DataKeys: needs.Keys.Held, Tell: n.Tell, Mounted: mounts.Check,
 	})
-	p.Checker = NewChecker(CheckerConfig{Node: n.Name, Cluster: n.Cluster, Cache: n.Cache, Vaults: p.Vaults, Peers: n.Peers, Progress: p.Saver.Progress})
+	p.Checker = NewChecker(CheckerConfig{Node: n.Name, Cluster: n.Cluster, Cache: n.Cache, Vaults: p.Vaults, Peers: n.Peers, Progress: p.Saver.Progress, Found: found})
 	restoring := restore.Config{
 		Node: n.Name, Cluster: n.Cluster, Log: n.Log, Store: needs.Volumes, Cache: n.Cache, Vaults: p.Vaults, OpenSecret: needs.Keys.Open,
 		Ask: n.Ask, Offer: n.Offer,

@@ -20,6 +20,7 @@ type SaverConfig struct {
 	DiskFree      func(dir string) (uint64, error)
 	Runtime       runtime.Runtime
 	Volumes       runtime.VolumeStore
+	Mounted       func(ctx context.Context, volume, dir string) error // fails if the disk of a user's volume is not
 	Open          func(name string, spec *state.BackupTargetSpec) (*vault.Vault, error)
 	Objects       func(context.Context, io.Writer) error // writes a snapshot of the cluster's state
 	DataKeys      func() [][]byte
@@ -137,11 +138,13 @@ func (s *Saver) perform(node context.Context, q queued, open *session) (a core.B
 	case core.SaveObjects:
 		a.Backup, err = open.saveObjects(q.ctx, o)
 	case core.ListBackups:
-		a.Listed, err = open.list(q.ctx, o)
+		a.Listed, a.Kept, err = open.list(q.ctx, o)
 	case core.ForgetBackups:
-		err = open.forget(q.ctx, o.IDs)
+		err = open.forget(q.ctx, o)
+	case core.ReadBackups:
+		err = open.readBack(q.ctx, o, &a)
 	}
-	switch {
+	switch open.conclude(&a, err); {
 	case err == nil:
 		return a
 	case errors.Is(err, errTooSlow):

@@ -7,7 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"holon/crdt/state"
@@ -33,7 +36,7 @@ type session struct {
 	place  vault.Place
 	repo   *restic.Repository
 	backup *restic.Backup
-	volume string // that is read; empty for a directory of the user's
+	there  func(context.Context) error // fails if the volume that is read has gone
 }
 
 func (s *session) close() {
@@ -64,8 +67,10 @@ func (s *session) open(ctx context.Context, o *core.BackupOrder) (err error) {
 		s.place.Namespace, s.place.Name, s.place.UID = o.Claim.Namespace, o.Claim.Name, o.Claim.UID.String()
 	}
 	if s.repo == nil {
-		repo, err := s.vault.Own(ctx, s.place)
-		if err != nil {
+		repo, err := s.vault.Resume(ctx, s.place, o.Had)
+		if errors.Is(err, vault.ErrLost) {
+			return fmt.Errorf("%w. If its disk is not mounted, mount it. If they are gone for good, run 'holon backup to %s --anew'", err, o.Spec.URL)
+		} else if err != nil {
 			return err
 		}
 		s.repo = repo
@@ -75,8 +80,12 @@ func (s *session) open(ctx context.Context, o *core.BackupOrder) (err error) {
 
 // source finds the directory of a claim.
 func (s *session) source(ctx context.Context, o *core.BackupOrder) (dir string, err error) {
-	if dir, s.volume = o.Dir, ""; dir == "" {
-		s.volume = o.Claim.Volume
+	s.there = func(ctx context.Context) error { return s.checkOwn(ctx, o) }
+	if dir = o.Dir; dir == "" {
+		s.there = func(ctx context.Context) error {
+			_, err := s.cfg.Volumes.Locate(ctx, o.Claim.Volume)
+			return err
+		}
 		if dir, err = s.cfg.Volumes.Locate(ctx, o.Claim.Volume); err != nil {
 			return "", err
 		}
@@ -91,9 +100,34 @@ func (s *session) source(ctx context.Context, o *core.BackupOrder) (dir string, 
 	return dir, nil
 }
 
+// checkOwn fails if a user's directory is only what is left where its disk should be. The mount may not have been noted yet,
+// or be a blank disk now, so a directory that has lost everything fails too.
+func (s *session) checkOwn(ctx context.Context, o *core.BackupOrder) error {
+	if err := s.cfg.Mounted(ctx, o.Claim.Volume, o.Dir); err != nil {
+		return err
+	}
+	last := vault.Place{Cluster: s.cfg.Cluster, UID: o.Claim.UID.String()}.Last(o.Had).Good
+	if last != nil && last.Bytes > 0 && isEmpty(o.Dir) {
+		return fmt.Errorf("its directory %s is empty, although its last backup had data. If its disk is not mounted, mount it. "+
+			"If it is meant to be empty, put any file into it", o.Dir)
+	}
+	return nil
+}
+
+// isEmpty is false if in doubt: the backup itself says why a directory cannot be read.
+func isEmpty(dir string) bool {
+	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	names, err := f.Readdirnames(2)
+	return errors.Is(err, io.EOF) || slices.Equal(names, []string{"lost+found"})
+}
+
 func (s *session) upload(ctx context.Context, o *core.BackupOrder) error {
 	dir, err := s.source(ctx, o)
-	if err != nil {
+	if err := s.checkThere(ctx, err); err != nil {
 		return err
 	}
 	if err := s.open(ctx, o); err != nil {
@@ -109,10 +143,10 @@ func (s *session) upload(ctx context.Context, o *core.BackupOrder) error {
 	for range passesMax {
 		began := time.Now()
 		if done, err := s.backup.Pass(ctx); err != nil || done.New == 0 || time.Since(began) < quickPass {
-			return err
+			return s.checkThere(ctx, err)
 		}
 	}
-	return nil
+	return s.there(ctx)
 }
 
 func (s *session) capture(ctx context.Context) error {
@@ -122,10 +156,10 @@ func (s *session) capture(ctx context.Context) error {
 
 // checkThere fails a read whose volume has gone meanwhile, since files that vanish are taken for ones that the pod has deleted.
 func (s *session) checkThere(ctx context.Context, err error) error {
-	if err == nil && s.volume != "" {
-		_, err = s.cfg.Volumes.Locate(ctx, s.volume)
+	if err != nil {
+		return err
 	}
-	return err
+	return s.there(ctx)
 }
 
 // captureAtRest is the last read where no pod is frozen, so that it may wait for the target if it has to.
@@ -139,7 +173,11 @@ func (s *session) captureAtRest(ctx context.Context) error {
 }
 
 func (s *session) commit(ctx context.Context, o *core.BackupOrder) (*state.Backup, error) {
-	return s.describe(s.backup.Commit(ctx, restic.Meta{Time: o.Time, Tags: s.place.Tags(o.Mode), Manifest: o.Claim.Manifest()}))
+	made, err := s.backup.Commit(ctx, restic.Meta{Time: o.Time, Tags: s.place.Tags(o.Mode), Manifest: o.Claim.Manifest()})
+	if err == nil && o.Keeper != nil {
+		err = s.repo.Keep(ctx, made.ID, o.Keeper)
+	}
+	return s.describe(made, err)
 }
 
 func (s *session) describe(made restic.Snapshot, err error) (*state.Backup, error) {
@@ -168,22 +206,39 @@ func (s *session) saveObjects(ctx context.Context, o *core.BackupOrder) (*state.
 }
 
 // list leaves out what others have put into the repository, since that is not holon's to remove.
-func (s *session) list(ctx context.Context, o *core.BackupOrder) (list []state.Backup, err error) {
+func (s *session) list(ctx context.Context, o *core.BackupOrder) (list []state.Backup, kept map[string]state.BackupKeeper, err error) {
 	s.endBackup()
 	if err := s.open(ctx, o); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	snapshots, err := s.repo.Snapshots(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
 	for i := range snapshots {
 		if snapshots[i].Writer == s.cfg.Cluster {
 			list = append(list, s.vault.Describe(s.place, &snapshots[i]))
 		}
 	}
-	return list, err
+	if kept, err = restic.Kept[state.BackupKeeper](ctx, s.repo); err != nil {
+		return nil, nil, err
+	}
+	return list, kept, s.repo.Present(ctx) // or the list is short because the disk has just gone
 }
 
-func (s *session) forget(ctx context.Context, ids []string) error {
-	if err := s.repo.Forget(ctx, ids...); err != nil {
+func (s *session) forget(ctx context.Context, o *core.BackupOrder) error {
+	for _, k := range o.Keep {
+		// The core spares these backups in any case, and a full target must still be pruned.
+		if err := s.repo.Keep(ctx, k.ID, k.By); err != nil && !errors.Is(err, target.ErrFull) {
+			return err
+		}
+	}
+	for _, id := range o.Release {
+		if err := s.repo.Release(ctx, id); err != nil {
+			return err
+		}
+	}
+	if err := s.repo.Forget(ctx, o.IDs...); err != nil || !o.Prune {
 		return err
 	}
 	_, err := s.repo.Prune(ctx)

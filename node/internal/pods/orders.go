@@ -103,6 +103,9 @@ func (w *Worker) unmount(ctx context.Context, run runtime.RunID) {
 }
 
 func (w *Worker) start(ctx context.Context, o core.Order, spec runtime.Spec) error {
+	if err := w.cfg.Mounts.CheckPod(ctx, &spec); err != nil {
+		return err
+	}
 	if !spec.Standby { // nothing listens in that, and its start comes by here again
 		spec.Protect = func(ctx context.Context, ip string) error { return w.cfg.Traffic.Protect(ctx, &spec, ip) }
 	}

@@ -11,6 +11,7 @@ import (
 	"holon/node/internal/traffic"
 	"holon/node/internal/traffic/ingresses"
 	"holon/node/internal/volume/nfs"
+	"holon/node/internal/volume/ownmount"
 	"holon/runtime"
 	"holon/runtime/guard"
 )
@@ -30,6 +31,7 @@ type Config struct {
 	Traffic   *traffic.Carrier
 	Ingresses *ingresses.Controller
 	Shares    *nfs.Mounter
+	Mounts    *ownmount.Guard
 	Leases    guard.Dir
 	Fill      func(core.Order) error // makes a volume from a backup
 	Tell      func(context.Context, core.Event) bool

@@ -45,6 +45,7 @@ var decoders = map[string]string{
 	"crdt/state Unstructured":                        "- between forms of one value, in memory",
 	"crdt/state checker.checkHomes":                  "registers",
 	"crdt/state BackupOutcomeOf":                     "registers",
+	"crdt/state BackupFindingsOf":                    "registers",
 	"crdt/state BindingOf":                           "registers",
 	"crdt/state ShowClass":                           "registers",
 	"crdt/state needsDevicesLevel":                   "registers",

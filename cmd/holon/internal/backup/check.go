@@ -18,13 +18,18 @@ import (
 
 func checkCommand(a *client.App) *cobra.Command {
 	var which string
+	var forget bool
 	c := &cobra.Command{
 		Use:   "check [[NAMESPACE/]CLAIM]",
 		Short: "Read the backups back, and verify them",
 		Long: `Read back all that this cluster has at its targets, or the backups of one claim.
 Every byte is decrypted and compared with its checksum, and every backup must
-have all of its data. The node that you ask downloads all of it, and
-repairs nothing. The exit code is 1 if anything is wrong.`,
+have all of its data. The node that you ask downloads all of it. The exit code
+is 1 if anything is wrong.
+
+Damage is listed by 'holon status' until it is mended. The next backup uploads
+again what the volume still has, which often mends the older backups too. If
+some still lack data after that, --forget-damaged gives them up.`,
 		Example: "  holon backup check\n  holon backup check shop/store-db-0 --target nas",
 		Args:    term.Args(0, 1, "a claim"),
 		RunE: connected(a, func(ctx context.Context, c *client.Client, args []string) (err error) {
@@ -40,12 +45,14 @@ repairs nothing. The exit code is 1 if anything is wrong.`,
 			}
 			var failed []error
 			for i := range found {
-				failed = append(failed, check(ctx, a, c, holonv1.BackupCheck{Target: found[i].Name, Namespace: of.namespace, Claim: of.name}))
+				request := holonv1.BackupCheck{Target: found[i].Name, Namespace: of.namespace, Claim: of.name, ForgetDamaged: forget}
+				failed = append(failed, check(ctx, a, c, request))
 			}
 			return errors.Join(failed...)
 		}),
 	}
 	c.Flags().StringVar(&which, "target", "", "check only this `TARGET`")
+	c.Flags().BoolVar(&forget, "forget-damaged", false, "remove the backups that lack any data, even kept ones")
 	return c
 }
 
@@ -89,6 +96,9 @@ func showChecked(a *client.App, bar *cli.Bar, target string, r *holonv1.BackupCh
 		return true
 	}
 	bar.Clear()
+	if r.Forgotten > 0 {
+		term.Fprintf(a.Out, "%s: removed %s from %s\n", of, term.Plural(r.Forgotten, "damaged backup"), target)
+	}
 	if r.Problem != "" {
 		term.Fprintf(a.Out, "%s: NOT sound at %s: %s\n", of, target, r.Problem)
 		return false

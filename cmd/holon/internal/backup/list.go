@@ -90,6 +90,11 @@ func printStates(w io.Writer, status *state.BackupTargetStatus) {
 			troubles = append(troubles, row[0]+": "+s.Message)
 		}
 	}
+	for _, d := range status.Damaged { // also of claims that are gone, or whose row says something else
+		if line := (claim{d.Namespace, d.Name}).String() + ": " + d.Message; !slices.Contains(troubles, line) {
+			troubles = append(troubles, line)
+		}
+	}
 	term.Fprintf(w, "\n")
 	term.PrintTable(w, []string{"CLAIM", "STATE", "LAST GOOD", "SIZE", "PAUSED"}, rows)
 	for _, line := range troubles {

@@ -47,6 +47,7 @@ type setup struct {
 	flags       *pflag.FlagSet
 	credentials *offsite.Flags
 	name        string
+	anew        bool
 	spec        state.BackupTargetSpec // what the flags say, with their defaults
 }
 
@@ -64,7 +65,10 @@ Unless you give a password, it makes one and shows it. Keep that outside the
 cluster: nobody can read the backups without it.
 
 Run it again with the same URL to change settings or credentials; what you leave
-out stays as it is. Another URL adds a second target.`,
+out stays as it is. Another URL adds a second target.
+
+A target that has lost its backups is refused, since its disk may only be
+unmounted. After you have replaced or emptied it, use --anew.`,
 		Example: `  holon backup to dir:nas:/srv/backups
   holon backup to s3:https://s3.example.com/backups --keep-monthly 12
   holon backup to sftp:me@nas.example.com:holon --ssh-key ~/.ssh/id_ed25519
@@ -79,6 +83,7 @@ out stays as it is. Another URL adds a second target.`,
 		s.flags.IntVar(p.of(&s.spec.Keep), "keep-"+p.name, p.fallback, p.usage)
 	}
 	s.flags.StringVar(&s.name, "name", "", "`NAME` of a new target (default: its node, bucket or server)")
+	s.flags.BoolVar(&s.anew, "anew", false, "go on although the target has lost its backups")
 	s.credentials = offsite.AddFlags(c)
 	return c
 }
@@ -113,7 +118,8 @@ func (s *setup) run(ctx context.Context, c *client.Client, typed string) error {
 	if err := storeTarget(ctx, c, &trial, url.Values{"dryRun": {metav1.DryRunAll}}); err != nil {
 		return err
 	}
-	if err := s.probe(ctx, c, access, secret.Data[state.BackupPassword], made); err != nil {
+	found, err := s.probe(ctx, c, access, secret.Data[state.BackupPassword], made)
+	if err != nil {
 		return err
 	}
 	if err := storeSecret(ctx, c, t.Spec.SecretRef, &secret, access.Secret); err != nil {
@@ -124,11 +130,31 @@ func (s *setup) run(ctx context.Context, c *client.Client, typed string) error {
 			"Keep it and the URL outside this cluster, such as in a password manager.\n"+
 			"If the machines are lost, nobody can read the backups without it.\n\n", access.Secret[state.BackupPassword])
 	}
-	if err := storeTarget(ctx, c, t, nil); err != nil {
+	store := storeTarget
+	if s.anew && t.UID != "" {
+		store = replaceTarget
+	}
+	if err := store(ctx, c, t, nil); err != nil {
 		return err
 	}
 	printTarget(s.app.Out, t)
-	return s.firstBackups(ctx, c, t.Name)
+	return s.firstBackups(ctx, c, t.Name, found.Full)
+}
+
+// replaceTarget makes the cluster forget what a target had, which is recorded under its UID.
+func replaceTarget(ctx context.Context, c *client.Client, t *state.BackupTarget, query url.Values) error {
+	if len(t.Finalizers) > 0 {
+		return fmt.Errorf("the target %s has finalizers, so it cannot be made anew; remove them first", t.Name)
+	}
+	if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: targets.Path("", t.Name)}); err != nil {
+		return err
+	}
+	t.ObjectMeta = metav1.ObjectMeta{Name: t.Name, Labels: t.Labels, Annotations: t.Annotations, OwnerReferences: t.OwnerReferences}
+	delete(t.Annotations, state.BackupRequest)
+	if err := storeTarget(ctx, c, t, query); err != nil {
+		return fmt.Errorf("the target %s was deleted but not made again, so no backups are made; repeat this command with all its settings: %w", t.Name, err)
+	}
+	return nil
 }
 
 // target is the one that has the URL, or else a new one, with the settings of the flags.
@@ -185,27 +211,30 @@ func nameOf(place holonv1.BackupPlace) string {
 }
 
 // probe has the node try the place. A stored password gives way only to one that opens the backups there.
-func (s *setup) probe(ctx context.Context, c *client.Client, access holonv1.BackupAccess, stored []byte, made bool) error {
+func (s *setup) probe(ctx context.Context, c *client.Client, access holonv1.BackupAccess, stored []byte, made bool) (found holonv1.BackupProbe, _ error) {
 	progress := s.app.StartProgress("trying %s", access.URL)
 	defer progress.Stop()
-	var found holonv1.BackupProbe
 	if err := offsite.Post(ctx, c, holonv1.ProbeBackupsPath, access, &found); err != nil {
-		return err
+		return found, err
 	}
 	given := len(stored) > 0 && !bytes.Equal(stored, access.Secret[state.BackupPassword])
 	switch {
 	case found.WrongPassword && made:
-		return fmt.Errorf("this cluster has backups at %s already; give their password with --password-file", access.URL)
+		return found, fmt.Errorf("this cluster has backups at %s already; give their password with --password-file", access.URL)
 	case given && (found.WrongPassword || !found.Used):
-		return fmt.Errorf("the backups at %s have another password, which cannot be changed; leave out --password-file, "+
+		return found, fmt.Errorf("the backups at %s have another password, which cannot be changed; leave out --password-file, "+
 			"and unset $RESTIC_PASSWORD and $RESTIC_PASSWORD_FILE", access.URL)
 	case found.WrongPassword:
-		return fmt.Errorf("wrong password: it does not open this cluster's backups at %s; give the right one with --password-file", access.URL)
+		return found, fmt.Errorf("wrong password: it does not open this cluster's backups at %s; give the right one with --password-file", access.URL)
 	case found.Others > 0 && made:
 		s.app.Warn(fmt.Sprintf("%s has the backups of %s too. They stay as they are, and keep their own password.",
 			access.URL, term.Plural(found.Others, "other cluster")))
 	}
-	return nil
+	if found.Versioned {
+		s.app.Warn("this bucket keeps old versions, so removing backups frees nothing and it grows for ever. " +
+			"Give it a lifecycle rule that expires noncurrent versions, or turn versioning off.")
+	}
+	return found, nil
 }
 
 // storeSecret writes data into a Secret that was read before, or makes it if it has no name.
@@ -232,13 +261,21 @@ func storeTarget(ctx context.Context, c *client.Client, t *state.BackupTarget, q
 }
 
 // firstBackups backs up whatever is not current at a target, so that trouble shows now and not at night.
-func (s *setup) firstBackups(ctx context.Context, c *client.Client, name string) error {
+//
+// At a full one it backs up everything, since retention follows a backup. What has failed gets a second try, because
+// another claim may have made the room.
+func (s *setup) firstBackups(ctx context.Context, c *client.Client, name string, full bool) error {
 	r := newRound(s.app, c)
-	if err := r.everything(ctx, name, func(b *state.BackupState) bool { return b.Phase != state.BackupCurrent }); err != nil {
+	err := r.everything(ctx, name, func(b *state.BackupState) bool { return full || b.Phase != state.BackupCurrent })
+	if err == nil && full && r.failed > 0 {
+		r.failed = 0
+		err = r.everything(ctx, name, func(b *state.BackupState) bool { return b.Phase != state.BackupCurrent })
+	}
+	if err != nil {
 		return err
 	}
 	var t state.BackupTarget
-	err := c.Get(ctx, targets.Path("", name), nil, &t)
+	err = c.Get(ctx, targets.Path("", name), nil, &t)
 	if warnOfSameNode(s.app, &t); r.failed > 0 {
 		return fmt.Errorf("the target is set up, but %s failed; mend the cause, and run 'holon backup now'", term.Plural(r.failed, "backup"))
 	}

@@ -18,7 +18,7 @@ func backupText(b *holonv1.VolumeBackup) string {
 	}
 	text := cli.BackupAge(b.LastGood)
 	switch {
-	case b.Phase == state.BackupFailed, b.Phase == state.BackupOverdue, b.Phase == state.BackupExcluded:
+	case b.Phase == state.BackupFailed, b.Phase == state.BackupOverdue, b.Phase == state.BackupDamaged, b.Phase == state.BackupExcluded:
 		return text + ", " + strings.ToLower(b.Phase)
 	case b.LastGood != nil && b.LastGood.SameNode:
 		return text + ", same node"

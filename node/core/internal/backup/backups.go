@@ -46,6 +46,7 @@ type Controller struct {
 	snapshots map[state.Key]*snapshot
 	requests  map[state.Key]bool // the snapshots that have no outcome yet
 	attempts  map[subject]*attempts
+	unread    map[subject]string // the repositories that wait to be read back, and where to go on
 
 	stale   bool               // the next Step looks for what is due, and shows the targets and requests
 	lookAt  step.Instant       // when it does although nothing has changed; 0: never
@@ -66,6 +67,7 @@ type snapshot = state.Backed[state.VolumeSnapshot]
 type target struct {
 	*state.Backed[state.BackupTarget]
 	times    *valid.Schedule
+	findings []state.BackupFinding
 	appeared step.Instant
 }
 
@@ -88,7 +90,7 @@ func New(env *step.Env, ro *roster.Roster, st *storage.Storage, pods Pods, movin
 	c := &Controller{
 		env: env, roster: ro, storage: st, pods: pods, moving: moving, board: board,
 		targets: map[state.Key]*target{}, snapshots: map[state.Key]*snapshot{}, requests: map[state.Key]bool{}, attempts: map[subject]*attempts{},
-		reread: map[state.Key]bool{}, reshow: map[state.Key]bool{}, leftOff: map[string]state.Key{},
+		unread: map[subject]string{}, reread: map[state.Key]bool{}, reshow: map[state.Key]bool{}, leftOff: map[string]state.Key{},
 	}
 	return c, load(diskMark, func(key string, value []byte) error {
 		if isMark(key) {
@@ -104,7 +106,7 @@ func (c *Controller) ReadTarget(key state.Key, rec *crdt.Record) error {
 	if err != nil {
 		return err
 	}
-	before, now := c.targets[key], &target{Backed: stored, appeared: c.env.Now}
+	before, now := c.targets[key], &target{Backed: stored, findings: state.BackupFindingsOf(rec.Live()), appeared: c.env.Now}
 	if stored == nil {
 		delete(c.targets, key)
 	} else if now.times, err = stored.Typed.Spec.Times(); err != nil {

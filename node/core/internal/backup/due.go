@@ -92,10 +92,12 @@ func (c *Controller) beginNext() {
 	}
 	var next *task
 	var since step.Instant
-	for _, t := range c.tasks() {
+	tasks, waiting := c.tasks(), false
+	for _, t := range tasks {
 		switch last := c.attemptsAt(t.subject()).last; {
 		case !t.due && !t.requested(), c.queued(&t):
 		case last != 0 && c.env.Now < last+spacing:
+			waiting = true
 			c.lookIn(last + spacing - c.env.Now)
 		case next == nil || last < since:
 			next, since = &t, last
@@ -103,6 +105,8 @@ func (c *Controller) beginNext() {
 	}
 	if next != nil {
 		c.begin(next)
+	} else if !waiting && len(c.unread) > 0 {
+		c.beginReading(tasks)
 	}
 }
 
@@ -226,7 +230,7 @@ func (c *Controller) noteAttempt(j *job) {
 	case j.interrupted:
 		a.retryAt = c.env.Now + pollEvery
 	case j.failure == "":
-		a.failures, a.retryAt = 0, 0
+		a.failures, a.retryAt, c.unread[j.subject()] = 0, 0, ""
 	default:
 		const doublingsMax = 16
 		wait := min(retryFirst<<min(a.failures, doublingsMax), retryMax)

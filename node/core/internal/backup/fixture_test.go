@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -53,12 +54,14 @@ type node struct {
 	pending Order                // the last order of that kind
 	did     []string             // the kinds of the orders for claims
 	stored  map[string][]state.Backup
+	notes   map[string]state.BackupKeeper // of the claim's repository
+	cluster string
 	made    int
 	shown   map[state.Key]map[string]any
 }
 
 func newNode(t *testing.T, members int) *node {
-	n := &node{Node: parttest.New(t, members), t: t, fail: map[OrderKind]Answer{}, stored: map[string][]state.Backup{}, shown: map[state.Key]map[string]any{}}
+	n := &node{Node: parttest.New(t, members), t: t, fail: map[OrderKind]Answer{}, stored: map[string][]state.Backup{}, notes: map[string]state.BackupKeeper{}, shown: map[state.Key]map[string]any{}}
 	n.st, n.show = storage.New(n.Env, n.Roster, n.Catalog, nil), show.New(n.Cluster, nil, nil, nil)
 	n.Readers[state.Claims] = n.st.ReadClaim
 	n.boot()
@@ -162,6 +165,9 @@ func (n *node) carryOut(o Order) {
 		n.t.Error("pods are frozen that the runner still probes")
 	}
 	a := n.fail[o.Kind]
+	if o.Claim == nil {
+		a.Found = nil // it is about the claim
+	}
 	switch {
 	case o.Kind == Close:
 		return
@@ -171,11 +177,19 @@ func (n *node) carryOut(o Order) {
 	case a.Failure != "":
 	case o.Kind == Commit || o.Kind == SaveObjects:
 		n.made++
-		a.Backup = &state.Backup{ID: fmt.Sprintf("%08d", n.made), Time: metav1.NewTime(o.Time), Target: o.Target, ClaimUID: repo, Node: "n0", Mode: o.Mode}
+		a.Backup = &state.Backup{ID: fmt.Sprintf("%08d", n.made), Time: metav1.NewTime(o.Time), Target: o.Target, Cluster: n.cluster, ClaimUID: repo, Node: "n0", Mode: o.Mode}
 		n.stored[repo] = append(n.stored[repo], *a.Backup)
+		if a.Repository = "of " + repo; o.Keeper != nil {
+			n.notes[a.Backup.ID] = *o.Keeper
+		}
 	case o.Kind == List:
+		a.Kept = maps.Clone(n.notes)
 		a.Listed = slices.SortedStableFunc(slices.Values(n.stored[repo]), func(a, b state.Backup) int { return a.Time.Compare(b.Time.Time) })
 	case o.Kind == Forget:
+		for _, k := range o.Keep {
+			n.notes[k.ID] = k.By
+		}
+		maps.DeleteFunc(n.notes, func(id string, _ state.BackupKeeper) bool { return slices.Contains(o.Release, id) })
 		n.stored[repo] = slices.DeleteFunc(n.stored[repo], func(b state.Backup) bool { return slices.Contains(o.IDs, b.ID) })
 	}
 	n.c.Answered(o, a)

@@ -33,6 +33,7 @@ const (
 	committing
 	listing // retention
 	forgetting
+	readingBack // a job of its own
 )
 
 // A job is a backup under way. One without a target only undoes what an earlier daemon left.
@@ -54,6 +55,7 @@ type job struct {
 	paused    time.Duration // for how long they were frozen or stopped
 	known     []*snapshot   // those of the repository when it was listed
 
+	repository  string // its ID
 	failure     string
 	full        bool // the target is
 	interrupted bool // by something that is nobody's failure; it is begun again if it is still wanted
@@ -302,7 +304,13 @@ func (c *Controller) Answered(o Order, a Answer) {
 	if j.ordered = 0; a.Failure != "" && slices.Contains([]OrderKind{Upload, RunBefore, Capture, Commit, SaveObjects}, o.Kind) {
 		j.failure, j.full = explain(j, a), a.Cause == TargetFull
 	}
+	j.repository = cmp.Or(a.Repository, j.repository)
+	if a.Found != nil {
+		c.found(j, a.Found)
+	}
 	switch o.Kind {
+	case ReadBack:
+		c.readBack(j, a)
 	case Upload:
 		c.enter(j, tellingBefore)
 	case RunBefore:
@@ -325,7 +333,7 @@ func (c *Controller) Answered(o Order, a Answer) {
 	case Commit, SaveObjects:
 		c.conclude(j, a.Backup)
 	case List, Forget:
-		c.retained(j, a)
+		c.retained(j, &o, a)
 	}
 }
 
@@ -356,8 +364,13 @@ func explain(j *job, a Answer) string {
 		min(max(6*limit, valid.DefaultFreezeLimit), valid.FreezeLimitMax), valid.BackupModeAnnotation, valid.BackupStop, others)
 }
 
-// conclude records how a backup has ended. Retention follows one that is complete, and one that found the target full.
+// conclude records how a backup has ended. Retention follows one that is complete. It comes before the verdict on one that
+// found the target full, since it may make room.
 func (c *Controller) conclude(j *job, made *state.Backup) {
+	if made == nil && j.full && !j.interrupted {
+		c.enter(j, listing)
+		return
+	}
 	c.noteAttempt(j)
 	if made != nil {
 		made = new(*made)
@@ -366,7 +379,7 @@ func (c *Controller) conclude(j *job, made *state.Backup) {
 	if !j.interrupted {
 		c.record(j, made)
 	}
-	if made == nil && !j.full {
+	if made == nil {
 		c.end(j)
 	} else {
 		c.enter(j, listing)

@@ -27,14 +27,16 @@ const (
 	SaveObjects
 	// List lists the backups that this cluster has made in the repository.
 	List
-	// Forget removes the backups in IDs, and frees the room that no backup needs.
+	// Forget changes which backups are kept, removes those in IDs, and with Prune frees the room that no backup needs.
 	Forget
 	// Close frees what a backup holds. It is not answered, and cuts short any order but Thaw and RunAfter.
 	Close
+	// ReadBack looks for damage, for a short while.
+	ReadBack
 )
 
 func (k OrderKind) String() string {
-	return [...]string{"none", "upload", "run before", "run after", "capture", "thaw", "commit", "save objects", "list", "forget", "close"}[k]
+	return [...]string{"none", "upload", "run before", "run after", "capture", "thaw", "commit", "save objects", "list", "forget", "close", "read back"}[k]
 }
 
 // Order is one step of a backup.
@@ -53,6 +55,24 @@ type Order struct {
 	Time   time.Time // of the backup, by cluster time
 	Mode   string
 	IDs    []string
+	Prune  bool
+
+	Had    []state.BackupOutcome // the last good backups at the target, whose repositories must not be made anew
+	Keeper *state.BackupKeeper   // of the backup that Commit makes; nil: it expires
+	Keeping
+	Reading *Reading
+}
+
+// Keeping is a change to the notes of a repository that say which backups are kept.
+type Keeping struct {
+	Keep    []Kept
+	Release []string
+}
+
+// Kept is a backup and its keeper.
+type Kept struct {
+	ID string
+	By state.BackupKeeper
 }
 
 // Hook is a command that runs in a container.
@@ -70,6 +90,11 @@ type Answer struct {
 	Frozen  time.Duration  // by Capture
 	Backup  *state.Backup  // that Commit or SaveObjects has made
 	Listed  []state.Backup // by List, the oldest first
+
+	Kept       map[string]state.BackupKeeper // by List: the repository's notes, by backup
+	Repository string                        // its ID
+	Found      *state.BackupFinding          // damage, or by ReadBack that recorded damage is mended
+	Next       string                        // by ReadBack, where to go on; empty if it is done
 }
 
 // Cause is a reason for a failure that makes a difference to what happens next.
@@ -87,6 +112,12 @@ func (c *Controller) order(j *job, o Order) {
 	}
 	if j.claim != nil {
 		o.Claim = j.claim.Claim
+	}
+	if o.Kind == Upload || o.Kind == SaveObjects || o.Kind == List || o.Kind == ReadBack { // each may be the one that opens the repository
+		o.Had = c.had(j)
+	}
+	if o.Kind == Commit {
+		o.Keeper = j.keeper()
 	}
 	if o.Kind != Close {
 		j.ordered = o.Kind

@@ -23,8 +23,8 @@ func (c *Controller) record(j *job, made *state.Backup) {
 	t := j.target
 	single := state.BackupOutcome{Target: t.Object.UID.String(), URL: t.Typed.Spec.URL, Good: made, Error: j.failure}
 	overall := single
-	if overall.Request = j.request; made == nil {
-		overall.Good = j.outcome().Good
+	if overall.Request, overall.Repository = j.request, j.repository; made == nil {
+		overall.Good, overall.Repository = j.outcome().Good, j.outcome().Repository
 	}
 	if j.claim == nil {
 		c.announce(j, t.Key, "the cluster's objects", made)
@@ -44,7 +44,7 @@ func (c *Controller) record(j *job, made *state.Backup) {
 	}
 	c.written(j, j.claim.Key, c.env.Set(j.claim.Key, j.claim.UID, map[string][]byte{state.ClaimBackupRegister(t.Name()): state.EncodeRegister(overall)}))
 	if made != nil && !answered {
-		c.createSnapshot(j, single)
+		c.createSnapshot(j, single, false)
 	}
 }
 
@@ -72,16 +72,20 @@ func (c *Controller) announce(j *job, about state.Key, what string, made *state.
 	c.env.Info(about, "BackupCompleted", "%s backed up %s to %s as %.8s: %d bytes, %d added%s", c.env.Node, what, j.target.Name(), made.ID, made.Bytes, made.Added, pause)
 }
 
-// createSnapshot makes the VolumeSnapshot of a backup that nobody asked for.
-func (c *Controller) createSnapshot(j *job, o state.BackupOutcome) {
+// createSnapshot makes the VolumeSnapshot of a backup that nobody asked for, or of a kept one whose own is lost.
+func (c *Controller) createSnapshot(j *job, o state.BackupOutcome, kept bool) {
 	const stemMax = 220 // so that the name has at most 253 characters
+	made, format := j.time, "%s-%s-%.8s"
+	if kept {
+		made, format = o.Good.Time.UTC(), "%s-%s-%.8s-kept"
+	}
 	stem := strings.TrimRight(j.claim.Name[:min(len(j.claim.Name), stemMax)], ".-")
-	key := state.MakeKey(state.VolumeSnapshots, j.claim.Namespace, fmt.Sprintf("%s-%s-%.8s", stem, j.time.Format("20060102-1504"), o.Good.ID))
+	key := state.MakeKey(state.VolumeSnapshots, j.claim.Namespace, fmt.Sprintf(format, stem, made.Format("20060102-1504"), o.Good.ID))
 	if c.snapshots[key] != nil {
 		return
 	}
 	registers, err := c.env.Kinds.Of(key).Flatten(map[string]any{
-		"metadata": map[string]any{"creationTimestamp": j.time.Format(time.RFC3339), "labels": map[string]any{state.BackupExpires: "true"}},
+		"metadata": map[string]any{"creationTimestamp": made.Format(time.RFC3339), "labels": map[string]any{state.BackupExpires: fmt.Sprint(!kept)}},
 		"spec":     map[string]any{"source": map[string]any{"persistentVolumeClaimName": j.claim.Name}, "volumeSnapshotClassName": j.target.Name()},
 	})
 	if err == nil {

@@ -32,7 +32,7 @@ func (c *Controller) snapshotsOf(j *job) (list []*snapshot) {
 
 // retained takes the outcome of List or Forget. The VolumeSnapshots go before their backups do, so that none that
 // is shown as ready has lost its backup, whenever this node crashes.
-func (c *Controller) retained(j *job, a Answer) {
+func (c *Controller) retained(j *job, o *Order, a Answer) {
 	t := c.targets[j.target.Key]
 	if a.Failure != "" && !j.interrupted && !j.full {
 		about := j.subject()
@@ -40,10 +40,14 @@ func (c *Controller) retained(j *job, a Answer) {
 			c.env.Node, j.target.Name(), short(a.Failure))
 	}
 	if a.Failure != "" || j.phase == forgetting || t == nil || t.Object.UID != j.target.Object.UID || j.interrupted {
-		c.end(j)
+		c.endRetention(j, a.Failure == "" && len(o.IDs) > 0)
 		return
 	}
+	keeping, protected := c.reconcileKept(j, &a)
 	snapshots, pinned := c.snapshotsOf(j), c.pinned(j)
+	for id, is := range protected {
+		pinned[id] = pinned[id] || is
+	}
 	expired := slices.DeleteFunc(c.expired(t, a.Listed), func(id string) bool { return pinned[id] })
 	listed, shown := map[string]bool{}, 0
 	for i := range a.Listed {
@@ -53,9 +57,11 @@ func (c *Controller) retained(j *job, a Answer) {
 		id := s.Outcome.Good.ID
 		// A VolumeSnapshot from the other side of a split may have arrived after the list was made.
 		missing := !listed[id] && slices.ContainsFunc(j.known, func(k *snapshot) bool { return k.Outcome.Good.ID == id })
+		// A restored cluster has a repository of its own, and the backups from before are in another.
+		missing = missing && len(a.Listed) > 0 && a.Listed[0].Cluster == s.Outcome.Good.Cluster
 		switch {
 		case missing && !expires(s):
-			c.recordIn(j, s, state.BackupOutcome{Target: s.Outcome.Target, URL: s.Outcome.URL, Error: "its backup " + id + " is no longer at the target"})
+			c.recordGone(j, s)
 		case !missing && pinned[id]:
 		case missing || slices.Contains(expired, id) || shown >= shownMax:
 			c.written(j, s.Key, gc.Delete(c.env, s.Key, state.Background))
@@ -63,12 +69,25 @@ func (c *Controller) retained(j *job, a Answer) {
 			shown++
 		}
 	}
-	if len(expired) == 0 && !j.full {
+	// A prune also replaces the damaged packs whose data has been uploaded again.
+	prune := len(expired) > 0 || j.full || t.finding(j.claimUID()).Message != ""
+	if !prune && len(keeping.Keep)+len(keeping.Release) == 0 {
 		c.end(j)
 		return
 	}
 	c.enter(j, forgetting)
-	c.order(j, Order{Kind: Forget, IDs: expired})
+	c.order(j, Order{Kind: Forget, IDs: expired, Prune: prune, Keeping: keeping})
+}
+
+// endRetention ends a job. A backup that found the target full is begun again if others have made way, and has failed if not.
+func (c *Controller) endRetention(j *job, removed bool) {
+	if j.full {
+		j.interrupted = j.interrupted || removed
+		if c.noteAttempt(j); !j.interrupted {
+			c.record(j, nil)
+		}
+	}
+	c.end(j)
 }
 
 func expires(s *snapshot) bool {
@@ -118,6 +137,11 @@ func (c *Controller) pinned(j *job) map[string]bool {
 	return pinned
 }
 
+// unheard reports whether a node may have written what is not known here.
+func (c *Controller) unheard(node string) bool {
+	return node != c.env.Node && c.roster.Belongs(node) && (!c.roster.Statuses.Believed(node) || c.env.Records.Pulling())
+}
+
 // expired applies a target's retention to a list of backups, with two precautions.
 //
 // Those of a member that is out of reach are left to it. It may be backing up the same claim on the other side
@@ -130,7 +154,7 @@ func (c *Controller) expired(t *target, listed []state.Backup) (ids []string) {
 	var times []time.Time
 	for _, b := range listed {
 		switch {
-		case b.Node != c.env.Node && c.roster.Belongs(b.Node) && (!c.roster.Statuses.Believed(b.Node) || c.env.Records.Pulling()):
+		case c.unheard(b.Node):
 		case b.Time.Sub(c.clock.now) > time.Minute && c.env.Ablate != step.FutureRule:
 		default:
 			judged, times = append(judged, b.ID), append(times, b.Time.Time)

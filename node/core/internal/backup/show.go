@@ -62,6 +62,7 @@ func (c *Controller) targetStatus(t *target) *state.BackupTargetStatus {
 			Namespace: cl.Namespace, Name: cl.Name, UID: cl.UID.String(), BackupState: c.stateOf(&task{target: t, claim: cl}),
 		})
 	}
+	c.showDamage(t, status)
 	return status
 }
 

@@ -63,7 +63,7 @@ func (r *Repository) judge(ctx context.Context) (snapshots int, err error) {
 	}
 	for _, p := range rd.index.packs {
 		if _, noted := rd.index.noted[p.id]; noted {
-			return len(all), changedPack(p)
+			return len(all), damaged("%s could not be read back as it was written", fileName(dataDir, p.id))
 		}
 	}
 	return len(all), nil

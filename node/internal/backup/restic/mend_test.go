@@ -82,11 +82,12 @@ func TestAKeptSnapshotCannotBeForgotten(t *testing.T) {
 
 func TestNoBackupBuildsOnDamageThatWasSeen(t *testing.T) {
 	t.Parallel()
-	dir := sample(t)
+	dir := t.TempDir()
+	must(t, writeAt(dir+"/a", 0, noise(1, 5000)), writeAt(dir+"/b", 0, noise(2, 5000)))
 	settle(t, dir)
-	for name, see := range map[string]func(context.Context, *Repository, Snapshot) error{
-		"by a check": func(ctx context.Context, r *Repository, _ Snapshot) error { return failure(r.Check(ctx, nil)) },
-		"by reading back": func(ctx context.Context, r *Repository, _ Snapshot) error {
+	for name, see := range map[string]func(context.Context, *Repository) error{
+		"by a check": func(ctx context.Context, r *Repository) error { return failure(r.Check(ctx, nil)) },
+		"by reading back": func(ctx context.Context, r *Repository) error {
 			return failure(r.ReadBack(ctx, Share{Period: time.Hour, Least: 1 << 30, Patience: time.Hour}))
 		},
 	} {
@@ -97,7 +98,7 @@ func TestNoBackupBuildsOnDamageThatWasSeen(t *testing.T) {
 			for _, pack := range m.names("data/") {
 				m.files[pack][40] ^= 1
 			}
-			wantError(t, see(ctx, r, first), ErrDamaged, "")
+			wantError(t, see(ctx, r), ErrDamaged, "")
 			wantRestored(t, r, save(t, r, dir).ID, listing(t, dir))
 			wantRestored(t, r, first.ID, listing(t, dir))
 			must(t, failure(r.Prune(ctx)), failure(r.ReadBack(ctx, Share{Thorough: true})), failure(r.Check(ctx, nil)))
@@ -106,7 +107,26 @@ func TestNoBackupBuildsOnDamageThatWasSeen(t *testing.T) {
 	}
 }
 
+func TestABadSectorIsDamageAndABadConnectionIsNot(t *testing.T) {
+	r, m := inMemory(t)
+	got(r.SaveFiles(t.Context(), Meta{}, streams(versions[0])))(t)
+	pack := m.largestPack()
+	for _, sector := range []bool{false, true} {
+		broken := false
+		m.hook = func(_, name string, do func() error) error {
+			if broken = name == pack || broken && !sector; broken {
+				return errors.New("input/output error")
+			}
+			return do()
+		}
+		if _, err := r.Check(t.Context(), nil); err == nil || errors.Is(err, ErrDamaged) != sector {
+			t.Errorf("a sector: %v, and the check says %v", sector, err)
+		}
+	}
+}
+
 func TestABackupReplacesATreeThatItCannotRead(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	must(t, writeAt(dir+"/f", 0, noise(1, 5000)))
 	settle(t, dir)

@@ -91,6 +91,18 @@ var ErrUnnoted = errors.New("that could not be noted in the repository")
 func (r *reader) examine(ctx context.Context, p pack) error {
 	x, name := r.index, fileName(damagedDir, p.id)
 	bad, err := checkPack(ctx, r, p)
+	// A bad sector gives an error like any other. It differs from a bad connection in that it stays, while other files can be read.
+	unreadable := func() bool {
+		return err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, fs.ErrNotExist) && r.repo.Present(ctx) == nil
+	}
+	if unreadable() {
+		if bad, err = checkPack(ctx, r, p); unreadable() {
+			err = damaged("%s cannot be read: %v", fileName(dataDir, p.id), err)
+			for _, b := range x.blobsOf(p) {
+				bad = append(bad, b.ID)
+			}
+		}
+	}
 	_, noted := x.noted[p.id]
 	switch {
 	case err == nil && noted:

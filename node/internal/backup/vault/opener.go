@@ -1,6 +1,7 @@
 package vault
 
 import (
+	"context"
 	"fmt"
 	"sync"
 
@@ -22,6 +23,7 @@ type Config struct {
 	Cache         *cache.Cache
 	Peers         *peers.Peers
 	OpenSecret    func(cache.Object) (cache.Object, error)
+	Found         func(ctx context.Context, target string, f state.BackupFinding) error // records damage; may be nil
 }
 
 // An Opener opens targets for a node, and serves the node's directories to the others.
@@ -78,8 +80,12 @@ func (o *Opener) OpenSpec(name string, spec *state.BackupTargetSpec) (*Vault, er
 		return nil, err
 	}
 	v, err := o.Open(Access{URL: spec.URL, HostKey: spec.HostKey, Secret: secrets[0].Data})
-	if err == nil {
-		v.Name = name
+	if err != nil {
+		return nil, err
 	}
-	return v, err
+	if v.Name = name; o.cfg.Found != nil {
+		// Whoever has met the damage fails with it in any case.
+		v.damaged = func(ctx context.Context, f state.BackupFinding) { _ = o.cfg.Found(ctx, name, f) }
+	}
+	return v, nil
 }

@@ -33,6 +33,7 @@ type Vault struct {
 	Name    string // of the BackupTarget; empty if it was opened by its URL
 	Target  target.Target
 	options restic.Options
+	damaged func(context.Context, state.BackupFinding) // hears what a restore finds; may be nil
 }
 
 // Open opens a target for a node of a cluster. It connects at the first request. If dial is nil, the directory
@@ -129,7 +130,11 @@ func (v *Vault) Claims(ctx context.Context, cluster string, within ...string) ([
 
 // Repository opens a repository of any cluster, to read it. It fails with restic.ErrNoRepository or restic.ErrWrongPassword.
 func (v *Vault) Repository(ctx context.Context, p Place) (*restic.Repository, error) {
-	return restic.Open(ctx, target.Sub(v.Target, p.Dir()), v.options)
+	options := v.options
+	if v.damaged != nil && p.Cluster == options.Writer {
+		options.Damaged = func(ctx context.Context, err error) { v.damaged(ctx, p.Finding(err)) }
+	}
+	return restic.Open(ctx, target.Sub(v.Target, p.Dir()), options)
 }
 
 // Own opens a repository of this cluster to write to it, and makes it if there is none. It ignores p.Cluster.

@@ -12,7 +12,7 @@ import (
 // backupsNamedMax bounds how many claims one sentence names.
 const backupsNamedMax = 4
 
-// backupTroubles says which backups have failed or are overdue, in one sentence for each target and phase.
+// backupTroubles says which backups have failed, are overdue or are damaged, in one sentence for each target and phase.
 func backupTroubles(now *cache.State) (say []string) {
 	for _, o := range now.List(state.BackupTargets, "") {
 		var t state.BackupTarget
@@ -21,6 +21,7 @@ func backupTroubles(now *cache.State) (say []string) {
 		}
 		say = append(say, inPhase(&t, state.BackupFailed, "have failed")...)
 		say = append(say, inPhase(&t, state.BackupOverdue, "are overdue")...)
+		say = append(say, inPhase(&t, state.BackupDamaged, "are damaged")...)
 	}
 	return say
 }

@@ -100,8 +100,8 @@ func backups(s *sheet, now *cache.State) {
 			}
 			s.gauge("holon_backup_last_success_timestamp_seconds",
 				"When the last good backup of a claim, or of the cluster's objects, was made; 0 if there is none.", float64(last), labels...)
-			s.gauge("holon_backup_failing", "1 if the last attempt failed or a backup is overdue.",
-				oneIf(c.Phase == state.BackupFailed || c.Phase == state.BackupOverdue), labels...)
+			s.gauge("holon_backup_failing", "1 if the last attempt failed, or a backup is overdue or damaged.",
+				oneIf(c.Troubled()), labels...)
 		}
 	}
 }

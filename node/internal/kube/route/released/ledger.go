@@ -76,7 +76,7 @@ func (l *backupLedger) newest(entries []backupEntry, without ...string) (last *h
 }
 
 // backupPhases are ordered from the least to the most urgent.
-var backupPhases = []string{holonv1.BackupNone, state.BackupExcluded, state.BackupCurrent, state.BackupPending, state.BackupOverdue, state.BackupFailed}
+var backupPhases = []string{holonv1.BackupNone, state.BackupExcluded, state.BackupCurrent, state.BackupPending, state.BackupOverdue, state.BackupDamaged, state.BackupFailed}
 
 func (l *backupLedger) backupOf(v *holonv1.VolumeInfo) *holonv1.VolumeBackup {
 	entries := l.entries(v.Namespace, v.Claim)
