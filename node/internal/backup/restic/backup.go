@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"holon/node/internal/volume/tree"
 )
 
 // BackupOptions are all optional.
@@ -35,6 +37,9 @@ type Progress struct {
 // A Backup saves a directory in steps: Pass once or more, Capture if the
 // directory can be held still, and Commit. It is not safe for concurrent use.
 type Backup struct {
+	// Still says that nothing writes to the directory during Capture, which can then skip more files on some file systems.
+	Still bool
+
 	repo    *Repository
 	dir     string
 	options BackupOptions
@@ -44,9 +49,10 @@ type Backup struct {
 
 	// The next pass compares the directory with the tree base in from: at
 	// first the latest snapshot, and later the last pass.
-	from treeSource
-	base id
-	last *pass
+	from  treeSource
+	base  id
+	last  *pass
+	watch tree.Watch // since the last pass that was no Capture
 	// broken is why the packer cannot be used again.
 	broken error
 }
@@ -196,6 +202,7 @@ func (b *Backup) Close() {
 	if b.last != nil {
 		b.last.spool.close()
 	}
+	b.watch.Close()
 	b.lock.unlock()
 	*b = Backup{broken: errors.New("the backup is closed")}
 }

@@ -41,7 +41,13 @@ func (b *Backup) newPass(frozen bool) *pass {
 }
 
 func (p *pass) walk(ctx context.Context) error {
-	err := tree.Walk(ctx, p.dir, func(e *tree.Entry, open tree.Opener) error { return p.visit(ctx, e, open) })
+	walk := p.watch.Walk
+	if p.frozen && p.Still {
+		walk = p.watch.WalkAgain
+	} else if p.frozen {
+		walk = tree.Walk
+	}
+	err := walk(ctx, p.dir, func(e *tree.Entry, open tree.Opener) error { return p.visit(ctx, e, open) })
 	for err == nil && len(p.open) > 0 {
 		err = p.leave()
 	}
@@ -138,7 +144,8 @@ func (p *pass) file(ctx context.Context, e *tree.Entry, open tree.Opener, n, old
 	defer p.report()
 	p.progress.Files++
 	cuts := p.cutsOf(old)
-	same := !old.ChangeTime.IsZero() && old.ChangeTime.Equal(n.ChangeTime) && old.ModTime.Equal(n.ModTime) && old.Inode == n.Inode && old.Size == e.Size
+	unchanged := e.Untouched || !old.ChangeTime.IsZero() && old.ChangeTime.Equal(n.ChangeTime)
+	same := unchanged && old.ModTime.Equal(n.ModTime) && old.Inode == n.Inode && old.Size == e.Size
 	if same && old.Type == typeFile && len(cuts) == len(old.Content) {
 		n.Content, n.Size = append(n.Content, old.Content...), old.Size
 		p.progress.Bytes += n.Size

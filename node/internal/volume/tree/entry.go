@@ -39,6 +39,8 @@ type Entry struct {
 	// Stable means that what is read from this regular file now is still its content for as long as
 	// later walks show the same Inode, Size and ChangeTime. Otherwise it must be read again.
 	Stable bool
+	// Untouched means that this regular file has not changed since Watch.Walk began. Only Watch.WalkAgain sets it.
+	Untouched bool
 }
 
 // An Xattr is an extended attribute.

@@ -46,6 +46,10 @@ type walker struct {
 	settled    time.Duration // negative: no file is Stable
 	visit      func(*Entry, Opener) error
 	links      map[inode]*linked
+	clean      cleaner // nil: no file is Stable
+
+	watch        *Watch
+	first, again bool // this is a walk of the watch, and which one
 }
 
 // inode identifies a file. The time tells it from a later one that reuses the number.
@@ -60,7 +64,7 @@ type linked struct {
 }
 
 func newWalker(sys system) *walker {
-	return &walker{sys: sys, namesBytes: namesBytesMax, settled: settleTime, links: map[inode]*linked{}}
+	return &walker{sys: sys, namesBytes: namesBytesMax, settled: settleTime, links: map[inode]*linked{}, watch: &Watch{}}
 }
 
 func (w *walker) walk(ctx context.Context, dir string, visit func(*Entry, Opener) error) error {
@@ -69,27 +73,19 @@ func (w *walker) walk(ctx context.Context, dir string, visit func(*Entry, Opener
 		return err
 	}
 	defer unix.Close(top)
-	if !tracksMappedWrites(top) {
-		w.settled = -1
+	if w.clean = nil; w.settled >= 0 {
+		w.clean = cleanerOf(w.sys, top)
+	}
+	if w.first && w.clean == nil {
+		w.watch.begin(top)
 	}
 	w.visit = visit
-	return w.file(ctx, top, ".")
-}
-
-// tracksMappedWrites reports whether the file system is known to update a file's ctime at the first
-// store to a mapped page that sync_file_range has cleaned. tmpfs and overlayfs do not.
-func tracksMappedWrites(fd int) bool {
-	var st unix.Statfs_t
-	if unix.Fstatfs(fd, &st) != nil {
-		return false
-	}
-	known := []uint32{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC}
-	return slices.Contains(known, uint32(st.Type))
+	return w.file(ctx, top, ".", watched{})
 }
 
 func readError(path string, err error) error { return fmt.Errorf("read %q: %w", path, err) }
 
-func (w *walker) file(ctx context.Context, fd int, path string) error {
+func (w *walker) file(ctx context.Context, fd int, path string, at watched) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
@@ -102,7 +98,9 @@ func (w *walker) file(ctx context.Context, fd int, path string) error {
 		return nil
 	}
 	e.Path = path
-	e.Stable = e.Mode.IsRegular() && w.settled >= 0 && now.Sub(e.ChangeTime) >= w.settled
+	e.Stable = e.Mode.IsRegular() && w.clean != nil && now.Sub(e.ChangeTime) >= w.settled
+	w.watch.drain()
+	e.Untouched = w.again && w.watch.untouched(w.sys, fd, e, at, w.settled)
 	w.noteLink(e)
 
 	visiting, regular, stable := true, e.Mode.IsRegular(), e.Stable
@@ -130,7 +128,7 @@ func (w *walker) open(fd int, path string, stable bool) (*os.File, error) {
 	}
 	if stable {
 		// A store to a mapped page that is dirty already does not change the ctime. After this, the next one does.
-		if err := unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT); err != nil {
+		if err := w.clean(int(f.Fd())); err != nil {
 			f.Close()
 			return nil, readError(path, err)
 		}
@@ -155,6 +153,7 @@ func (w *walker) noteLink(e *Entry) {
 }
 
 func (w *walker) directory(ctx context.Context, fd int, path string) error {
+	wd := w.watch.enter(fd, w.again)
 	for after, more := "", true; more; {
 		var names []string
 		var err error
@@ -165,7 +164,7 @@ func (w *walker) directory(ctx context.Context, fd int, path string) error {
 			return readError(path, err)
 		}
 		for _, after = range names {
-			if err := w.child(ctx, fd, after, join(path, after)); err != nil {
+			if err := w.child(ctx, fd, watched{wd, after}, join(path, after)); err != nil {
 				return err
 			}
 		}
@@ -173,8 +172,8 @@ func (w *walker) directory(ctx context.Context, fd int, path string) error {
 	return nil
 }
 
-func (w *walker) child(ctx context.Context, dir int, name, path string) error {
-	fd, err := w.sys.open(dir, name, unix.O_PATH)
+func (w *walker) child(ctx context.Context, dir int, at watched, path string) error {
+	fd, err := w.sys.open(dir, at.name, unix.O_PATH)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
@@ -184,7 +183,7 @@ func (w *walker) child(ctx context.Context, dir int, name, path string) error {
 	if err := errors.Join(checkPath(path), checkNoMount(fd)); err != nil {
 		return readError(path, err)
 	}
-	return w.file(ctx, fd, path)
+	return w.file(ctx, fd, path, at)
 }
 
 // namesAfter returns, in order, the first names of a directory that sort after a given one, as many as fit the budget.
