@@ -66,7 +66,7 @@ const ClaimBinding = "#binding"
 // LocalClass is the default StorageClass; LocalProvisioner is who makes its volumes.
 const (
 	LocalClass       = valid.LocalClass
-	LocalProvisioner = "holon.dev/local"
+	LocalProvisioner = valid.LocalProvisioner
 )
 
 const volumePrefix = "pvc-"
@@ -341,6 +341,9 @@ func (c *Claim) Face(lost bool, v *Volume, why string) map[string]any {
 		status["phase"] = "Lost"
 	}
 	list := mergeConditions(c.Conflicts, "")
+	if c.Replicated() && c.WantedSize() > c.fileSystemSize() {
+		list = append(list, c.resizing())
+	}
 	if why != "" {
 		list = append(list, condition(HasVolume, false, FailedBinding, why))
 	}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -50,6 +51,10 @@ type Custody struct {
 	Heir string `json:"heir,omitempty"`
 	// Beat rises every few minutes.
 	Beat uint64 `json:"beat,omitempty"`
+	// Size is that of the primary's image in bytes; a primary of an earlier release leaves it out. Fitted is that of the file system in it,
+	// while that is smaller.
+	Size   int64 `json:"size,omitempty"`
+	Fitted int64 `json:"fitted,omitempty"`
 }
 
 // CustodyPath is the hidden register of a claim that has the Custody of a volume. Each volume has its own, so that only the
@@ -96,12 +101,23 @@ func (c *Claim) provisioner() string {
 	return LocalProvisioner
 }
 
-// capacity is the size of that volume. An image has a least size, and is rounded up.
+// capacity is the size of that volume. An image has a least size, is rounded up, and may not have grown to the request.
 func (c *Claim) capacity() string {
-	if request := c.spec.Resources.Requests.Storage(); c.Replicated() && request.Value() != c.ImageSize() {
-		return resource.NewQuantity(c.ImageSize(), resource.BinarySI).String()
+	if request := c.spec.Resources.Requests.Storage(); c.Replicated() && request.Value() != c.fileSystemSize() {
+		return resource.NewQuantity(c.fileSystemSize(), resource.BinarySI).String()
 	}
 	return c.Request
+}
+
+func (c *Claim) fileSystemSize() int64 { return cmp.Or(c.Custody.Fitted, c.ImageSize()) }
+
+// resizing is the condition of a claim whose volume has less than it asks for.
+func (c *Claim) resizing() map[string]any {
+	kind := corev1.PersistentVolumeClaimResizing
+	if c.WantedSize() <= c.ImageSize() {
+		kind = corev1.PersistentVolumeClaimFileSystemResizePending
+	}
+	return condition(string(kind), true, "NotGrown", "its volume has "+c.capacity()+"; if it stays at that, 'holon status' says why")
 }
 
 // Annotations are those of the claim.
@@ -110,20 +126,20 @@ func (c *Claim) Annotations() map[string]string { return c.annotations }
 // Policy is what the claim asks of a replicated volume.
 func (c *Claim) Policy() valid.ReplicaPolicy { return valid.ReplicaPolicyOf(c.annotations) }
 
-// Bounds of the size of a replicated volume. It is a multiple of sizeUnit.
+// Bounds of the size of a replicated volume.
 const (
-	sizeUnit        = 1 << 20
-	ReplicatedLeast = 16 << 20 // below that, ext4 has no room for a journal and files
-	ReplicatedMost  = 16 << 40
+	ReplicatedLeast = valid.ReplicatedLeast
+	ReplicatedMost  = valid.ReplicatedMost
 )
 
 // ImageSize is the size of a replicated volume for a request of some bytes.
-func ImageSize(request int64) int64 {
-	return (min(max(request, ReplicatedLeast), ReplicatedMost) + sizeUnit - 1) / sizeUnit * sizeUnit
-}
+func ImageSize(request int64) int64 { return valid.ImageSize(request) }
 
-// ImageSize is the size of the claim's volume, if that is replicated.
-func (c *Claim) ImageSize() int64 {
+// ImageSize is the size of the claim's volume, if that is replicated. Until its primary has said, it is WantedSize.
+func (c *Claim) ImageSize() int64 { return cmp.Or(c.Custody.Size, c.WantedSize()) }
+
+// WantedSize is the size of a replicated volume for the claim's request.
+func (c *Claim) WantedSize() int64 {
 	request := c.spec.Resources.Requests[corev1.ResourceStorage]
 	return ImageSize(request.Value())
 }
@@ -157,6 +173,8 @@ type Image struct {
 	// Of an image that nothing writes now: how far it came in the stream of its term, and when, in seconds since 1970.
 	Position uint64 `cbor:"6,keyasint,omitempty"`
 	Written  int64  `cbor:"7,keyasint,omitempty"`
+
+	Size int64 `cbor:"30,keyasint,omitempty"` // in bytes
 
 	// Refused says that the voters do not let it take over, whatever the Custody says.
 	Refused bool `cbor:"12,keyasint,omitempty"`

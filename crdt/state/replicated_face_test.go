@@ -40,6 +40,8 @@ func TestAConvertedClaimShowsItsReplicatedVolume(t *testing.T) {
 	want(claim, "n2", "metadata", "annotations", "volume.kubernetes.io/selected-node")
 	want(claim, valid.ReplicatedProvisioner, "metadata", "annotations", "volume.kubernetes.io/storage-provisioner")
 	want(claim, "16Mi", "status", "capacity", "storage")
+	want(decode(Custody{Primary: "n1", Size: 64 << 20}).Face(false, nil, ""), "64Mi", "status", "capacity", "storage")
+	want(decode(Custody{Primary: "n1", Size: 64 << 20, Fitted: 32 << 20}).Face(false, nil, ""), "32Mi", "status", "capacity", "storage")
 	want(pv, "replicated", "spec", "storageClassName")
 	want(pv, "16Mi", "spec", "capacity", "storage")
 	want(pv, VolumeFace(decode(Custody{Term: 1, Primary: "n1"}))["metadata"].(map[string]any)["uid"].(string), "metadata", "uid")

@@ -102,6 +102,7 @@ type State struct {
 	Deposed bool        `json:"deposed,omitempty"` // a copy has seen a later term
 	Held    bool        `json:"held,omitempty"`    // no flush could be acknowledged now
 	Copies  []CopyState `json:"copies,omitempty"`
+	Fitted  int64       `json:"fitted,omitempty"` // the size of a mounted file system that has yet to grow to that of the image
 	Flaw    Flaw        `json:"flaw,omitzero"`
 }
 

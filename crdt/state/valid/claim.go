@@ -65,7 +65,7 @@ func ClaimCreate(c *corev1.PersistentVolumeClaim) field.ErrorList {
 	return field.ErrorList{field.Forbidden(field.NewPath("spec", "volumeName"), "this volume was made for another claim, and each gets its own; leave the field out")}
 }
 
-// ClaimUpdate says what may not change of a claim: it may grow.
+// ClaimUpdate says what may not change of a claim: its size may.
 func ClaimUpdate(c, old *corev1.PersistentVolumeClaim) field.ErrorList {
 	same := old.Spec.DeepCopy()
 	same.Resources.Requests = c.Spec.Resources.Requests
@@ -73,9 +73,8 @@ func ClaimUpdate(c, old *corev1.PersistentVolumeClaim) field.ErrorList {
 	if !equality.Semantic.DeepEqual(*same, c.Spec) {
 		return field.ErrorList{field.Forbidden(at, "spec is immutable after creation except resources.requests")}
 	}
-	now, was := c.Spec.Resources.Requests[corev1.ResourceStorage], old.Spec.Resources.Requests[corev1.ResourceStorage]
-	if now.Cmp(was) < 0 {
-		return field.ErrorList{field.Forbidden(at.Child("resources", "requests", "storage"), "field can not be less than previous value")}
+	if errs := keepsSize(c, old, at.Child("resources", "requests", "storage")); errs != nil {
+		return errs
 	}
 	return keepsSource(c, old)
 }

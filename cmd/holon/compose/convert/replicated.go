@@ -124,7 +124,7 @@ func (c *converter) compareClaim(key string, live *unstructured.Unstructured, r 
 	}
 	switch {
 	case wanted == hasCopies(live):
-		if !r.size.IsZero() && r.size.Cmp(size) < 0 {
+		if size = reached(live); !r.size.IsZero() && r.size.Cmp(size) < 0 {
 			c.noteSetting(key, sizeKey, false, "ignored: the volume has %s, and cannot shrink", &size)
 		}
 	case !named:
@@ -142,13 +142,25 @@ func sizeOf(claim *unstructured.Unstructured) resource.Quantity {
 	return size
 }
 
+// reached is how far a claim's request can be lowered: to what a replicated volume has, if it has not grown to the request.
+func reached(claim *unstructured.Unstructured) resource.Quantity {
+	text, _, _ := unstructured.NestedString(claim.Object, "status", "capacity", "storage")
+	has, _ := resource.ParseQuantity(text) // zero without a volume
+	phase, _, _ := unstructured.NestedString(claim.Object, "status", "phase")
+	if size := sizeOf(claim); phase != string(corev1.ClaimPending) && (has.IsZero() || size.Cmp(has) < 0) {
+		return size
+	}
+	return has
+}
+
 // claimSpec leaves a claim that exists its size and its class, which it may have got by `holon volume convert`.
 func (c *converter) claimSpec(name string, r request) corev1.PersistentVolumeClaimSpec {
+	least := reached
 	if r.size.IsZero() {
-		r.size = resource.MustParse(claimSize)
+		r.size, least = resource.MustParse(claimSize), sizeOf
 	}
 	if live := c.Cluster.find("PersistentVolumeClaim", name); live != nil {
-		if size := sizeOf(live); size.Cmp(r.size) > 0 {
+		if size := least(live); size.Cmp(r.size) > 0 {
 			r.size = size
 		}
 		if r.class = ""; classOf(live) != valid.LocalClass {

@@ -37,5 +37,13 @@ volumes: {data: {x-holon: {%s}}}`
 		t.Errorf("the claim asks for %s of the class %s", &size, classOf(claim()))
 	}
 	bind("replicated", "-2-at-01020304")
+	up("class: replicated, size: 5Ti", "", "")
+	bind("replicated", "-2-at-01020304")
+	_ = unstructured.SetNestedField(claim().Object, "5Gi", "status", "capacity", "storage")
+	up("class: replicated, size: 6Gi", "", "")
+	if size := sizeOf(claim()); size.String() != "6Gi" {
+		t.Errorf("a size that was never reached stays at %s", &size)
+	}
+	bind("replicated", "-2-at-01020304")
 	up("class: local", "refused", "holon volume convert shop/data local")
 }

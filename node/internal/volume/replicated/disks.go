@@ -29,6 +29,9 @@ const (
 	retryPause = 200 * time.Millisecond
 	// surveyEvery is how often the free space is measured and the host checked, unless an image has come or gone.
 	surveyEvery = time.Minute
+	// Other nodes grow their volumes by the free space of this one, so a change of one part in noticedShare is told sooner.
+	measureEvery = time.Second
+	noticedShare = 32
 )
 
 // Engine says how a node runs its disk process.
@@ -77,6 +80,7 @@ type Disks struct {
 	change   *change // under way
 	replaced bool    // a process of another version has been asked to restart
 	surveyed time.Time
+	measured time.Time
 	unable   string
 	free     int64
 }
@@ -279,6 +283,11 @@ func (d *Disks) report(ctx context.Context, a agent.Answer) {
 	sameImages := slices.EqualFunc(a.Volumes, before.Volumes, func(a, b disk.State) bool { return a.Volume == b.Volume && a.Size == b.Size })
 	if !sameImages || time.Since(d.surveyed) >= surveyEvery {
 		d.surveyed, d.unable, d.free = time.Now(), d.cfg.Engine.Dirs.Unable(), d.cfg.Engine.Dirs.Free()
+	} else if time.Since(d.measured) >= measureEvery {
+		d.measured = time.Now()
+		if free := d.cfg.Engine.Dirs.Free(); max(free-d.free, d.free-free) > d.free/noticedShare {
+			d.free = free
+		}
 	}
 	if err := d.link(a.Volumes, !sameImages); err != nil {
 		d.cfg.Log.Warn("pods cannot find a replicated volume", "error", err)

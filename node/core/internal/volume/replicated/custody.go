@@ -71,6 +71,7 @@ type volume struct {
 	primary     bool
 	asksWaivers bool
 	waits       string
+	cramped     string // why it does not grow
 
 	asking  bool // the voters
 	retryAt step.Instant
@@ -178,7 +179,7 @@ func (k *Keeper) review() {
 // look does what is due for one volume.
 func (k *Keeper) look(v *volume) {
 	claim := k.storage.ClaimOf(v.name)
-	switch v.primary, v.asksWaivers, v.waits = false, false, ""; {
+	switch v.primary, v.asksWaivers, v.waits, v.cramped = false, false, "", ""; {
 	case claim == nil && !k.storage.Deleted(v.name):
 		k.awaitClaim(v)
 	case claim == nil || claim.Volume != v.name:

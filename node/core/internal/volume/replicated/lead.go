@@ -91,10 +91,11 @@ func (k *Keeper) lead(v *volume, claim *state.Claim) {
 		v.waits = "it is being repaired on " + k.env.Node
 	}
 	o := disk.Order{
-		Role: disk.Primary, Term: v.note.Term, Size: claim.ImageSize(), Async: policy.Async, MinCopies: policy.MinCopies,
+		Role: disk.Primary, Term: v.note.Term, Async: policy.Async, MinCopies: policy.MinCopies,
 		Scrub: claim.Annotations()[valid.ScrubAnnotation], Mount: !v.lead.releasing && !k.rests(v, claim) && (!k.run.Ending() || k.written(claim)),
 		Peers: k.peers(slices.Compact(slices.Sorted(slices.Values(slices.Concat(copies, v.note.Pinned))))),
 	}
+	o.Size, v.cramped = k.size(v, claim, copies)
 	for i := range o.Peers {
 		p := &o.Peers[i]
 		p.Pinned = slices.Contains(v.note.Pinned, p.Node)
@@ -251,7 +252,7 @@ func (k *Keeper) publish(v *volume, claim *state.Claim, copies []string) {
 		n.Beat, l.beaten = n.Beat+1, k.env.Now
 		k.keep(v, n)
 	}
-	c := state.Custody{Term: n.Term, Primary: k.env.Node, Copies: copies, Beat: n.Beat}
+	c := state.Custody{Term: n.Term, Primary: k.env.Node, Copies: copies, Beat: n.Beat, Size: v.state.Size, Fitted: v.state.Fitted}
 	for _, node := range n.Pinned {
 		if l.agreed[node] != "" || l.agreed == nil && slices.Contains(claim.Custody.Current, node) {
 			c.Current = append(c.Current, node)
@@ -263,7 +264,7 @@ func (k *Keeper) publish(v *volume, claim *state.Claim, copies []string) {
 }
 
 func (k *Keeper) write(claim *state.Claim, c state.Custody) error {
-	if reflect.DeepEqual(c, claim.Custody) {
+	if c.Size = cmp.Or(c.Size, claim.Custody.Size); reflect.DeepEqual(c, claim.Custody) {
 		return nil
 	}
 	err := k.env.SetRanked(claim.Key, claim.UID, state.CustodyPath(claim.Volume), c.Term, state.EncodeRegister(c))

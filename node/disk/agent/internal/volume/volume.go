@@ -324,6 +324,9 @@ func (v *Volume) report(o *disk.Order) (wait time.Duration) {
 	case v.sender != nil:
 		v.sender.Describe(&s)
 		s.Label, wait = v.image.Label(), mirror.PingEvery
+		if fitted := int64(v.cells.Cell(fittedCell).Load()); s.Mount == disk.Mounted && fitted < s.Size {
+			s.Fitted = fitted
+		}
 	default:
 		until, problem := v.receiver.Load().Describe()
 		left := until - stream.Now()
