@@ -38,6 +38,7 @@ func (s *Store) fetchAny(ctx context.Context, t *Transfer, holders []holder, r *
 		}
 	}()
 	d := s.download(t, holders, file)
+	defer s.release(t)
 	if err := d.CheckSpace(); err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func (s *Store) download(t *Transfer, holders []holder, file *transfer.Partial) 
 		First: len(s.cfg.Self) + int(t.id[0]), // so that nodes that want one image do not all ask the same holder
 		Size:  size, MaxSize: min(2*size+archiveSlack, archiveBytesMax),
 		// The image needs its size twice: for the archive, and for what the runtime unpacks.
-		CheckSpace: func() error { return s.room(t.ref, uint64(max(2*size-file.Size(), 0)), reserve) },
+		CheckSpace: func() error { return s.promise(t, t.ref, uint64(max(2*size-file.Size(), 0)), reserve) },
 		Progress: func(source string) {
 			step := max(size/progressSteps, 1)
 			t.say("getting %s from %s, %s of %s", t.ref, source, Bytes(file.Size()/step*step), Bytes(size))

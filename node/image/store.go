@@ -42,7 +42,8 @@ const (
 	// archiveBytesMax bounds an archive, whatever its sender says.
 	archiveBytesMax = 64 << 30
 	// Reserve stays free on the disk of the data directory when an image is fetched
-	// because a pod needs it; KeepReserve when it is only kept for others.
+	// because a pod needs it; KeepReserve when it is only kept for others. No disk has DiskPressure
+	// with the first free, and none is tight with the second.
 	Reserve     = 1 << 30
 	KeepReserve = 4 << 30
 
@@ -85,6 +86,9 @@ type Store struct {
 	transfers map[string]*Transfer // by name
 	files     map[string]bool      // IDs whose file somebody writes
 	touched   map[string]time.Time // partial files, by name
+
+	promising sync.Mutex
+	promised  map[*Transfer]uint64 // the room that each fetch still needs
 }
 
 // Start makes a Store that works until life ends.
@@ -96,7 +100,7 @@ func Start(life context.Context, cfg Config) *Store {
 		cfg: cfg, life: life,
 		fetches: make(chan struct{}, fetchesMax), keeps: make(chan struct{}, 1), served: make(chan struct{}, servedMax),
 		answers: make(chan struct{}, answersMax), orders: make(chan struct{}, ordersMax), loads: make(chan struct{}, loadsMax),
-		transfers: map[string]*Transfer{}, files: map[string]bool{}, touched: map[string]time.Time{},
+		transfers: map[string]*Transfer{}, files: map[string]bool{}, touched: map[string]time.Time{}, promised: map[*Transfer]uint64{},
 	}
 }
 
@@ -141,9 +145,20 @@ func (e *SpaceError) Error() string {
 
 // room refuses need bytes more if they would eat into the reserve.
 func (s *Store) room(what string, need, reserve uint64) error {
+	return s.promise(nil, what, need, reserve)
+}
+
+// promise is room for a fetch, which keeps that room from the others until release. Each alone might fit, and all together not.
+func (s *Store) promise(t *Transfer, what string, need, reserve uint64) error {
+	s.promising.Lock()
+	defer s.promising.Unlock()
 	free, err := s.cfg.Free(s.cfg.Dir)
 	if err != nil {
 		return fmt.Errorf("cannot determine the free disk space: %w", err)
+	}
+	delete(s.promised, t)
+	for _, theirs := range s.promised {
+		free -= min(free, theirs)
 	}
 	if free < need+reserve {
 		if s.cfg.Steward != nil && reserve == Reserve { // a spare copy is worth no other image
@@ -151,7 +166,16 @@ func (s *Store) room(what string, need, reserve uint64) error {
 		}
 		return &SpaceError{Image: what, Need: need, Free: free, Reserve: reserve}
 	}
+	if t != nil {
+		s.promised[t] = need
+	}
 	return nil
+}
+
+func (s *Store) release(t *Transfer) {
+	s.promising.Lock()
+	defer s.promising.Unlock()
+	delete(s.promised, t)
 }
 
 // FreeBytes tells how many bytes an ordinary user may still write where a directory is.

@@ -7,18 +7,16 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/internal/lib/reserve"
 )
 
 // Instant is a point on the core's clock.
 type Instant = time.Duration
 
-// What counts as too little of a host, with the kubelet's figures; of a disk the one that
-// is less, or a large one would be full with much room left.
+// What counts as too little of a host, with the kubelet's figures. Package reserve has those of a disk.
 const (
-	memoryLow    = 100 << 20
-	diskLow      = 1 << 30
-	diskLowShare = 20       // a twentieth of it
-	diskLeast    = 80 << 20 // the store needs 64 MiB
+	memoryLow = 100 << 20
+	diskLeast = 80 << 20 // the store needs 64 MiB
 	// calm is for how long there has to be enough before a pressure is over.
 	calm = 30 * time.Second
 	// lookEvery is the least time between two looks at what pods use, and so between two
@@ -37,12 +35,12 @@ type Spare struct {
 // Gauge is how much of something there is, in bytes.
 type Gauge struct{ Free, Total int64 }
 
-func (g Gauge) lowDisk() bool { return g.Free < min(diskLow, g.Total/diskLowShare) }
+func (g Gauge) lowDisk() bool { return g.Free < reserve.Pressure(g.Total) }
 
 // Tight reports whether a disk is down to twice the reserve at which there is pressure. That is the time to
 // remove what nobody needs. A tiny disk is tight before the store refuses writes.
 func (g Gauge) Tight() bool {
-	return g.Total > 0 && g.Free < max(2*min(diskLow, g.Total/diskLowShare), diskLeast)
+	return g.Total > 0 && g.Free < max(reserve.Tight(g.Total), diskLeast)
 }
 
 // Pressure is what a node lacks, by the samples that it was given. The zero value has none.

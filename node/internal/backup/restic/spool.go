@@ -7,13 +7,12 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"holon/node/internal/lib/reserve"
 )
 
 // spoolBuffer is how much a spool holds in memory. A small backup thus works on a full disk.
 const spoolBuffer = 2 << 20
-
-// spoolReserve is what a spool leaves free on its disk, or a twentieth of a small one.
-const spoolReserve = 256 << 20
 
 // A spool holds the blobs of one pass on this machine: all of its trees, and
 // in the last pass the pieces that the repository lacks.
@@ -64,7 +63,7 @@ func (s *spool) spill(data []byte) (err error) {
 	// The volume and the node's own database are likely on the same disk.
 	var disk unix.Statfs_t
 	if s.written > 0 && unix.Fstatfs(int(s.file.Fd()), &disk) == nil {
-		if unit := uint64(disk.Bsize); disk.Bavail*unit < min(spoolReserve, disk.Blocks*unit/20) {
+		if unit := uint64(disk.Bsize); int64(disk.Bavail*unit) < reserve.Passing(int64(disk.Blocks*unit)) {
 			return ErrSpoolFull
 		}
 	}

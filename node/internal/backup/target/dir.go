@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/internal/atomicfile"
+	"holon/node/internal/lib/reserve"
 )
 
 // Dir returns a directory of this machine as a target. The first write makes
@@ -70,7 +72,8 @@ func (d directory) write(ctx context.Context, name string, data []byte, publish 
 	return d.within(ctx, name, len(data), func(root *os.Root) error {
 		var disk unix.Statfs_t
 		if unix.Statfs(string(d), &disk) == nil {
-			if err := checkRoom(len(data), disk.Bavail*uint64(disk.Bsize), disk.Blocks*uint64(disk.Bsize)); err != nil {
+			free, total := disk.Bavail*uint64(disk.Bsize), disk.Blocks*uint64(disk.Bsize)
+			if err := cmp.Or(checkReserve(name, len(data), int64(free), int64(total)), checkRoom(len(data), free, total)); err != nil {
 				return err
 			}
 		}
@@ -97,6 +100,16 @@ func (d directory) write(ctx context.Context, name string, data []byte, publish 
 		}
 		return err
 	})
+}
+
+// checkReserve keeps the packs of a repository out of the node's reserve. It holds on any disk, since subvolumes and datasets
+// hide which are the same one. Locks and indexes may use the reserve, or no prune could run.
+func checkReserve(name string, size int, free, total int64) error {
+	folder := path.Dir(path.Dir(name)) // a pack is data/XX/ID
+	if path.Base(folder) == "data" && len(path.Base(path.Dir(name))) == 2 && total > 0 && int64(size) > reserve.Spendable(free, total) {
+		return fmt.Errorf("%d MiB are left, and the node keeps %d MiB free: %w", free>>20, reserve.Lasting(total)>>20, ErrFull)
+	}
+	return nil
 }
 
 // makeDurably makes a directory and those above it.

@@ -22,6 +22,7 @@ import (
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
 	"holon/node/internal/volume/rebind"
+	"holon/node/internal/volume/room"
 	"holon/runtime"
 )
 
@@ -185,25 +186,16 @@ func (c *Converter) measure(ctx context.Context, op core.ConvertVolume, image in
 	if err != nil {
 		return 0, fmt.Errorf("cannot measure its files: %w", err)
 	}
-	space, err := c.cfg.Store.Space(ctx)
-	if err != nil {
-		return 0, fmt.Errorf("cannot measure the disk of %s: %w", c.cfg.Node, err)
-	}
-	needed := files
+	need := room.Need{Files: files}
 	if op.Replicated {
 		if least := imageFor(files); least > image {
 			return 0, fmt.Errorf("its files take %dMi, and its request of %dMi becomes a limit; raise the request to at least %dMi, as with --size",
-				mebi(files), mebi(image), mebi(least))
+				room.Mebi(files), room.Mebi(image), room.Mebi(least))
 		}
-		needed += image // the files are staged before they go into it
+		need.Image = image
 	}
-	if space.Free < needed {
-		return 0, fmt.Errorf("the conversion needs %dMi on the disk of %s, which has %dMi free", mebi(needed), c.cfg.Node, mebi(space.Free))
-	}
-	return files, nil
+	return files, need.Check(ctx, c.cfg.Node, c.cfg.Store)
 }
 
 // imageFor estimates the least size of an image for some files: ext4 takes a share for its tables, and room for its journal.
 func imageFor(files int64) int64 { return files + files/8 + 8<<20 }
-
-func mebi(bytes int64) int64 { return (bytes + 1<<20 - 1) >> 20 }

@@ -160,7 +160,7 @@ func TestMountedImagesAreVolumes(t *testing.T) {
 	if err := s.Commit(ctx, "in", first); err == nil || !strings.Contains(err.Error(), "do not fit") {
 		t.Errorf("too many files: %v", err)
 	}
-	if left, _ := os.ReadDir(filepath.Join(e.Dirs.Data, agent.ImagesName)); len(left) > 0 {
+	if left, _ := filepath.Glob(filepath.Join(e.Dirs.Data, agent.ImagesName, "*", "*")); len(left) > 0 {
 		t.Errorf("failures have left %v", left)
 	}
 	must(t, errors.Join(os.Truncate(path("a"), 3), os.Link(path("a"), path("b")), os.Symlink("a", path("c")), os.Chmod(staged, 0o700)))

@@ -116,6 +116,7 @@ func copyTree(ctx context.Context, from, to string) error {
 		return err
 	}
 	defer w.Abort()
+	w.UseWholeDisk()
 	err = tree.Walk(ctx, from, func(e *tree.Entry, open tree.Opener) error {
 		if !e.Mode.IsRegular() || e.HardLink != "" {
 			return w.Add(e, nil)
@@ -133,16 +134,20 @@ func copyTree(ctx context.Context, from, to string) error {
 	return w.Close()
 }
 
+// SpareForImages implements room.Images.
+func (s store) SpareForImages() (bytes int64, unable string) {
+	if s.d.cfg.Engine == nil {
+		return 0, "it was started without the engine for them"
+	}
+	return s.dirs().Free(), cmp.Or(unfit(s.d.cfg.Host()), s.dirs().Unable())
+}
+
 // make creates the first image of a volume, which appears only when it is complete.
 func (s store) make(ctx context.Context, op, name string, fill func(dir string, size int64) error) error {
 	if s.has(name) {
 		return explain(op, fs.ErrExist)
 	}
-	why := "it was started without the engine for them"
-	if s.d.cfg.Engine != nil {
-		why = cmp.Or(unfit(s.d.cfg.Host()), s.dirs().Unable())
-	}
-	if why != "" {
+	if _, why := s.SpareForImages(); why != "" {
 		return &runtime.Error{Kind: runtime.CannotMount, Op: op, Err: errors.New("this node cannot have replicated volumes: " + why)}
 	}
 	size, err := s.requested(name)

@@ -7,6 +7,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"holon/node/internal/lib/reserve"
 )
 
 // ErrFull means that the disk is full, or that writing more would leave the node too little of it.
@@ -15,10 +17,6 @@ var ErrFull = errors.New("the disk is full")
 var errSync = errors.New("sync to disk")
 
 const (
-	// The node's own database is often on the same disk. Writing stops when less is free than reserveMax,
-	// or than one part in reserveShare of a small disk.
-	reserveMax   = 256 << 20
-	reserveShare = 20
 	// checkEvery is how many bytes are written between two looks at the free space.
 	checkEvery = 4 << 20
 	// unsyncedMax bounds the files that are kept open to be synced one by one.
@@ -32,6 +30,7 @@ const (
 type disk struct {
 	top       *os.File // syncfs reports the errors since this was opened
 	unchecked int64
+	whole     bool // all of it may be used
 	syncAll   bool
 	unsynced  []*os.File
 }
@@ -47,7 +46,7 @@ func openDisk(sys system, top int) (*disk, error) {
 
 // use is called before n bytes are written.
 func (d *disk) use(n int64) error {
-	if d.unchecked += n; d.unchecked < checkEvery {
+	if d.unchecked += n; d.unchecked < checkEvery || d.whole {
 		return nil
 	}
 	var st unix.Statfs_t
@@ -55,8 +54,8 @@ func (d *disk) use(n int64) error {
 		return err
 	}
 	unit := uint64(st.Frsize)
-	if free, reserve := st.Bavail*unit, min(reserveMax, st.Blocks*unit/reserveShare); free < reserve {
-		return fmt.Errorf("%w: %d MiB are left, and the node keeps %d MiB for itself; free some space and try again", ErrFull, free>>20, reserve>>20)
+	if free, kept := int64(st.Bavail*unit), reserve.Lasting(int64(st.Blocks*unit)); free < kept {
+		return fmt.Errorf("%w: %d MiB are left, and the node keeps %d MiB for itself; free some space and try again", ErrFull, free>>20, kept>>20)
 	}
 	d.unchecked = 0
 	return nil

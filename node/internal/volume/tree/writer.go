@@ -52,6 +52,9 @@ func NewWriter(dir string) (*Writer, error) {
 	return w, nil
 }
 
+// UseWholeDisk lets the Writer fill its file system. That is for the inside of an image, where the node needs no reserve.
+func (w *Writer) UseWholeDisk() { w.disk.whole = true }
+
 func writeError(path string, err error) error {
 	switch {
 	case err == nil:

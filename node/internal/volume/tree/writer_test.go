@@ -92,7 +92,7 @@ func TestAFailedAddKeepsWhatWasThere(t *testing.T) {
 }
 
 func TestAWriterStopsAtAFullDisk(t *testing.T) {
-	for size, want := range map[string]string{"1m": "no space left", "100m": "the node keeps 5 MiB"} {
+	for size, want := range map[string]string{"1m": "no space left", "100m": "the node keeps 10 MiB"} {
 		err := newWriter(t, smallDisk(t, t.TempDir(), size)).Add(&Entry{Path: "file", Size: 1 << 30}, readFunc(func(p []byte) (int, error) { return len(p), nil }))
 		if wantError(t, err, want); !errors.Is(err, ErrFull) {
 			t.Errorf("%v is not ErrFull", err)

@@ -3,6 +3,7 @@ package image
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -62,7 +63,7 @@ func holesOf(file string) int64 {
 
 // owed is the room that images were promised and have not taken yet. On ZFS, that is all that they have not written.
 func (s Store) owed() (bytes int64) {
-	names, _ := s.List() // as if there were none
+	names, _ := s.names(func(name string) bool { return !strings.HasPrefix(name, gonePrefix) }) // drafts too; on an error, as if there were none
 	for _, name := range names {
 		bytes += holesOf(s.File(name))
 	}

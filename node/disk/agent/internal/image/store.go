@@ -12,6 +12,7 @@ import (
 
 	"holon/internal/atomicfile"
 	"holon/node/disk"
+	"holon/node/internal/lib/reserve"
 )
 
 // Store is the directory that has a directory for each image.
@@ -21,12 +22,7 @@ type Store string
 const (
 	fileName   = "image"
 	gonePrefix = ".gone-"
-)
-
-// The node's database is often on the same disk, so images leave it reserveMax, or one part in reserveShare of a small disk.
-const (
-	reserveMax   = 256 << 20
-	reserveShare = 20
+	lockName   = ".room" // an empty file, locked while room is taken
 )
 
 func (s Store) dir(name string) string { return filepath.Join(string(s), name) }
@@ -65,11 +61,24 @@ func (s Store) Free() int64 {
 		return 0
 	}
 	unit := uint64(st.Frsize)
-	return max(int64(st.Bavail*unit)-int64(min(reserveMax, st.Blocks*unit/reserveShare))-s.owed(), 0)
+	return reserve.Spendable(int64(st.Bavail*unit)-s.owed(), int64(st.Blocks*unit))
 }
 
 // reserve gives a file all its blocks. A sparse image would fail a write while its file system shows room.
 func (s Store) reserve(f *os.File, from, size int64) error {
+	// The daemon and each volume of the disk process come here, and two must not be given the same room.
+	turn, err := os.OpenFile(s.dir(lockName), os.O_RDONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	defer turn.Close()
+	for err = unix.EINTR; errors.Is(err, unix.EINTR); {
+		err = unix.Flock(int(turn.Fd()), unix.LOCK_EX)
+	}
+	if err != nil {
+		return fmt.Errorf("lock %s: %w", turn.Name(), err)
+	}
+	defer unix.Flock(int(turn.Fd()), unix.LOCK_UN) //nolint:errcheck // a child that is just being forked would keep it past the close
 	if free := s.Free(); size-from > free {
 		return fmt.Errorf("%w: %d MiB are needed, and %s can spare %d MiB", unix.ENOSPC, (size-from)>>20, string(s), free>>20)
 	}
