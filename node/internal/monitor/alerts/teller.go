@@ -37,8 +37,10 @@ type Problem struct {
 type Member struct {
 	Name    string
 	InReach bool
-	Mute    bool // it sends nothing: its version is too old, or it is leaving
-	NoDisk  bool // its store takes no writes, so the others would not learn what it told
+	Mute    bool   // it sends nothing: its version is too old, or it is leaving
+	NoDisk  bool   // its store takes no writes, so the others would not learn what it told
+	Leaving bool   // its machine shuts down
+	Epoch   uint64 // changes when its daemon restarts
 }
 
 // Moment is all that a node knows at one step.
@@ -47,6 +49,9 @@ type Moment struct {
 	Time     time.Time     // zero: no clock is believed
 	Members  []Member      // by name, with this node
 	Problems []Problem     // the worst first
+	// Of a problem that is not listed, Unsettled says that it is too early to tell, and Evident that every node can see its end by itself.
+	// Both may be nil.
+	Unsettled, Evident func(id string) bool
 }
 
 // stamp is the time of day a while ago, as a ledger holds it.
@@ -115,7 +120,7 @@ type Teller struct {
 
 // NewTeller makes the Teller of a node that has just started, or has just learned of the Receiver.
 func NewTeller(node string, now time.Duration) *Teller {
-	return &Teller{node: node, started: now, watch: watch{node: node, at: now}}
+	return &Teller{node: node, started: now, watch: watch{node: node, at: now, lives: lives{}}}
 }
 
 // Step looks at the world. Call it when anything in its arguments has changed, and at Ready.Wake.
@@ -127,7 +132,7 @@ func (t *Teller) Step(m *Moment, r *state.Receiver) Ready {
 
 	self, _ := m.member(t.node)
 	if t.stale { // it starts afresh, so that what stood still does not count as lasting
-		t.started, t.watch = m.Now, watch{node: t.node, at: m.Now}
+		t.started, t.watch = m.Now, watch{node: t.node, at: m.Now, lives: t.watch.lives}
 	}
 	t.stale = self.NoDisk && !sender
 
@@ -144,7 +149,9 @@ func (t *Teller) Step(m *Moment, r *state.Receiver) Ready {
 		ready.Wake = settled
 	default:
 		if !beats {
-			ready.Wake = t.watch.tell(m, &r.Spec, &d)
+			if ready.Wake = t.watch.tell(m, &r.Spec, &d); t.watch.polls {
+				ready.Wake = min(ready.Wake, m.Now+recheck)
+			}
 		}
 		order, wake := t.courier.next(m, &r.Spec, &d, line)
 		ready.Send, ready.Wake = order, min(ready.Wake, wake)

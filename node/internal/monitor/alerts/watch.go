@@ -52,6 +52,8 @@ type watch struct {
 	at      time.Duration       // of the last look
 	untold  map[string]*lasting // problems that would be news
 	present map[string]*absence // problems in the ledger
+	lives   lives
+	polls   bool // one of them is unsettled
 }
 
 // lasting adds up the time for which a problem was there, so that one which comes and goes is told too.
@@ -61,8 +63,12 @@ type lasting struct {
 }
 
 type absence struct {
-	since time.Duration // when the problem was last there, and open
+	since time.Duration // when the problem was last there, and open; in the future while it may yet come back
 	there bool
+
+	listed   time.Duration // when it was last in the list, or else first seen in the ledger
+	inList   bool
+	suspects []string // the members that may have taken it along
 }
 
 // toldByID has one entry for each problem. After a split there may be two, and then an open one counts.
@@ -109,13 +115,20 @@ func (w *watch) observe(m *Moment, spec *state.ReceiverSpec, l *state.Ledger) {
 		}
 	}
 	present := make(map[string]*absence, len(told))
+	w.lives.follow(m)
+	w.polls = false
 	for id, e := range told {
-		a := cmp.Or(w.present[id], &absence{since: m.Now})
+		a := cmp.Or(w.present[id], &absence{since: m.Now, listed: m.Now})
 		there := !e.Ended && (listed[id] || w.unseen(m, &e))
 		if a.there || there {
 			a.since = m.Now
 		}
-		a.there, present[id] = there, a
+		if a.inList || listed[id] {
+			a.listed, a.suspects = m.Now, nil
+		}
+		if a.there, a.inList, present[id] = there, listed[id], a; !e.Ended && !listed[id] {
+			w.doubt(m, &e, a)
+		}
 	}
 	w.at, w.untold, w.present = m.Now, untold, present
 }

@@ -25,8 +25,10 @@ type world struct {
 	spec     state.ReceiverSpec
 	nodes    []*node
 	problems []Problem
-	down     bool                // the receiver
-	answers  func(*Order) Answer // nil: it takes everything
+	// The IDs of the one problem whose end is not evident, and of one that is unsettled.
+	hearsay, unsettled string
+	down               bool                // the receiver
+	answers            func(*Order) Answer // nil: it takes everything
 
 	got           []state.Notification
 	beats, writes int
@@ -44,7 +46,9 @@ type node struct {
 	boot, skew, wake  time.Duration
 	syncAt            time.Duration // it hears no ledgers before
 	walled, full, old bool          // has no way out; cannot write; sends nothing
-	frozen            []Problem     // that only it sees
+	leaving           bool
+	epoch             uint64
+	frozen            []Problem // that only it sees
 	store             map[string]register
 	last              any
 }
@@ -59,6 +63,7 @@ func newWorld(t *testing.T, seed uint64, nodes int) *world {
 }
 
 func (w *world) start(n *node) {
+	n.epoch++
 	n.boot = time.Duration(w.rng.IntN(1e6))*time.Second - w.now
 	n.teller, n.last, n.syncAt = NewTeller(n.name, w.now+n.boot), nil, w.now+5*time.Second
 }
@@ -75,8 +80,9 @@ func (n *node) reaches(o *node) bool { return o.teller != nil && o.side == n.sid
 
 func (w *world) moment(n *node) *Moment {
 	m := &Moment{Problems: slices.Clone(n.frozen)}
+	m.Evident, m.Unsettled = func(id string) bool { return id != w.hearsay }, func(id string) bool { return id == w.unsettled }
 	for _, o := range w.nodes {
-		m.Members = append(m.Members, Member{Name: o.name, InReach: n.reaches(o), NoDisk: o.full, Mute: o.old})
+		m.Members = append(m.Members, Member{Name: o.name, InReach: n.reaches(o), NoDisk: o.full, Mute: o.old, Leaving: o.leaving, Epoch: o.epoch})
 		if !n.reaches(o) {
 			m.Problems = append(m.Problems, Problem{ID: o.name, Node: o.name, Severity: "warning", Summary: o.name + " is unreachable"})
 		}

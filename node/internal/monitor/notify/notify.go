@@ -36,6 +36,7 @@ type Config struct {
 	OpenSecret    func(cache.Object) (cache.Object, error)
 	Mutate        func(context.Context, holonv1.Mutation) (cache.Object, error)
 	Problems      func() []view.Problem
+	Unsettled     func(id string) bool // see alerts.Moment
 	AwaitProblems func(context.Context, []view.Problem) ([]view.Problem, error)
 }
 
@@ -146,13 +147,16 @@ func (n *Notifier) staff(ctx context.Context, group *sync.WaitGroup, before map[
 // moment is what this node knows now, but for the problems.
 func (n *Notifier) moment() *alerts.Moment {
 	v := n.cfg.View()
-	m := &alerts.Moment{Now: n.cfg.Now()}
+	m := &alerts.Moment{Now: n.cfg.Now(), Unsettled: n.cfg.Unsettled, Evident: problems.Evident}
 	if t, ok := v.ClusterTime(m.Now); ok {
 		m.Time = t
 	}
 	for i := range v.Members {
 		seen := &v.Members[i]
 		member := alerts.Member{Name: seen.Name, InReach: seen.InReach()}
+		if s := seen.Status; s != nil {
+			member.Epoch, member.Leaving = s.Epoch, slices.ContainsFunc(s.Conditions, func(c state.Condition) bool { return c.Reason == core.NodeShutdown })
+		}
 		switch {
 		case seen.Name == n.cfg.Node: // the view stands still while the disk fails
 			member.NoDisk, member.Mute, member.InReach = n.cfg.DiskError() != "", v.Evicted || seen.State == "left", true
