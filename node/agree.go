@@ -84,14 +84,18 @@ const (
 
 // insist repeats a request until it no longer fails with ErrStays, or that takes too long.
 func (n *Node) insist(ctx context.Context, op core.Op) error {
-	ctx, cancel := context.WithTimeout(ctx, partingPatience)
+	return n.insistFor(ctx, partingPatience, op)
+}
+
+func (n *Node) insistFor(ctx context.Context, patience time.Duration, op core.Op) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
 		if _, err := n.ask(ctx, op); !errors.Is(err, core.ErrStays) {
 			return err
 		}
 		if host.Sleep(ctx, partingPause); ctx.Err() != nil {
-			return fmt.Errorf("the voters did not answer within %v", partingPatience)
+			return fmt.Errorf("the voters did not answer within %v", patience)
 		}
 	}
 }

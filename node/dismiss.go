@@ -12,6 +12,11 @@ import (
 
 // EvictMember ends the membership of another node for good.
 func (n *Node) EvictMember(ctx context.Context, member string, e holonv1.MemberEviction) error {
+	if e.HandOver && !e.Gone && !e.Force {
+		if err := n.relieve(ctx, member); err != nil {
+			return err
+		}
+	}
 	_, err := n.ask(ctx, core.EvictMember{Member: member, Gone: e.Gone, Force: e.Force})
 	return object.APIError(err)
 }

@@ -80,7 +80,7 @@ func (n *Node) ConfirmSync(ctx context.Context, progress func(string)) error {
 	return nil
 }
 
-// Drain moves the slots of this node away and then stops every pod here.
+// Drain moves the slots of this node away and then stops every pod here. Its replicated volumes go to copies that are in step.
 func (n *Node) Drain(ctx context.Context, progress func(string)) error {
 	if _, err := n.ask(ctx, core.Drain{On: true}); err != nil {
 		return err
@@ -92,11 +92,14 @@ func (n *Node) Drain(ctx context.Context, progress func(string)) error {
 	if _, err := n.ask(ctx, core.StopAll{}); err != nil {
 		return err
 	}
+	if _, err := n.ask(ctx, core.StepDown{}); err != nil {
+		return err
+	}
 	v := n.view.Load()
 	if err := n.waitForRuns(ctx, stopTime(v.Runs, v.Grace), "stopping pods", allRuns, progress); err != nil {
 		return err
 	}
-	n.volume.Disks.AwaitUnmounted(ctx)
+	n.awaitDuties(ctx, progress)
 	progress("no pods are left on " + n.cfg.Identity.Name)
 	return nil
 }
@@ -163,9 +166,7 @@ func (n *Node) Leave(ctx context.Context, progress func(string)) error {
 	if err := n.Drain(ctx, progress); err != nil {
 		return err
 	}
-	if err := n.insist(ctx, core.Resign{}); err != nil {
-		progress(fmt.Sprintf("no other node has taken over the vote of %s: %v; see 'holon quorum'", n.cfg.Identity.Name, err))
-	}
+	n.resign(ctx, progress)
 	if _, err := n.ask(ctx, core.Leave{}); err != nil {
 		return err
 	}

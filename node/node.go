@@ -74,7 +74,7 @@ type Config struct {
 	NewMesh func(ctx context.Context, members []p2p.Member, blocked func(p2p.PeerID) bool, events p2p.Events) (Mesh, error)
 	Cache   *cache.Cache
 	Logger  *slog.Logger
-	Core    core.Config // identity, Epoch, Replica, Former, Doubt and Seed are filled by New
+	Core    core.Config // identity, Epoch, Replica, Former, Doubt, MovedFrom and Seed are filled by New
 	// Facts of this host that do not change.
 	Host      core.Host
 	Introduce bool // this node may admit others
@@ -190,7 +190,7 @@ func (cfg *Config) load(s Store) (*core.Core, error) {
 		}
 	}
 	cc.Epoch, cc.Seed = boot.Epoch, boot.Seed
-	cc.Replica, cc.Former, cc.Doubt = boot.Replica, boot.Former, boot.Doubt
+	cc.Replica, cc.Former, cc.Doubt, cc.MovedFrom = boot.Replica, boot.Former, boot.Doubt, boot.MovedFrom
 	if cc.Guarded, err = guardedIn(guard.Dir(cfg.LeaseDir)); err != nil {
 		cfg.Logger.Warn("cannot read the leases of pods; those that run at most once start again", "error", err)
 	}
@@ -204,12 +204,16 @@ func (n *Node) sayDoubt() {
 	if cc.Doubt == "" {
 		return
 	}
+	moved := ""
+	if len(cc.MovedFrom) > 0 {
+		moved = ". If it was moved, and replicated volumes or the voters wait, run 'holon node moved " + cc.Node + "'"
+	}
 	n.events.Record(core.Fact{
 		Warning: true, Reason: "ReplicaReplaced", About: state.MakeKey(state.Nodes, "", cc.Node),
 		Message: fmt.Sprintf("the database of this node is in doubt: %s. So the node continues as a new replica (%s, formerly %s) and gets "+
 			"missing data from its peers. You only need to act if the data directory is in use on two machines: then stop one of them and let "+
-			"it join again from an empty directory",
-			cc.Doubt, cc.Replica, cc.Former),
+			"it join again from an empty directory%s",
+			cc.Doubt, cc.Replica, cc.Former, moved),
 	})
 }
 

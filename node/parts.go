@@ -87,6 +87,7 @@ func (n *Node) makeParts() (err error) {
 func (n *Node) makeShell() *feature.Node {
 	cfg, name := &n.cfg, n.cfg.Identity.Name
 	n.peers = peers.New(peers.Config{Node: name, Now: cfg.Clock, View: n.view.Load})
+	n.resignation().Serve(n.peers)
 	n.events = events.New(events.Config{Node: name, Log: n.log, Now: cfg.Clock, Cache: cfg.Cache, Peers: n.peers})
 	n.meter = host.NewMeter(host.MeterConfig{Node: name, Log: n.log, Now: cfg.Clock, Host: cfg.HostUsage, Runtime: cfg.Runtime, Peers: n.peers, Tell: n.tell})
 	n.merged = custom.NewMerged(cfg.Cache, func(about state.Key, reason, message string) {

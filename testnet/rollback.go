@@ -68,5 +68,5 @@ func (n *Node) identify(cfg *core.Config) {
 	}
 	n.doubt = ""
 	n.disk.pairs[diskReplica] = append([]byte(nil), n.replica[:]...)
-	cfg.Replica = n.replica
+	cfg.Replica, cfg.MovedFrom = n.replica, n.movedFrom
 }

@@ -84,6 +84,8 @@ type Node struct {
 	counted core.Counters          // of this boot, those that are in the world's
 	stopped map[runtime.RunID]bool // runs that were ever ordered to stop
 	running map[state.SlotID]bool  // slots of bare pods that ran here when last seen
+
+	movedFrom []crdt.ReplicaID // see core.Config
 }
 
 // room of every node: what a small machine has.

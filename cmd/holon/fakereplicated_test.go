@@ -30,6 +30,8 @@ func (f *fakeNode) replicated() (all []view.Replicated) {
 	for i := range all {
 		if r := &all[i]; f.replicas.promoted[r.Claim] != "" {
 			r.Volume, r.Health, r.Why, r.Images = r.Volume+"0", "Degraded", "", []view.Replica{{Node: f.replicas.promoted[r.Claim], State: "Primary"}}
+		} else if r.Claim == "data" {
+			r.Images[0].Node = f.moving.node()
 		}
 	}
 	return all

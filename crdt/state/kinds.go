@@ -211,7 +211,7 @@ var kinds = []Kind{
 	{
 		Resource: Nodes, APIVersion: "v1", Kind: "Node", Short: "no", Cluster: true, Status: true, Generations: true,
 		Source: Stored, Reader: Planners, StatusMap: "capacity",
-		Conditions: []string{"Ready", "MemoryPressure", "DiskPressure", "PIDPressure", "NetworkUnavailable", Cloned},
+		Conditions: []string{"Ready", "MemoryPressure", "DiskPressure", "PIDPressure", "NetworkUnavailable", Cloned, DataMoved},
 	},
 	{
 		Resource: Claims, APIVersion: "v1", Kind: "PersistentVolumeClaim", Short: "pvc", Status: true,

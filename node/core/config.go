@@ -30,6 +30,9 @@ type Config struct {
 	// that it issued may be missing here, so its reserved counters are not claimed.
 	Doubt  string
 	Former crdt.ReplicaID
+	// MovedFrom are the IDs that the database had before its data directory was copied or put into another machine, if nothing
+	// else has happened to it since. Unlike Former, they outlast this boot.
+	MovedFrom []crdt.ReplicaID
 	// ClusterKey verifies the certificates of members.
 	ClusterKey ed25519.PublicKey
 	// Known are peers that may speak before their member records are here: those

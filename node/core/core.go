@@ -104,7 +104,7 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	}
 	c.definitions = definitions.New(c.env)
 	c.catalog = catalog.New(c.env, c.roster)
-	voting := votes.Config{Peer: cfg.Peer, Replica: cfg.Replica, Seed: cfg.Seed, Votes: cfg.Votes && cfg.Level >= state.QuorumLevel}
+	voting := votes.Config{Peer: cfg.Peer, Replica: cfg.Replica, MovedFrom: cfg.MovedFrom, Seed: cfg.Seed, Votes: cfg.Votes && cfg.Level >= state.QuorumLevel}
 	if c.votes, err = votes.New(c.env, c.roster, c.catalog, voting, load); err != nil {
 		return err
 	}

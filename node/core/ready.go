@@ -94,6 +94,9 @@ type Ack struct {
 	Voters []string
 	// Remaining answers ShutDown.
 	Remaining Remaining
+	// Duties answers StepDown, and Moved AcceptMove.
+	Duties Duties
+	Moved  *Moved
 }
 
 // Copied is the store at one moment.

@@ -166,8 +166,9 @@ type (
 	RecoverQuorum struct{ DryRun bool }
 	// Lengthen has the leases lengthened that would end while this daemon is away: those of other nodes that need its vote,
 	// and with Own those of its own pods. Resign gives its vote to another member. Both fail with ErrStays until they are done.
+	// With Undo, a node that stays after all may vote again.
 	Lengthen struct{ Own bool }
-	Resign   struct{}
+	Resign   struct{ Undo bool }
 	// FirstMember is the operation with which the creator of a cluster admits itself
 	// and makes what every cluster has.
 	FirstMember struct {
@@ -287,7 +288,7 @@ func (c *Core) answer(id uint64, op Op) Ack {
 		others := c.votes.AnnounceRestart()
 		ack.Err = unless((!op.Own || c.fences.AnnounceRestart()) && others)
 	case Resign:
-		ack.Err = unless(c.votes.Resign())
+		ack.Err = unless(c.votes.Resign(!op.Undo))
 	case WhatIf:
 		ack.Fates, ack.Err = c.plan.WhatIf(op.Lose, c.custody.WhatIf(op.Lose))
 	case DeletePod:
@@ -339,6 +340,10 @@ func (c *Core) answerVolumes(op Op, ack *Ack) {
 		ack.Moving, ack.Err = c.relocate.Begin(op.Claim, op.To, op.DryRun)
 	case PromoteVolume:
 		ack.Promotion, ack.Err = c.custody.Promote(op.Claim, op.Force, op.DryRun)
+	case StepDown:
+		ack.Duties = c.relocate.StepDown()
+	case AcceptMove:
+		ack.Moved, ack.Err = c.custody.AcceptMove(op.DryRun)
 	case ConvertVolume:
 		ack.Converting, ack.Err = c.relocate.Convert(move.Conversion(op))
 	case EndConversion:

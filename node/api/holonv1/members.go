@@ -47,6 +47,8 @@ type Progress struct {
 type MemberEviction struct {
 	Gone  bool `json:"gone,omitempty"`
 	Force bool `json:"force,omitempty"`
+	// HandOver first asks a member in reach for its vote, if the voters have no majority without it, and fails unless it gives that.
+	HandOver bool `json:"handOver,omitempty"`
 }
 
 // MemberEvicted is the answer to a MemberEviction.

@@ -101,6 +101,8 @@ type MemberInfo struct {
 	Advertised string `json:"advertised,omitempty"`
 	// ShutOut: it has missed a rotation of the keys, and needs `holon node rejoin`.
 	ShutOut bool `json:"shutOut,omitempty"`
+	// Witness says that it only votes.
+	Witness bool `json:"witness,omitempty"`
 	// NoPolicies says why it cannot enforce NetworkPolicies. It is empty if it can, or if that is not known.
 	NoPolicies string `json:"noPolicies,omitempty"`
 	// SinceTime is Since by this node's clock. LastHeard is when the member stopped answering, if it has.

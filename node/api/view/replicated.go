@@ -16,6 +16,8 @@ type Replicated struct {
 	InStep   int    `json:"copiesInStep"`
 	Mode     string `json:"mode"`
 	Failover string `json:"failover"`
+	// MinCopies is on how many disks a write has to be.
+	MinCopies int `json:"minCopies,omitempty"`
 	// Images has the primary first, also while that is away.
 	Images []Replica `json:"copies"`
 }

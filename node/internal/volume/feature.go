@@ -60,6 +60,7 @@ func Build(n *feature.Node, needs Needs) *Parts {
 		released.Volumes(p.Service), released.Undeletion(p.Service), released.Promotion(p.Service),
 		released.Archives(p.Archives), released.Moves(p.Mover), released.Conversions(p.Converter),
 	)
+	p.Routes = append(p.Routes, p.Service.movedRoute())
 	p.Loops = []feature.Loop{disks.Run, p.Archives.Run, p.Converter.Run}
 	return p
 }

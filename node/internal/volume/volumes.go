@@ -37,6 +37,7 @@ type Service struct{ cfg Config }
 func New(cfg Config) *Service {
 	s := &Service{cfg}
 	s.call().Serve(cfg.Peers)
+	s.movedCall().Serve(cfg.Peers)
 	return s
 }
 

@@ -20,6 +20,7 @@ import (
 
 func newEvictCommand(a *client.App) *cobra.Command {
 	var yes, rotate bool
+	var move volume.MoveChoice
 	c := &cobra.Command{
 		Use:   "evict NODE",
 		Short: "Remove another node from the cluster for good",
@@ -44,20 +45,25 @@ rejoin' on them. If it is interrupted, run it again.
 The node counts towards the majority until more than half of the counted members
 have agreed.
 
-If claims have their only data on the node, they are listed first, and on a
-terminal you are asked to confirm.`,
+A node in reach first hands over its replicated volumes and its vote, as for
+'holon node leave', and stays a member if it cannot. --move-volumes=false and
+--rotate do not wait for that. If claims have their only data on the node, they
+are listed, and on a terminal you are asked whether to move it, and to confirm.`,
 		Args: term.Args(1, -1, "the name of a node"), ValidArgsFunction: a.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if rotate {
+			if rotate && move.Yes {
+				return term.Usagef("--move-volumes cannot be used with --rotate, which trusts the node no longer")
+			} else if rotate {
 				return evictAndRotate(cmd.Context(), a, args, yes)
 			}
 			if err := term.Args(1, 1, "the name of a node")(cmd, args); err != nil {
 				return err
 			}
-			return evict(a, cmd, args[0], holonv1.MemberEviction{}, yes, "evicted")
+			return evict(a, cmd, args[0], holonv1.MemberEviction{HandOver: !move.Declined()}, &move, yes, "evicted")
 		},
 	}
 	c.Flags().BoolVar(&rotate, "rotate", false, "also replace the keys that are on its disk, as after a theft")
+	move.AddPartingFlag(c)
 	cli.AddYesFlag(c, &yes)
 	return c
 }
@@ -85,7 +91,7 @@ terminal you are asked to confirm.`,
 			if force {
 				a.Warn(fmt.Sprintf("if %s is still running somewhere, both sides may move pods, and replicas may run twice", args[0]))
 			}
-			return evict(a, cmd, args[0], holonv1.MemberEviction{Gone: true, Force: force}, yes, "forgotten")
+			return evict(a, cmd, args[0], holonv1.MemberEviction{Gone: true, Force: force}, nil, yes, "forgotten")
 		},
 	}
 	c.Flags().BoolVar(&force, "force", false, "remove it even if too few nodes are left to agree")
@@ -93,10 +99,15 @@ terminal you are asked to confirm.`,
 	return c
 }
 
-func evict(a *client.App, cmd *cobra.Command, name string, e holonv1.MemberEviction, yes bool, did string) error {
+func evict(a *client.App, cmd *cobra.Command, name string, e holonv1.MemberEviction, move *volume.MoveChoice, yes bool, did string) error {
 	c, err := a.Connect()
 	if err != nil {
 		return err
+	}
+	if e.HandOver {
+		if err := move.Part(cmd.Context(), a, c, name, !yes); err != nil {
+			return err
+		}
 	}
 	if err := volume.AgreedToPart(cmd.Context(), a, c, name, yes); err != nil {
 		return err

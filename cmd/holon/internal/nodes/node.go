@@ -40,10 +40,13 @@ func NewNodeCommand(a *client.App) *cobra.Command {
 the other nodes stop counting it, and its identity becomes invalid. To pause a
 node, use 'holon down' or just switch it off.
 
-With --move-volumes the data of claims moves to other nodes first, and the node
-stays a member if any of it cannot. Otherwise claims that have their only data
-here are listed, and on a terminal you are asked whether to move it, and to
-confirm.
+Replicated volumes of which it is the primary move first, with the other claims
+of their pods. If one cannot move, or cannot do without its copy here, the node
+stays a member, and the command says why. --move-volumes=false leaves anyway.
+
+With --move-volumes the data of all other claims moves too. Otherwise claims that
+have their only data here are listed, and on a terminal you are asked whether to
+move it, and to confirm.
 
 A stopped node can leave too, but it cannot tell the other members: run 'holon
 node evict' on one of them afterwards. Either way the volumes stay on disk, and
@@ -58,11 +61,11 @@ the machine can join any cluster.`,
 		},
 	}
 	cli.AddYesFlag(leave, &o.yes)
-	o.move.AddFlag(leave)
+	o.move.AddPartingFlag(leave)
 	where.AddFlags(leave)
 	return term.GroupCommand("node", "Remove a node from the cluster, or change its runtime", "",
 		"  holon node leave\n  holon node evict n3\n  holon node forget n3 --force\n  holon node runtime process",
-		leave, newEvictCommand(a), newForgetCommand(a), daemon.NewRejoinCommand(a.Version), daemon.NewRuntimeCommand())
+		leave, newEvictCommand(a), newForgetCommand(a), newMovedCommand(a), daemon.NewRejoinCommand(a.Version), daemon.NewRuntimeCommand())
 }
 
 // leave ends the membership of the node that the flags name, or else of this machine's.
@@ -94,12 +97,8 @@ func leave(ctx context.Context, a *client.App, where daemon.Where, o leaveOption
 }
 
 func askToLeave(ctx context.Context, a *client.App, c *client.Client, o leaveOptions) error {
-	volumes, err := o.move.Claims(ctx, a, c, "", !o.yes)
-	if err == nil {
-		err = volume.MoveAll(ctx, a, c, volumes, func(m holonv1.VolumeMove) { term.Fprintf(a.Out, "%s\n", volume.MovedText(m)) })
-	}
-	if err != nil {
-		return fmt.Errorf("the node is still a member: %w", err)
+	if err := o.move.Part(ctx, a, c, "", !o.yes); err != nil {
+		return err
 	}
 	if err := volume.AgreedToPart(ctx, a, c, "", o.yes); err != nil {
 		return err
@@ -155,6 +154,7 @@ func NewDownCommand(a *client.App) *cobra.Command {
 		Short:   "Drain and stop the local node",
 		Long: `Move the pods of the local node to other nodes, stop those that remain, and stop
 the daemon. The node stays a member of the cluster; 'holon up' starts it again.
+A replicated volume goes to a copy that is in step, if its pods can run there.
 
 To stop only the daemon and leave its pods running, press Ctrl-C on 'holon up'.
 'holon down' can still stop those pods afterwards.`,

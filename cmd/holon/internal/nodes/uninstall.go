@@ -13,6 +13,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/daemon"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/volume"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
@@ -21,6 +22,7 @@ import (
 func NewUninstallCommand(a *client.App) *cobra.Command {
 	var where daemon.Where
 	var yes, keepData bool
+	var move volume.MoveChoice
 	c := &cobra.Command{
 		Use:   "uninstall",
 		Short: "Remove the local node, its service and its data from this machine",
@@ -29,6 +31,8 @@ members and leaves the cluster. Then its service, network devices, routes,
 firewall rules and data directory are removed, including the volumes in it.
 
 The command first lists what it will delete, and asks. Scripts need --yes.
+A running node hands over its replicated volumes as for 'holon node leave', and
+nothing is removed if it cannot. --move-volumes saves the other volumes too.
 
 The program and its configuration file stay until you remove the package. Images
 in Podman and the directories of hostPath volumes are not touched.`,
@@ -50,8 +54,11 @@ in Podman and the directories of hostPath volumes are not touched.`,
 				term.Fprintf(a.Out, "nothing to uninstall: no node has used %s\n", n.Dir)
 				return nil
 			}
+			if move.Yes && (keepData || !n.Daemon.Alive()) {
+				return term.Usagef("--move-volumes needs a running node, and cannot be used with --keep-data")
+			}
 			if !keepData && n.HasData() {
-				if err := agreedToDelete(cmd.Context(), a, n, yes); err != nil {
+				if err := partWithData(cmd.Context(), a, n, &move, yes); err != nil {
 					return err
 				}
 			}
@@ -60,6 +67,7 @@ in Podman and the directories of hostPath volumes are not touched.`,
 	}
 	where.AddFlags(c)
 	cli.AddYesFlag(c, &yes)
+	move.AddPartingFlag(c)
 	c.Flags().BoolVar(&keepData, "keep-data", false, "keep the data directory, and with it the membership and the volumes")
 	return c
 }
@@ -73,8 +81,27 @@ func askOwnNode(ctx context.Context, a *client.App, n *daemon.LocalNode, path st
 	return c.Get(ctx, path, nil, answer)
 }
 
+// partWithData returns once the data that is to be kept is on other nodes, and the user has agreed to lose the rest.
+func partWithData(ctx context.Context, a *client.App, n *daemon.LocalNode, move *volume.MoveChoice, yes bool) (err error) {
+	c := a.SocketClient(n.Socket())
+	c.Timeout = ownNodeTimeout
+	var moving []holonv1.VolumeInfo
+	if n.Daemon.Alive() {
+		if moving, err = move.BeforeParting(ctx, a, c, "", !yes); err != nil {
+			return fmt.Errorf("nothing was changed: %w", err)
+		}
+	}
+	if err := agreedToDelete(ctx, a, n, moving, yes); err != nil {
+		return err
+	}
+	if err := volume.HandOver(ctx, a, c, moving); err != nil {
+		return fmt.Errorf("nothing was removed: %w", err)
+	}
+	return nil
+}
+
 // agreedToDelete lists the data that will be lost. Unlike elsewhere, a script has to agree too.
-func agreedToDelete(ctx context.Context, a *client.App, n *daemon.LocalNode, yes bool) error {
+func agreedToDelete(ctx context.Context, a *client.App, n *daemon.LocalNode, moving []holonv1.VolumeInfo, yes bool) error {
 	volumes, err := n.Volumes()
 	if err != nil {
 		return fmt.Errorf("cannot tell which volumes would be lost: %w", err)
@@ -98,7 +125,11 @@ func agreedToDelete(ctx context.Context, a *client.App, n *daemon.LocalNode, yes
 				what = "the volume of claim " + k.Namespace + "/" + k.Claim
 			}
 		}
-		lost = append(lost, fmt.Sprintf("%s (%s)", what, term.FormatBytes(v.Bytes)))
+		what += " (" + term.FormatBytes(v.Bytes) + ")"
+		if slices.ContainsFunc(moving, func(m holonv1.VolumeInfo) bool { return m.Volume == v.Name }) {
+			what += ", after its data has moved to another node"
+		}
+		lost = append(lost, what)
 	}
 	term.Fprintf(a.Err, "This stops the pods on this machine and deletes from %s:\n  %s\n", n.Dir, strings.Join(lost, "\n  "))
 	switch {

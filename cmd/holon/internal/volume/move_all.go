@@ -14,6 +14,8 @@ import (
 	"holon/node/core"
 )
 
+const moveFlag = "move-volumes"
+
 // MoveChoice is the flag --move-volumes. If it is not given, a user at a terminal is asked.
 type MoveChoice struct {
 	Yes bool // the flag is true
@@ -23,21 +25,33 @@ type MoveChoice struct {
 // AddFlag gives a verb the flag.
 func (m *MoveChoice) AddFlag(c *cobra.Command) {
 	m.cmd = c
-	c.Flags().BoolVar(&m.Yes, "move-volumes", false, "move the data of claims to other nodes too; without the flag, a terminal is asked")
+	c.Flags().BoolVar(&m.Yes, moveFlag, false, "move the data of claims to other nodes too; without the flag, a terminal is asked")
 }
 
 // Claims are those that are to move off a member; empty: off the node that is asked.
 func (m *MoveChoice) Claims(ctx context.Context, a *client.App, c *client.Client, member string, mayAsk bool) ([]holonv1.VolumeInfo, error) {
-	mayAsk = mayAsk && !m.cmd.Flags().Changed("move-volumes") && term.IsTerminal(a.In) && term.IsTerminal(a.Out)
-	if !m.Yes && !mayAsk {
+	if !m.Yes && !m.asks(a, mayAsk) {
 		return nil, nil
 	}
 	node, list, err := dataOn(ctx, c, member)
-	volumes := InState(&list, node, core.VolumeBound, core.VolumeAway)
-	if m.Yes {
-		return volumes, err
+	if err != nil && m.Yes { // otherwise the command goes on as it does for scripts
+		return nil, err
 	}
-	// Only what would work is offered. If the list has failed, the command goes on as it does for scripts.
+	return m.choose(ctx, a, c, node, InState(&list, node, core.VolumeBound, core.VolumeAway), mayAsk)
+}
+
+func (m *MoveChoice) asks(a *client.App, mayAsk bool) bool {
+	return mayAsk && !m.cmd.Flags().Changed(moveFlag) && term.IsTerminal(a.In) && term.IsTerminal(a.Out)
+}
+
+// choose selects those of a node's volumes that the user wants moved.
+func (m *MoveChoice) choose(ctx context.Context, a *client.App, c *client.Client, node string, volumes []holonv1.VolumeInfo, mayAsk bool) ([]holonv1.VolumeInfo, error) {
+	if m.Yes {
+		return volumes, nil
+	} else if !m.asks(a, mayAsk) {
+		return nil, nil
+	}
+	// Only what would work is offered.
 	volumes = slices.DeleteFunc(volumes, func(v holonv1.VolumeInfo) bool {
 		_, err := moveVolume(ctx, a, c, claimOf(v), holonv1.VolumeMoveRequest{DryRun: true})
 		return err != nil

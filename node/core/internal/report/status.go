@@ -74,7 +74,7 @@ func (rp *Reporter) describe() *state.NodeStatus {
 		Disks: rp.custody.Report(),
 	}
 	s.Troubles = rp.troubles()
-	s.Conditions = rp.since(slices.Concat(rp.run.Conditions(), rp.roster.Conditions(), networkConditions(h), []state.Condition{ready(h, runner.ShuttingDown)}))
+	s.Conditions = rp.since(slices.Concat(rp.run.Conditions(), rp.roster.Conditions(), rp.custody.Conditions(), networkConditions(h), []state.Condition{ready(h, runner.ShuttingDown)}))
 	if rp.cfg.ServiceRange != state.ServiceRange {
 		s.Range = rp.cfg.ServiceRange.String()
 	}

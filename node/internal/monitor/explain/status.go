@@ -36,7 +36,7 @@ func (x *Explainer) Status(context.Context) (holonv1.ClusterStatus, error) {
 		info.ShutOut = m.ShutOut
 		info.SinceTime, info.LastHeard = x.history.Member(m.Name)
 		if m.Status != nil {
-			info.Runtime, info.Server = m.Status.Runtime, m.Status.Server
+			info.Runtime, info.Server, info.Witness = m.Status.Runtime, m.Status.Server, m.Status.Witness
 			info.Advertised = advertisedServer(info.Server, x.cfg.Peers.Advertised(m.Peer))
 			if !m.Status.Witness { // or Compose would leave all pods without isolation
 				info.NoPolicies = m.Status.Enforcement.WhyNot()

@@ -130,7 +130,7 @@ func (in *Input) stalled(v *core.ReplicatedVolume) []view.Problem {
 		return nil
 	}
 	in.stalledBy[v.Claim] = p.ID
-	return []view.Problem{p}
+	return []view.Problem{in.blameMove(p, primary.Node)}
 }
 
 // bestImage is the image in reach whose promotion would lose the least; nil if there is none.

@@ -71,6 +71,7 @@ func voters(in *Input) []view.Problem {
 		if !needed {
 			p.Severity = view.Notice
 		}
+		p = in.blameMove(p, votersThat(all, func(v core.VoterView) bool { return v.Lost })...)
 	case !needed || !in.lasted(votersID, votersPatience):
 		return nil
 	case len(q.Voters) == 0:

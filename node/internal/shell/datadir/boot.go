@@ -32,6 +32,8 @@ type Start struct {
 	Fresh   bool           // the database is new
 	Epoch   uint64
 	Seed    uint64
+	// MovedFrom is core.Config.MovedFrom.
+	MovedFrom []crdt.ReplicaID
 }
 
 // doubtEpochs is how far the boot counter jumps when the database may be an old
@@ -49,14 +51,18 @@ func Boot(s Store, dir string, machine Machine) (Store, Start, error) {
 		return nil, Start{}, err
 	}
 	m, inode, err := readMark(dir)
-	var b Start
+	b, moved := Start{MovedFrom: on.movedFrom()}, false
 	if on.used() {
-		b.Doubt = on.doubt(&m, inode, machine, err)
+		b.Doubt = on.doubt(&m, err)
+	}
+	if on.used() && b.Doubt == "" {
+		b.Doubt = m.elsewhere(inode, machine)
+		moved = b.Doubt != ""
 	}
 	b.Fresh, b.Replica, b.Epoch = !on.used(), on.replica, max(on.epoch, m.Epoch)+1
 	batch := []crdt.KV{}
 	if b.Doubt != "" {
-		b.Former = on.replica
+		b.Former, b.MovedFrom = on.replica, nil
 		b.Epoch += doubtEpochs
 		batch = append(core.Disown(), crdt.KV{Key: diskDamage})
 	}
@@ -67,6 +73,9 @@ func Boot(s Store, dir string, machine Machine) (Store, Start, error) {
 		}
 		on.db = hex.EncodeToString(random[:])
 		batch = append(batch, crdt.KV{Key: diskReplica, Value: b.Replica[:]}, crdt.KV{Key: diskDB, Value: []byte(on.db)})
+	}
+	if moved {
+		batch = append(batch, b.noteMove(&on))
 	}
 	var random [8]byte
 	if err := randomly(random[:]); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"holon/crdt"
@@ -19,6 +20,7 @@ type onDisk struct {
 	counter uint64 // reserved by the core
 	seq     uint64
 	damage  string // a pair that was set aside, and nobody has drawn the consequences
+	moved   []byte // see diskMoved
 }
 
 // used says whether a node has had this database.
@@ -52,6 +54,8 @@ func (d *onDisk) read(key string, value []byte) error {
 		d.seq = binary.BigEndian.Uint64(value)
 	case key == diskDB:
 		d.db = string(value)
+	case key == diskMoved:
+		d.moved = slices.Clone(value)
 	case key == diskDamage:
 		d.damage = string(value)
 	default:
@@ -62,12 +66,9 @@ func (d *onDisk) read(key string, value []byte) error {
 	return nil
 }
 
-// doubt says why a used database may lack what it once had, or be one of two; an
-// empty string if nothing speaks for that. It cannot see a copy of the whole data
-// directory that keeps every inode number, on the same machine, such as a
-// snapshot of a disk that was put back: then the peers' contexts tell.
-func (d *onDisk) doubt(m *mark, inode uint64, machine Machine, err error) string {
-	switch other := m.Machine.differs(machine); {
+// doubt says why a used database does not fit its mark, and so may lack what it once had; an empty string if it fits.
+func (d *onDisk) doubt(m *mark, err error) string {
+	switch {
 	case d.damage != "":
 		return fmt.Sprintf("damaged entries were set aside, such as %.100q", d.damage)
 	case errors.Is(err, fs.ErrNotExist):
@@ -80,6 +81,15 @@ func (d *onDisk) doubt(m *mark, inode uint64, machine Machine, err error) string
 		return "it is older than its mark says: an old copy of '" + StateDir + "' was put back, or the disk lost synced writes"
 	case d.counter > m.Reserved:
 		return "its mark is older than itself: an old copy of the mark was put back"
+	}
+	return ""
+}
+
+// elsewhere says why a whole data directory may be old, or one of two; an empty string if nothing speaks for that. It cannot see
+// a copy that keeps every inode number, on the same machine, such as a snapshot of a disk that was put back: then the peers'
+// contexts tell.
+func (m *mark) elsewhere(inode uint64, machine Machine) string {
+	switch other := m.Machine.differs(machine); {
 	case len(other) > 0:
 		return fmt.Sprintf("it was last used on another machine (%s differs)", strings.Join(other, ", "))
 	case m.Inode != 0 && inode != 0 && m.Inode != inode:

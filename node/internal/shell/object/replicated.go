@@ -14,7 +14,7 @@ func Replicated(v *core.ReplicatedVolume) view.Replicated {
 	_, namespace, claim := v.Claim.Split()
 	r := view.Replicated{
 		Namespace: namespace, Claim: claim, Volume: v.Name, Size: v.Size, Health: string(v.Health), Why: v.Why,
-		Wanted: v.Policy.Copies, Mode: valid.ModeSync, Failover: string(v.Policy.Failover),
+		Wanted: v.Policy.Copies, MinCopies: v.Policy.MinCopies, Mode: valid.ModeSync, Failover: string(v.Policy.Failover),
 	}
 	if v.Policy.Async {
 		r.Mode = valid.ModeAsync

@@ -272,12 +272,12 @@ func (v *Votes) Recover(dryRun bool) ([]string, error) {
 	return list, nil
 }
 
-// Resign has this node's vote given to another member. It reports whether that is done, or cannot be.
-func (v *Votes) Resign() (done bool) {
-	if !v.resigns {
-		v.resigns, v.due = true, true
+// Resign has this node's vote given to another member, or with false no longer. It reports whether that is done, or cannot be.
+func (v *Votes) Resign(on bool) (done bool) {
+	if v.resigns != on {
+		v.resigns, v.due = on, true
 		v.env.Journal.Note(step.ReportChanged)
 	}
 	votes := slices.ContainsFunc(v.view.Voters, func(one Voter) bool { return one.Name == v.env.Node && !one.Lost })
-	return !votes || !v.view.InReach || len(v.able()) == 0
+	return !on || !votes || !v.view.InReach || len(v.able()) == 0
 }

@@ -40,5 +40,12 @@ func (v View) Lacks() string {
 	case v.InReach:
 		return fmt.Sprintf("a majority of the voters (%s), and too few have answered in time", names(v.Voters))
 	}
-	return fmt.Sprintf("a majority of the voters (%s), and this node cannot reach %s", names(v.Voters), names(slices.Compact(missing)))
+	var words []string
+	if away := slices.DeleteFunc(slices.Clone(missing), func(one Voter) bool { return one.Lost }); len(away) > 0 {
+		words = append(words, "this node cannot reach "+names(slices.Compact(away)))
+	}
+	if lost := slices.DeleteFunc(missing, func(one Voter) bool { return !one.Lost }); len(lost) > 0 {
+		words = append(words, "the vote of "+names(slices.Compact(lost))+" is lost with a database or a membership; see 'holon status'")
+	}
+	return fmt.Sprintf("a majority of the voters (%s), and %s", names(v.Voters), strings.Join(words, ", and "))
 }

@@ -24,6 +24,8 @@ type Config struct {
 	Replica crdt.ReplicaID
 	Seed    uint64
 	Votes   bool
+
+	MovedFrom []crdt.ReplicaID
 }
 
 // diskPrefix begins the keys of what the machine stores.
@@ -94,7 +96,7 @@ func (v *Votes) Receive(from p2p.PeerID, data []byte) error {
 // checkDisk gives up the vote of a database that has turned out to be rolled back.
 func (v *Votes) checkDisk() {
 	if id := v.env.Records.ID(); id != v.cfg.Replica {
-		v.cfg.Replica, v.due = id, true
+		v.cfg.Replica, v.cfg.MovedFrom, v.due = id, nil, true
 		v.machine.SetDisk(id.String())
 	}
 }

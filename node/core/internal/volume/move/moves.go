@@ -152,6 +152,8 @@ func (rl *Relocator) obstacle(m *move) string {
 		return rl.env.Node + " is no longer a member"
 	case !rl.roster.Belongs(m.To):
 		return m.To + " is no longer a member"
+	case rl.ceded != nil && rl.custody.GoesDown(m.To):
+		return m.To + " is going down too"
 	case m.Phase != Copying && !rl.roster.Live(m.To): // pods must not wait for it
 		return m.To + " is unreachable"
 	}

@@ -12,6 +12,7 @@
 package move
 
 import (
+	"holon/crdt/state"
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/roster"
@@ -37,6 +38,7 @@ type Relocator struct {
 	moves []*move // under way or recently ended, the oldest first
 	count uint64  // of moves since boot
 	out   []Order
+	ceded map[state.Key]bool // the claims that StepDown has tried to hand over; nil: this node does not step down
 
 	tidyDue  bool
 	tidyAt   step.Instant            // when to look although nothing has changed; 0: never
@@ -112,6 +114,7 @@ func (rl *Relocator) Step() {
 	for _, s := range rl.custody.TakeStrays() {
 		_, _ = rl.Begin(s.Claim, s.To, false) // it is tried again, and the pod says that its volumes are on different nodes
 	}
+	rl.cede()
 	for _, m := range rl.moves {
 		rl.advance(m)
 	}
