@@ -20,7 +20,8 @@ func (rn *Runner) Audit(say step.Say) {
 			say("run %s is admitted: %v, and outside: %v", id, r.admitted, rn.admission.outside[id])
 		case r.pauses() && !rn.agenda.pausing[id]:
 			say("run %s pauses and nobody looks when it is over", id)
-		case !waits && (!r.wanted || r.admitted && !here && !rn.stopper.halting()): // a machine that shuts down starts nothing
+		case rn.stopper.halting(): // nothing starts, and what has ended stays
+		case !waits && (!r.wanted || r.admitted && !here):
 			say("run %s is wanted: %v, here: %v, and nobody looks at it", id, r.wanted, here)
 		}
 	}

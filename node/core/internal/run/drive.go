@@ -38,6 +38,9 @@ func (rn *Runner) drive(r *record) {
 		rn.env.Journal.Note(step.ReportChanged)
 	case here && rn.gate.awaitsHeir(r):
 		r.retryAt = rn.env.Now + arrivalPause
+	case here && rn.stopper.shelves(r):
+		rn.env.Journal.Note(step.ReportChanged)
+		rn.stopper.halt(r)
 	case !r.wanted || r.evicted:
 		rn.env.Journal.Note(step.ReportChanged)
 		rn.env.Info(r.about(), "Killing", "stopping slot %d of %s on %s", r.slot.ID.Index, r.workload.Key, rn.env.Node)

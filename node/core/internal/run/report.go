@@ -51,7 +51,11 @@ func (rn *Runner) Conditions() []state.Condition { return rn.evictor.pressure.Co
 // Report is what this node says of its runs, sorted by run.
 func (rn *Runner) Report() (runs []state.RunStatus) {
 	for _, id := range step.SortedKeys(rn.table.runs) {
-		if r := rn.table.runs[id]; r.workload != nil && r.slot.Namespace != "" { // or it is an orphan on its way out
+		r := rn.table.runs[id]
+		if rn.stopper.shelves(r) && !r.kept && !r.busy && rn.table.pod(r).LastRunning() < 0 { // its successor need not wait for it
+			continue
+		}
+		if r.workload != nil && r.slot.Namespace != "" { // or it is an orphan on its way out
 			runs = append(runs, rn.reporter.status(r, rn.stopper.halting()))
 		}
 	}

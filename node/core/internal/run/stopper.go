@@ -121,6 +121,10 @@ func (so *stopper) killCondemned(r *record) bool {
 	return true
 }
 
+// shelves reports whether the pod of a run that is no longer wanted is only halted, and removed after the boot. During a shutdown a
+// removal can hang: Podman waits for systemd to stop the pod's slice, which waits for holon if an exec has left a monitor in it.
+func (so *stopper) shelves(r *record) bool { return so.halting() && !r.wanted && !r.stopped }
+
 // halt ends the containers of a pod, with their hooks and its grace period, and keeps the pod. A Job's pod is
 // removed instead: it would count as failed, or as done if its program answers SIGTERM with code 0. So is a pod
 // with a lease, which is then given back.

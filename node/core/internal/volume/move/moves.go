@@ -160,9 +160,15 @@ func (rl *Relocator) obstacle(m *move) string {
 	return ""
 }
 
-// stopped reports whether no pod here has the volumes of a move.
+// stopped reports whether no pod here has the volumes of a move. A machine that shuts down keeps the pods that have ended, which
+// does not stop a replicated volume from being unmounted.
 func (rl *Relocator) stopped(m *move) bool {
-	return !slices.ContainsFunc(m.claims, func(c *state.Claim) bool { return rl.run.InUse(c.Volume) })
+	return !slices.ContainsFunc(m.claims, func(c *state.Claim) bool {
+		if rl.ceded != nil && c.Replicated() {
+			return !slices.ContainsFunc(rl.custody.Unwritten(), func(other *state.Claim) bool { return other.Key == c.Key })
+		}
+		return rl.run.InUse(c.Volume)
+	})
 }
 
 // mirrored reports whether the replicated volumes of a move are ready for its next phase.
