@@ -191,7 +191,9 @@ func (k *Keeper) look(v *volume) {
 		k.lead(v, claim)
 	default:
 		v.lead = lead{}
-		k.follow(v, claim)
+		if k.follow(v, claim); k.leftBehind(v, claim) {
+			v.waits = k.movedWords()
+		}
 	}
 }
 

@@ -33,6 +33,7 @@ type lead struct {
 	heldSince step.Instant
 	beaten    step.Instant
 	away      map[string]step.Instant // since when each copy is
+	going     map[string]step.Instant // since when each copy says that it goes down
 	searched  step.Instant            // for further copies, in vain
 	told      map[string]bool         // the copies whose differences have been reported
 
@@ -184,8 +185,8 @@ func (k *Keeper) pin(v *volume, claim state.Key, copies []string, policy valid.R
 		return
 	}
 	current := map[string]string{}
-	if len(k.votes.View().Voters) >= votersLeast && !policy.Async && !l.releasing {
-		for _, node := range copies {
+	if !policy.Async && !l.releasing {
+		for _, node := range k.pinnable(v, copies) {
 			if c := v.copyOn(node); c.Current {
 				current[node] = c.Seat
 			} else if c.Phase >= disk.Connecting && l.agreed[node] != "" { // its engine restarts, say

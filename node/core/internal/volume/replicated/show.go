@@ -38,7 +38,7 @@ func (k *Keeper) describe() state.Disks {
 		}
 		image := state.Image{
 			Volume: name, Term: s.Term, Usable: s.Usable(), Failed: s.Failed != "" || s.ID == "" && s.Problem != "", Problem: short(cmp.Or(s.Failed, s.Problem, v.cramped)),
-			Position: s.Position, Refused: v.watch.refused || k.hasWaived(v), Primary: v.primary || v.watch.forced || v.note.Attempt != 0, Mounted: s.Mount == disk.Mounted, Waits: short(v.waits),
+			Position: s.Position, Refused: v.watch.refused || k.hasWaived(v), Primary: v.primary || v.watch.forced || v.note.Attempt != 0, Mounted: k.stillMounted(s), Waits: short(v.waits),
 		}
 		image.AsksWaivers, image.Waived = v.asksWaivers, v.waived
 		image.Flaw = state.Flaw{Kind: s.Flaw.Kind, Why: short(s.Flaw.Why)}
