@@ -12,6 +12,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/core"
 	"holon/node/internal/backup/vault"
+	"holon/testnet/testenv"
 )
 
 // A shell carries out the orders of one job after another for a site, and keeps the records that the core would.
@@ -24,6 +25,7 @@ type shell struct {
 }
 
 func newShell(t *testing.T) *shell {
+	testenv.Need(t, testenv.FullSpeed) // each job derives a key
 	s := &shell{site: newSite(t), volume: t.TempDir()}
 	s.saver = NewSaver(SaverConfig{
 		Node: "n1", Cluster: "ours", DataDir: t.TempDir(), DiskFree: func(string) (uint64, error) { return 1 << 30, nil },
