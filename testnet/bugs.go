@@ -72,6 +72,9 @@ const (
 	NoCarryWait   Bug = "no-carry-wait"
 	NoWriteBack   Bug = "no-write-back"
 
+	StayStranded Bug = "stay-stranded" // a replicated volume does not move to where its pod can run: ties.judge
+	LoseReasons  Bug = "lose-reasons"  // the list of problems does not get the scheduler's reasons: greenIsTrue
+
 	TakeUnseen Bug = "take-unseen" // a deleted definition takes along objects that its deleter never had: operators.audit
 	// These leave out a rule of replicated volumes, and are caught by the chronicle.
 	NoCopyWait   Bug = "no-copy-wait" // P1
@@ -99,7 +102,7 @@ func (b Bug) ablates() core.Rule {
 		AnyDisk: core.Rule(quorum.DiskRule), LateKill: core.Rule(quorum.MarginRule), NoCalm: core.Rule(quorum.CalmRule), StrictEpochs: core.Rule(quorum.LearnRule),
 		AnyEpoch: core.Rule(quorum.EpochRule), NoCarryWait: core.Rule(quorum.CarryRule), NoWriteBack: core.Rule(quorum.WriteBackRule),
 		DropFirst: core.DropRule, ListFirst: core.PinRule, AnyCopy: core.CurrentRule, AnyTerm: core.TermRule, KeepName: core.ForkRule, HastyDiscard: core.SpareRule,
-		BreakWaiver: core.WaiverRule, HastyWaiver: core.AttemptRule,
+		BreakWaiver: core.WaiverRule, HastyWaiver: core.AttemptRule, StayStranded: core.HostRule,
 		ForgetWaits:  core.WaitRule,
 		KeepGrant:    core.GrantRule,
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
@@ -125,6 +128,7 @@ func (b Bug) Rule() string {
 		AnyEpoch: "two holders", NoCarryWait: "runs twice", NoWriteBack: "two holders",
 		NoCopyWait: "(D1)", DropFirst: "(D1)", ListFirst: "(D1)", AnyCopy: "(D1)", NoSeal: "(D5)", AnyTerm: "(D2)", NoCopySync: "(D1)",
 		NoMark: "(D3)", MissWrites: "(D1)", KeepName: "(D1)", HastyDiscard: "(D5)", BreakWaiver: "(D1)", HastyWaiver: "(D1)",
+		StayStranded: "get its data there", LoseReasons: "lists no problem",
 		DeafSync:     "differs between",
 		EvictEagerly: "MiB left", EvictAll: "after another pod", TakeBack: "that it has evicted",
 		TwoBearers: "was replaced", DropUnseen: "does not know what some",

@@ -67,6 +67,7 @@ type cast struct {
 	restores   *restores
 	archive    *archive
 	replicated *replicated
+	ties       *ties
 	engines    *engines // nil without Config.Disks
 }
 
@@ -112,6 +113,7 @@ func newCast(w *World, as func(name string) part) cast {
 		restores:   newRestores(as("restores")),
 		archive:    newArchive(as("archive")),
 		replicated: &replicated{part: as("replicated")},
+		ties:       &ties{as("ties")},
 	}
 	if w.cfg.LAN {
 		c.lan = newLAN(as("lan"))

@@ -27,6 +27,8 @@ type Counts struct {
 	Terms, Flushes, CatchUps, Failovers, HandedOver, VolumesForked, EngineKills int // of replicated volumes
 	ReplicatedBackups, ReplicatedRestores                                       int // where they meet other features
 	ReplicatedUndeleted, ReplicatedConnections                                  int
+	Hindered, Islands                                                           int // databases that had to run although some node was closed to them; sites without an uplink
+	Outages                                                                     int // applications that were found down, and had to be listed
 	VolumesMoved                                                                int
 	Undeleted, WaitsEnded, WaitsCut                                             int // where deleted volumes wait
 	VolumesRestored                                                             int

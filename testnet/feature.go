@@ -38,7 +38,7 @@ var always = []*feature{&basicsFeature, &votesFeature}
 // features are those from which a history draws. They take their turns in this order, which matters where time passes: CronJobs
 // wait last, for a moment between two minutes, and who lets time pass while judging comes after those who only look.
 var features = []*feature{
-	&replicatedFeature, &volumesFeature, &writtenFeature, &relocationsFeature, &trashFeature, &restoresFeature, &backupsFeature, &returnsFeature,
+	&tiesFeature, &replicatedFeature, &volumesFeature, &writtenFeature, &relocationsFeature, &trashFeature, &restoresFeature, &backupsFeature, &returnsFeature,
 	&replicaSetsFeature, &policiesFeature, &standbysFeature, &setsFeature, &jobsFeature, &probesFeature, &initsFeature, &pressureFeature,
 	&scalesFeature, &handoversFeature, &snapshotsFeature, &customFeature, &movesFeature, &servicesFeature, &balancersFeature,
 	&lanFeature, &livesFeature, &agreementFeature, &cronsFeature,
@@ -67,7 +67,8 @@ var allFeatures = slices.Concat(always, features, weathers, []*feature{large})
 // keepers are the features that a replicated volume is to meet often, since they handle its data or lead to it.
 var keepers = []*feature{&backupsFeature, &restoresFeature, &trashFeature, &servicesFeature}
 
-// drawFeatures names up to four features, and for every other seed a weather. One history in five has a replicated volume.
+// drawFeatures names up to four features, and for every other seed a weather. One history in five has a replicated volume, and
+// half of those have ties.
 func drawFeatures(seed uint64) (names []string) {
 	rng := randomStream(seed, "features")
 	draw := func(among []*feature, count int) {
@@ -80,6 +81,7 @@ func drawFeatures(seed uint64) (names []string) {
 	}
 	if rng.IntN(5) == 0 {
 		names = append(names, replicatedFeature.name)
+		draw([]*feature{&tiesFeature}, rng.IntN(2))
 		draw(keepers, 1+rng.IntN(2))
 		draw(features, rng.IntN(2))
 	} else {

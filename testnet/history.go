@@ -124,6 +124,7 @@ func (h *history) settle(w *World, all roles) {
 	w.calm()
 	all.each(func(r role) func() { return r.tend })
 	w.Run(h.calm)
+	w.verdict.greenIsTrue()
 	all.each(func(r role) func() { return r.await })
 }
 

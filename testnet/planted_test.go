@@ -57,6 +57,8 @@ var plantedIn = map[Bug]string{
 	NoMark:        "replicated",
 	MissWrites:    "replicated",
 	KeepName:      "replicated",
+	StayStranded:  "ties",
+	LoseReasons:   "ties",
 	KeepSubnet:    "services",
 	ReuseIPs:      "services,partitions",
 	DeafPath:      "services",

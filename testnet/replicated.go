@@ -34,6 +34,7 @@ var replicatedFeature = feature{
 type replicated struct {
 	part
 	claims int                       // one or two
+	key    state.Key                 // of the database
 	tie    func(spec map[string]any) // keeps the database off some nodes; nil: nothing does
 }
 
@@ -43,13 +44,19 @@ func (rp *replicated) setUp() {
 	for i := range rp.claims {
 		rp.putClaim(first, simClaim(i), "16Mi", policy)
 	}
-	key := []state.Key{database, state.MakeKey(state.Deployments, "default", "db")}[rp.rng.IntN(2)]
-	rp.putDatabase(first, key, rp.claims)
+	rp.key = []state.Key{database, state.MakeKey(state.Deployments, "default", "db")}[rp.rng.IntN(2)]
+	rp.putDatabase(first, rp.key, rp.claims)
 	// A crash in the first moment would take back what nobody has acknowledged yet.
 	rp.w.Run(max(time.Duration(rp.rng.Int64N(int64(3*time.Second))), 100*time.Millisecond))
-	for limit := rp.w.now + time.Second; first.seen[key] == nil && rp.w.now < limit; {
+	for limit := rp.w.now + time.Second; first.seen[rp.key] == nil && rp.w.now < limit; {
 		rp.w.Run(rp.w.cfg.SyncMax)
 	}
+}
+
+// database is that workload as a node knows it; nil if it does not.
+func (rp *replicated) database(n *Node) *state.Workload {
+	wl, _ := n.workload(rp.key)
+	return wl
 }
 
 func (rp *replicated) calm() {

@@ -49,6 +49,7 @@ type Node struct {
 	seen      map[state.Key]*crdt.Record   // what readers here may see
 	newest    map[state.Key]*crdt.Record   // what the core holds, durable or not
 	shown     map[state.Key]map[string]any // derived objects, as readers here see them
+	podRefs   map[state.Key]*core.PodRef   // of those that are pods
 	workloads map[state.Key]decoded        // of newest
 	why       map[state.Key]core.Explanation
 	sent      []byte // the frame that was sent last
@@ -155,7 +156,7 @@ func (n *Node) start() {
 	n.up, n.paused, n.rejoining, n.backlog, n.unread = true, false, false, nil, nil
 	n.askers, n.stops = map[uint64]func(core.Ack){}, map[runtime.RunID]core.Order{}
 	n.seen, n.newest, n.wakeAt = map[state.Key]*crdt.Record{}, map[state.Key]*crdt.Record{}, 0
-	n.workloads = map[state.Key]decoded{}
+	n.workloads, n.podRefs = map[state.Key]decoded{}, map[state.Key]*core.PodRef{}
 	n.strain.boot()
 	n.place.anew = map[runtime.RunID]time.Duration{}
 	n.shown, n.why, n.drains, n.leaving = map[state.Key]map[string]any{}, map[state.Key]core.Explanation{}, false, false
@@ -359,7 +360,7 @@ func (n *Node) release(ready *core.Ready) {
 		if d.Value == nil {
 			delete(n.shown, d.Key)
 		} else {
-			n.shown[d.Key] = d.Value
+			n.shown[d.Key], n.podRefs[d.Key] = d.Value, d.Pod
 		}
 	}
 	if n.w.cfg.Services {
@@ -367,7 +368,9 @@ func (n *Node) release(ready *core.Ready) {
 	}
 	n.w.lan.advise(n, ready.Services)
 	for _, e := range ready.Explained {
-		n.why[e.Key] = e
+		if n.w.cfg.Bug != LoseReasons {
+			n.why[e.Key] = e
+		}
 	}
 	n.answer(ready.Acks)
 	for _, o := range ready.Run {

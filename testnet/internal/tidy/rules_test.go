@@ -9,7 +9,7 @@ import "regexp"
 var orders = map[string][]string{
 	".": {"internal", "crdt", "p2p", "runtime", "scheduler", "node", "cmd", "examples", "testnet"},
 	"node": {
-		"acme ingress names network internal/lib", "disk", "image", "api internal/kube", "web", "core", "internal", ".",
+		"acme ingress names network internal/lib", "disk", "image", "api internal/kube", "web", "core", "internal", "problemstest", ".",
 	},
 	"node/internal": {
 		"lib", "kube", "shell", "security", "volume", "snapshot", "backup", "images", "traffic", "gitops", "pods", "monitor",
