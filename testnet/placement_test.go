@@ -106,6 +106,13 @@ func TestACopyLeavesANodeWhereThePodCannotRun(t *testing.T) {
 	}
 }
 
+func TestCopiesStayWhileAVolumeHasNoPod(t *testing.T) {
+	v := newShop(t, 3, nil, 2, 3)
+	before := holders(v.volume(v.node(1)))
+	v.node(1).remove(database)
+	v.always(time.Minute, "no copy goes to the other zone", func() bool { return slices.Equal(holders(v.volume(v.node(1))), before) })
+}
+
 func TestACopyTakesOverOnlyToMoveTheVolumeOn(t *testing.T) {
 	v := newShop(t, 3, nil, 1, 2, 3)
 	primary, spare, other := v.cast()

@@ -41,6 +41,9 @@ func (k *Keeper) betterPrimary(g *group) wish {
 
 // betterCopy finds a node that is better than one of those with a copy.
 func (k *Keeper) betterCopy(claim *state.Claim, g *group, copies []string) wish {
+	if len(g.users) == 0 { // nobody says now what its pods need, and the next run of a CronJob would send the copy back
+		return wish{}
+	}
 	for _, worst := range slices.Backward(copies) {
 		others := without(copies, worst)
 		node, its := k.bestNode(claim, g, copies, others)
