@@ -15,7 +15,7 @@ import (
 
 // The places of a fake node: one whose URL has "gone" cannot be reached, and one with "used" has backups whose
 // password is "right". An SFTP server has another key once the ConfigMap new-key exists. A claim named "broken" fails.
-// A place with "full" or "versions" in its URL says so.
+// A place with "lost", "full" or "versions" in its URL says so.
 
 func (f *fakeNode) LocateBackups(_ context.Context, url string) (holonv1.BackupPlace, error) {
 	words := strings.FieldsFunc(url, func(r rune) bool { return strings.ContainsRune(":/@", r) })
@@ -42,7 +42,7 @@ func (f *fakeNode) ProbeBackups(_ context.Context, access holonv1.BackupAccess) 
 	used := strings.Contains(access.URL, "used")
 	return holonv1.BackupProbe{
 		Used: used, WrongPassword: used && string(access.Secret[state.BackupPassword]) != "right",
-		Full: strings.Contains(access.URL, "full"), Versioned: strings.Contains(access.URL, "versions"),
+		Lost: strings.Contains(access.URL, "lost"), Full: strings.Contains(access.URL, "full"), Versioned: strings.Contains(access.URL, "versions"),
 	}, nil
 }
 

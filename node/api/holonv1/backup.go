@@ -22,6 +22,8 @@ type BackupProbe struct {
 	// Used says that this cluster has backups there, and WrongPassword that the password does not open them.
 	Used          bool `json:"used,omitempty"`
 	WrongPassword bool `json:"wrongPassword,omitempty"`
+	// Lost says that a BackupTarget has made backups there, and that they are gone.
+	Lost bool `json:"lost,omitempty"`
 	// Others counts the other clusters that have backups there.
 	Others int `json:"others,omitempty"`
 	// Full says that the place has no room, and Versioned that it keeps what is removed from it for ever.

@@ -18,6 +18,7 @@ import (
 	"holon/node/internal/backup/restic"
 	"holon/node/internal/backup/target"
 	"holon/node/internal/backup/vault"
+	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
 )
 
@@ -126,7 +127,12 @@ func (c *Checker) ProbeBackups(ctx context.Context, access holonv1.BackupAccess)
 		return found, err
 	}
 	found.Versioned = target.Hoards(ctx, v.Target)
-	return found, nil
+	targets, err := object.Typed[state.BackupTarget](c.cfg.Cache.Now().List(state.BackupTargets, ""))
+	found.Lost = !found.Used && slices.ContainsFunc(targets, func(t *state.BackupTarget) bool {
+		last := t.Status.Objects.LastGood
+		return t.Spec.URL == access.URL && last != nil && last.Cluster == c.cfg.Cluster
+	})
+	return found, err
 }
 
 // tryFile does with one file what backups do with theirs.

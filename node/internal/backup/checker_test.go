@@ -89,6 +89,14 @@ func TestProbe(t *testing.T) {
 	s.backUp(vault.Place{Cluster: "ours"})
 	want("wrong", holonv1.BackupProbe{Used: true, WrongPassword: true, Others: 1})
 	want("right", holonv1.BackupProbe{Used: true, Others: 1})
+
+	target := state.BackupTarget{Spec: state.BackupTargetSpec{URL: s.access("").URL}}
+	target.Status.Objects.LastGood = &state.Backup{Cluster: "ours"}
+	value, err := state.Unstructured(&target)
+	s.must(err)
+	s.must(s.cfg.Cache.Apply([]cache.Object{{Key: cache.Key{Resource: state.BackupTargets, Name: "nas"}, Source: cache.Decoded(value)}}, nil))
+	s.must(os.RemoveAll(s.dir + "/ours"))
+	want("right", holonv1.BackupProbe{Lost: true, Others: 1})
 }
 
 func TestCheckFindsWhatIsLost(t *testing.T) {

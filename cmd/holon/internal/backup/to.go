@@ -219,6 +219,9 @@ func (s *setup) probe(ctx context.Context, c *client.Client, access holonv1.Back
 	}
 	given := len(stored) > 0 && !bytes.Equal(stored, access.Secret[state.BackupPassword])
 	switch {
+	case found.Lost && !s.anew:
+		return found, fmt.Errorf("%s no longer has the backups that were made there. If its disk is not mounted, mount it. "+
+			"If they are gone for good, add --anew", access.URL)
 	case found.WrongPassword && made:
 		return found, fmt.Errorf("this cluster has backups at %s already; give their password with --password-file", access.URL)
 	case given && (found.WrongPassword || !found.Used):

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path"
 	"slices"
 
 	"holon/node/internal/backup/target"
@@ -113,14 +114,14 @@ func (p *pruner) remove(ctx context.Context, name string) error {
 
 func (p *pruner) removeTemporary(ctx context.Context) error {
 	names := p.reader.index.temporary
-	for _, dir := range []string{indexDir, snapshotsDir} {
+	for _, dir := range []string{"", indexDir, snapshotsDir, keptDir, damagedDir} {
 		entries, err := p.lock.repo.target.List(ctx, dir)
 		if err != nil {
 			return err
 		}
 		for _, e := range entries {
 			if e.Temporary() {
-				names = append(names, dir+"/"+e.Name)
+				names = append(names, path.Join(dir, e.Name))
 			}
 		}
 	}
