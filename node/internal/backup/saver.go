@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/node/core"
 	"holon/node/internal/backup/target"
 	"holon/node/internal/backup/vault"
@@ -126,7 +127,7 @@ func (s *Saver) perform(node context.Context, q queued, open *session) (a core.B
 	case core.HooksAfter:
 		err = runHooks(node, s.cfg.Runtime, o.Hooks, "after", false)
 	case core.CaptureBackup:
-		if len(o.Freeze) == 0 {
+		if open.backup.Still = o.Mode != string(valid.BackupLive); len(o.Freeze) == 0 {
 			err = open.captureAtRest(q.ctx)
 		} else {
 			a.Frozen, err = whileFrozen(q.ctx, s.cfg.Runtime, o.Freeze, o.Limit, open.capture)
