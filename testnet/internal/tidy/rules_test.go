@@ -65,7 +65,7 @@ var pure = []string{
 	"scheduler",
 	"node/core/...", "node/api/fields", "node/api/rbac", "node/disk", "node/disk/mirror",
 	"node/names", "node/network/float", "node/network/policy",
-	"node/internal/lib/localnames", "node/internal/lib/quota",
+	"node/internal/lib/localnames", "node/internal/lib/quota", "node/internal/lib/reserve",
 	"node/internal/gitops/plan", "node/internal/images/unused", "node/internal/monitor/alerts",
 	"cmd/holon/compose/convert",
 }

@@ -172,7 +172,7 @@ func ofImage(v *core.ReplicatedVolume, node string, image *state.Image) []view.P
 		p.Command = "holon volume rm " + node + "/" + image.Volume
 	case image.Volume == v.Name && image.Mounted && image.Problem != "":
 		p = ofVolume(v, "size", view.Warning, "VolumeResizePending", "has not grown to its new size")
-		p.Cause, p.Next = sentence(quote(image.Problem)), "It works at its former size meanwhile. Mend that on "+node+", or move the volume."
+		p.Cause, p.Next = sentence(quote(image.Problem)), "It works at its former size meanwhile. Make room or move the volume, or lower the claim's request to its status.capacity."
 	default:
 		return nil
 	}
