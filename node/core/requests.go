@@ -119,6 +119,7 @@ type (
 	RestoreVolume struct {
 		Claim  state.Key
 		Backup string
+		Class  string // local or replicated, if the claim is to get that kind of volume
 	}
 	// ListVolumes lists what this node keeps beyond pods, RemoveVolume removes some of it
 	// that is unused.
@@ -325,7 +326,7 @@ func (c *Core) answerVolumes(op Op, ack *Ack) {
 	case AbandonVolume:
 		ack.Key, ack.Err = op.Claim, c.storage.Abandon(op.Claim, c.plan.UnheardUser(op.Claim), op.Force)
 	case RestoreVolume:
-		ack.Key, ack.Err = op.Claim, c.storage.Restore(op.Claim, op.Backup, c.plan.Borrower)
+		ack.Key, ack.Err = op.Claim, c.storage.Restore(op.Claim, op.Backup, op.Class, c.plan.Borrower)
 	case ListVolumes:
 		ack.Volumes = append(c.trash.Describe(c.storage.List(c.run.InUse)), c.relocate.List()...)
 	case RemoveVolume:

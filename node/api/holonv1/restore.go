@@ -3,6 +3,8 @@ package holonv1
 import (
 	"net/url"
 	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
 )
 
 // BackupChoice narrows down which backup is restored. Of those that are left it is the newest.
@@ -29,6 +31,20 @@ type RestorePoint struct {
 	Bytes int64     `json:"bytes,omitempty"`
 	// Claim is a manifest that creates the claim again, filled from this backup. Only FindBackup sets it.
 	Claim map[string]any `json:"claim,omitempty"`
+}
+
+// RestoreVolumePath goes on with /NAMESPACE/CLAIM, and takes a POST of a VolumeRestore.
+const RestoreVolumePath = Path + "/restores/volumes"
+
+// VolumeRestore asks for a claim to be restored in place. It is refused if the backup does not fit.
+type VolumeRestore struct {
+	Ref string `json:"ref"` // of a RestorePoint
+	// Class is local or replicated; empty: that of the claim. It takes the right to convert the claim.
+	Class string `json:"class,omitempty"`
+	// Size is the request to check the room for; nil: that of the claim. It is not stored: the client patches the claim afterwards,
+	// when that has no volume and so takes any size.
+	Size   *resource.Quantity `json:"size,omitempty"`
+	DryRun bool               `json:"dryRun,omitempty"` // only check
 }
 
 // RecoveryRequest asks how a namespace, or without one a whole cluster, is brought back.

@@ -50,10 +50,10 @@ func Build(n *feature.Node, needs Needs) *Parts {
 	p.Checker = NewChecker(CheckerConfig{Node: n.Name, Cluster: n.Cluster, Cache: n.Cache, Vaults: p.Vaults, Peers: n.Peers, Progress: p.Saver.Progress, Found: found})
 	restoring := restore.Config{
 		Node: n.Name, Cluster: n.Cluster, Log: n.Log, Store: needs.Volumes, Cache: n.Cache, Vaults: p.Vaults, OpenSecret: needs.Keys.Open,
-		Ask: n.Ask, Offer: n.Offer,
+		Ask: n.Ask, Offer: n.Offer, Peers: n.Peers,
 	}
 	p.Restorer, p.Filler = restore.New(restoring), restore.NewFiller(restoring)
-	p.Routes = slices.Concat(released.Backups(p.Checker), released.Restores(p.Restorer))
+	p.Routes = slices.Concat(released.Backups(p.Checker), released.Restores(p.Restorer), p.Restorer.Routes())
 	p.Loops = []feature.Loop{p.Saver.Run, p.Filler.Run}
 	return p
 }

@@ -9,10 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/offsite"
 	"holon/cmd/holon/term"
+	"holon/crdt/state/valid"
 	"holon/node/api/holonv1"
 )
 
@@ -30,8 +32,9 @@ type recoverOptions struct {
 	replace    bool
 	allowEmpty bool
 
-	from, as string
-	path, to string
+	from, as    string
+	path, to    string
+	class, size string
 }
 
 // app has the methods that the steps of a restore share.
@@ -54,6 +57,7 @@ data is there, and no restore deletes anything.
                restored data. The old volume is kept: see 'holon volume ls'.
                A deleted claim is created again. With --as, the claim stays as
                it is, and with --path, files are copied to this machine.
+               No pod stops unless the backup fits its volume and its node.
 
 For a cluster or a namespace, what exists already stays as it is, unless you
 use --replace. So you can repeat the command after an interruption.
@@ -63,6 +67,7 @@ use --replace. So you can repeat the command after an interruption.
   holon restore ns/blog
   holon restore pvc/db --at 2026-03-01
   holon restore pvc/db --backup 3f9a1c2e --as db-copy
+  holon restore pvc/db --class replicated --size 20Gi
   holon restore pvc/uploads --path 2026/02/photo.jpg --to .`,
 		Args: term.Args(1, 2, "a URL, ns/NAME or pvc/NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -92,6 +97,8 @@ use --replace. So you can repeat the command after an interruption.
 	f.StringVar(&o.choice.ID, "backup", "", "for a claim: the `ID` of the backup, see 'holon backup ls' (default: the newest)")
 	f.StringVar(&o.from, "from", "", "for a claim: use a backup of another one, `[NAMESPACE/]CLAIM`")
 	f.StringVar(&o.as, "as", "", "for a claim: restore into a new claim of this `NAME`")
+	f.StringVar(&o.size, "size", "", "for a claim: its request of storage from now on, which may also be lower, such as 10Gi")
+	f.StringVar(&o.class, "class", "", "the kind of the restored volumes: replicated or local (default: the class of each claim)")
 	f.StringVar(&o.path, "path", "", "for a claim: copy only this file or directory of the volume to this machine")
 	f.StringVar(&o.to, "to", "", "with --path: the `DIRECTORY` to put it in; - writes a tar archive to stdout")
 	_ = c.MarkFlagDirname("to")
@@ -140,18 +147,28 @@ func (o *recoverOptions) check(cmd *cobra.Command, what restored, now time.Time)
 		refuse(marked && what.url == "", "only works with a URL", flag.Name)
 	})
 	refuse(what.url != "", "cannot be used with a URL", "target")
-	refuse(what.claim == "", "only works with pvc/NAME", "backup", "from", "as", "path", "to")
+	refuse(what.claim == "", "only works with pvc/NAME", "backup", "from", "as", "size", "path", "to")
 	refuse(what.claim == "" && what.namespace == "", "does not narrow down a restore; use 'holon restore URL ns/NAME'", "namespace")
 	refuse(what.claim != "", "does not work with pvc/NAME", "node", "replace", "allow-empty")
-	refuse(o.path != "", "cannot be used with --path", "as", "from", "wait", "timeout")
+	refuse(o.path != "", "cannot be used with --path", "as", "from", "size", "class", "wait", "timeout")
 	refuse(o.path == "", "only works with --path", "to")
 	refuse(o.to == "", "needs --to DIRECTORY, or --to - for a tar archive", "path")
 	refuse(o.choice.ID != "", "cannot be used with --backup", "at")
 	refuse(o.from != "", "cannot be used with --from; name the new claim as pvc/NAME", "as")
+	refuse(o.class != valid.ReplicatedClass && o.class != valid.LocalClass, "must be replicated or local", "class")
+	refuse(o.request() == nil, "must be a size such as 10Gi", "size")
 	if err == nil && cmd.Flags().Changed("at") {
 		o.choice.At, err = parseTime(o.at, now)
 	}
 	return err
+}
+
+// request is that of --size; nil if it names none.
+func (o *recoverOptions) request() *resource.Quantity {
+	if size, err := resource.ParseQuantity(o.size); err == nil && size.Sign() > 0 {
+		return &size
+	}
+	return nil
 }
 
 var daysRE = regexp.MustCompile(`^([0-9]{1,5})d$`)

@@ -18,6 +18,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/local"
@@ -71,15 +72,22 @@ func (a *app) recoverClaim(ctx context.Context, c *client.Client, claim string, 
 		return err
 	case exists && o.as != "":
 		return fmt.Errorf("claim %s exists; choose another name, or replace its data with 'holon restore pvc/%[1]s --from %s'", name, claim)
+	case exists:
+		if err := checkRefill(ctx, c, &now, &point, o); err != nil {
+			return err
+		}
+	}
+	switch {
 	case o.dryRun:
 		term.Fprintf(a.Out, "%s would be filled from %s (dry run)\n", claims.Name(name), describePoint(&point))
 		return nil
 	case exists:
 		err = a.ask(ctx, o, fmt.Sprintf("Stop the pods of %s/%s, and replace its data with %s? The present data is kept.", c.Namespace, name, describePoint(&point)))
 		if err == nil {
-			err = a.refill(ctx, c, &now, &point)
+			err = a.refill(ctx, c, &now, &point, o)
 		}
 	default:
+		o.shape(point.Claim)
 		err = createClaim(ctx, c, name, name != source || namespace != c.Namespace, point.Claim)
 	}
 	if err != nil {
@@ -109,18 +117,73 @@ func createClaim(ctx context.Context, c *client.Client, name string, copied bool
 	return err
 }
 
-// refill restores a claim in place, and says how to go back.
-func (a *app) refill(ctx context.Context, c *client.Client, claim *corev1.PersistentVolumeClaim, point *holonv1.RestorePoint) error {
-	body, err := json.Marshal(holonv1.RestorePoint{Ref: point.Ref})
-	if err != nil {
+// shape gives the manifest of a new claim the size and the class that were asked for.
+func (o *recoverOptions) shape(claim map[string]any) {
+	if o.size != "" {
+		_ = unstructured.SetNestedField(claim, o.size, "spec", "resources", "requests", "storage") // each claim has these maps
+	}
+	if o.class != "" {
+		_ = unstructured.SetNestedField(claim, o.class, "spec", "storageClassName")
+	}
+}
+
+func resize(ctx context.Context, c *client.Client, claim *corev1.PersistentVolumeClaim, size string, query url.Values) error {
+	_, err := c.Do(ctx, client.Request{
+		Method: http.MethodPatch, Path: claims.Path(claim.Namespace, claim.Name), Query: query, ContentType: string(types.MergePatchType),
+		Body: fmt.Appendf(nil, `{"spec":{"resources":{"requests":{"storage":%q}}}}`, size),
+	})
+	return err
+}
+
+// checkRefill fails if a restore in place would, as far as that can be known while the pods run.
+func checkRefill(ctx context.Context, c *client.Client, claim *corev1.PersistentVolumeClaim, point *holonv1.RestorePoint, o recoverOptions) error {
+	if size := o.request(); size != nil {
+		// This tries the right to patch, and the quota. A lower size is refused for as long as the claim has its volume.
+		if request := claim.Spec.Resources.Requests.Storage(); size.Cmp(*request) < 0 {
+			size = request
+		}
+		if err := resize(ctx, c, claim, size.String(), url.Values{"dryRun": {"All"}}); err != nil {
+			return err
+		}
+	}
+	return askRefill(ctx, c, claim, holonv1.VolumeRestore{Ref: point.Ref, Class: o.class, Size: o.request(), DryRun: true})
+}
+
+func askRefill(ctx context.Context, c *client.Client, claim *corev1.PersistentVolumeClaim, r holonv1.VolumeRestore) error {
+	post := func(path string) error {
+		body, err := json.Marshal(r)
+		if err != nil {
+			return err
+		}
+		_, err = c.Do(ctx, client.Request{Method: http.MethodPost, Path: restoresPath(path, claim.Namespace, claim.Name), Body: body})
 		return err
 	}
-	if _, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: restoresPath(holonv1.RestoreClaimPath, claim.Namespace, claim.Name), Body: body}); err != nil {
+	// An earlier release has only the other route, which checks no room and would ignore all but Ref.
+	switch err := post(holonv1.RestoreVolumePath); {
+	case !apierrors.IsNotFound(err):
+		return err
+	case r.Class != "" || r.Size != nil:
+		return fmt.Errorf("%s runs a version of holon that takes no --size or --class for a restore in place; update it", c.Server)
+	case r.DryRun:
+		return nil
+	}
+	return post(holonv1.RestoreClaimPath)
+}
+
+// refill restores a claim in place, and says how to go back.
+func (a *app) refill(ctx context.Context, c *client.Client, claim *corev1.PersistentVolumeClaim, point *holonv1.RestorePoint, o recoverOptions) error {
+	if err := askRefill(ctx, c, claim, holonv1.VolumeRestore{Ref: point.Ref, Class: o.class, Size: o.request()}); err != nil {
 		return err
 	}
 	if node := state.DataNode(claim.Annotations); node != "" {
 		term.Fprintf(a.Out, "%s/%s: the replaced data is kept; to go back to it: holon volume undelete %[1]s/%[2]s --from %s/%s\n",
 			claim.Namespace, claim.Name, node, claim.Spec.VolumeName)
+	}
+	// Only now, or the old volume would grow as well.
+	if o.size != "" {
+		if err := resize(ctx, c, claim, o.size, nil); err != nil {
+			return fmt.Errorf("the restore has begun, but the claim has not got its size; repeat the command: %w", err)
+		}
 	}
 	return nil
 }

@@ -35,8 +35,8 @@ func (a *app) recoverObjects(ctx context.Context, c *client.Client, what restore
 		return err
 	}
 	changes := a.showPlan(plan, o.dryRun)
-	if o.dryRun {
-		return nil
+	if err := prepareClaims(ctx, c, plan.Steps, o); err != nil || o.dryRun {
+		return err
 	}
 	if changes {
 		if err := a.ask(ctx, o, "Restore this?"); err != nil {
@@ -48,7 +48,7 @@ func (a *app) recoverObjects(ctx context.Context, c *client.Client, what restore
 			return fmt.Errorf("node %s did not get its labels: %w", node, err)
 		}
 	}
-	volumes, failed, err := a.takeSteps(ctx, c, plan.Steps)
+	volumes, failed, err := a.takeSteps(ctx, c, plan.Steps, o)
 	if err != nil {
 		return err
 	}
@@ -60,6 +60,23 @@ func (a *app) recoverObjects(ctx context.Context, c *client.Client, what restore
 		err = fmt.Errorf("%s could not be restored; mend what is named above, and repeat the command", term.Plural(failed, "object"))
 	}
 	return err
+}
+
+// prepareClaims gives new claims the class that was asked for. It checks all that are restored in place before the first one's pods stop.
+func prepareClaims(ctx context.Context, c *client.Client, steps []holonv1.RecoveryStep, o recoverOptions) error {
+	for _, step := range steps {
+		switch u := (unstructured.Unstructured{Object: step.Object}); {
+		case step.Refill:
+			var claim corev1.PersistentVolumeClaim
+			claim.Namespace, claim.Name = u.GetNamespace(), u.GetName()
+			if err := checkRefill(ctx, c, &claim, step.Data, o); err != nil {
+				return fmt.Errorf("claim %s/%s: %w", claim.Namespace, claim.Name, err)
+			}
+		case step.Data != nil && step.Write:
+			o.shape(step.Object)
+		}
+	}
+	return nil
 }
 
 func (a *app) fetchPlan(ctx context.Context, c *client.Client, request holonv1.RecoveryRequest) (*holonv1.Recovery, error) {
@@ -125,13 +142,13 @@ func (a *app) showPlan(plan *holonv1.Recovery, each bool) bool {
 
 // takeSteps writes the objects, and returns the claims that are being filled. It goes on after a failure, unless
 // pods could then start without their data.
-func (a *app) takeSteps(ctx context.Context, c *client.Client, steps []holonv1.RecoveryStep) (volumes []filling, failed int, err error) {
+func (a *app) takeSteps(ctx context.Context, c *client.Client, steps []holonv1.RecoveryStep, o recoverOptions) (volumes []filling, failed int, err error) {
 	wait := a.StartProgress("restoring objects")
 	defer wait.Stop()
 	for _, step := range steps {
 		u := &unstructured.Unstructured{Object: step.Object}
 		name := strings.ToLower(u.GetKind()) + " " + strings.TrimPrefix(u.GetNamespace()+"/"+u.GetName(), "/")
-		switch err := a.takeStep(ctx, c, step, u); {
+		switch err := a.takeStep(ctx, c, step, u, o); {
 		case err == nil && step.Data != nil:
 			volumes = append(volumes, filling{namespace: u.GetNamespace(), name: u.GetName(), from: step.Data, inPlace: step.Refill, earlier: step.Exists && !step.Refill})
 		case err == nil:
@@ -145,13 +162,13 @@ func (a *app) takeSteps(ctx context.Context, c *client.Client, steps []holonv1.R
 	return volumes, failed, nil
 }
 
-func (a *app) takeStep(ctx context.Context, c *client.Client, step holonv1.RecoveryStep, u *unstructured.Unstructured) error {
+func (a *app) takeStep(ctx context.Context, c *client.Client, step holonv1.RecoveryStep, u *unstructured.Unstructured, o recoverOptions) error {
 	if step.Refill {
 		var claim corev1.PersistentVolumeClaim
 		if err := c.Get(ctx, claims.Path(u.GetNamespace(), u.GetName()), nil, &claim); err != nil {
 			return err
 		}
-		return a.refill(ctx, c, &claim, step.Data)
+		return a.refill(ctx, c, &claim, step.Data, o)
 	}
 	if !step.Write {
 		return nil

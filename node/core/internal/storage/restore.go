@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/node/core/internal/step"
 )
 
@@ -40,7 +41,7 @@ func (st *Storage) CheckRestores() error {
 
 // Restore unbinds a claim, which stops its pods, and has its next volume filled from a backup.
 // The volume that it had stays on its node, unused, until a user removes it. borrower finds who mounts it as a hostPath.
-func (st *Storage) Restore(key state.Key, backup string, borrower func(volume string) state.Key) error {
+func (st *Storage) Restore(key state.Key, backup, class string, borrower func(volume string) state.Key) error {
 	at := st.Locate(key)
 	claim := at.Claim
 	if claim == nil {
@@ -56,9 +57,24 @@ func (st *Storage) Restore(key state.Key, backup string, borrower func(volume st
 	case claim.Node != "" && !st.Lost(claim) && borrower(claim.Volume) != "":
 		return fmt.Errorf("%w: %s mounts the directory of %s as a hostPath, and would go on with the old data; remove it first",
 			step.ErrStays, borrower(claim.Volume), key)
-	case claim.Restore == backup: // the command was interrupted, and is given again
-		return nil
+	}
+	if err := st.reclass(claim, class); err != nil || claim.Restore == backup { // the command was interrupted, and is given again
+		return err
 	}
 	st.env.Info(key, "Restoring", "its next volume is filled from backup %s", backup)
 	return st.setBinding(claim, state.Binding{Round: claim.Round + 1, From: cmp.Or(claim.Node, claim.From), Restore: backup})
+}
+
+// reclass gives a claim's next volume one of holon's own classes, unless it is of that kind anyway.
+func (st *Storage) reclass(claim *state.Claim, class string) error {
+	replicated := class == valid.ReplicatedClass
+	if class == "" || replicated == st.Replicates(claim) {
+		return nil
+	}
+	if replicated {
+		if _, err := st.Converted(&state.Claim{}, claim.NextVolume()); err != nil {
+			return err
+		}
+	}
+	return st.env.Set(claim.Key, claim.UID, map[string][]byte{state.ClaimClass: state.EncodeRegister(class)})
 }

@@ -18,10 +18,8 @@ import (
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
 	"holon/node/api/holonv1"
-	"holon/node/core"
 	"holon/node/internal/backup/restic"
 	"holon/node/internal/backup/vault"
-	"holon/node/internal/shell/object"
 	"holon/node/internal/volume/tree"
 )
 
@@ -161,24 +159,6 @@ func claimOf(f *found) map[string]any {
 	claim := manifest(state.MakeKey(state.Claims, f.ref.Namespace, f.ref.Claim), value)
 	fillFrom(claim, f.ref.String())
 	return value
-}
-
-// RestoreVolume implements api.Restorer.
-func (rs *Restorer) RestoreVolume(ctx context.Context, namespace, claim string, from valid.BackupRef) error {
-	leave, err := rs.admit(namespace)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	if err := object.CheckFinishedPods(rs.cfg.Cache, namespace, claim); err != nil {
-		return err
-	}
-	// The pods stop next, so a backup that is out of reach must show now.
-	if err := rs.cfg.withBackup(ctx, from, func(*restic.Repository, restic.Snapshot) error { return nil }); err != nil {
-		return fmt.Errorf("nothing was changed: %w", err)
-	}
-	_, err = rs.cfg.Ask(ctx, core.RestoreVolume{Claim: state.MakeKey(state.Claims, namespace, claim), Backup: from.String()})
-	return object.EvictionError(err)
 }
 
 // RestoreFiles implements api.Restorer.

@@ -16,6 +16,7 @@ import (
 	"holon/node/core"
 	"holon/node/internal/backup/restic"
 	"holon/node/internal/backup/vault"
+	"holon/node/internal/shell/peers"
 	"holon/runtime"
 )
 
@@ -35,6 +36,7 @@ type Config struct {
 	OpenSecret    func(cache.Object) (cache.Object, error)
 	Ask           func(context.Context, core.Op) (core.Ack, error)
 	Offer         func(core.Event)
+	Peers         *peers.Peers
 }
 
 // Restorer implements api.Restorer.
@@ -45,8 +47,12 @@ type Restorer struct {
 	readers map[string]int // by namespace; "" is the cluster
 }
 
-// New returns a Restorer.
-func New(cfg Config) *Restorer { return &Restorer{cfg: cfg, readers: map[string]int{}} }
+// New returns a Restorer that answers other nodes.
+func New(cfg Config) *Restorer {
+	rs := &Restorer{cfg: cfg, readers: map[string]int{}}
+	rs.roomCall().Serve(cfg.Peers)
+	return rs
+}
 
 // OwnCluster implements api.Restorer.
 func (rs *Restorer) OwnCluster() string { return rs.cfg.Cluster }

@@ -34,7 +34,7 @@ func Restores(b Restorer) []route.Row {
 	const claim = holonv1.RestoreClaimPath + ofClaim
 	return []route.Row{
 		{Method: "GET", Path: claim, Lasts: route.Always, Serve: route.JSON(h.find), Errors: ofPlace},
-		{Method: "POST", Path: claim, Lasts: route.Always, Serve: route.JSON(h.inPlace), Errors: ofRestore, Unreadable: route.Discreetly},
+		{Method: "POST", Path: claim, Lasts: route.Always, Serve: route.JSON(h.inPlace), Errors: OfRestore, Unreadable: route.Discreetly},
 		{Method: "GET", Path: holonv1.RestoreFilesPath + ofClaim, Lasts: route.Always, Serve: h.files, Errors: ofPlace},
 		{Method: "POST", Path: holonv1.RecoveriesPath, Lasts: route.Always, Serve: h.plan, Unreadable: route.Discreetly},
 	}
@@ -79,7 +79,8 @@ func (h restores) inPlace(c *route.Call, point holonv1.RestorePoint) (route.None
 	return route.None{}, h.backend.RestoreVolume(c.Context(), c.Namespace(), c.Name(), ref)
 }
 
-func ofRestore(c *route.Call, err error) error {
+// OfRestore is the Row.Errors of a restore in place.
+func OfRestore(c *route.Call, err error) error {
 	if errors.Is(err, holonv1.ErrNotFound) || errors.Is(err, holonv1.ErrStays) || errors.Is(err, holonv1.ErrInvalid) {
 		return route.OfClaim(c, err)
 	}
