@@ -327,6 +327,8 @@ func (c *Core) answerVolumes(op Op, ack *Ack) {
 		ack.Key, ack.Err = op.Claim, c.storage.Abandon(op.Claim, c.plan.UnheardUser(op.Claim), op.Force)
 	case RestoreVolume:
 		ack.Key, ack.Err = op.Claim, c.storage.Restore(op.Claim, op.Backup, op.Class, c.plan.Borrower)
+	case RecordBackupFinding:
+		ack.Err = c.backups.Found(op.Target, op.Finding)
 	case ListVolumes:
 		ack.Volumes = append(c.trash.Describe(c.storage.List(c.run.InUse)), c.relocate.List()...)
 	case RemoveVolume:
