@@ -24,7 +24,7 @@ import (
 // podmanNode is a fakeNode whose every image has a VOLUME, unless it is mute about that.
 type podmanNode struct {
 	*fakeNode
-	mute atomic.Bool
+	mute, pulled atomic.Bool
 }
 
 func (*podmanNode) Status(context.Context) (holonv1.ClusterStatus, error) {
@@ -40,7 +40,10 @@ func (n *podmanNode) FindImage(context.Context, string) (holonv1.ImageHoldings, 
 	return holonv1.ImageHoldings{Items: []holonv1.ImageHolding{{Node: "n1", Arch: "amd64", ID: "1b", Config: config}}}, nil
 }
 
-func (*podmanNode) PullImage(context.Context, holonv1.ImagePull, func(string)) error { return nil }
+func (n *podmanNode) PullImage(context.Context, holonv1.ImagePull, func(string)) error {
+	n.pulled.Store(true)
+	return nil
+}
 
 // following applies checkouts as the child of a node does, but outside a jail.
 type following struct {
@@ -122,7 +125,11 @@ networks: {back: {internal: true}}
 	f.expect(order, "create Deployments", "compose.yaml", project)
 
 	f.node.mute.Store(true)
-	f.expect(holonv1.GitOrder{Namespace: "staging"}, "can tell the VOLUMEs", "compose.yaml", shopProject)
+	f.expect(holonv1.GitOrder{Namespace: "staging", User: "admin"}, "can tell the VOLUMEs",
+		"compose.yaml", "name: shop\nservices: {db: {image: 'db:1', pull_policy: always}}\n")
+	if !f.node.pulled.Load() {
+		t.Error("the image was not pulled")
+	}
 }
 
 func TestAProjectIsInOnePlace(t *testing.T) {
