@@ -58,8 +58,8 @@ var warnings = map[string]verdict{
 	"BackupFailed":           listedAs("BackupFailed"),
 	"BackupOverdue":          listedAs("BackupOverdue"),
 	"BackupsDamaged":         listedAs("BackupsDamaged"),
-	"BackupsNotRemoved":      excused("it is tried again after each backup; damage is listed, and a target that has filled up fails its backups"),
-	"BackupHookFailed":       excused("the backup is complete before that hook runs; a hook before it fails the backup"),
+	"BackupsNotRemoved":      listedAs("BackupsNotRemoved"),
+	"BackupHookFailed":       listedAs("BackupHookFailed"),
 	"ThawFailed":             listedAs("ThawFailed"),
 	"CopyFailed":             listedAs("CopyFailed"),
 

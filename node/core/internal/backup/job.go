@@ -276,7 +276,9 @@ func (c *Controller) tellAfter(j *job) {
 		return
 	}
 	if len(after) < j.owed {
-		c.env.Warn(j.claim.Key, "BackupHookFailed", "a hook after the backup was left out, because its container does not run")
+		c.hookAfterFailed(j, "a hook after the backup was left out, because its container does not run")
+	} else if j.owed == 0 {
+		c.env.Mended(j.claim.Key, hookFailed)
 	}
 	if len(after) == 0 {
 		c.undone(j)
@@ -328,7 +330,9 @@ func (c *Controller) Answered(o Order, a Answer) {
 		c.thawEnded(j, a.Failure)
 	case RunAfter:
 		if c.undone(j); a.Failure != "" { // what was read is no worse for it
-			c.env.Warn(j.claim.Key, "BackupHookFailed", "%s", short(a.Failure))
+			c.hookAfterFailed(j, short(a.Failure))
+		} else if len(o.Hooks) >= j.owed {
+			c.env.Mended(j.claim.Key, hookFailed)
 		}
 	case Commit, SaveObjects:
 		c.conclude(j, a.Backup)
@@ -337,13 +341,25 @@ func (c *Controller) Answered(o Order, a Answer) {
 	}
 }
 
+const hookFailed = "BackupHookFailed"
+
+// hookAfterFailed needs a person, because the application may still be in the mode that the hook before the backup has put it in.
+func (c *Controller) hookAfterFailed(j *job, why string) {
+	c.env.Warn(j.claim.Key, hookFailed, "%s", why)
+	c.env.Failing(j.claim.Key, hookFailed, step.UntilMended, why)
+}
+
 func (c *Controller) thawEnded(j *job, failure string) {
 	if failure == "" {
+		c.env.Mended("", "ThawFailed")
 		c.release(j)
 		return
 	}
 	if j.disturbed && !j.stuck {
 		c.env.Warn("", "ThawFailed", "pods that a backup has frozen on %s may still be frozen; trying again every second: %s", c.env.Node, short(failure))
+	}
+	if j.disturbed {
+		c.env.Failing("", "ThawFailed", thawRetry, short(failure))
 	}
 	j.since, j.stuck = c.env.Now+thawRetry, true
 }

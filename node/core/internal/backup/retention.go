@@ -30,14 +30,22 @@ func (c *Controller) snapshotsOf(j *job) (list []*snapshot) {
 	return list
 }
 
+const notRemoved = "BackupsNotRemoved"
+
+// removalsApartMax is how far apart two failed removals may be and still count as one lasting failure: a weekly schedule, and a day.
+const removalsApartMax = 8 * 24 * time.Hour
+
 // retained takes the outcome of List or Forget. The VolumeSnapshots go before their backups do, so that none that
 // is shown as ready has lost its backup, whenever this node crashes.
 func (c *Controller) retained(j *job, o *Order, a Answer) {
 	t := c.targets[j.target.Key]
+	about := cmp.Or(j.subject().claim, j.subject().target)
 	if a.Failure != "" && !j.interrupted && !j.full {
-		about := j.subject()
-		c.env.Warn(cmp.Or(about.claim, about.target), "BackupsNotRemoved", "%s cannot remove old backups from %s, and tries again after the next backup: %s",
+		c.env.Warn(about, notRemoved, "%s cannot remove old backups from %s, and tries again after the next backup: %s",
 			c.env.Node, j.target.Name(), short(a.Failure))
+		c.env.Failing(about, notRemoved, removalsApartMax, "at "+j.target.Name()+": "+short(a.Failure))
+	} else if a.Failure == "" && j.phase == forgetting {
+		c.env.Mended(about, notRemoved)
 	}
 	if a.Failure != "" || j.phase == forgetting || t == nil || t.Object.UID != j.target.Object.UID || j.interrupted {
 		c.endRetention(j, a.Failure == "" && len(o.IDs) > 0)
@@ -72,6 +80,7 @@ func (c *Controller) retained(j *job, o *Order, a Answer) {
 	// A prune also replaces the damaged packs whose data has been uploaded again.
 	prune := len(expired) > 0 || j.full || t.finding(j.claimUID()).Message != ""
 	if !prune && len(keeping.Keep)+len(keeping.Release) == 0 {
+		c.env.Mended(about, notRemoved)
 		c.end(j)
 		return
 	}

@@ -23,10 +23,12 @@ type troubleKind struct {
 }
 
 const (
-	warnings     = "holon events -A --types Warning"
-	diskShort    = "DiskShort" // and no image can be removed
-	volumeUnused = "VolumeUnused"
-	readJournal  = "Read 'journalctl -u holon' on NODE."
+	warnings          = "holon events -A --types Warning"
+	diskShort         = "DiskShort" // and no image can be removed
+	volumeUnused      = "VolumeUnused"
+	hookFailed        = "BackupHookFailed"
+	backupsNotRemoved = "BackupsNotRemoved"
+	readJournal       = "Read 'journalctl -u holon' on NODE."
 )
 
 var troubleKinds = map[string]troubleKind{
@@ -67,6 +69,13 @@ var troubleKinds = map[string]troubleKind{
 	"VolumeNotTidied": {"", view.Warning, "NODE cannot remove or rename a volume", "Check its disk with 'dmesg', and what still uses the volume.", "holon volume ls"},
 	"CopyFailed":      {"", view.Warning, "NODE cannot write or remove its copy of a Snapshot", "Check the disk with its data directory.", "holon get snapshots"},
 	"ThawFailed":      {"", view.Critical, "Pods that a backup has frozen on NODE may still be frozen", readJournal + " Deleting a pod thaws it.", warnings},
+	hookFailed: {
+		"", view.Warning, "The hook after a backup of OBJECT has failed",
+		"See whether the application is still locked or in maintenance, and mend the hook. This is listed until it works after a backup.", "holon backup now",
+	},
+	backupsNotRemoved: {
+		"", view.Warning, "NODE cannot remove old backups of OBJECT", "Let holon delete files at the target, or it fills up. It tries again after each backup.", "holon backup ls",
+	},
 	"CIDRNotAvailable": {
 		"", view.Warning, "No subnet is left for the pods of NODE", "Give all nodes a larger 'holon up --pod-range'.", "holon get nodes -o wide",
 	},
@@ -95,6 +104,9 @@ func troubles(in *Input) (list []view.Problem) {
 		for _, t := range m.Status.Troubles {
 			if saidElsewhere(m, &t) || in.ordered(&t) {
 				continue
+			}
+			if (t.Reason == hookFailed || t.Reason == backupsNotRemoved) && in.Cache.Find(object.APIKey(t.About)) == nil {
+				continue // no later backup will tell its node
 			}
 			id := troubleID(m.Name, &t)
 			if t.Reason == volumeUnused && !in.lasted(id, copyPatience) { // a move looks like that for a moment
