@@ -29,7 +29,7 @@ const (
 // ledger inserts numbers into a database through its Service, and remembers which commits were acknowledged.
 // It writes from a machine that never fails, through all nodes at once, so it hears both sides of a split.
 type ledger struct {
-	from    *hosts.Host
+	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 	doors   []string
 	speak   dialect
 	writers sync.WaitGroup
@@ -48,7 +48,7 @@ type (
 )
 
 func newLedger(t *testing.T, from *hosts.Host, nodes []*hosts.Host, speak dialect) *ledger {
-	l := &ledger{from: from, speak: speak}
+	l := &ledger{dial: from.Dial, speak: speak}
 	for _, h := range nodes {
 		l.doors = append(l.doors, netip.AddrPortFrom(h.Address(), ledgerPort).String())
 	}
@@ -60,7 +60,7 @@ func newLedger(t *testing.T, from *hosts.Host, nodes []*hosts.Host, speak dialec
 func (l *ledger) connect(ctx context.Context, door string, limit time.Duration, do func(session) error) error {
 	dialing, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	conn, err := l.from.Dial(dialing, "tcp", door)
+	conn, err := l.dial(dialing, "tcp", door)
 	if err != nil {
 		return err
 	}

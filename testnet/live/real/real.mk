@@ -38,3 +38,14 @@ test-long: bin/_operators
 .PHONY: test-operators
 test-operators: needs deps build bin/helm bin/_real bin/_operators ## five real operators, with CloudNativePG through a power cut and a split; needs micromamba
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run Operator ./testnet/live/real
+
+# The machines boot the root that testnet/install uses.
+.PHONY: year-needs test-year
+year-needs:
+	@$(MAKE) --no-print-directory deps DEBIAN="mmdebstrap systemd-container procps btrfs-progs xfsprogs" COMMANDS="mmdebstrap systemd-nspawn"
+	@$(MAKE) --no-print-directory bin/_debian
+
+test-long: year-needs
+
+test-year: needs deps build bin/_real year-needs ## PostgreSQL on btrfs and XFS while machines with systemd are added, replaced, shut down and removed
+	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run TestAYearOfPlannedStops ./testnet/live/real
