@@ -134,7 +134,7 @@ func (in *Input) ofCondition(node string, c state.Condition) (p view.Problem, is
 	case c.Type == state.Cloned:
 		p = ofNode(node, "cloned", view.Critical, c.Type, "runs on two machines") // its message says what to do
 	case c.Type == state.DataMoved:
-		p = dataMoved(node)
+		p = in.dataMoved(node)
 	default: // of a later version
 		p = ofNode(node, c.Type, view.Warning, "NodeCondition", "reports "+c.Type)
 	}
