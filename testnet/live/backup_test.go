@@ -204,7 +204,7 @@ volumes:
 	}
 }
 
-// TestDaemonKilledDuringAFreeze kills only the daemon, so that the pod stays frozen until the next one starts.
+// TestDaemonKilledDuringAFreeze kills only the daemon, whose pod has to thaw before the next one starts.
 func TestDaemonKilledDuringAFreeze(t *testing.T) {
 	testenv.Need(t, testenv.Hours)
 	eachRuntime(t, func(t *testing.T, runtime string) {
@@ -226,10 +226,14 @@ func TestDaemonKilledDuringAFreeze(t *testing.T) {
 				"spec: {source: {persistentVolumeClaimName: %s}}", try, bankClaim))
 			for began := time.Now(); !still(100*time.Millisecond) && time.Since(began) < patience; {
 			}
-			if err := syscall.Kill(daemon, syscall.SIGKILL); err != nil {
+			if err := syscall.Kill(daemon, syscall.SIGSTOP); err != nil {
 				t.Fatal(err)
 			}
 			frozen := still(2 * time.Second) // and not only slow
+			if err := syscall.Kill(daemon, syscall.SIGKILL); err != nil {
+				t.Fatal(err)
+			}
+			testenv.Eventually(t, "the pod goes on without a daemon", func() error { return testenv.Unless(!still(100*time.Millisecond), "it is frozen") })
 			n.must("start", "n1")
 			if frozen {
 				break

@@ -2,6 +2,7 @@ package valid
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -26,8 +27,14 @@ func ImageSize(request int64) int64 {
 // has not, and a local volume has no size.
 func keepsSize(c, old *corev1.PersistentVolumeClaim, at *field.Path) field.ErrorList {
 	now, has := c.Spec.Resources.Requests.Storage(), old.Status.Capacity.Storage()
+	imageGrown := slices.ContainsFunc(old.Status.Conditions, func(c corev1.PersistentVolumeClaimCondition) bool {
+		return c.Type == corev1.PersistentVolumeClaimFileSystemResizePending
+	})
 	switch provisioner := old.Annotations["volume.kubernetes.io/storage-provisioner"]; {
-	case now.Cmp(*old.Spec.Resources.Requests.Storage()) >= 0, now.Cmp(*has) >= 0, provisioner == LocalProvisioner:
+	case now.Cmp(*old.Spec.Resources.Requests.Storage()) >= 0:
+	case imageGrown:
+		return field.ErrorList{field.Forbidden(at, "the volume's image has grown to the request already, and cannot shrink; its file system follows at its next mount")}
+	case now.Cmp(*has) >= 0, provisioner == LocalProvisioner:
 	case provisioner == ReplicatedProvisioner && has.CmpInt64(ImageSize(now.Value())) <= 0:
 	default:
 		return field.ErrorList{field.Forbidden(at, fmt.Sprintf("field can not be less than status.capacity: the volume has %s, and cannot shrink", has))}

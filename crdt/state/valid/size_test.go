@@ -31,5 +31,9 @@ func TestASizeThatWasNeverReachedCanBeLowered(t *testing.T) {
 		if errs := ClaimUpdate(now, old); (len(errs) == 0) != c.allowed {
 			t.Errorf("%+v: %v", c, errs)
 		}
+		old.Status.Conditions = []corev1.PersistentVolumeClaimCondition{{Type: corev1.PersistentVolumeClaimFileSystemResizePending}}
+		if c.provisioner == ReplicatedProvisioner && ClaimUpdate(now, old) == nil {
+			t.Errorf("%+v: lowered although its image has grown", c)
+		}
 	}
 }
