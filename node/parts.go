@@ -56,6 +56,7 @@ func (n *Node) makeParts() (err error) {
 	n.volume = volume.Build(shell, volume.Needs{
 		Local: cfg.Volumes, Engine: cfg.Disks, Seed: datadir.DiskSecret(id), Blocked: cfg.Blocked, Epoch: cfg.Core.Epoch,
 		Host: func() core.Host { return n.host.Current() }, Observe: func(ctx context.Context) { n.pods.Worker.Observe(ctx) },
+		Troubles: func(list []state.Trouble) { n.host.SetTroubles("volumes", list) },
 	})
 	keys, volumes := n.security.Keys, n.volume.Store
 	n.host = host.NewMonitor(host.MonitorConfig{
@@ -75,6 +76,7 @@ func (n *Node) makeParts() (err error) {
 	})
 	n.monitor = monitor.Build(shell, monitor.Needs{
 		Peer: id.Peer(), PodRange: cfg.Core.PodRange, Machine: cfg.HostUsage, Host: n.host, Meter: n.meter, Keys: keys, Traffic: n.traffic,
+		Volumes: n.volume.Gauges.Volumes,
 	})
 	n.features = []feature.Feature{
 		n.security.Feature, n.volume.Feature, n.snapshot.Feature, n.backup.Feature, n.images.Feature, n.traffic.Feature, n.pods.Feature, n.monitor.Feature,

@@ -8,7 +8,8 @@ type Replicated struct {
 	Claim     string `json:"claim"`
 	Volume    string `json:"volume"`
 	Size      int64  `json:"sizeBytes"`
-	// Health is Healthy, Degraded, Waiting or NeedsPromotion. Why says what is missing, unless it is Healthy.
+	// Health is Healthy, Degraded, Waiting or NeedsPromotion, or with all copies in step NearlyFull, Full or ReadOnly.
+	// Why says what is missing, unless it is Healthy.
 	Health string `json:"health"`
 	Why    string `json:"why,omitempty"`
 	// Wanted and InStep count the primary too.

@@ -45,3 +45,8 @@ func (d Dirs) DraftRepaired(ctx context.Context, volume string, progress func(do
 	}
 	return r, nil
 }
+
+// Dedicate makes the draft of a volume's repair that of the volume which is to replace it.
+func (d Dirs) Dedicate(draft, repaired, volume string) error {
+	return d.images().Dedicate(draft, repaired, volume)
+}

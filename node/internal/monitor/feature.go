@@ -14,6 +14,7 @@ import (
 	"holon/node/internal/shell/feature"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/traffic"
+	"holon/node/internal/volume/gauge"
 	"holon/p2p"
 )
 
@@ -29,6 +30,7 @@ type Needs struct {
 	Meter    *host.Meter
 	Keys     *keys.Keeper // opens the Secrets of Receivers
 	Traffic  *traffic.Parts
+	Volumes  func() []gauge.Volume
 }
 
 // Parts explain the cluster, measure it, and tell people of its problems.
@@ -52,7 +54,7 @@ func Build(n *feature.Node, needs Needs) *Parts {
 	})
 	p.Metrics = metrics.New(metrics.Config{
 		Node: n.Name, Log: n.Log, View: n.View, Host: needs.Host.Current, Pods: needs.Meter.Observed, Problems: p.Explainer.Problems,
-		DiskError: n.DiskError, Cache: n.Cache, Peers: n.Peers, Usage: p.Usage,
+		DiskError: n.DiskError, Cache: n.Cache, Peers: n.Peers, Usage: p.Usage, Volumes: needs.Volumes,
 	})
 	p.Notifier = notify.New(notify.Config{
 		Node: n.Name, Cluster: n.Cluster, Log: n.Log, Now: n.Now, View: n.View, Cache: n.Cache, Peers: n.Peers, DiskError: n.DiskError,

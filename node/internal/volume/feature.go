@@ -4,11 +4,13 @@ import (
 	"context"
 	"slices"
 
+	"holon/crdt/state"
 	"holon/node/core"
 	"holon/node/internal/kube/route/released"
 	"holon/node/internal/shell/feature"
 	"holon/node/internal/volume/archive"
 	"holon/node/internal/volume/convert"
+	"holon/node/internal/volume/gauge"
 	"holon/node/internal/volume/move"
 	"holon/node/internal/volume/rebind"
 	"holon/node/internal/volume/replicated"
@@ -17,13 +19,14 @@ import (
 
 // Needs is what the feature needs beyond feature.Node.
 type Needs struct {
-	Local   runtime.VolumeStore // has the volumes that are not replicated
-	Engine  *replicated.Engine  // nil: the node has no replicated ones
-	Seed    [32]byte            // of the keys between disk processes
-	Blocked []string            // in a test network
-	Epoch   uint64              // of this boot
-	Host    func() core.Host
-	Observe func(context.Context) // tells the core which volumes are here now
+	Local    runtime.VolumeStore // has the volumes that are not replicated
+	Engine   *replicated.Engine  // nil: the node has no replicated ones
+	Seed     [32]byte            // of the keys between disk processes
+	Blocked  []string            // in a test network
+	Epoch    uint64              // of this boot
+	Host     func() core.Host
+	Troubles func([]state.Trouble)
+	Observe  func(context.Context) // tells the core which volumes are here now
 }
 
 // Parts keep the volumes of a node, and serve `holon volume`.
@@ -31,6 +34,7 @@ type Parts struct {
 	feature.Feature
 	Store     runtime.VolumeStore // has both kinds of volume
 	Disks     *replicated.Disks
+	Gauges    *gauge.Watcher
 	Reserve   *Reserve
 	Service   *Service
 	Archives  *archive.Porter
@@ -45,7 +49,8 @@ func Build(n *feature.Node, needs Needs) *Parts {
 	})
 	store, binder := disks.Store(), rebind.New(rebind.Config{Ask: n.Ask, Observe: needs.Observe})
 	p := &Parts{Store: store, Disks: disks, Reserve: &Reserve{Node: n.Name, Store: store, Record: n.Record}}
-	p.Service = New(Config{Node: n.Name, Log: n.Log, Store: store, Peers: n.Peers, Cache: n.Cache, View: n.View, Ask: n.Ask})
+	p.Gauges = gauge.New(gauge.Config{Node: n.Name, Cache: n.Cache, Locate: store.Locate, Exposure: disks.Exposure, Troubles: needs.Troubles})
+	p.Service = New(Config{Gauges: p.Gauges.Volumes, Node: n.Name, Log: n.Log, Store: store, Peers: n.Peers, Cache: n.Cache, View: n.View, Ask: n.Ask})
 	p.Archives = archive.New(archive.Config{
 		Node: n.Name, Log: n.Log, Cache: n.Cache, Access: n.NewAccess(), Store: store, Peers: n.Peers, Binder: binder, Ask: n.Ask, Record: n.Record,
 	})
@@ -55,12 +60,13 @@ func Build(n *feature.Node, needs Needs) *Parts {
 	})
 	p.Converter = convert.New(convert.Config{
 		Node: n.Name, Scratch: n.DataDir, Log: n.Log, Store: store, Peers: n.Peers, Cache: n.Cache, Binder: binder, Ask: n.Ask, Record: n.Record,
+		Images: disks,
 	})
 	p.Routes = slices.Concat(
 		released.Volumes(p.Service), released.Undeletion(p.Service), released.Promotion(p.Service),
-		released.Archives(p.Archives), released.Moves(p.Mover), released.Conversions(p.Converter),
+		released.Archives(p.Archives), released.Moves(p.Mover), released.Conversions(p.Converter), p.Converter.RepairRoutes(),
 	)
 	p.Routes = append(p.Routes, p.Service.movedRoute())
-	p.Loops = []feature.Loop{disks.Run, p.Archives.Run, p.Converter.Run}
+	p.Loops = []feature.Loop{disks.Run, p.Archives.Run, p.Converter.Run, p.Gauges.Run}
 	return p
 }

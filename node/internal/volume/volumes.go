@@ -14,6 +14,7 @@ import (
 	"holon/node/core"
 	"holon/node/internal/shell/object"
 	"holon/node/internal/shell/peers"
+	"holon/node/internal/volume/gauge"
 	"holon/runtime"
 )
 
@@ -21,13 +22,14 @@ const protocol = "/holon/volumes/1"
 
 // Config is what a Service needs of its node.
 type Config struct {
-	Node  string
-	Log   *slog.Logger
-	Store runtime.VolumeStore
-	Peers *peers.Peers
-	Cache *cache.Cache
-	View  func() *core.View
-	Ask   func(context.Context, core.Op) (core.Ack, error)
+	Node   string
+	Log    *slog.Logger
+	Store  runtime.VolumeStore
+	Peers  *peers.Peers
+	Cache  *cache.Cache
+	Gauges func() []gauge.Volume // nil: none are measured
+	View   func() *core.View
+	Ask    func(context.Context, core.Op) (core.Ack, error)
 }
 
 // Service implements api.VolumeKeeper.
@@ -117,6 +119,12 @@ func (s *Service) sized(ctx context.Context, v core.KeptVolume) holonv1.VolumeIn
 		return info
 	}
 	info.Path = s.cfg.Store.Path(v.Name)
+	if s.cfg.Gauges != nil {
+		all := s.cfg.Gauges()
+		if at := slices.IndexFunc(all, func(g gauge.Volume) bool { return g.Name == v.Name }); at >= 0 {
+			info.Flaw = all[at].Flaw.Kind
+		}
+	}
 	bytes, err := s.cfg.Store.Size(ctx, v.Name)
 	if err != nil {
 		s.cfg.Log.Warn("cannot measure a volume", "volume", v.Name, "error", err)

@@ -94,6 +94,15 @@ func convertVolume(ctx context.Context, a *client.App, c *client.Client, claim s
 	if err := post(ctx, c, holonv1.ConversionsPath+"/"+claim, request, &now); err != nil || request.DryRun {
 		return now, err
 	}
+	return followConversion(ctx, a, c, now)
+}
+
+// followConversion returns when a conversion or a repair is over.
+func followConversion(ctx context.Context, a *client.App, c *client.Client, now holonv1.VolumeConversion) (holonv1.VolumeConversion, error) {
+	claim, what, done := now.Claim, "conversion", "converted"
+	if now.Repair != nil {
+		what, done = "repair", "repaired"
+	}
 	ask := func(ctx context.Context, method string) error {
 		data, err := c.Do(ctx, client.Request{Method: method, Path: holonv1.ConversionsPath + "/" + claim, Query: url.Values{"node": {now.Node}}})
 		if err != nil {
@@ -115,13 +124,13 @@ func convertVolume(ctx context.Context, a *client.App, c *client.Client, claim s
 		case err == nil:
 			heard = time.Now()
 		case apierrors.IsNotFound(err):
-			return now, fmt.Errorf("holon on %s was restarted, which has ended the conversion; %s", now.Node, unknown)
+			return now, fmt.Errorf("holon on %s was restarted, which has ended the %s; %s", now.Node, what, unknown)
 		case time.Since(heard) > moveSilence:
-			return now, fmt.Errorf("cannot tell how the conversion goes on: %w; %s", err, unknown)
+			return now, fmt.Errorf("cannot tell how the %s goes on: %w; %s", what, err, unknown)
 		}
 	}
 	if now.Phase == holonv1.ConversionFailed {
-		return now, fmt.Errorf("%s was not converted: %s", claim, now.Message)
+		return now, fmt.Errorf("%s was not %s: %s", claim, done, now.Message)
 	}
 	return now, nil
 }
@@ -137,6 +146,8 @@ func cancelConversion(ctx context.Context, now *holonv1.VolumeConversion, ask fu
 		}
 	}
 	switch {
+	case err != nil && now.Repair != nil:
+		return "the repair may go on: " + client.ErrorText(err)
 	case err != nil:
 		return "the conversion may go on: " + client.ErrorText(err)
 	case now.Phase == holonv1.ConversionFailed:
@@ -146,23 +157,32 @@ func cancelConversion(ctx context.Context, now *holonv1.VolumeConversion, ask fu
 }
 
 func showConversion(bar *cli.Bar, c holonv1.VolumeConversion) {
-	switch c.Phase {
-	case holonv1.ConversionCopying:
+	switch {
+	case c.Phase == holonv1.ConversionCopying:
 		bar.Show("copying the files", c.DoneBytes, c.TotalBytes)
-	case holonv1.ConversionStopping:
+	case c.Phase == holonv1.ConversionStopping:
 		bar.Show("stopping the pods", 0, 0)
-	case holonv1.ConversionFinishing:
+	case c.Phase == holonv1.ConversionFinishing && c.Repair != nil && c.DoneBytes < c.TotalBytes:
+		bar.Show("copying the image", c.DoneBytes, c.TotalBytes)
+	case c.Phase == holonv1.ConversionFinishing && c.Repair != nil:
+		bar.Show("running e2fsck on the copy", 0, 0)
+	case c.Phase == holonv1.ConversionFinishing:
 		bar.Show("copying the last changes", c.DoneBytes, c.TotalBytes)
 	default:
 		bar.Show("making the new volume", 0, 0)
 	}
 }
 
-func sayConverted(ctx context.Context, a *client.App, c *client.Client, done holonv1.VolumeConversion) {
-	old := []string{done.Node + "/" + done.From}
+// formerImages lists the volume that a claim had as NODE/VOLUME, for each node that has it.
+func formerImages(ctx context.Context, c *client.Client, done holonv1.VolumeConversion) []string {
 	if list, err := c.Volumes(ctx); err == nil && len(imagesOf(&list, done.From)) > 0 {
-		old = imagesOf(&list, done.From)
+		return imagesOf(&list, done.From)
 	}
+	return []string{done.Node + "/" + done.From}
+}
+
+func sayConverted(ctx context.Context, a *client.App, c *client.Client, done holonv1.VolumeConversion) {
+	old := formerImages(ctx, c, done)
 	term.Fprintf(a.Out, "%s has a %s volume on %s now, and its pods start again\n", done.Claim, done.Class, done.Node)
 	if done.Class == valid.ReplicatedClass {
 		term.Fprintf(a.Out, "its copies are being built; 'holon volume ls' shows when it is healthy\n")

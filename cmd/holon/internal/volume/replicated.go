@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/core"
+	"holon/node/disk"
 )
 
 // imageOf finds a volume among the images of its claim's replicated volume; nil if it is none of them.
@@ -27,6 +29,8 @@ func imageOf(list *holonv1.VolumeList, v holonv1.VolumeInfo) (*view.Replicated, 
 func listedState(list *holonv1.VolumeList, v holonv1.VolumeInfo) string {
 	r, image := imageOf(list, v)
 	switch {
+	case r == nil && v.Flaw != "":
+		return stateText(v) + ", " + healthText(v.Flaw)
 	case r == nil:
 		return stateText(v)
 	case v.Node != r.Images[0].Node:
@@ -36,7 +40,11 @@ func listedState(list *holonv1.VolumeList, v holonv1.VolumeInfo) string {
 	case r.Health == string(core.VolumeWaiting):
 		return "primary, waiting"
 	}
-	return fmt.Sprintf("primary, %s %d/%d", strings.ToLower(r.Health), r.InStep, r.Wanted)
+	return fmt.Sprintf("primary, %s %d/%d", healthText(r.Health), r.InStep, r.Wanted)
+}
+
+func healthText(health string) string {
+	return cmp.Or(map[string]string{disk.NearlyFull: "nearly full", disk.ReadOnly: "read-only"}[health], strings.ToLower(health))
 }
 
 func copyText(image *view.Replica) string {

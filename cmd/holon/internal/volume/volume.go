@@ -26,7 +26,7 @@ node, and pods that use the claim can only run there. A claim of the class
 replicated also has copies on other nodes. For the claims themselves use
 'holon get pvc'.`,
 		"  holon volume ls\n  holon volume abandon shop/store-db-0\n  holon volume rm n2/pvc-5b1c2a9e-1f0a-4d5e-9c43-0a1b2c3d4e5f",
-		listCommand(a), moveCommand(a), promoteCommand(a), convertCommand(a), exportCommand(a), importCommand(a),
+		listCommand(a), moveCommand(a), promoteCommand(a), convertCommand(a), repairCommand(a), exportCommand(a), importCommand(a),
 		abandonCommand(a), undeleteCommand(a), removeCommand(a))
 }
 
@@ -47,7 +47,7 @@ time that is left for 'holon volume undelete'.
 
 A replicated volume has a row for its primary, with the volume's health and how
 many of its copies are in step, and one for each other copy. Its unused images
-are listed as set aside.`,
+are listed as set aside. A volume that is nearly full, full or read-only says so.`,
 		Example: "  holon volume ls\n  holon volume ls -o json",
 		Args:    term.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

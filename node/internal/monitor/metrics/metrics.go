@@ -20,6 +20,7 @@ import (
 	"holon/node/core"
 	"holon/node/internal/monitor/usage"
 	"holon/node/internal/shell/peers"
+	"holon/node/internal/volume/gauge"
 	"holon/runtime"
 )
 
@@ -37,6 +38,7 @@ type Config struct {
 	View      func() *core.View
 	Host      func() core.Host
 	Pods      func() []runtime.Status
+	Volumes   func() []gauge.Volume
 	Problems  func() []view.Problem
 	DiskError func() string
 	Cache     *cache.Cache

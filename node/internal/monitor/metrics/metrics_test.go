@@ -17,9 +17,11 @@ import (
 	"holon/node/api/holonv1"
 	"holon/node/api/view"
 	"holon/node/core"
+	"holon/node/disk"
 	"holon/node/internal/monitor/usage"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/peers"
+	"holon/node/internal/volume/gauge"
 	"holon/runtime"
 )
 
@@ -72,7 +74,10 @@ func exporter(t *testing.T) *Exporter {
 	spare := core.Spare{Memory: core.Gauge{Free: 1000, Total: 3000}, Disks: []core.Gauge{{Free: 5, Total: 50}}}
 	return New(Config{
 		Node: "n1", Log: log, View: members, Host: func() core.Host { return core.Host{Spare: spare} }, Pods: pods, Cache: c, Peers: mesh,
-		Problems:  func() []view.Problem { return []view.Problem{{Severity: view.Warning, Reason: "NodeUnreachable"}} },
+		Problems: func() []view.Problem { return []view.Problem{{Severity: view.Warning, Reason: "NodeUnreachable"}} },
+		Volumes: func() []gauge.Volume {
+			return []gauge.Volume{{Namespace: "shop", Claim: "db", Reading: gauge.Reading{Capacity: 90, Used: 80, Inodes: 7, InodesFree: 2}, Flaw: disk.Flaw{Kind: disk.Full}}}
+		},
 		DiskError: func() string { return "" },
 		Usage: usage.New(usage.Config{
 			Node: "n1", DataDir: t.TempDir(), Log: log, Now: now, ClusterTime: func() (time.Time, bool) { return time.Time{}, false },
@@ -117,6 +122,8 @@ func TestThePages(t *testing.T) {
 			`holon_volume_health{health="Degraded",` + db + `} 1`, `holon_volume_health{health="NeedsPromotion",` + db + `} 0`,
 			`holon_volume_copies_wanted{` + db + `} 2`, `holon_volume_copies_in_step{` + db + `} 1`,
 			`holon_volume_copy_state{member="n2",` + db + `,state="Behind"} 1`, `holon_volume_copy_lag_bytes{member="n2",` + db + `} 4096`,
+			`kubelet_volume_stats_capacity_bytes{` + db + `} 90`, `kubelet_volume_stats_available_bytes{` + db + `} 0`,
+			`kubelet_volume_stats_inodes_used{` + db + `} 5`, `kubelet_volume_stats_health_status_abnormal{` + db + `} 1`,
 			`holon_record_changes_total 2`, `holon_disk_commit_failures_total 1`, `holon_disk_commit_duration_seconds_count 1`,
 			`apiserver_request_total{code="200",group="",resource="pods",subresource="",verb="WATCH",version="v1"} 1`,
 			`# TYPE go_goroutines gauge`, `# TYPE process_resident_memory_bytes gauge`,

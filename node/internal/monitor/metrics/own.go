@@ -21,6 +21,7 @@ func (e *Exporter) own(s *sheet) {
 	clusterPods(s, now)
 	backups(s, now)
 	replicated(s, v.Replicated)
+	volumeStats(s, e.cfg.Volumes())
 	addresses(s, now)
 	s.gauge("holon_records", "Records in this node's store. Nodes that are in sync have about the same number.", float64(v.Records))
 	s.gauge("holon_records_quarantined", "Records that this node has put aside.", float64(len(v.Aside)))

@@ -167,7 +167,7 @@ func ofImage(v *core.ReplicatedVolume, node string, image *state.Image) []view.P
 	switch {
 	case image.Volume != v.Name && image.Usable && image.Term > 0 && !image.Primary: // one that is being filled has no term yet
 		p = ofVolume(v, "aside/"+node+"/"+image.Volume, view.Warning, "VolumeSetAside", "has left an image behind on "+node)
-		p.Cause = "The claim has gone on with other data, after a forced promotion, a restore or an import. This image may have writes that it lacks."
+		p.Cause = "The claim has gone on with other data, after a forced promotion, a restore, a repair or an import. This image may have writes that it lacks."
 		p.Next = fmt.Sprintf("To go back to it, run 'holon volume undelete %s --from %s/%s'. Otherwise remove it, which frees its room.", claimName(v), node, image.Volume)
 		p.Command = "holon volume rm " + node + "/" + image.Volume
 	case image.Volume == v.Name && image.Mounted && image.Problem != "":

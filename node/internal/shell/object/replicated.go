@@ -13,9 +13,10 @@ import (
 func Replicated(v *core.ReplicatedVolume) view.Replicated {
 	_, namespace, claim := v.Claim.Split()
 	r := view.Replicated{
-		Namespace: namespace, Claim: claim, Volume: v.Name, Size: v.Size, Health: string(v.Health), Why: v.Why,
+		Namespace: namespace, Claim: claim, Volume: v.Name, Size: v.Size,
 		Wanted: v.Policy.Copies, MinCopies: v.Policy.MinCopies, Mode: valid.ModeSync, Failover: string(v.Policy.Failover),
 	}
+	r.Health, r.Why = v.Shown()
 	if v.Policy.Async {
 		r.Mode = valid.ModeAsync
 	}

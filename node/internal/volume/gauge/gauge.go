@@ -59,11 +59,11 @@ func (r *Reading) askExt4(dir string) {
 	r.ReadOnly = r.ReadOnly || stopped
 }
 
-// When a file system counts as full, or nearly so. Writes begin to fail before the last block is taken.
+// When a file system counts as full, or nearly so. Newer kernels reserve up to 2 MiB at once, so a large write fails with that much left.
 const (
 	nearShare           = 10 // one part in so many is left
 	fullShare           = 100
-	fullLeast, fullMost = 256 << 10, 16 << 20
+	fullLeast, fullMost = 2 << 20, 16 << 20
 	fullInodes          = 16
 )
 
@@ -83,7 +83,7 @@ func (r Reading) Flaw(own bool, before disk.Flaw) disk.Flaw {
 		return disk.Flaw{Kind: disk.ReadOnly, Why: "its file system is mounted read-only"}
 	case r.Capacity == 0:
 	case left(r.Available, disk.Full) < min(max(r.Capacity/fullShare, fullLeast), fullMost):
-		return disk.Flaw{Kind: disk.Full, Why: "its file system has no room left, so writes fail"}
+		return disk.Flaw{Kind: disk.Full, Why: "its file system has next to no room left, so writes fail"}
 	case r.Inodes > 0 && left(r.InodesFree, disk.Full) < fullInodes:
 		return disk.Flaw{Kind: disk.Full, Why: "its file system has no inodes left, so no file can be created"}
 	case bytes < r.Capacity/nearShare && (own || core.Gauge{Free: bytes, Total: r.Capacity}.Tight()):

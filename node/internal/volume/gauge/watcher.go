@@ -18,9 +18,10 @@ import (
 
 const (
 	lookEvery = 10 * time.Second
-	// exposureEvery is longer while all is well, since that look may read the extents of all images.
-	exposureEvery = 10 * time.Minute
-	exposureAgain = time.Minute
+	// The look at the images' room may read all their extents. If that is slow, it takes no more than one part in exposureShare of the time.
+	exposureEvery  = 30 * time.Second
+	exposureShare  = 1000
+	exposureAtMost = time.Hour
 	// namedMax is how many volumes get a trouble of their own, of the few that a status has. One more names the others.
 	namedMax = 6
 )
@@ -105,8 +106,9 @@ func (w *Watcher) look(ctx context.Context) []state.Trouble {
 		}
 	}
 	w.last.Store(&volumes)
-	if since := time.Since(w.exposureAt); since >= exposureEvery || since >= exposureAgain && len(w.exposure.Short) > 0 {
-		w.exposure, w.exposureAt = w.cfg.Exposure(), time.Now()
+	if began := time.Now(); began.After(w.exposureAt) {
+		w.exposure = w.cfg.Exposure()
+		w.exposureAt = began.Add(min(max(exposureEvery, exposureShare*time.Since(began)), exposureAtMost))
 	}
 	return slices.Concat(ofExposure(w.exposure, claims), ofVolumes(volumes))
 }

@@ -36,6 +36,9 @@ func (d *Disks) Repair(ctx context.Context, volume string, progress func(int64),
 	}
 	defer func() { _ = dirs.Discard(r.Draft) }() // or at the next start
 	return r, bind(func(ctx context.Context, name string) error {
+		if err := dirs.Dedicate(r.Draft, volume, name); err != nil {
+			return err
+		}
 		return d.carryOut(ctx, agent.Change{Draft: r.Draft, To: name})
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -58,4 +59,18 @@ func readBlocks(from *os.File, piece []byte, at int64) (lost int64, err error) {
 		lost, at = lost+int64(len(block)-n), at+int64(len(block))
 	}
 	return lost, nil
+}
+
+// Dedicate relabels a draft that was made for one volume, so that it can be adopted as another.
+func (s Store) Dedicate(draft, from, to string) error {
+	labels, err := os.OpenFile(filepath.Join(s.dir(draft), labelName), os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer labels.Close()
+	label, err := loadLabel(labels, from)
+	if err != nil {
+		return err
+	}
+	return storeLabel(labels, to, label)
 }
