@@ -14,6 +14,7 @@
 //     on no flush is acknowledged without that copy, until the register has dropped it.
 //  4. When the primary is gone, a listed copy takes the next term from the register and names itself in the claim. The pods
 //     follow the claim. The old primary needs either that copy or the register, so it acknowledges nothing more.
+//     A primary that starts again needs the voters too, or a waiver from each listed copy.
 //  5. A forced promotion renames an image instead. That makes a new volume, and the images of the old one stay until a user
 //     removes them.
 //
@@ -31,4 +32,5 @@
 //   - A node that mounts a replicated volume has every write that was acknowledged in it, and no earlier primary
 //     acknowledges another. An image is Inconsistent, or in a state that a power cut could have left. The last image with
 //     all writes stays. Eventually, each volume has its copies and its pod (D1 to D3, D5, D7).
+//   - Eventually, a pod with replicated volumes runs if some node could run it.
 package volume

@@ -112,6 +112,9 @@ func (in *Input) stalled(v *core.ReplicatedVolume) []view.Problem {
 			p.Next = "The image on " + primary.Node + " comes back by itself once its disk works and has room; see 'dmesg' and 'df -h' there. " + p.Next
 		}
 		overdue = overdue || away && broken
+	case v.Tied:
+		p.Next = "Bring " + primary.Node + " back, or let its pods run on another node."
+		p.CausedBy, overdue = blamed, overdue || broken
 	case away && heir == nil:
 		p.Next = "Bring " + primary.Node + " back, or a node with a copy. If they are gone for good, restore a backup."
 		p.CausedBy, overdue = blamed, overdue || broken
