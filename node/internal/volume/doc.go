@@ -16,7 +16,8 @@
 //     follow the claim. The old primary needs either that copy or the register, so it acknowledges nothing more.
 //     A primary that starts again needs the voters too, or a waiver from each listed copy.
 //  5. A forced promotion renames an image instead. That makes a new volume, and the images of the old one stay until a user
-//     removes them.
+//     removes them. So does a repair, with a copy of the image that e2fsck has mended.
+//  6. An image whose disk refuses a write takes no further one, and comes back as after a power cut when the disk works again.
 //
 // # Invariants
 //
