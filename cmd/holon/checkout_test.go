@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/manifests"
@@ -75,7 +76,10 @@ func (f *following) apply(order holonv1.GitOrder, files ...string) (holonv1.GitO
 	}
 	var said bytes.Buffer
 	a := &client.App{Out: &said, Err: &said, Socket: f.socket, As: order.User, Namespace: order.Namespace}
-	outcome, err := manifests.ApplyCheckout(f.t.Context(), a, "n1", &order)
+	// No service ever starts on this node, so a project that is wrongly let through would wait for ten minutes.
+	ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
+	defer cancel()
+	outcome, err := manifests.ApplyCheckout(ctx, a, "n1", &order)
 	if err != nil {
 		fmt.Fprintln(&said, "failed:", err)
 	}
