@@ -119,7 +119,7 @@ func (s *Service) sized(ctx context.Context, v core.KeptVolume) holonv1.VolumeIn
 		return info
 	}
 	info.Path = s.cfg.Store.Path(v.Name)
-	if s.cfg.Gauges != nil {
+	if s.cfg.Gauges != nil && v.State == core.VolumeBound {
 		all := s.cfg.Gauges()
 		if at := slices.IndexFunc(all, func(g gauge.Volume) bool { return g.Name == v.Name }); at >= 0 {
 			info.Flaw = all[at].Flaw.Kind
