@@ -97,6 +97,7 @@ var decoders = map[string]string{
 	"node/internal/volume/tree frameReader.next":     "passes",
 	"node/internal/volume/tree fields.number":        "passes",
 	"node/internal/volume/tree decodeSums":           "passes",
+	"node/internal/volume/tree Watch.drain":          "- the kernel's inotify events",
 	"p2p ReadPart":                                   "session image",
 	"p2p/cert decodeBounded":                         "chain welcome joinrequest grant refusal token",
 	"p2p/cert openToken":                             "token",
@@ -135,6 +136,7 @@ var decoders = map[string]string{
 	"node/core/internal/agreement/fences admitStart":      "starts",
 
 	"runtime/guard decode":                 "lease",
+	"runtime/guard RunThaw":                "- a pipe between a daemon and the process that it starts",
 	"runtime/process/statefile Decode":     "pod start state",
 	"runtime/process/shim readSecrets":     "- memory between a daemon and the shim that it starts",
 	"runtime/process Runtime.launch":       "- a pipe between a daemon and the shim that it starts",

@@ -24,7 +24,7 @@ func TestBackupsLeaveTheReserveOfTheirDisk(t *testing.T) {
 	}
 	want(t, err, target.ErrFull, "the node keeps")
 	var st unix.Statfs_t
-	if must(t, unix.Statfs(dir, &st)); int64(st.Bavail)*int64(st.Bsize) < reserve.Tight(total) {
+	if must(t, unix.Statfs(dir, &st)); int64(st.Bavail*uint64(st.Bsize)) < reserve.Tight(total) {
 		t.Errorf("%d blocks are left", st.Bavail)
 	}
 	must(t, at.Put(t.Context(), "claim/locks/for-a-prune", make([]byte, 200)))

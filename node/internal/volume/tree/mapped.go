@@ -66,11 +66,12 @@ func tryCleaner(sys system, dir int, clean cleaner) error {
 			return err
 		}
 		// A time in the past spares the wait for the next tick of the clock. The kernel sets the ctime along with it.
-		past := unix.Timespec{Sec: 1 << 29}
+		const long = 1 << 29
+		past := unix.Timespec{Sec: long}
 		if err := errors.Join(unix.UtimesNano(procPath(fd), []unix.Timespec{past, past}), loadAndStore(page[:1])); err != nil {
 			return err
 		}
-		if st, err := stat(fd); err != nil || st.Mtime.Sec == int64(past.Sec) {
+		if st, err := stat(fd); err != nil || st.Mtime.Sec == long {
 			return errors.Join(err, errUnnoticed)
 		}
 	}

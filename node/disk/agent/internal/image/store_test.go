@@ -40,7 +40,7 @@ func TestImagesAtOnceLeaveTheReserve(t *testing.T) {
 			}
 		})
 	}
-	waiter := regexp.MustCompile(fmt.Sprintf(`-> FLOCK .* %02x:%02x:%d `, unix.Major(uint64(lock.Dev)), unix.Minor(uint64(lock.Dev)), lock.Ino))
+	waiter := regexp.MustCompile(fmt.Sprintf(`-> FLOCK .* %02x:%02x:%d `, unix.Major(lock.Dev), unix.Minor(lock.Dev), lock.Ino))
 	testenv.Within(t, time.Minute, "that both wait for their turn", func() error {
 		locks, _ := os.ReadFile("/proc/locks")
 		return testenv.Unless(len(waiter.FindAll(locks, -1)) >= 2, string(locks))
