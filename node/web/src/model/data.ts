@@ -43,7 +43,7 @@ export const volumeName = (v: Volume) => nameOf({ namespace: v.namespace, name: 
 
 /** What is wrong with the backups of a claim, if anything, and how much that matters. */
 export function backupFlaw({ phase, lastGood }: Backup): { text: string; tone: "bad" | "warn" } | undefined {
-  if (phase === "Failed" || phase === "Overdue") return { text: phase, tone: "bad" };
+  if (phase === "Failed" || phase === "Overdue" || phase === "Damaged") return { text: phase, tone: "bad" };
   if (phase === "Excluded") return { text: phase, tone: "warn" };
   if (!lastGood) return { text: phase === "Pending" ? "No backup yet" : "No backup", tone: phase === "Pending" ? "warn" : "bad" };
   if (lastGood.sameNode) return { text: "On the same node", tone: "warn" };

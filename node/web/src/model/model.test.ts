@@ -202,11 +202,12 @@ void test("volumes whose backups need attention come first, and say what is wron
     e: { phase: "None", lastGood },
     f: { phase: "None" },
     g: { phase: "Overdue", lastGood },
+    h: { phase: "Damaged", lastGood },
   };
   const volumes = Object.entries(backups).map(([volume, backup]) => ({ node: "n1", volume, state: "bound", bytes: 0, backup }));
   assert.deepEqual(
     byRisk(volumes).map((v) => `${v.volume}: ${(v.backup && backupFlaw(v.backup)?.text) ?? ""}`),
-    ["f: No backup", "g: Overdue", "c: On the same node", "d: No backup yet", "e: Suspended", "b: ", "a: "],
+    ["f: No backup", "g: Overdue", "h: Damaged", "c: On the same node", "d: No backup yet", "e: Suspended", "b: ", "a: "],
   );
 });
 

@@ -15,16 +15,17 @@ export interface Promotion {
   with?: string[];
 }
 
-const healthTones: Record<string, Tone> = { Healthy: "good", Degraded: "warn" };
+const healthTones: Record<string, Tone> = { Healthy: "good", Degraded: "warn", NearlyFull: "warn" };
+const healthNames: Record<string, string> = {
+  NeedsPromotion: "Needs promotion",
+  NearlyFull: "Nearly full",
+  ReadOnly: "Read-only",
+};
 const copyTones: Record<string, Tone> = { Primary: "good", Current: "good", Following: "good", Away: "bad", Failed: "bad" };
 
 export const healthTone = (v: Replicated): Tone => (v.copies.some(differs) ? "bad" : (healthTones[v.health] ?? "bad"));
 export const healthName = (v: Replicated) =>
-  v.health === "NeedsPromotion"
-    ? "Needs promotion"
-    : v.health === "Healthy" && v.copies.some(differs)
-      ? "Copies differ"
-      : v.health;
+  v.health === "Healthy" && v.copies.some(differs) ? "Copies differ" : (healthNames[v.health] ?? v.health);
 export const copyTone = (copy: Replica): Tone => (differs(copy) ? "bad" : (copyTones[copy.state] ?? "warn"));
 export const claimOf = ({ namespace, claim }: Replicated) => nameOf({ namespace, name: claim });
 export const sentence = (text = "") => text && `${/^(its?|the|a|no|to|without) /.test(text) ? capital(text) : text}.`;
