@@ -2,6 +2,7 @@ package replicated
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -135,7 +136,7 @@ func (k *Keeper) unable(node string, claim *state.Claim) string {
 		return "its copy has failed: " + image.Problem
 	case image != nil:
 	case s.Disks.Free < claim.ImageSize():
-		return "its disk has no room for " + claim.Request
+		return fmt.Sprintf("its disk has no room for %dMi", claim.ImageSize()>>20)
 	case len(s.Disks.Images) >= disk.VolumesMax:
 		return "it has as many replicated volumes as a node can"
 	}
