@@ -12,12 +12,14 @@ import (
 
 // EvictMember ends the membership of another node for good.
 func (n *Node) EvictMember(ctx context.Context, member string, e holonv1.MemberEviction) error {
+	op := core.EvictMember{Member: member, Gone: e.Gone, Force: e.Force}
+	var err error
 	if e.HandOver && !e.Gone && !e.Force {
-		if err := n.relieve(ctx, member); err != nil {
+		if op.Consents, err = n.relieve(ctx, member); err != nil {
 			return err
 		}
 	}
-	_, err := n.ask(ctx, core.EvictMember{Member: member, Gone: e.Gone, Force: e.Force})
+	_, err = n.ask(ctx, op)
 	return object.APIError(err)
 }
 

@@ -51,21 +51,24 @@ func (n *Node) resignation() peers.Call[struct{}, struct{}] {
 	return peers.Call[struct{}, struct{}]{Protocol: "/holon/resign/1", Here: here, Timeout: resignPatience + time.Second}
 }
 
-// relieve takes the vote from a member without which there would be no majority. Once it is evicted nobody listens to it,
-// so the voters could never change again.
-func (n *Node) relieve(ctx context.Context, member string) error {
+// relieve gets the vote and the consent of a member without which the voters or the members would have no majority. Once it is
+// evicted nobody listens to it, so neither could ever agree that it is gone.
+func (n *Node) relieve(ctx context.Context, member string) (consents bool, err error) {
 	v := n.view.Load()
 	at := slices.IndexFunc(v.Members, func(m core.MemberView) bool { return (m.Name == member || string(m.Peer) == member) && m.InReach() })
-	if at < 0 || v.Members[at].Name == n.cfg.Identity.Name || !decides(&v.Quorum, v.Members[at].Name) {
-		return nil
+	if at < 0 || v.Members[at].Name == n.cfg.Identity.Name {
+		return false, nil
 	}
 	m := &v.Members[at]
-	_, err := n.resignation().AskPeer(ctx, n.peers, m.Peer, struct{}{})
+	if !decides(&v.Quorum, m.Name) && 2*(v.CountedThere-1) > v.Counted {
+		return false, nil
+	}
+	_, err = n.resignation().AskPeer(ctx, n.peers, m.Peer, struct{}{})
 	for until := n.now() + partingPatience; decides(&n.view.Load().Quorum, m.Name); host.Sleep(ctx, partingPause) {
 		if err != nil || ctx.Err() != nil || n.now() >= until {
-			return fmt.Errorf("%w: the voters have no majority without %s, and it has not given its vote away; bring the other members back, or run "+
+			return false, fmt.Errorf("%w: the voters have no majority without %s, and it has not given its vote away; bring the other members back, or run "+
 				"'holon node leave' there; with --move-volumes=false it is evicted anyway, and you may need 'holon quorum recover'", holonv1.ErrInvalid, m.Name)
 		}
 	}
-	return nil
+	return err == nil, nil
 }

@@ -24,7 +24,7 @@ func TestAnEvictionTakesTheLastVoteAlong(t *testing.T) {
 			n := c.nodes[1]
 			c.await("the voters are chosen", func() bool {
 				q := n.view.Load().Quorum
-				return q.InReach && len(q.Next) == 0 && len(q.Voters) == 2*nodes-3
+				return q.InReach && len(q.Next) == 0 && len(q.Voters) == 2*nodes-3 && n.view.Load().Counted == nodes
 			})
 			if nodes == 3 {
 				c.nodes[2].down()
@@ -33,6 +33,7 @@ func TestAnEvictionTakesTheLastVoteAlong(t *testing.T) {
 			}
 			must(t, n.EvictMember(t.Context(), "n1", holonv1.MemberEviction{HandOver: true}))
 			c.await("n2 is the voter", n.isOnlyVoter)
+			c.await("n1 counts no more", func() bool { return n.view.Load().Counted == nodes-1 })
 		})
 	}
 }

@@ -102,6 +102,7 @@ type (
 	EvictMember struct {
 		Member      string
 		Gone, Force bool
+		Consents    bool // it has just said so, and counts among the majority that agrees
 	}
 	// Vouch carries members over to a new cluster key, or shuts them out.
 	Vouch roster.Vouching

@@ -213,6 +213,7 @@ func (y *year) shrink() {
 	y.evict(voter)
 	y.scrap(voter)
 	y.whole("one machine again")
+	y.machines()[0].await("holon status | grep -F '(1 of 1 counted'")
 }
 
 // changeTheDisk moves the data directory, and types what holon asks for.

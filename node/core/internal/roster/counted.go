@@ -28,6 +28,8 @@ import (
 type counted struct {
 	peers   map[p2p.PeerID]bool
 	waiting []membership // what records say and does not count yet, sorted by peer
+	// consenting has agreed to its eviction through this node. Nobody listens to it afterwards, so its context cannot say so.
+	consenting p2p.PeerID
 }
 
 // membership is a change of who counts.
@@ -150,9 +152,9 @@ func (ro *Roster) counts(m *membership) bool {
 	if most := len(m.holders) + 2; 2*most <= len(ro.counted.peers) { // with this node and the member itself
 		return false
 	}
-	holders := 0
+	holders, own := 0, m.own || !m.joins && m.peer == ro.counted.consenting
 	for peer := range ro.counted.peers {
-		if peer == ro.cfg.Peer || m.own && peer == m.peer || m.holders[peer] {
+		if peer == ro.cfg.Peer || own && peer == m.peer || m.holders[peer] {
 			holders++
 		}
 	}

@@ -33,6 +33,7 @@ func (ro *Roster) Leave() error {
 type Eviction struct {
 	Member      string
 	Gone, Force bool
+	Consents    bool
 }
 
 // EvictMember ends the membership of another node for good.
@@ -42,6 +43,9 @@ func (ro *Roster) EvictMember(op Eviction) error {
 		return err
 	}
 	key, uid := state.MakeKey(state.Members, "", string(b.peer)), state.MemberUID(string(b.peer))
+	if op.Consents {
+		ro.counted.consenting = b.peer
+	}
 	// Who was asked comes first: whoever reads that somebody has left sees at once that
 	// it was not by itself.
 	values := map[string][]byte{}
