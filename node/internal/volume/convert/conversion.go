@@ -169,7 +169,7 @@ func (c *Converter) begin(ctx context.Context, q question) (status holonv1.Volum
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if last := len(c.jobs) - 1; last >= 0 && !c.jobs[last].status.Over() {
-		return status, fmt.Errorf("%s is converting or repairing a volume already; try again when that has ended", c.cfg.Node)
+		return status, fmt.Errorf("%s is converting a volume already, or repairing one; try again when that has ended", c.cfg.Node)
 	}
 	if !q.DryRun {
 		j := &job{op: op, status: status}
