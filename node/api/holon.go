@@ -29,6 +29,7 @@ func (s *Server) newOwnRoutes() *ownRoutes {
 	} else {
 		rows = append(rows, released.Of(b)...)
 	}
+	rows = append(rows, imagesForDeployers(rows)...)
 	own := &ownRoutes{rows: rows, finder: http.NewServeMux(), server: &route.Server{
 		Cache: s.config.Cache, Access: s.access, Log: s.log, ClusterTime: b.ClusterTime, NamespaceTakes: s.namespaceTakes,
 		Warn: func(w http.ResponseWriter, text string) { warningsTo(w).say(text) },

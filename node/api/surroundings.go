@@ -9,6 +9,17 @@ import (
 	"holon/node/internal/kube/route"
 )
 
+// imagesForDeployers offers two of a backend's routes for images again, to those who may only create Deployments in one namespace.
+func imagesForDeployers(rows []route.Row) (again []route.Row) {
+	paths := map[string]string{holonv1.FindImagePath: holonv1.FindImageForPath, holonv1.PullImagePath: holonv1.PullImageForPath}
+	for _, row := range rows {
+		if path := paths[row.Path]; path != "" {
+			again = append(again, route.ForDeployers(path, row))
+		}
+	}
+	return again
+}
+
 // surroundings copies field by field, so that what is added to the status stays with those who may read all of it.
 func (h viewHandlers) surroundings(c *route.Call, _ route.None) (holonv1.Surroundings, error) {
 	all, err := h.backend.Status(c.Context())

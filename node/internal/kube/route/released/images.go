@@ -90,7 +90,7 @@ type ImageFinder interface {
 // ImageFinding serves what `holon compose` asks about images.
 func ImageFinding(b ImageFinder) []route.Row {
 	const unnamed = "the body does not name an image to pull"
-	rows := []route.Row{{
+	return []route.Row{{
 		Method: "GET", Path: holonv1.FindImagePath, Errors: ofImages,
 		Serve: route.JSON(func(c *route.Call, _ route.None) (holonv1.ImageHoldings, error) {
 			name := c.Query("name")
@@ -108,7 +108,6 @@ func ImageFinding(b ImageFinder) []route.Row {
 			return func(ctx context.Context, progress func(string)) error { return b.PullImage(ctx, pull, progress) }, nil
 		}),
 	}}
-	return append(rows, route.ForDeployers(holonv1.FindImageForPath, rows[0]), route.ForDeployers(holonv1.PullImageForPath, rows[1]))
 }
 
 // ImageRemover is a Backend that can also remove images.
