@@ -44,7 +44,7 @@ func golden(t *testing.T, name string, have []byte) {
 // fullStatus has every field set.
 func fullStatus() *NodeStatus {
 	ended := ContainerStatus{
-		Name: "init", ID: "f01", Image: "i", State: "terminated", Ready: true, Restarts: 1, Reason: "Completed", Message: "m", ExitCode: 1,
+		Name: "init", ID: "f01", Image: "i", State: "terminated", Ready: true, Restarts: 1, Spared: 1, Reason: "Completed", Message: "m", ExitCode: 1,
 		Started: "2026-01-02T03:04:03Z", Finished: "2026-01-02T03:04:04Z", Starting: true,
 		Last: Termination{ExitCode: 1, Reason: "Error", Message: "m", Started: "2026-01-02T03:04:01Z", Finished: "2026-01-02T03:04:02Z", ID: "e98"},
 		Size: Size{CPURequest: 1, CPULimit: 2, MemoryRequest: 3, MemoryLimit: 4},
@@ -57,7 +57,7 @@ func fullStatus() *NodeStatus {
 			Slot: SlotID{Workload: crdt.UID{1, 2}, Index: 7}, Run: "0123456789abcdef", Revision: "c53b4e53d2", Phase: Running, Ready: true, Warming: true, Created: "2026-01-02T03:04:04Z",
 			Refused: "OutOfcpu", Message: "m", IP: "127.77.1.9", Started: "2026-01-02T03:04:05Z", Stopping: true, Namespace: "default", Name: "web-c53b4e53d2-abcde",
 			Containers: []ContainerStatus{{
-				Name: "c", ID: "f00", Image: "i", State: "terminated", Ready: true, Restarts: 2, Reason: "Error", Message: "m", ExitCode: 137,
+				Name: "c", ID: "f00", Image: "i", State: "terminated", Ready: true, Restarts: 2, Spared: 1, Reason: "Error", Message: "m", ExitCode: 137,
 				Started: "2026-01-02T03:04:05Z", Finished: "2026-01-02T03:04:06Z", Starting: true,
 				Last: Termination{ExitCode: 3, Reason: "Error", Message: "m", Started: "2026-01-02T03:04:03Z", Finished: "2026-01-02T03:04:04Z", ID: "e99"},
 				Size: Size{CPURequest: 1, CPULimit: 2, MemoryRequest: 3, MemoryLimit: 4},
