@@ -33,11 +33,7 @@ func (rl *Relocator) Begin(claim state.Key, to string, dryRun bool) (*Status, er
 		}
 		m.Claims = append(m.Claims, c.Key)
 	}
-	active := 0
-	for _, other := range rl.moves {
-		active += step.Count(!other.Phase.Over())
-	}
-	if active >= activeMax {
+	if active := rl.active(); active >= activeMax {
 		return nil, fmt.Errorf("%w: %s is already making %d moves; try again when one has ended", step.ErrStays, rl.env.Node, active)
 	}
 	if !dryRun {
