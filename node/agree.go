@@ -39,8 +39,17 @@ func (a agreer) ReadLease(ctx context.Context, k cache.Key) (cache.Object, bool,
 	case ack.Lease == nil:
 		return cache.Object{}, true, holonv1.ErrNotFound
 	}
-	o, err := votedLease(a.cache, &ack)
+	o, err := a.answer(ctx, &ack)
 	return o, true, err
+}
+
+// answer is votedLease, once no deleted Lease of the same name hides it. One that arrived by gossip during the request may be
+// older or newer than the voters' answer, and only a read that begins after it can tell and remove it.
+func (a agreer) answer(ctx context.Context, ack *core.Ack) (cache.Object, error) {
+	if shown, ok := a.cache.Get(object.APIKey(ack.Key)); ok && cache.UIDOf(shown.Value()) != ack.UID.String() {
+		_, _ = a.ask(ctx, core.ReadLease{Key: ack.Key}) // if it fails the answer is still right, and a write with its version conflicts
+	}
+	return votedLease(a.cache, ack)
 }
 
 // CatchUp implements api.Agreer.

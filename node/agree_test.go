@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -9,10 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
 	"holon/node/core"
+	"holon/node/internal/shell/object"
 	"holon/p2p"
 	"holon/runtime/guard"
 )
@@ -74,6 +77,27 @@ func TestAnOvertakenLeaseHasNoVersionThatCounts(t *testing.T) {
 	}
 	got, err := votedLease(c, &core.Ack{Key: key, Lease: &core.Lease{Fields: map[string][]byte{"/spec": []byte(`{"holderIdentity":"a"}`)}}})
 	if err != nil || c.Issued(got.RV) || got.Value()["spec"].(map[string]any)["holderIdentity"] != "a" {
+		t.Errorf("version %d of %v: %v", got.RV, got.Value(), err)
+	}
+}
+
+// A deleted Lease that gossip brings late must not make the write of its successor's holder conflict.
+func TestALeaseIsNotHiddenByItsPredecessor(t *testing.T) {
+	c, key := cache.New(7, 1, nil), state.MakeKey(state.Leases, "default", "leader")
+	deleted, current := crdt.UID{1}, crdt.UID{2}
+	inRecord := []crdt.UID{deleted, current} // as each read leaves it
+	a := agreer{c, func(context.Context, core.Op) (core.Ack, error) {
+		lease := &core.Lease{UID: current, Fields: map[string][]byte{"/spec": []byte(`{"holderIdentity":"a"}`)}}
+		stored, err := state.Build(lease.Fields)
+		if err != nil {
+			t.Fatal(err)
+		}
+		shown := state.Builtin().Of(key).WithMeta(key, inRecord[0].String(), stored)
+		inRecord = inRecord[1:]
+		return core.Ack{Key: key, UID: current, Agreement: core.Voted, Lease: lease},
+			c.Apply([]cache.Object{{Key: object.APIKey(key), Source: cache.Decoded(shown)}}, nil)
+	}}
+	if got, _, err := a.ReadLease(t.Context(), object.APIKey(key)); err != nil || !c.Issued(got.RV) {
 		t.Errorf("version %d of %v: %v", got.RV, got.Value(), err)
 	}
 }

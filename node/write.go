@@ -55,7 +55,7 @@ func (n *Node) Mutate(ctx context.Context, m holonv1.Mutation) (cache.Object, er
 		return before, nil
 	}
 	if ack.Lease != nil {
-		return votedLease(n.cfg.Cache, &ack)
+		return agreer{n.cfg.Cache, n.ask}.answer(ctx, &ack)
 	}
 	after, ok := n.cfg.Cache.Get(m.Key)
 	if !ok { // deleted again meanwhile
