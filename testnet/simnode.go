@@ -306,7 +306,7 @@ func (n *Node) step(ev core.Event) {
 		ready.Acks = nil
 	}
 	n.rewake(ready.Wake)
-	carries := w.cfg.Services && ready.Services != nil
+	carries := ready.Services != nil && (w.cfg.Services || w.lan != nil) // the advice on floating addresses travels in it, too
 	if !carries && len(ready.Persist)+len(ready.Acks)+len(ready.Changed)+len(ready.Run)+len(ready.Members)+len(ready.Send)+
 		len(ready.Guards)+len(ready.Derived)+len(ready.Probe)+len(ready.Hook)+len(ready.Copies)+len(ready.Disks)+len(ready.Relocate)+len(ready.Backups) == 0 {
 		return
