@@ -23,7 +23,7 @@ type Checkout struct {
 	Node  string // the one that is asked, which an account of one namespace may not find out
 	// Prunes reports whether an object that the files no longer have may be deleted.
 	Prunes func(*unstructured.Unstructured) bool
-	// Admit, unless it is nil, may refuse the project before anything is written. live is what the cluster has of it.
+	// Admit is an optional check that can refuse the project before anything is written. live has the project's existing objects.
 	Admit func(namespace, project string, live []*unstructured.Unstructured) error
 }
 

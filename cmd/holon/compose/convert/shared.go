@@ -32,7 +32,7 @@ type Elsewhere struct {
 	Away bool `json:"-"`
 	// Replicated says that its directory is mounted on whichever node is its primary.
 	Replicated bool `json:"-"`
-	// Unknown is what the user would have to be allowed to do, to learn whether there is such a claim and where its data is.
+	// Unknown names the permission that the user lacks to find out whether the claim exists and where its data is.
 	Unknown string `json:"-"`
 }
 

@@ -163,7 +163,7 @@ func (o *recoverOptions) check(cmd *cobra.Command, what restored, now time.Time)
 	return err
 }
 
-// request is that of --size; nil if it names none.
+// request returns the size that --size asks for, or nil if none was given.
 func (o *recoverOptions) request() *resource.Quantity {
 	if size, err := resource.ParseQuantity(o.size); err == nil && size.Sign() > 0 {
 		return &size
