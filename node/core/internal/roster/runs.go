@@ -172,14 +172,30 @@ func (st *Statuses) slotSome(s *state.Slot, revision string, is func(*state.RunS
 	})
 }
 
-// AvailableOn reports whether a node has an available run of a slot's present revision.
+// ReadyOn reports whether a node has a ready run of a slot's present revision.
+func (st *Statuses) ReadyOn(s *state.Slot, node string) bool {
+	return isReady(st.runOn(s, s.Run.Revision, node))
+}
+
+// AvailableOn is ReadyOn for a run that has been ready for long enough.
 func (st *Statuses) AvailableOn(s *state.Slot, node string) bool {
-	return st.Available(node, s.RunID(s.Run.Revision, node))
+	return isAvailable(st.runOn(s, s.Run.Revision, node))
 }
 
 // EitherAvailableOn is AvailableOn for the present revision or the one that it replaces.
 func (st *Statuses) EitherAvailableOn(s *state.Slot, node string) bool {
-	return st.AvailableOn(s, node) || s.Run.Prev != "" && st.Available(node, s.RunID(s.Run.Prev, node))
+	return st.AvailableOn(s, node) || s.Run.Prev != "" && isAvailable(st.runOn(s, s.Run.Prev, node))
+}
+
+// runOn is what a trusted node says of a slot's run at a revision, or nil. It looks only among the runs listed under the slot: one that
+// has changed hands keeps its ID, but its changes are noted for the new slot alone.
+func (st *Statuses) runOn(s *state.Slot, revision, node string) *state.RunStatus {
+	for _, r := range st.bySlot[s.ID] {
+		if r.Node == node && st.Believed(node) && r.Status.Run == s.RunID(revision, node) {
+			return r.Status
+		}
+	}
+	return nil
 }
 
 // Mentions reports whether a node's status has a run of a slot. Refused runs count only if refusals is set.

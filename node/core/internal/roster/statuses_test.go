@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
 	"holon/p2p/swim"
@@ -69,6 +70,30 @@ func TestANodeThatWasAwayIsBelievedOnceItIsHeardAgain(t *testing.T) {
 	noted := ro.noted(func() { ro.Statuses.Put("p2", serving(1)) })
 	if !ro.Statuses.Ready("n2", "run") || noted&step.RunChanged == 0 {
 		t.Errorf("after the same status again its run is ready: %v, and %#x is noted", ro.Statuses.Ready("n2", "run"), noted)
+	}
+}
+
+// Changes of a run are noted only for the slot that it is listed under, so no other slot may rely on it.
+func TestARunServesOnlyTheSlotThatHasIt(t *testing.T) {
+	former := state.Slot{ID: state.SlotID{Workload: crdt.UID{1}}, Run: state.Run{Revision: "r"}}
+	heir, run := state.Slot{ID: state.SlotID{Workload: crdt.UID{2}}, Run: former.Run}, former.RunID("r", "n2")
+	heir.Taken = state.Taken{Run: run, As: heir.RunID("r", "n2")}
+	for name, test := range map[string]struct {
+		reported, has *state.Slot
+		known         Heir
+	}{
+		"it was not handed over":        {&former, &former, Heir{}},
+		"only its node knows the heir":  {&heir, &heir, Heir{}},
+		"only this node knows the heir": {&former, &heir, Heir{heir.ID, "r"}},
+	} {
+		st := newRoster(t, 2).Statuses
+		st.Reassign(run, test.known)
+		st.Put("p2", &state.NodeStatus{Node: "n2", Epoch: 1, Seq: 1, Runs: []state.RunStatus{{Run: run, Slot: test.reported.ID, Revision: "r", Ready: true}}})
+		for _, s := range []*state.Slot{&former, &heir} {
+			if got := st.AvailableOn(s, "n2"); got != (s == test.has) {
+				t.Errorf("%s: it serves slot %s: %v", name, s.ID, got)
+			}
+		}
 	}
 }
 

@@ -162,7 +162,7 @@ func (g *gate) relieves(node string, r *record, s *state.Slot) bool {
 	if g.statuses.AvailableOn(s, node) || r.revision == s.Run.Prev && g.statuses.EitherAvailableOn(s, node) {
 		return true
 	}
-	return !g.statuses.Available(g.env.Node, r.id) && g.statuses.Ready(node, s.RunID(s.Run.Revision, node))
+	return !g.statuses.Available(g.env.Node, r.id) && g.statuses.ReadyOn(s, node)
 }
 
 // awaitsHome keeps a run until the home of its slot is ready. A stand-in keeps it until the home has been
