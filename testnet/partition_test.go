@@ -161,3 +161,21 @@ func TestLargeRecord(t *testing.T) {
 		return true
 	})
 }
+
+// A node that still hears a peer believes what that said last. So the peer must go on telling it, even if it hears nothing back.
+func TestANodeThatIsNotHeardStillLearnsOfAnOutage(t *testing.T) {
+	s := newStage(t, 2)
+	unheard, deaf := s.node(1), s.node(2)
+	s.deploy(unheard, "db", "web", only(deaf.name, 1, container("web")))
+	s.within(10*time.Second, "a pod", s.ownersAre("ReplicaSet"))
+	s.net.mute[[2]int{unheard.index, deaf.index}] = true
+	s.Run(2 * believedFor)
+	if deaf.core.View().Members[unheard.index].InReach() || !unheard.core.View().Members[deaf.index].InReach() {
+		t.Fatal("the link does not work one way only")
+	}
+	for range 6 { // until it waits for minutes to start again
+		s.within(3*time.Minute, "its next start", s.whole(deployment("db"), 1))
+		s.faults.killContainer(deaf)
+	}
+	s.verdict.greenIsTrue()
+}

@@ -137,12 +137,13 @@ func (st *Statuses) Put(from p2p.PeerID, s *state.NodeStatus) {
 	st.replace(s.Node, have, st.byNode[s.Node], !fresh)
 }
 
-// Publish makes a status this node's own, and sends it to every live peer.
+// Publish makes a status this node's own, and sends it to every peer that is live or connected. One that seems unreachable may still
+// hear this node, and would go on believing its last status.
 func (st *Statuses) Publish(next *state.NodeStatus) {
 	before := st.own
 	st.own = next
 	st.replace(st.env.Node, before, next, false)
-	st.send(st.roster.reachablePeers()...)
+	st.send(st.roster.partners()...)
 }
 
 func (st *Statuses) send(to ...p2p.PeerID) {
