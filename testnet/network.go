@@ -34,6 +34,11 @@ func (n *network) open(a, b *Node) bool {
 	return n.side[a.index] == n.side[b.index] && !n.mute[[2]int{a.index, b.index}]
 }
 
+// carries reports whether a frame from a gets to b now. A connection can outlast one of its directions, but dialling needs both.
+func (n *network) carries(a, b *Node) bool {
+	return n.open(a, b) && (n.conns[pair(a, b)] || n.open(b, a))
+}
+
 func pair(a, b *Node) [2]int { return [2]int{min(a.serial, b.serial), max(a.serial, b.serial)} }
 
 // send carries one frame, or not.
@@ -59,7 +64,7 @@ func (n *network) send(from, to *Node, frame []byte) {
 		}
 		boot := to.boot
 		w.after(delay, func() {
-			if n.open(from, to) && to.boot == boot && to.admits(from.peer) {
+			if n.carries(from, to) && to.boot == boot && to.admits(from.peer) {
 				to.deliver(from.peer, frame)
 			}
 		})
