@@ -121,7 +121,7 @@ func (ft *faults) restart(n *Node) {
 		return
 	}
 	w.Counts.Restartings++
-	n.ask(core.Restarting{For: 30 * time.Second}, func(core.Ack) {})
+	ft.announceRestart(n)
 	boot := n.boot
 	w.after(50*time.Millisecond, func() {
 		if n.boot == boot && n.up {
@@ -133,6 +133,13 @@ func (ft *faults) restart(n *Node) {
 			})
 		}
 	})
+}
+
+// announceRestart has a daemon ask the others to wait for it.
+func (ft *faults) announceRestart(n *Node) {
+	const away = 30 * time.Second
+	n.awaitedUntil = ft.w.now + away
+	n.ask(core.Restarting{For: away}, func(core.Ack) {})
 }
 
 func (ft *faults) recover() {

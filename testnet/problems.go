@@ -12,7 +12,7 @@ import (
 	"holon/runtime"
 )
 
-// noticeMax is how long an outage may last before every node knows of it.
+// noticeMax is how long an outage may last before every node knows of it. An announced restart is waited for first.
 const noticeMax = 15 * time.Second
 
 // outage is an application that does not work, and a node that lists no problem about it.
@@ -25,8 +25,11 @@ type outage struct {
 // is read off the hosts. Time passes only if something seems amiss.
 func (vd *verdict) greenIsTrue() {
 	w := vd.w
-	untold := vd.untold()
-	for end := w.now + noticeMax; len(untold) > 0 && w.now < end; {
+	untold, from := vd.untold(), w.now
+	for _, n := range w.machines() {
+		from = max(from, n.awaitedUntil)
+	}
+	for end := from + noticeMax; len(untold) > 0 && w.now < end; {
 		w.Run(time.Second)
 		still := vd.untold()
 		untold = slices.DeleteFunc(untold, func(o outage) bool { return !slices.Contains(still, o) })

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"holon/node/core"
 	contract "holon/node/network"
 )
 
@@ -54,7 +53,7 @@ func (s restarts) serve(nodes ...string) func() bool {
 
 // again restarts a daemon as an update does. Its runtime takes a while to list the pods.
 func (s restarts) again(n *Node, blind time.Duration) {
-	s.ask(n, core.Restarting{For: 30 * time.Second})
+	s.faults.announceRestart(n)
 	s.Run(100 * time.Millisecond)
 	s.crash(n, false)
 	s.Run(time.Second)
@@ -100,4 +99,21 @@ func TestARestartTrustsNoServiceThatPublishesAll(t *testing.T) {
 	s.within(time.Minute, "the pod is not ready", func() bool { return !ready() })
 	s.again(s.node(2), 0)
 	s.always(30*time.Second, "it stays so", func() bool { return !ready() })
+}
+
+// A machine that loses power during a restart is waited for as long as it had asked, and no longer. The checks allow for that.
+func TestARestartThatNeverEnds(t *testing.T) {
+	s := newRestarts(t, 2*time.Second, false)
+	gone := s.node(3)
+	s.deploy(s.node(1), "db", "web", only(gone.name, 1, container("web")))
+	s.within(10*time.Second, "a pod that can run nowhere else", s.whole(deployment("db"), 1))
+	s.Run(time.Second)
+	s.faults.announceRestart(gone)
+	s.Run(100 * time.Millisecond)
+	s.faults.cutPower(gone)
+	s.services.connectAll(nil)
+	s.verdict.greenIsTrue()
+	s.within(believedFor, "its pod leaves the Service", func() bool {
+		return !slices.ContainsFunc(s.node(1).path.carried(serviceKeys[0]).Endpoints, func(e contract.Endpoint) bool { return e.Node == gone.name && e.Ready })
+	})
 }

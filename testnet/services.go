@@ -194,7 +194,7 @@ func (sv *services) auditLostEndpoints(n *Node) {
 	}
 	for _, other := range w.nodes {
 		lost := other.name
-		if w.now-max(heard[lost], n.pausedAt) <= lostWithin {
+		if w.now-max(heard[lost], n.pausedAt) <= lostWithin || w.now <= other.awaitedUntil+believedFor {
 			continue
 		}
 		there := func(e contract.Endpoint) bool { return e.Node == lost && e.Ready }

@@ -76,6 +76,8 @@ type Node struct {
 	strain    strain
 	place     whereabouts
 	path      dataPath
+	// awaitedUntil is the end of the restart that it announced last. Until then the others take its pods to run.
+	awaitedUntil time.Duration
 	// blindUntil is when its runtime first gets round to listing the pods.
 	blindUntil time.Duration
 	// absent is how long it counts a silent member for the purge floor; 0: the preset.
