@@ -201,11 +201,14 @@ func (n *Node) drained() bool {
 	return node.Drain
 }
 
-// slotOf is the slot of a run as this node knows it, if it is wanted.
+// slotOf is the slot that has a run now as this node knows it, if it is wanted.
 func (n *Node) slotOf(run *runtime.Spec) (state.Slot, bool) {
 	id, err := state.ParseSlotID(run.Slot)
 	if err != nil {
 		return state.Slot{}, false
+	}
+	if heir, taken := n.heirs()[state.RunID(run.ID)]; taken {
+		id = heir.ID
 	}
 	key := state.SlotKey(run.Namespace, id)
 	s, ok, err := state.DecodeSlot(key, n.newest[key])

@@ -87,6 +87,21 @@ func TestAnOrphanIsNeverRestarted(t *testing.T) {
 	}
 }
 
+// A runtime knows only the slot that a pod was made for, which may be gone or still on its way out.
+func TestAStopIsJudgedByTheSlotThatHasThePodNow(t *testing.T) {
+	s, key := newStage(t, 3), state.MakeKey(state.ReplicaSets, "default", "web")
+	s.put(s.node(1), key, labelled("web", "web", 1))
+	s.within(10*time.Second, "a pod", s.ownersAre("ReplicaSet"))
+	pod := s.running(key)[0]
+	s.ask(s.node(1), core.Mutate{Key: key, UID: s.uid(key), Delete: true, Cascade: state.Orphan})
+	s.within(10*time.Second, "an orphan", func() bool { return s.ownersAre("none")() && pod.node.shown[key] == nil })
+	s.auditor.order(pod.node, core.Order{Kind: core.Stop, Run: pod.ID})
+	if len(s.bad) != 1 || !strings.Contains(s.bad[0], "of pods/default/"+pod.Name+", which is at home and wanted") {
+		t.Errorf("stopping the orphan for no reason is judged as %q", s.bad)
+	}
+	s.bad = nil
+}
+
 func TestAPodLeavesItsDeploymentByALabel(t *testing.T) {
 	s, key := newStage(t, 3), deployment("web")
 	s.put(s.node(1), key, labelled("web", "web", 2))

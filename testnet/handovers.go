@@ -36,9 +36,8 @@ func (ho *handovers) adoptDefaults() {
 	ho.w.Run(3 * time.Second)
 }
 
-// slottedPods are the pods of a node, each under the slot that has it now. A runtime only knows the one that it was made for.
-func slottedPods(n *Node) []runtime.Status {
-	pods := n.host.Statuses(n.w.now)
+// heirs are the slots that have taken over runs, as far as this node knows. A runtime only knows the slot that a run was made for.
+func (n *Node) heirs() map[state.RunID]state.Slot {
 	var takers []state.Key
 	for key, rec := range n.newest {
 		if key.Resource() == state.Slots && rec.Live() != nil && rec.Live().Registers[state.SlotTaken].Value != nil {
@@ -52,7 +51,12 @@ func slottedPods(n *Node) []runtime.Status {
 			heirs[s.Taken.Run] = s
 		}
 	}
-	pods = slices.Clone(pods)
+	return heirs
+}
+
+// slottedPods are the pods of a node, each under the slot that has it now.
+func slottedPods(n *Node) []runtime.Status {
+	pods, heirs := slices.Clone(n.host.Statuses(n.w.now)), n.heirs()
 	for i := range pods {
 		if s, taken := heirs[state.RunID(pods[i].ID)]; taken {
 			pods[i].Slot = s.ID.String()
