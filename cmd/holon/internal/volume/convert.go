@@ -47,11 +47,7 @@ Otherwise the old volume stays as an unused one, until you remove it.`,
 			if size != "" && request.DryRun {
 				return term.Usagef("--size changes the claim, so it does not go with --dry-run")
 			}
-			c, err := a.Connect()
-			if err != nil {
-				return err
-			}
-			claim, err := claimArgument(c, args[0])
+			c, claim, err := connectFor(a, args[0])
 			if err != nil {
 				return err
 			}

@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
@@ -56,11 +55,7 @@ written is an archive that tar reports as truncated.`,
 			case ext == ".zst" || ext == ".xz" || ext == ".bz2" || ext == ".zip":
 				return term.Usagef("holon cannot write %s files; use .tar or .tar.gz, or pipe the output to a compressor", ext)
 			}
-			c, err := a.Connect()
-			if err != nil {
-				return err
-			}
-			claim, err := claimArgument(c, args[0])
+			c, claim, err := connectFor(a, args[0])
 			if err != nil {
 				return err
 			}
@@ -75,21 +70,6 @@ func fileArgument(args []string) string {
 		return ""
 	}
 	return args[1]
-}
-
-// claimArgument turns CLAIM or NAMESPACE/CLAIM into the latter.
-func claimArgument(c *client.Client, arg string) (string, error) {
-	namespace, name, ok := strings.Cut(arg, "/")
-	if !ok {
-		namespace, name = c.NamespaceOf(client.Resource{Namespaced: true}), arg
-	}
-	switch {
-	case validation.IsDNS1123Label(namespace) == nil && validation.IsDNS1123Subdomain(name) == nil:
-		return namespace + "/" + name, nil
-	case strings.Contains(arg, "_"):
-		return "", term.Usagef("%q is not CLAIM or NAMESPACE/CLAIM; the volume that Docker calls shop_db_data is shop/db-data", arg)
-	}
-	return "", term.Usagef("%q is not CLAIM or NAMESPACE/CLAIM", arg)
 }
 
 func exportVolume(ctx context.Context, a *client.App, c *client.Client, claim, file string) (err error) {

@@ -63,10 +63,7 @@ it before or after the first 'holon compose up'.`,
 			} else if term.IsTerminal(a.In) {
 				return term.Usagef("an archive is not read from a terminal; name a file, or pipe one in")
 			}
-			if job.c, err = a.Connect(); err != nil {
-				return err
-			}
-			if job.claim, err = claimArgument(job.c, args[0]); err != nil {
+			if job.c, job.claim, err = connectFor(a, args[0]); err != nil {
 				return err
 			}
 			return job.run(cmd.Context(), source, size)

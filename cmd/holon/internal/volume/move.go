@@ -50,11 +50,7 @@ The move then costs only a restart of the pods.`,
 		Example: "  holon volume move data-db-0 n2\n  holon volume move shop/uploads\n  holon volume move shop/uploads n3 --dry-run",
 		Args:    term.Args(1, 2, "a claim, and perhaps a node"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.Connect()
-			if err != nil {
-				return err
-			}
-			claim, err := claimArgument(c, args[0])
+			c, claim, err := connectFor(a, args[0])
 			if err != nil {
 				return err
 			}

@@ -44,11 +44,7 @@ While the primary works, use 'holon volume move' instead.`,
 		Example: "  holon volume promote shop/data-db-0 --dry-run\n  holon volume promote shop/data-db-0 n2 --force",
 		Args:    term.Args(1, 2, "a claim, and perhaps a node"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.Connect()
-			if err != nil {
-				return err
-			}
-			claim, err := claimArgument(c, args[0])
+			c, claim, err := connectFor(a, args[0])
 			if err != nil {
 				return err
 			}

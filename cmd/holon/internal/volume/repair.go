@@ -30,11 +30,7 @@ its volume, which is mounted again.`,
 		Example: "  holon volume repair shop/data-db-0\n  holon volume repair data-db-0 --dry-run",
 		Args:    term.Args(1, 1, "a claim"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.Connect()
-			if err != nil {
-				return err
-			}
-			claim, err := claimArgument(c, args[0])
+			c, claim, err := connectFor(a, args[0])
 			if err != nil {
 				return err
 			}
