@@ -10,7 +10,7 @@ import (
 	"holon/crdt"
 )
 
-// BackupDamage is what is wrong with the backups of a claim, which may be gone. Without a Name they are the cluster's objects'.
+// BackupDamage says what is wrong with the backups of a claim, even a deleted one. An empty Name means the backups of the cluster's objects.
 type BackupDamage struct {
 	Namespace string `json:"namespace,omitempty"`
 	Name      string `json:"name,omitempty"`
@@ -29,8 +29,8 @@ func (BackupDamage) SwaggerDoc() map[string]string {
 	}
 }
 
-// BackupFinding is what a node has found in one repository. Without a Message it is sound. Damage is kept in a hidden register
-// of the BackupTarget, apart from the BackupOutcome, which any later backup replaces.
+// BackupFinding is the result of checking one repository; an empty Message means that it is sound. Damage gets a hidden register
+// of its own in the BackupTarget, because the next backup would overwrite it in the BackupOutcome.
 type BackupFinding struct {
 	BackupDamage
 	// Unnoted says that the repository has no note of the damage, so that only reading all of it shows that it is mended.

@@ -81,7 +81,7 @@ func askOwnNode(ctx context.Context, a *client.App, n *daemon.LocalNode, path st
 	return c.Get(ctx, path, nil, answer)
 }
 
-// partWithData returns once the data that is to be kept is on other nodes, and the user has agreed to lose the rest.
+// partWithData asks the user which volumes to keep and whether the others may be deleted, and then moves the former to other nodes.
 func partWithData(ctx context.Context, a *client.App, n *daemon.LocalNode, move *volume.MoveChoice, yes bool) (err error) {
 	c := a.SocketClient(n.Socket())
 	c.Timeout = ownNodeTimeout

@@ -24,7 +24,7 @@ func (m *MoveChoice) AddPartingFlag(c *cobra.Command) {
 	c.Flags().Lookup(moveFlag).Usage = "move the data of local claims too; without the flag, a terminal is asked; with =false, nothing is handed over first"
 }
 
-// Declined reports whether the user has said that nothing is to be handed over.
+// Declined reports whether the user has passed --move-volumes=false.
 func (m *MoveChoice) Declined() bool { return !m.Yes && m.cmd.Flags().Changed(moveFlag) }
 
 // Part moves what BeforeParting lists.

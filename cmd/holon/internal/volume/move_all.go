@@ -44,7 +44,7 @@ func (m *MoveChoice) asks(a *client.App, mayAsk bool) bool {
 	return mayAsk && !m.cmd.Flags().Changed(moveFlag) && term.IsTerminal(a.In) && term.IsTerminal(a.Out)
 }
 
-// choose selects those of a node's volumes that the user wants moved.
+// choose returns the volumes to move: all with --move-volumes, else those that can move if the user says yes at a terminal.
 func (m *MoveChoice) choose(ctx context.Context, a *client.App, c *client.Client, node string, volumes []holonv1.VolumeInfo, mayAsk bool) ([]holonv1.VolumeInfo, error) {
 	if m.Yes {
 		return volumes, nil
