@@ -27,13 +27,13 @@ func run(t *testing.T, line ...string) {
 	}
 }
 
-// onBtrfs has the image v on a disk of 200 MiB.
-func onBtrfs(t *testing.T, size int64) Store {
-	testenv.Need(t, testenv.Time, testenv.FullSpeed, testenv.Root, testenv.LoopDevices, testenv.Program("mkfs.btrfs"))
+// onDisk has the image v on a disk of 200 MiB with a file system.
+func onDisk(t *testing.T, fileSystem string, size int64) Store {
+	testenv.Need(t, testenv.Time, testenv.FullSpeed, testenv.Root, testenv.LoopDevices, testenv.Program("mkfs."+fileSystem))
 	dir := t.TempDir()
-	file, s := filepath.Join(dir, "btrfs"), Store(filepath.Join(dir, "disks"))
+	file, s := filepath.Join(dir, fileSystem), Store(filepath.Join(dir, "disks"))
 	must(t, errors.Join(os.WriteFile(file, nil, 0o600), os.Truncate(file, 200<<20), os.Mkdir(string(s), 0o700)))
-	run(t, "mkfs.btrfs", "-q", file)
+	run(t, "mkfs."+fileSystem, "-q", file)
 	run(t, "mount", "-o", "loop", file, string(s))
 	t.Cleanup(func() { must(t, unix.Unmount(string(s), unix.MNT_DETACH)) })
 	draft, err := s.Draft(".new-", "v", size, formatted)
@@ -74,7 +74,7 @@ func rewrite(m *Image) error {
 }
 
 func TestAnImageIsRewrittenOnAFullBtrfs(t *testing.T) {
-	s := onBtrfs(t, 24<<20)
+	s := onDisk(t, "btrfs", 24<<20)
 	fillUp(t, s, 0)
 	m := open(t, s, "v")
 	must(t, errors.Join(rewrite(m), m.Relabel(m.Label())))
@@ -85,7 +85,7 @@ func TestAnImageIsRewrittenOnAFullBtrfs(t *testing.T) {
 
 func TestAnOldImageOnBtrfsGetsItsRoomWhileItIsWritten(t *testing.T) {
 	const size = 24 << 20
-	s, want := onBtrfs(t, size), make([]byte, size)
+	s, want := onDisk(t, "btrfs", size), make([]byte, size)
 	rand.Read(want[:size/2])
 	run(t, "chattr", "-C", s.dir("v"))
 	must(t, errors.Join(os.Remove(s.File("v")), os.WriteFile(s.File("v"), want, 0o600)))
@@ -114,7 +114,7 @@ func TestAnOldImageOnBtrfsGetsItsRoomWhileItIsWritten(t *testing.T) {
 }
 
 func TestAnImageThatASnapshotSharesFailsAndComesBack(t *testing.T) {
-	s := onBtrfs(t, 24<<20)
+	s := onDisk(t, "btrfs", 24<<20)
 	m := open(t, s, "v")
 	must(t, rewrite(m))
 	run(t, "btrfs", "subvolume", "snapshot", "-r", string(s), filepath.Join(string(s), ".snapshot"))
@@ -139,11 +139,8 @@ func TestAnImageThatASnapshotSharesFailsAndComesBack(t *testing.T) {
 }
 
 func TestASparseImageGetsItsBlocks(t *testing.T) {
-	s := newStore(t, formatted)
+	s := onDisk(t, "ext4", size)
 	must(t, errors.Join(os.Truncate(s.File("v"), 0), os.Truncate(s.File("v"), size)))
-	if s.neverReserves() != "" {
-		t.Skip("the temporary directory cannot reserve blocks")
-	}
 	before := s.owed()
 	if must(t, open(t, s, "v").reserve()); before != size || s.owed() != 0 {
 		t.Errorf("it lacked %d bytes, and lacks %d now", before, s.owed())
