@@ -119,6 +119,9 @@ func (ad *hostAddresses) onItsWay(n *Node, spec *runtime.Spec, pods []runtime.St
 	if ad.w.volumes.rebound(n, spec, runtime.ClaimsOf(spec.Volumes)) {
 		return false // its data was given up meanwhile, which stops it for another reason
 	}
+	if ad.w.cargo.moves(n, spec) || ad.w.archive.stops(n, spec) {
+		return false // it is kept down while its volume is copied
+	}
 	s, wanted := n.slotOf(spec)
 	here := s.Home.Node == n.name && !s.HasStandIn() // or it may have no need to come back
 	if slices.ContainsFunc(pods, func(p runtime.Status) bool { return p.ID == spec.ID && ad.made(n, &p) && alive(&p) }) {
