@@ -82,12 +82,22 @@ func (d *demand) cordoned(n *Node) bool {
 
 // selects reports whether the labels of a node are those that are asked for.
 func (d *demand) selects(n *Node) bool {
-	for key, want := range d.workload.Template.Spec.NodeSelector {
+	return hasLabels(n, d.workload.Template.Spec.NodeSelector) && d.affinity.allows(n)
+}
+
+func hasLabels(n *Node, selector map[string]string) bool {
+	for key, want := range selector {
 		if have, ok := n.Labels[key]; !ok || have != want {
 			return false
 		}
 	}
-	return d.affinity.allows(n)
+	return true
+}
+
+// Matches reports whether a pod's nodeName, nodeSelector and required node affinity allow a node. It needs only its name and labels.
+func (n *Node) Matches(spec *corev1.PodSpec) bool {
+	affinity := affinityOf(spec)
+	return (spec.NodeName == "" || spec.NodeName == n.Name) && hasLabels(n, spec.NodeSelector) && affinity.allows(n)
 }
 
 // untolerated says which taint of a node keeps the workload away; "": none.

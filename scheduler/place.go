@@ -118,6 +118,8 @@ func (p *planner) place(s *state.Slot) {
 		p.explain(s, true, pin.Missing)
 	case runner != "" && runner == s.Home.Node && v.healthFor(p.w, runner) != Serving:
 		p.explain(s, false, "home "+runner+" is "+v.whyNot(p.w, s)+", but the pod stays because its volume is there")
+	case runner != "" && runner == pin.Node && runner == s.Home.Node && !v.Node(runner).Unknown && !v.Node(runner).Matches(&p.w.Template.Spec):
+		p.explain(s, false, "home "+runner+" does not match the pod's node affinity/selector, but the pod stays because its volume is there")
 	case runner != "" && runner == s.Home.Node:
 		p.explain(s, false, atHome+runner)
 	case runner != "" && !moves:

@@ -44,6 +44,12 @@ func (c *Catalog) Labels(name string) map[string]string {
 	return nodeLabels(name, c.nodes[name].Labels, c.statuses.Of(name))
 }
 
+// OwnLabels are those of this node, which are known before its first status. Without its record they are not.
+func (c *Catalog) OwnLabels() (labels map[string]string, known bool) {
+	own, known := c.nodes[c.env.Node]
+	return nodeLabels(c.env.Node, own.Labels, &state.NodeStatus{OS: c.env.Host.OS, Arch: c.env.Host.Arch}), known
+}
+
 // witnessRole is only for display in the ROLES column. Scheduling ignores it, because users can put this label on any node.
 const witnessRole = "node-role.kubernetes.io/witness"
 

@@ -27,6 +27,9 @@ func (pl *Planner) Hosts(users []User) map[string]Host {
 	view := pl.CopyView()
 	runners, pins := release(view, users), make([]scheduler.Pin, len(users))
 	for i, u := range users {
+		if pl.editedAway(u, view.Node(runners[i])) {
+			runners[i] = ""
+		}
 		staying := slices.DeleteFunc(u.Workload.Claims(u.Workload.Template, u.Slot.ID.Index), func(use state.ClaimUse) bool {
 			claim := pl.storage.Locate(use.Claim).Claim
 			return claim != nil && claim.Replicated()
@@ -59,6 +62,21 @@ func (pl *Planner) Hosts(users []User) map[string]Host {
 		hosts[node] = h
 	}
 	return hosts
+}
+
+// editedAway reports whether a slot runs on a node that its template no longer asks for. If the node has merely lost a label, no earlier
+// template matches it either, and the pod may stay, as in Kubernetes.
+func (pl *Planner) editedAway(u User, runner *scheduler.Node) bool {
+	w := u.Workload
+	if runner == nil || runner.Unknown || u.Slot.Run.Revision != w.Revision || runner.Matches(&w.Template.Spec) {
+		return false
+	}
+	for _, earlier := range pl.catalog.Revisions(w.UID) {
+		if runner.Matches(&earlier.Template.Spec) {
+			return true
+		}
+	}
+	return false
 }
 
 // release takes some slots out of a view, so that they are not in their own way, and returns the nodes that run them.

@@ -22,6 +22,7 @@ type admission struct {
 	statuses *roster.Statuses
 	catalog  *catalog.Catalog
 	cluster  *workload.Cluster
+	plan     *plan.Planner
 	agenda   *agenda
 	table    *table
 
@@ -48,6 +49,12 @@ func (ad *admission) admit() {
 		if !ad.env.Host.Enforcement.Able && ad.cluster.Isolated(r.workload, r.slot.ID, r.revision) {
 			reason = state.PolicyUnsupported
 		}
+		misplaced, tiedBy := ad.misplaced(r)
+		if misplaced && !tiedBy.Keeps {
+			reason, r.message = wrongNode, ad.env.Node+" does not match the pod's node affinity/selector"
+		} else if r.refused == wrongNode {
+			r.message = ""
+		}
 		if why, evicted := ad.shuns(r.slot.ID); evicted {
 			reason, r.message = state.Evicted, why
 		}
@@ -69,6 +76,9 @@ func (ad *admission) admit() {
 		if r.refused = reason; reason == "" {
 			ad.letIn(r)
 			in.Book(r.needsOn(&ad.env.Host))
+			if misplaced {
+				ad.warnStays(r, tiedBy.Claim)
+			}
 		}
 	}
 }

@@ -88,7 +88,7 @@ func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, fs *fences.
 	rn.prober = &prober{env: env, agenda: ag, table: tb, freeze: rn.freeze, watched: map[state.RunID]bool{}}
 	rn.evictor = &evictor{env: env, statuses: c.Statuses, catalog: c.Catalog, cluster: c, agenda: ag, table: tb}
 	rn.admission = &admission{
-		env: env, statuses: c.Statuses, catalog: c.Catalog, cluster: c, agenda: ag, table: tb,
+		env: env, statuses: c.Statuses, catalog: c.Catalog, cluster: c, plan: pl, agenda: ag, table: tb,
 		shuns: rn.evictor.pressure.Shuns, outside: map[state.RunID]bool{},
 	}
 	rn.files = &files{env: env, agenda: ag, table: tb, outbox: ob, specs: rn.specs}
