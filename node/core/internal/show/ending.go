@@ -42,7 +42,7 @@ func (pr *Presenter) deriveLeftover(key state.Key, r roster.Run) {
 	status.Stopping = true // also where its node has not heard of it
 	was, known := pr.pods[key]
 	if !known || was.face.Run != status.Run || was.face.Workload == nil {
-		if !pr.shownPod(key, &state.PodFace{Slot: status.Slot, Run: status.Run, Node: r.Node, NodeLost: lost, Status: &status}, 0) {
+		if !pr.shownPod(status.Slot.Workload, key, &state.PodFace{Slot: status.Slot, Run: status.Run, Node: r.Node, NodeLost: lost, Status: &status}, 0) {
 			pr.board.Publish(key, state.StrayFace(r.Node, &status, lost), 0)
 		}
 		return
@@ -50,7 +50,7 @@ func (pr *Presenter) deriveLeftover(key state.Key, r roster.Run) {
 	face, w := was.face, was.face.Workload
 	face.Status, face.Node, face.NodeLost = &status, r.Node, lost
 	face.Ends = pr.endsBy(key, status.Run, face.Template)
-	if pr.shownPod(key, &face, 0) {
+	if pr.shownPod(status.Slot.Workload, key, &face, 0) {
 		return
 	}
 	value, err := face.Value()

@@ -19,6 +19,7 @@ import (
 type madePod struct {
 	face  state.PodFace
 	token uint64
+	by    crdt.UID // the workload that shows it; the face of a pod that is ending may name an earlier one
 }
 
 // samePod reports whether two pods would look the same.
@@ -39,14 +40,21 @@ func samePodStatus(s, t *state.RunStatus) bool {
 		slices.Equal(s.Ephemeral, t.Ephemeral) && s.Resize == t.Resize
 }
 
-// shownPod reports whether a pod is shown already as face says, and remembers
-// that it will be.
-func (pr *Presenter) shownPod(key state.Key, face *state.PodFace, token uint64) bool {
-	if before, ok := pr.pods[key]; ok && before.token == token && samePod(&before.face, face) {
-		return true
+// shownPod reports whether a pod is shown already as face says, and remembers that it will be, by one workload. Another that
+// has shown it so far may no longer retract it.
+func (pr *Presenter) shownPod(by crdt.UID, key state.Key, face *state.PodFace, token uint64) bool {
+	before, known := pr.pods[key]
+	if before.by != by && pr.objects[before.by][key] {
+		pr.objects[before.by][key] = false
+		delete(pr.sheets, before.by)
 	}
-	pr.pods[key] = madePod{*face, token}
-	return false
+	same := known && before.token == token && samePod(&before.face, face)
+	if !same {
+		pr.pods[key] = madePod{*face, token, by}
+	} else if before.by != by {
+		pr.pods[key] = madePod{before.face, token, by}
+	}
+	return same
 }
 
 // madeSpec is a template's spec as JSON.
@@ -88,15 +96,11 @@ func podKey(face *state.PodFace) state.Key {
 
 func (pr *Presenter) derivePod(w *state.Workload, face *state.PodFace, shown map[state.Key]bool) {
 	key, token := podKey(face), uint64(0)
-	if by := pr.pods[key].face.Slot.Workload; by != w.UID && pr.objects[by][key] {
-		pr.objects[by][key] = false
-		delete(pr.sheets, by)
-	}
 	if workload.TraitsOf(w).IsPod {
 		token = pr.env.Token(w.Key)
 	}
 	shown[key] = true
-	if pr.shownPod(key, face, token) {
+	if pr.shownPod(w.UID, key, face, token) {
 		return
 	}
 	value, err := face.Value()

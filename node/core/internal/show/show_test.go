@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/internal/gc"
 	"holon/node/core/internal/parttest"
@@ -90,6 +91,26 @@ func TestAPodOutlivesItsWorkloadUntilItEndsOrIsDismissed(t *testing.T) {
 	n.Runs("n1")
 	if n.watch(0); len(n.api) != 0 {
 		t.Errorf("after both have ended, shown are %v", n.api)
+	}
+}
+
+// A node that has missed a handover reports the pod under its former workload, which is long gone.
+func TestAnEndingPodIsShownByOneWorkloadAtATime(t *testing.T) {
+	for _, former := range []crdt.UID{{15: 1}, {0xff, 0xff}} { // which is derived before the present one, and after it
+		n := newNode(t)
+		pod, run := n.pod(0), n.Ready(n.w, 0, "n1")
+		n.Runs("n1", run)
+		n.watch(0)
+		run.Slot.Workload = former
+		n.Runs("n1", run)
+		n.Delete(n.w.Key)
+		if n.watch(0); n.api[pod] == nil {
+			t.Errorf("%s: the pod is not shown while it ends", former)
+		}
+		n.Runs("n1")
+		if n.watch(0); len(n.api) != 0 {
+			t.Errorf("%s: after its end, shown are %v", former, n.api)
+		}
 	}
 }
 
