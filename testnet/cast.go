@@ -113,7 +113,7 @@ func newCast(w *World, as func(name string) part) cast {
 		restores:   newRestores(as("restores")),
 		archive:    newArchive(as("archive")),
 		replicated: &replicated{part: as("replicated")},
-		ties:       &ties{as("ties")},
+		ties:       &ties{part: as("ties")},
 	}
 	if w.cfg.LAN {
 		c.lan = newLAN(as("lan"))

@@ -11,8 +11,8 @@ import (
 	"holon/node/core"
 )
 
-// tiesFeature: the database of the replicated volumes cannot run everywhere. People change labels, taints and members, fill nodes,
-// and leave all that as it is after the storm.
+// tiesFeature: the database of the replicated volumes cannot run everywhere. People change labels, selectors, taints and members,
+// fill nodes, and leave most of that as it is after the storm.
 var tiesFeature = feature{
 	name:  "ties",
 	needs: []string{"replicated"},
@@ -24,7 +24,10 @@ var tiesFeature = feature{
 }
 
 // ties are those people, and the rule that a pod follows its volume or its volume the pod.
-type ties struct{ part }
+type ties struct {
+	part
+	edited []state.Key // workloads that were told to go to another zone
+}
 
 const shopZone = "shop"
 
@@ -35,6 +38,14 @@ func inShop(spec map[string]any) {
 func (n *Node) setZone(name, zone string) {
 	if key := state.MakeKey(state.Nodes, "", name); n.seen[key].Live() != nil {
 		n.put(key, map[string]any{"metadata": map[string]any{"labels": map[string]any{corev1.LabelTopologyZone: zone}}})
+	}
+}
+
+// sendTo edits the selector of a workload's pods.
+func (n *Node) sendTo(key state.Key, zone string) {
+	if n.seen[key].Live() != nil {
+		spec := map[string]any{"nodeSelector": map[string]any{corev1.LabelTopologyZone: zone}}
+		n.put(key, map[string]any{"spec": map[string]any{"template": map[string]any{"spec": spec}}})
 	}
 }
 
@@ -58,7 +69,7 @@ func (ts *ties) setUp() {
 
 func (ts *ties) operate(n *Node) {
 	w, other := ts.w, ts.anyNode()
-	switch k := ts.rng.IntN(16); {
+	switch k := ts.rng.IntN(20); {
 	case k < 3:
 		n.setZone(other.name, shopZone)
 	case k < 6:
@@ -73,6 +84,13 @@ func (ts *ties) operate(n *Node) {
 		n.remove(hog)
 	case k < 13:
 		w.members.evict(n, other)
+	case k < 17:
+		key := w.replicated.key
+		if k%2 == 0 {
+			key = state.MakeKey(state.Deployments, "default", fmt.Sprint("d", ts.rng.IntN(4)))
+		}
+		ts.edited = append(ts.edited, key)
+		n.sendTo(key, []string{shopZone, "office"}[ts.rng.IntN(2)])
 	default:
 		w.policies.evictSlotPod(n)
 	}
@@ -134,6 +152,10 @@ func (ts *ties) open(wl *state.Workload) (names []string) {
 // they take all hindrances away, so that the other rules can ask for every pod.
 func (ts *ties) judge() {
 	w, first := ts.w, ts.w.nodes[0]
+	for _, key := range ts.edited {
+		first.sendTo(key, shopZone)
+	}
+	w.Run(time.Second)
 	if wl := w.replicated.database(first); wl != nil && wl.Replicas > 0 {
 		if len(ts.open(wl)) == 0 {
 			n := ts.anyNode()
