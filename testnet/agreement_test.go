@@ -334,8 +334,13 @@ var ambushes = map[Bug]func(s *stage){
 	CountAfter: func(s *stage) { // the answers to a renewal wait for a daemon that is stopped
 		holder := s.holder()
 		lease := s.guards.on(holder).guards[0]
-		s.Run(lease.Until - simTerm*9/10 + simTerm/3 - s.now + time.Microsecond)
-		holder.paused, holder.pausedAt = true, s.now
+		s.net.tap = func(from, _ *Node, frame []byte) {
+			if from == holder && !holder.paused && bytes.Contains(frame, []byte(lease.Name)) {
+				holder.paused, holder.pausedAt = true, s.now
+			}
+		}
+		s.within(simTerm, "a renewal", func() bool { return holder.paused })
+		s.net.tap = nil
 		s.Run(simTerm / 2)
 		s.net.isolate(holder)
 		holder.resume()
