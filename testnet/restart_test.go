@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"holon/node/core"
 	contract "holon/node/network"
 )
 
@@ -53,7 +54,7 @@ func (s restarts) serve(nodes ...string) func() bool {
 
 // again restarts a daemon as an update does. Its runtime takes a while to list the pods.
 func (s restarts) again(n *Node, blind time.Duration) {
-	s.faults.announceRestart(n)
+	s.ask(n, core.Restarting{For: 30 * time.Second})
 	s.Run(100 * time.Millisecond)
 	s.crash(n, false)
 	s.Run(time.Second)
