@@ -8,7 +8,8 @@ import (
 	"holon/crdt/state/valid"
 )
 
-// Pods are made anew one at a time. The next one need not wait for a pod that a backup keeps down: nobody reaches either of them.
+// After a change of address, a node recreates a workload's pods one at a time. If a backup keeps the first one stopped, the second
+// should not wait for it, because it is unreachable at its old address anyway.
 func TestAPodThatABackupHoldsDoesNotKeepOthersOnALostAddress(t *testing.T) {
 	s := newStageOf(t, Config{Nodes: 1, Moves: true})
 	n, set, spec := s.node(1), state.MakeKey(state.StatefulSets, "default", "db"), claiming("")

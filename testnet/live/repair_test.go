@@ -44,7 +44,7 @@ func TestADamagedVolumeIsRepaired(t *testing.T) {
 	other := others(net.names(), primary)[0]
 	expect(net.ask(other, "volume", "repair", "data-ledger-0", "--dry-run"), primary, "has room")
 
-	// This also mounts the volume anew, so that the journal cannot write the directory again.
+	// Repairing a sound volume remounts it, which empties the journal. Otherwise the journal could undo the damage below.
 	expect(net.ask(other, "volume", "repair", "data-ledger-0"), "nothing wrong")
 	started(2)
 	images, _ := filepath.Glob(net.at("net", primary, "disks", "*", "image"))

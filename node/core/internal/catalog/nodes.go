@@ -44,7 +44,8 @@ func (c *Catalog) Labels(name string) map[string]string {
 	return nodeLabels(name, c.nodes[name].Labels, c.statuses.Of(name))
 }
 
-// OwnLabels are those of this node, which are known before its first status. Without its record they are not.
+// OwnLabels returns this node's labels. Unlike Labels, it has the OS and architecture even before the node's first status.
+// known is false while the node's own record is missing.
 func (c *Catalog) OwnLabels() (labels map[string]string, known bool) {
 	own, known := c.nodes[c.env.Node]
 	return nodeLabels(c.env.Node, own.Labels, &state.NodeStatus{OS: c.env.Host.OS, Arch: c.env.Host.Arch}), known

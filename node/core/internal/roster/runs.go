@@ -187,8 +187,8 @@ func (st *Statuses) EitherAvailableOn(s *state.Slot, node string) bool {
 	return st.AvailableOn(s, node) || s.Run.Prev != "" && isAvailable(st.runOn(s, s.Run.Prev, node))
 }
 
-// runOn is what a trusted node says of a slot's run at a revision, or nil. It looks only among the runs listed under the slot: one that
-// has changed hands keeps its ID, but its changes are noted for the new slot alone.
+// runOn returns the status of a slot's run on a node, or nil if there is none or the node is not trusted. It does not search by ID alone:
+// a run that another slot has taken over keeps its ID, and the former slot would not be told when that run changes.
 func (st *Statuses) runOn(s *state.Slot, revision, node string) *state.RunStatus {
 	for _, r := range st.bySlot[s.ID] {
 		if r.Node == node && st.Believed(node) && r.Status.Run == s.RunID(revision, node) {
