@@ -169,6 +169,75 @@ func TestTornRecords(t *testing.T) {
 	}
 }
 
+// The shim reads a program's two streams side by side, so a record of one can land between the parts of a long line of the other.
+func TestLinesOfTwoStreamsStayWhole(t *testing.T) {
+	const mixed = `2026-01-01T00:00:01Z stdout P lo
+2026-01-01T00:00:02Z stderr F err
+2026-01-01T00:00:03Z stdout F ng
+2026-01-01T00:00:04Z stdout F out
+`
+	const unended = "2026-01-01T00:00:01Z stdout P out\n2026-01-01T00:00:02Z stderr F one\n2026-01-01T00:00:03Z stderr P two\n"
+	straddling := "2000-01-01T00:00:00Z stdout P o\n2999-01-01T00:00:00Z stdout F ld\n2999-01-01T00:00:01Z stdout F new\n"
+	for name, c := range map[string]struct {
+		log  string
+		opts Options
+		want string
+	}{
+		"all":                      {mixed, Options{Tail: -1}, "err\nlong\nout\n"},
+		"followed":                 {mixed, Options{Tail: -1, Follow: true}, "err\nlong\nout\n"},
+		"tail":                     {mixed, Options{Tail: 2}, "long\nout\n"},
+		"time stamps":              {mixed, Options{Tail: 2, Timestamps: true}, "2026-01-01T00:00:01Z long\n2026-01-01T00:00:04Z out\n"},
+		"since":                    {straddling, Options{Tail: -1, Since: time.Hour}, "new\n"},
+		"without an end":           {unended, Options{Tail: -1}, "one\nouttwo"},
+		"followed, without an end": {unended, Options{Tail: -1, Follow: true}, "one\nouttwo"},
+		"tail, without an end":     {unended, Options{Tail: 2}, "outtwo"},
+		"no tail, without an end":  {unended, Options{Tail: 0}, ""},
+	} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, File), []byte(c.log), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := readAll(t, dir, c.opts); got != c.want {
+			t.Errorf("%s: read %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// A follower that starts in the middle of a line gets all of it, also with a tail of 0 and across a rotation.
+func TestFollowFromTheMiddleOfALine(t *testing.T) {
+	dir := t.TempDir()
+	w, err := Open(dir, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	var got bytes.Buffer
+	steps := []string{"stdout P lo", "stderr F err", "stdout F ng"}
+	err = Read(t.Context(), dir, Options{Follow: true, Tail: 0}, &got, nil, func() bool {
+		w.write([]byte("2026-11-23T10:00:00Z " + steps[0] + "\n"))
+		steps = steps[1:]
+		return len(steps) == 0
+	})
+	if err != nil || got.String() != "err\nlong\n" {
+		t.Errorf("followed %q, %v", got.String(), err)
+	}
+}
+
+// A program that never ends its line cannot make a reader hold all of it.
+func TestAnEndlessLineIsShownInParts(t *testing.T) {
+	const stamp, parts = "2026-01-01T00:00:00Z", 2 * heldBytesMax / logLineBytesMax
+	part := strings.Repeat("x", logLineBytesMax)
+	var got strings.Builder
+	r := newReader(&got, nil)
+	r.opts.Timestamps = true
+	if _, err := r.records(strings.NewReader(strings.Repeat(stamp+" stdout P "+part+"\n", parts))); err != nil {
+		t.Fatal(err)
+	}
+	if want := stamp + " " + strings.Repeat(part, parts); got.String() != want {
+		t.Errorf("%d bytes are shown, want %d with one time stamp", got.Len(), len(want))
+	}
+}
+
 func TestFollowingASilentLogMakesNoBuffers(t *testing.T) {
 	r, nothing := newReader(io.Discard, io.Discard), strings.NewReader("")
 	if n := testing.AllocsPerRun(10, func() { _, _ = r.records(nothing) }); n > 0 {

@@ -12,7 +12,11 @@ import (
 	"time"
 )
 
-const followPoll = 100 * time.Millisecond
+const (
+	followPoll = 100 * time.Millisecond
+	// heldBytesMax is how much of a line a reader holds back while it waits for the end.
+	heldBytesMax = 256 << 10
+)
 
 // Options select what Read shows.
 type Options struct {
@@ -28,11 +32,20 @@ type reader struct {
 	opts    Options
 	since   time.Time
 	in      *bufio.Reader
-	outs    map[string]*bufio.Writer // by stream
-	skip    int                      // lines not to show, for Tail
-	file    *os.File                 // the newest one, open for following
-	pending []byte                   // a record whose end is not written yet
-	midline map[string]bool
+	stdout  stream
+	stderr  stream
+	skip    int      // lines not to show, for Tail
+	file    *os.File // the newest one, open for following
+	pending []byte   // a record whose end is not written yet
+}
+
+// A stream is one of a program's two outputs. It holds the parts of a long line until the line ends,
+// because records of the other stream may come between them.
+type stream struct {
+	out     *bufio.Writer
+	midline bool
+	tooOld  bool   // the line began before Since
+	held    []byte // what is not written yet of the line
 }
 
 // newReader writes what came on stderr to errOut, or to out if that is nil. The buffers last as long as the reader,
@@ -43,11 +56,7 @@ func newReader(out, errOut io.Writer) *reader {
 	if errOut != nil {
 		stderr = bufio.NewWriterSize(errOut, 32<<10)
 	}
-	return &reader{
-		in:      bufio.NewReaderSize(nil, 64<<10),
-		outs:    map[string]*bufio.Writer{"stdout": stdout, "stderr": stderr},
-		midline: map[string]bool{},
-	}
+	return &reader{in: bufio.NewReaderSize(nil, 64<<10), stdout: stream{out: stdout}, stderr: stream{out: stderr}}
 }
 
 // Read shows a log and, if asked, follows it until ended says that nothing
@@ -68,17 +77,26 @@ func Read(ctx context.Context, dir string, opts Options, out, errOut io.Writer, 
 	if old != nil {
 		defer old.Close()
 	}
-	if err := r.show(old, current); err != nil {
+	following := opts.Follow && !over
+	if err := r.show(old, current, following); err != nil {
 		return err
 	}
-	if !opts.Follow {
-		return nil
+	if following {
+		if err := r.follow(ctx, ended); err != nil {
+			return err
+		}
 	}
+	r.endLines()
+	return r.flush()
+}
+
+// follow shows what is written from now on, until ended says that nothing more will be, or ctx ends.
+func (r *reader) follow(ctx context.Context, ended func() bool) error {
 	// Inotify would do, but a user has 128 instances by default and this is
 	// one per follower: a look at an open file is cheap enough.
 	tick := time.NewTicker(followPoll)
 	defer tick.Stop()
-	for !over {
+	for over := false; !over; {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -115,8 +133,8 @@ func openLogFiles(dir string) (old, current *os.File, err error) {
 	}
 }
 
-// show writes what is in the files now.
-func (r *reader) show(old, current *os.File) error {
+// show writes what is in the files now. Lines that have not ended count for Tail, unless a follower will see their end.
+func (r *reader) show(old, current *os.File, following bool) error {
 	files := []*os.File{current}
 	if old != nil {
 		files = []*os.File{old, current}
@@ -141,8 +159,8 @@ func (r *reader) show(old, current *os.File) error {
 			}
 			lines += n
 		}
-		if count.unfinished() {
-			lines++
+		if !following {
+			lines += count.endLines()
 		}
 		r.skip = max(0, lines-r.opts.Tail)
 	}
@@ -154,8 +172,6 @@ func (r *reader) show(old, current *os.File) error {
 	_, err := current.Seek(limits[len(limits)-1], io.SeekStart)
 	return err
 }
-
-func (r *reader) unfinished() bool { return r.midline["stdout"] || r.midline["stderr"] }
 
 // catchUp writes what was written since, over rotations.
 func (r *reader) catchUp() error {
@@ -194,7 +210,6 @@ func (r *reader) catchUp() error {
 // records shows all complete records of src and returns how many lines ended.
 func (r *reader) records(src io.Reader) (lines int, err error) {
 	r.in.Reset(src)
-	flush := func() error { return errors.Join(r.outs["stdout"].Flush(), r.outs["stderr"].Flush()) }
 	for {
 		part, err := r.in.ReadSlice('\n')
 		r.pending = append(r.pending, part...)
@@ -202,9 +217,9 @@ func (r *reader) records(src io.Reader) (lines int, err error) {
 		case errors.Is(err, bufio.ErrBufferFull):
 			continue
 		case errors.Is(err, io.EOF):
-			return lines, flush()
+			return lines, r.flush()
 		case err != nil:
-			return lines, errors.Join(err, flush())
+			return lines, errors.Join(err, r.flush())
 		}
 		if r.record(r.pending) {
 			lines++
@@ -213,37 +228,76 @@ func (r *reader) records(src io.Reader) (lines int, err error) {
 	}
 }
 
-// record shows one record and reports whether a line has ended with it.
+// record takes in one record and reports whether a line that is not too old has ended with it.
 func (r *reader) record(record []byte) bool {
 	stamp, rest, ok1 := bytes.Cut(record, []byte{' '})
-	stream, rest, ok2 := bytes.Cut(rest, []byte{' '})
+	name, rest, ok2 := bytes.Cut(rest, []byte{' '})
 	tag, text, ok3 := bytes.Cut(rest, []byte{' '})
-	out := r.outs[string(stream)]
-	if !ok1 || !ok2 || !ok3 || out == nil {
+	s := r.stream(name)
+	if !ok1 || !ok2 || !ok3 || s == nil {
 		return false // cut by a full disk or a power cut
 	}
-	if !r.since.IsZero() {
-		at, err := time.Parse(time.RFC3339Nano, string(stamp))
-		if err != nil || at.Before(r.since) {
-			return false
+	if !s.midline {
+		s.midline, s.tooOld = true, r.beforeSince(stamp)
+		if r.opts.Timestamps {
+			s.held = append(append(s.held, stamp...), ' ')
 		}
 	}
-	ends := string(tag) == "F"
-	begins := !r.midline[string(stream)]
-	r.midline[string(stream)] = !ends
-	if r.skip > 0 {
-		if ends {
-			r.skip--
-		}
-		return ends
+	if string(tag) == "F" {
+		s.held = append(s.held, text...)
+		return r.endLine(s)
 	}
-	if r.opts.Timestamps && begins {
-		out.Write(stamp)
-		out.WriteByte(' ')
+	s.held = append(s.held, bytes.TrimSuffix(text, []byte{'\n'})...)
+	if len(s.held) >= heldBytesMax {
+		r.release(s)
 	}
-	if !ends {
-		text = bytes.TrimSuffix(text, []byte{'\n'})
-	}
-	out.Write(text)
-	return ends
+	return false
 }
+
+func (r *reader) stream(name []byte) *stream {
+	switch string(name) {
+	case "stdout":
+		return &r.stdout
+	case "stderr":
+		return &r.stderr
+	}
+	return nil
+}
+
+func (r *reader) beforeSince(stamp []byte) bool {
+	if r.since.IsZero() {
+		return false
+	}
+	at, err := time.Parse(time.RFC3339Nano, string(stamp))
+	return err != nil || at.Before(r.since)
+}
+
+// release writes what a stream holds, unless Since or Tail leave its line out.
+func (r *reader) release(s *stream) {
+	if !s.tooOld && r.skip == 0 {
+		_, _ = s.out.Write(s.held) // flush returns the error
+	}
+	s.held = s.held[:0]
+}
+
+// endLine ends a stream's line, and reports whether it counts for Tail.
+func (r *reader) endLine(s *stream) bool {
+	r.release(s)
+	s.midline = false
+	if !s.tooOld && r.skip > 0 {
+		r.skip--
+	}
+	return !s.tooOld
+}
+
+// endLines ends the lines whose end never came, and returns how many count for Tail.
+func (r *reader) endLines() (lines int) {
+	for _, s := range []*stream{&r.stdout, &r.stderr} {
+		if s.midline && r.endLine(s) {
+			lines++
+		}
+	}
+	return lines
+}
+
+func (r *reader) flush() error { return errors.Join(r.stdout.out.Flush(), r.stderr.out.Flush()) }
