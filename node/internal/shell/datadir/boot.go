@@ -50,13 +50,13 @@ func Boot(s Store, dir string, machine Machine) (Store, Start, error) {
 	if err != nil {
 		return nil, Start{}, err
 	}
-	m, inode, err := readMark(dir)
+	m, found, err := readMark(dir)
 	b, moved := Start{MovedFrom: on.movedFrom()}, false
 	if on.used() {
 		b.Doubt = on.doubt(&m, err)
 	}
 	if on.used() && b.Doubt == "" {
-		b.Doubt = m.elsewhere(inode, machine)
+		b.Doubt = m.elsewhere(found, machine)
 		moved = b.Doubt != ""
 	}
 	b.Fresh, b.Replica, b.Epoch = !on.used(), on.replica, max(on.epoch, m.Epoch)+1

@@ -86,13 +86,13 @@ func (d *onDisk) doubt(m *mark, err error) string {
 }
 
 // elsewhere says why a whole data directory may be old, or one of two; an empty string if nothing speaks for that. It cannot see
-// a copy that keeps every inode number, on the same machine, such as a snapshot of a disk that was put back: then the peers'
+// a copy that keeps the fileID of the mark, on the same machine, such as a snapshot of a disk that was put back: then the peers'
 // contexts tell.
-func (m *mark) elsewhere(inode uint64, machine Machine) string {
+func (m *mark) elsewhere(found fileID, machine Machine) string {
 	switch other := m.Machine.differs(machine); {
 	case len(other) > 0:
 		return fmt.Sprintf("it was last used on another machine (%s differs)", strings.Join(other, ", "))
-	case m.Inode != 0 && inode != 0 && m.Inode != inode:
+	case m.differs(found):
 		return "the data directory is a copy: its mark is not the file that was written"
 	}
 	return ""

@@ -60,7 +60,7 @@ func TestGoldenFormats(t *testing.T) {
 		{
 			Name: "mark.v1", Text: true,
 			Make: func(*testing.T) []byte {
-				m := mark{DB: testCluster, Replica: crdt.ReplicaID{1}, Epoch: 7, Committed: 4096, Reserved: 8192, Machine: Machine{"machine-id": "m"}, Inode: 12, seq: 99}
+				m := mark{DB: testCluster, Replica: crdt.ReplicaID{1}, Epoch: 7, Committed: 4096, Reserved: 8192, Machine: Machine{"machine-id": "m"}, fileID: fileID{Inode: 12, Origin: "0badcafe"}, seq: 99}
 				return m.encode()
 			},
 			Read: func(b []byte) (string, error) {

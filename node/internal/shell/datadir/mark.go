@@ -38,8 +38,8 @@ type mark struct {
 	Committed uint64  `json:"committed"`
 	Reserved  uint64  `json:"reserved"`
 	Machine   Machine `json:"machine,omitempty"`
-	// Inode is the file's own number where such numbers last; 0 elsewhere.
-	Inode uint64 `json:"inode,omitempty"`
+	// fileID is that of the mark's own file.
+	fileID
 
 	// seq is the least number that the database's n/seq has; it is in the head,
 	// and not synced: a power cut may leave an older one, which proves less.
@@ -93,29 +93,29 @@ func decodeMark(text []byte) (m mark, err error) {
 }
 
 // readMark reads the mark of a data directory; fs.ErrNotExist if there is none.
-// inode is the number of the file that was read, as fileNumber gives it.
-func readMark(dir string) (m mark, inode uint64, err error) {
+// found is the file that was read, which need not be the one that was written.
+func readMark(dir string) (m mark, found fileID, err error) {
 	f, err := os.Open(filepath.Join(dir, MarkFile))
 	if err != nil {
-		return m, 0, err
+		return m, found, err
 	}
 	defer f.Close()
 	text, err := io.ReadAll(io.LimitReader(f, markMax))
 	if err != nil {
-		return m, 0, err
+		return m, found, err
 	}
-	if inode, err = fileNumber(f); err != nil {
-		return m, 0, err
+	if found, err = identify(f); err != nil {
+		return m, found, err
 	}
 	m, err = decodeMark(text)
-	return m, inode, err
+	return m, found, err
 }
 
-// write replaces the file and syncs it and its name. The file's own number goes
+// write replaces the file and syncs it and its name. The file's own ID goes
 // into it.
 func (m *mark) write(dir string) error {
 	err := atomicfile.Replace(filepath.Join(dir, MarkFile), atomicfile.Options{Mode: 0o600}, func(f *os.File) (err error) {
-		if m.Inode, err = fileNumber(f); err == nil {
+		if m.fileID, err = identify(f); err == nil {
 			_, err = f.Write(m.encode())
 		}
 		return err
@@ -147,25 +147,4 @@ func (m *mark) note(dir string) error {
 	}
 	_, err = f.WriteAt(m.head(), 0)
 	return errors.Join(err, f.Close())
-}
-
-// lastingNumbers are the file systems whose inode numbers survive a remount. It
-// is a list of the good ones, because a false alarm at each boot would be worse
-// than a copy that is noticed by other means.
-var lastingNumbers = map[int64]bool{
-	unix.EXT4_SUPER_MAGIC: true, unix.XFS_SUPER_MAGIC: true, unix.BTRFS_SUPER_MAGIC: true, unix.F2FS_SUPER_MAGIC: true,
-	unix.TMPFS_MAGIC: true, unix.NFS_SUPER_MAGIC: true, unix.OVERLAYFS_SUPER_MAGIC: true,
-}
-
-// fileNumber is a file's inode number, or 0 where it means nothing.
-func fileNumber(f *os.File) (uint64, error) {
-	var file unix.Stat_t
-	var system unix.Statfs_t
-	if err := errors.Join(unix.Fstat(int(f.Fd()), &file), unix.Fstatfs(int(f.Fd()), &system)); err != nil {
-		return 0, fmt.Errorf("stat %s: %w", f.Name(), err)
-	}
-	if !lastingNumbers[int64(system.Type)] { //nolint:unconvert // it has 32 bits elsewhere
-		return 0, nil
-	}
-	return file.Ino, nil
 }

@@ -33,11 +33,11 @@ func TestMarkReadsBackAsWritten(t *testing.T) {
 		if err := m.note(dir); err != nil {
 			t.Fatal(err)
 		}
-		got, inode, err := readMark(dir)
+		got, found, err := readMark(dir)
 		want, _ := json.Marshal(&m)
 		have, _ := json.Marshal(&got)
-		if err != nil || !bytes.Equal(want, have) || got.seq != m.seq || inode != m.Inode {
-			t.Fatalf("read %s, seq %d, inode %d, %v\nwrote %s, seq %d", have, got.seq, inode, err, want, m.seq)
+		if err != nil || !bytes.Equal(want, have) || got.seq != m.seq || found != m.fileID {
+			t.Fatalf("read %s, seq %d, file %v, %v\nwrote %s, seq %d", have, got.seq, found, err, want, m.seq)
 		}
 	})
 }
