@@ -1,55 +1,51 @@
 package hosts
 
 import (
-	"bufio"
+	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
-// Control groups are the one thing that hosts share by name: every Podman makes
-// /libpod_parent/POD. Which pods were a host's own is in its Podman's log of events,
-// also of those whose group was left behind without a process in it.
+// Control groups are the one thing that hosts share by name: every Podman makes /libpod_parent/POD. A group is a host's own if
+// the files of its Podman name the pod. A power cut in the moment between making the group and storing the pod leaves one
+// that nobody claims. It is empty, and stays until the machine reboots.
 
-const cgroupRoot = "/sys/fs/cgroup"
+const (
+	cgroupRoot  = "/sys/fs/cgroup"
+	podIDLength = 64
+)
+
+// podBooks are the files that name a host's pods. The log also has those that were removed, and the database, of Podman 4 or 5,
+// those that are still being made.
+var podBooks = []string{"events.log", "storage/libpod/bolt_state.db", "storage/db.sql"}
 
 // cgroups lists the groups that are there of all pods that the host has ever had: a
 // pod that starts again after a boot was made before it.
 func (h *Host) cgroups() ([]string, error) {
-	log, err := os.Open(h.at("events.log"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer log.Close()
-	var pods []string
-	lines := bufio.NewScanner(log)
-	for lines.Scan() {
-		var event struct{ ID, Type string }
-		// The last line may be half written by what a power cut has ended.
-		if json.Unmarshal(lines.Bytes(), &event) == nil && event.Type == "pod" && event.ID != "" && !slices.Contains(pods, event.ID) {
-			pods = append(pods, event.ID)
+	var books []byte
+	for _, name := range podBooks {
+		book, err := os.ReadFile(h.at(name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
 		}
+		books = append(books, book...)
 	}
 	var groups []string
-	for _, pod := range pods {
-		for _, pattern := range []string{cgroupRoot, cgroupRoot + "/*"} { // one hierarchy, or many
-			found, err := filepath.Glob(filepath.Join(pattern, "libpod_parent", pod))
-			if err != nil {
-				return nil, err
-			}
-			groups = append(groups, found...)
+	for _, pattern := range []string{cgroupRoot, cgroupRoot + "/*"} { // one hierarchy, or many
+		found, err := filepath.Glob(filepath.Join(pattern, "libpod_parent", strings.Repeat("?", podIDLength)))
+		if err != nil {
+			return nil, err
 		}
+		groups = append(groups, found...)
 	}
-	return groups, lines.Err()
+	return slices.DeleteFunc(groups, func(group string) bool { return !bytes.Contains(books, []byte(filepath.Base(group))) }), nil
 }
 
 // groupsLimit is how long the kernel may take to see that a group is empty.

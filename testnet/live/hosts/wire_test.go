@@ -175,14 +175,42 @@ func TestRulesOfLoss(t *testing.T) {
 	}
 }
 
+// Podman makes a pod's control group first and logs its creation last. Here the power goes in between.
+func TestACutRemovesTheGroupOfAHalfMadePod(t *testing.T) {
+	h := newFabric(t, 1).Hosts[0]
+	said, err := h.Podman(t.Context(), "", "pod", "create")
+	if err != nil {
+		t.Fatal(err)
+	}
+	words := strings.Fields(said)
+	pod := words[len(words)-1]
+	groups := func() []string {
+		one, _ := filepath.Glob(filepath.Join(cgroupRoot, "libpod_parent", pod))
+		many, _ := filepath.Glob(filepath.Join(cgroupRoot, "*", "libpod_parent", pod))
+		return append(one, many...)
+	}
+	if len(groups()) == 0 {
+		t.Fatalf("the pod %s has no control group", pod)
+	}
+	if err := os.Truncate(h.at("events.log"), 0); err != nil {
+		t.Fatal(err)
+	}
+	if err := h.PowerCut(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if left := groups(); len(left) > 0 {
+		t.Errorf("left behind: %v", left)
+	}
+}
+
 // What is left of hosts is seen: here the fabric forgets one before it closes, and
 // its pod's control group is made by hand.
 func TestTracesAreSeen(t *testing.T) {
 	f := newFabric(t, 2)
-	forgotten := f.Hosts[1]
-	group := filepath.Join(cgroupRoot, "libpod_parent", "hosts"+fmt.Sprint(os.Getpid()))
+	forgotten, pod := f.Hosts[1], fmt.Sprintf("%0*d", podIDLength, os.Getpid())
+	group := filepath.Join(cgroupRoot, "libpod_parent", pod)
 	if groups, err := filepath.Glob(cgroupRoot + "/*/cgroup.procs"); err == nil && len(groups) > 0 {
-		group = filepath.Join(filepath.Dir(groups[0]), "libpod_parent", "hosts"+fmt.Sprint(os.Getpid()))
+		group = filepath.Join(filepath.Dir(groups[0]), "libpod_parent", pod)
 	}
 	if err := os.MkdirAll(group, 0o755); err != nil {
 		t.Fatal(err)
