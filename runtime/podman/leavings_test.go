@@ -13,6 +13,8 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
+
+	"holon/testnet/testenv"
 )
 
 // leavings describes what a service in dir can leave behind on this machine.
@@ -146,5 +148,31 @@ func newLeavings(before, after string) string {
 func TestNewLeavings(t *testing.T) {
 	if got := newLeavings("a\nb\n", "b\nc\n"); got != "c\n" {
 		t.Errorf("got %q", got)
+	}
+}
+
+// Other suites run beside this one. Their hosts lose power, which can leave a pod's cgroup without a process.
+func TestOnlyTheSuitesOwnCgroupsAreLeavings(t *testing.T) {
+	testenv.Need(t, realPodman, testenv.Root)
+	hierarchy := cgroupRoot + "/pids"
+	if _, err := os.Stat(hierarchy); err != nil {
+		hierarchy = cgroupRoot
+	}
+	outside := fmt.Sprintf("/proc/%d/root", os.Getppid())
+	for name, c := range map[string]struct {
+		root string
+		seen bool
+	}{"own": {"/", true}, "foreign": {outside, false}} {
+		name = fmt.Sprint(name, os.Getpid())
+		group := filepath.Join(c.root, hierarchy, "libpod_parent", name)
+		if err := os.MkdirAll(group, 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if left := leavings(t.TempDir()); strings.Contains(left, name) != c.seen {
+			t.Errorf("the empty cgroup %s: want seen=%t in\n%s", name, c.seen, left)
+		}
+		if err := os.Remove(group); err != nil {
+			t.Error(err)
+		}
 	}
 }

@@ -40,6 +40,7 @@ func TestMain(m *testing.M) {
 		os.Exit(guard.Init(os.Args))
 	}
 	testenv.IsolateRoot(testenv.AsMachine)
+	testenv.IsolateCgroups()
 	if realPodman() != nil {
 		os.Exit(m.Run())
 	}
