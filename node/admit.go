@@ -269,8 +269,8 @@ func (n *Node) certify(req cert.JoinRequest) (cert.Chain, error) {
 		return nil, err
 	}
 	ask := cert.Request{Cluster: id.Cluster, Name: req.Name, PublicKey: ed25519.PublicKey(req.PublicKey), Introducer: req.Introduce, Serial: serial}
-	if len(id.ClusterPrivate) > 0 {
-		return cert.Issue(id.ClusterPrivate, nil, ask)
+	if key := n.security.ClusterKey.Key(); len(key) > 0 {
+		return cert.Issue(key, nil, ask)
 	}
 	own, err := cert.DecodeChain(id.Chain)
 	if err != nil {

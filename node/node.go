@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -85,6 +86,8 @@ type Config struct {
 	Blocked []string
 	// SaveDataKeys keeps the data keys beside the identity, synced; nil: nowhere.
 	SaveDataKeys func([][]byte) error
+	// SaveClusterKey does the same with the cluster key, when another member has handed it over. Both may be called at once.
+	SaveClusterKey func(ed25519.PrivateKey) error
 	// DiskFree tells how many bytes are free where a directory is; nil: the file
 	// system says.
 	DiskFree func(dir string) (uint64, error)

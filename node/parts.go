@@ -49,7 +49,9 @@ type parts struct {
 // makeParts lists the features. Their streams are served and their loops started by Run.
 func (n *Node) makeParts() (err error) {
 	cfg, id, shell := &n.cfg, &n.cfg.Identity, n.makeShell()
-	n.security, err = security.Build(shell, security.Needs{Identity: *id, Save: cfg.SaveDataKeys, Tokens: n.Tokens, Restart: cfg.Restart})
+	n.security, err = security.Build(shell, security.Needs{
+		Identity: *id, Save: cfg.SaveDataKeys, Tokens: n.Tokens, Restart: cfg.Restart, Introduce: cfg.Introduce, SaveClusterKey: cfg.SaveClusterKey,
+	})
 	if err != nil {
 		return err
 	}

@@ -134,8 +134,9 @@ func TestRotatedKeysAdmitNobody(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !leader.id.ClusterKey.Equal(other.id.ClusterKey) || leader.id.ClusterKey.Equal(stolen.id.ClusterKey) || other.id.ClusterPrivate != nil {
-			t.Fatal("the two do not share a new cluster key that only the leader can sign with")
+			t.Fatal("the two do not share a new cluster key, or its private half was in the offer")
 		}
+		r.await("the other fetches that half", func() bool { return other.security.ClusterKey.Key().Equal(leader.id.ClusterPrivate) })
 		r.await("they work together", func() bool { return leader.viewOf(other).State == "alive" && leader.viewOf(stolen).State == "left" })
 
 		stranger := ed25519.NewKeyFromSeed(slices.Repeat([]byte{9}, 32))

@@ -36,7 +36,8 @@ const (
 
 // Errors of Issue and Verify. Each says what to do next.
 var (
-	ErrTooDeep       = errors.New("this member cannot admit other nodes, because its own certificate chain is too long: ask another member, such as the node that created the cluster")
+	ErrTooDeep = errors.New("this member cannot admit other nodes, because it lacks the cluster key and its own certificate chain is too long: " +
+		"ask another member; if none can, make a new key with 'holon node evict NAME --rotate', where NAME is a former member")
 	ErrNotIntroducer = errors.New("this member cannot admit other nodes, because it was started with --no-introduce: ask a member that was started without it")
 	ErrBadChain      = errors.New("certificate chain does not lead to the cluster key")
 )

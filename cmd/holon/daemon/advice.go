@@ -27,8 +27,8 @@ var clusterFlags = []string{"profile", "service-range", "pod-range"}
 // invite prints the command with which the next machine joins.
 func (d *daemon) invite(out io.Writer, createToken func() (string, error)) {
 	chain, err := cert.DecodeChain(d.identity.Chain)
-	if err != nil || d.options.noIntroduce || !chain[0].Introducer || chain[0].Depth >= cert.MaxDepth {
-		term.Fprintf(out, "this node cannot admit others; to add a machine, run 'holon token create' on the first one\n")
+	if err != nil || d.options.noIntroduce || !chain[0].Introducer || chain[0].Depth >= cert.MaxDepth && len(d.identity.ClusterPrivate) == 0 {
+		term.Fprintf(out, "this node cannot admit others; to add a machine, run 'holon token create' on another member\n")
 		return
 	}
 	token, err := createToken()

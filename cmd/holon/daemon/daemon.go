@@ -187,17 +187,14 @@ func (d *daemon) run(ctx context.Context) error {
 		return err
 	}
 	restart := func() { d.rekeying.Store(true); stop(nil) }
+	stored := &identityFile{dir: d.options.dataDir, identity: d.identity}
 	d.node, err = node.New(node.Config{
 		Identity: d.identity, Store: d.store, DataDir: d.options.dataDir, Runtime: d.runtime, Volumes: d.runtime.VolumeStore(),
 		LeaseDir: local.LeaseDir(d.options.dataDir), Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
 		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.serviceRange, PodRange: d.place.Pods, Tunnel: tunnel, Carried: carried},
 		Host: d.hostFacts(), NetworkProblems: d.networkProblems, Devices: devices, Socket: filepath.Join(d.options.dataDir, local.SocketName),
 		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked, Disks: disks,
-		SaveDataKeys: func(keys [][]byte) error {
-			identity := d.identity
-			identity.DataKeys = keys
-			return identity.Save(d.options.dataDir)
-		},
+		SaveDataKeys: stored.saveDataKeys, SaveClusterKey: stored.saveClusterKey,
 		Left: func() { d.left.Store(true); stop(nil) }, Restart: restart,
 	})
 	if err != nil {

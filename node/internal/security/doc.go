@@ -1,3 +1,3 @@
-// Package security builds the parts that hold a cluster's keys: keys seals and opens Secrets, and rotation replaces the
-// cluster key and the API's CA.
+// Package security builds the parts that hold a cluster's keys: keys seals and opens Secrets, clusterkey shares the key that
+// admits members, and rotation replaces that key and the API's CA.
 package security

@@ -2,10 +2,12 @@ package security
 
 import (
 	"context"
+	"crypto/ed25519"
 	"slices"
 
 	"holon/node/api/holonv1"
 	"holon/node/internal/kube/route/released"
+	"holon/node/internal/security/clusterkey"
 	"holon/node/internal/security/keys"
 	"holon/node/internal/security/rotation"
 	"holon/node/internal/shell/datadir"
@@ -18,13 +20,17 @@ type Needs struct {
 	Save     func([][]byte) error // stores the data keys with the identity; may be nil
 	Tokens   func(context.Context) ([]holonv1.TokenInfo, error)
 	Restart  func() // asks for a restart of the daemon; nil: the node takes no part in rotations
+
+	Introduce      bool                           // the node is willing to admit others
+	SaveClusterKey func(ed25519.PrivateKey) error // stores it with the identity; may be nil
 }
 
-// Parts keep the keys of Secrets, and replace those of the cluster.
+// Parts keep the keys of Secrets, and share and replace those of the cluster.
 type Parts struct {
 	feature.Feature
-	Keys    *keys.Keeper
-	Rotator *rotation.Rotator
+	Keys       *keys.Keeper
+	Rotator    *rotation.Rotator
+	ClusterKey *clusterkey.Holder
 }
 
 // Build fails if the identity's data keys are damaged.
@@ -37,7 +43,10 @@ func Build(n *feature.Node, needs Needs) (*Parts, error) {
 		Identity: needs.Identity, DataDir: n.DataDir, Log: n.Log, Now: n.Now, View: n.View, Access: n.NewAccess(),
 		Peers: n.Peers, Ask: n.Ask, Mutate: n.Mutate, Tokens: needs.Tokens, Restart: needs.Restart,
 	})}
+	p.ClusterKey = clusterkey.New(clusterkey.Config{
+		Identity: needs.Identity, Introduce: needs.Introduce, Save: needs.SaveClusterKey, Log: n.Log, Now: n.Now, View: n.View, Peers: n.Peers,
+	})
 	p.Routes = slices.Concat(released.DataKeys(p.Keys), released.Rotation(p.Rotator))
-	p.Loops = []feature.Loop{p.Keys.Run, p.Rotator.Run}
+	p.Loops = []feature.Loop{p.Keys.Run, p.Rotator.Run, p.ClusterKey.Run}
 	return p, nil
 }

@@ -175,6 +175,9 @@ func (y *year) replaceEach() {
 		y.kept(m.name+" is gone", y.other(m))
 		y.whole(y.buy().name + " has replaced " + m.name)
 	}
+	for _, m := range y.machines() { // or a later round would end with nobody who can admit a machine
+		m.await("grep -q clusterPrivate /var/lib/holon/identity.json")
+	}
 }
 
 func (y *year) leave(m *machine) { m.run("holon node leave --yes") }

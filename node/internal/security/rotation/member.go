@@ -83,7 +83,7 @@ func (r *Rotator) accept(ctx context.Context, o *offer) error {
 	return nil
 }
 
-// store leaves the keys for the next start. Only the node that made them has the private half of the cluster key.
+// store leaves the keys for the next start. The private half of the cluster key is in no offer: members fetch it afterwards.
 func (r *Rotator) store(o *offer, private ed25519.PrivateKey) error {
 	if _, err := access.LoadCA(o.CACert, o.CAKey); err != nil {
 		return err

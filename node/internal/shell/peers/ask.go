@@ -38,13 +38,18 @@ func Ask[A any](ctx context.Context, p *Peers, peer p2p.PeerID, protocol string,
 
 // Answer registers the function that answers the questions of a protocol.
 func Answer[Q, A any](p *Peers, protocol string, answer func(context.Context, Q) (A, error)) {
-	p.Handle(protocol, func(ctx context.Context, _ p2p.PeerID, s p2p.Stream) {
+	AnswerPeer(p, protocol, func(ctx context.Context, _ p2p.PeerID, q Q) (A, error) { return answer(ctx, q) })
+}
+
+// AnswerPeer is Answer for a function that needs to know who asks.
+func AnswerPeer[Q, A any](p *Peers, protocol string, answer func(context.Context, p2p.PeerID, Q) (A, error)) {
+	p.Handle(protocol, func(ctx context.Context, from p2p.PeerID, s p2p.Stream) {
 		defer s.Close()
 		var q Q
 		if json.NewDecoder(io.LimitReader(s, questionBytesMax)).Decode(&q) != nil {
 			return
 		}
-		if a, err := answer(ctx, q); err == nil {
+		if a, err := answer(ctx, from, q); err == nil {
 			_ = json.NewEncoder(s).Encode(a)
 		} else {
 			s.Reset()
