@@ -101,8 +101,9 @@ func unusedNetns() []string {
 // emptyPodCgroups lists Podman's pod cgroups that hold no process.
 func emptyPodCgroups() []string {
 	var out []string
-	pods, _ := filepath.Glob(cgroupRoot + "/*/libpod_parent/*/cgroup.procs")
-	for _, f := range pods {
+	v1, _ := filepath.Glob(cgroupRoot + "/*/libpod_parent/*/cgroup.procs")
+	v2, _ := filepath.Glob(cgroupRoot + "/libpod_parent/*/cgroup.procs")
+	for _, f := range append(v1, v2...) {
 		used := false
 		_ = filepath.WalkDir(filepath.Dir(f), func(path string, _ os.DirEntry, err error) error {
 			if err == nil && filepath.Base(path) == "cgroup.procs" {
