@@ -46,7 +46,8 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 
 # gcc and libc6-dev are for the race detector; the rest is what Podman needs on
 # Debian 12 to run containers with a network, and busybox-static is the image.
-# restic, sftp-server and sqlite3 prove the backups; uidmap, volumes without root; the three *progs, power cuts and file systems.
+# restic, sftp-server and sqlite3 prove the backups; uidmap, volumes without root.
+# e2fsprogs, btrfs-progs and xfsprogs make the file systems on which volumes and power cuts are tested.
 DEBIAN := podman runc conmon catatonit netavark aardvark-dns iptables iproute2 \
           nftables busybox-static ca-certificates gcc libc6-dev curl restic openssh-sftp-server sqlite3 uidmap e2fsprogs btrfs-progs xfsprogs git openssh-client
 
