@@ -249,7 +249,7 @@ func (n *Node) admit(ctx context.Context, req cert.JoinRequest) (cert.JoinGrant,
 	}
 	grant := cert.JoinGrant{Version: cert.Version, Cluster: id.Cluster, Chain: chain, ClusterKey: id.ClusterKey, CACert: id.CACert, CAKey: id.CAKey, DataKeys: n.security.Keys.Held()}
 	for _, m := range n.view.Load().Members {
-		if m.State == "left" || m.ShutOut {
+		if !m.MaySpeak() {
 			continue
 		}
 		member := p2p.Member{ID: m.Peer, Addrs: m.Addrs}

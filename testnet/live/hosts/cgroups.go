@@ -37,15 +37,15 @@ func (h *Host) cgroups() ([]string, error) {
 		}
 		books = append(books, book...)
 	}
-	var groups []string
-	for _, pattern := range []string{cgroupRoot, cgroupRoot + "/*"} { // one hierarchy, or many
-		found, err := filepath.Glob(filepath.Join(pattern, "libpod_parent", strings.Repeat("?", podIDLength)))
-		if err != nil {
-			return nil, err
-		}
-		groups = append(groups, found...)
-	}
+	groups := groupsOfPods(strings.Repeat("?", podIDLength))
 	return slices.DeleteFunc(groups, func(group string) bool { return !bytes.Contains(books, []byte(filepath.Base(group))) }), nil
+}
+
+// groupsOfPods lists the groups of the pods whose IDs match a glob pattern, on cgroups v1 or v2.
+func groupsOfPods(pattern string) []string {
+	v1, _ := filepath.Glob(filepath.Join(cgroupRoot, "*", "libpod_parent", pattern)) // only a malformed pattern fails
+	v2, _ := filepath.Glob(filepath.Join(cgroupRoot, "libpod_parent", pattern))
+	return append(v1, v2...)
 }
 
 // groupsLimit is how long the kernel may take to see that a group is empty.

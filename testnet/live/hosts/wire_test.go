@@ -184,12 +184,7 @@ func TestACutRemovesTheGroupOfAHalfMadePod(t *testing.T) {
 	}
 	words := strings.Fields(said)
 	pod := words[len(words)-1]
-	groups := func() []string {
-		one, _ := filepath.Glob(filepath.Join(cgroupRoot, "libpod_parent", pod))
-		many, _ := filepath.Glob(filepath.Join(cgroupRoot, "*", "libpod_parent", pod))
-		return append(one, many...)
-	}
-	if len(groups()) == 0 {
+	if len(groupsOfPods(pod)) == 0 {
 		t.Fatalf("the pod %s has no control group", pod)
 	}
 	if err := os.Truncate(h.at("events.log"), 0); err != nil {
@@ -198,7 +193,7 @@ func TestACutRemovesTheGroupOfAHalfMadePod(t *testing.T) {
 	if err := h.PowerCut(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if left := groups(); len(left) > 0 {
+	if left := groupsOfPods(pod); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
 }

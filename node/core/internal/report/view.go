@@ -77,6 +77,9 @@ type MemberView struct {
 	ShutOut, OldKeys bool
 }
 
+// MaySpeak reports whether the others listen to this member: it has not left, and no rotation has shut it out.
+func (m *MemberView) MaySpeak() bool { return m.State != "left" && !m.ShutOut }
+
 // InReach reports whether the member can be asked, as far as is known here.
 func (m *MemberView) InReach() bool {
 	return m.State == swim.Alive.String() || m.State == swim.Suspect.String()

@@ -72,7 +72,7 @@ func New(cfg Config) *Holder {
 func (h *Holder) Key() ed25519.PrivateKey { return *h.key.Load() }
 
 func (h *Holder) answer(_ context.Context, from p2p.PeerID, q question) (answer, error) {
-	if !slices.ContainsFunc(h.cfg.View().Members, func(m core.MemberView) bool { return m.Peer == from && belongs(m) }) {
+	if !slices.ContainsFunc(h.cfg.View().Members, func(m core.MemberView) bool { return m.Peer == from && m.MaySpeak() }) {
 		return answer{}, errors.New("not known as a member") // a newcomer's record may be on its way, so this is no final answer
 	}
 	key := h.Key()
@@ -81,8 +81,6 @@ func (h *Holder) answer(_ context.Context, from p2p.PeerID, q question) (answer,
 	}
 	return answer{Seed: key.Seed()}, nil
 }
-
-func belongs(m core.MemberView) bool { return m.State != "left" && !m.ShutOut }
 
 // introduces reports whether a chain lets a peer admit nodes. One from before a rotation does not.
 func (h *Holder) introduces(peer p2p.PeerID, encoded []byte) bool {
@@ -104,7 +102,7 @@ func (h *Holder) Run(ctx context.Context) {
 	pauses := map[p2p.PeerID]pause{}
 	for host.Sleep(ctx, lookEvery) {
 		for _, m := range h.cfg.View().Members {
-			if m.Peer == self || !belongs(m) || !m.InReach() || m.Status == nil {
+			if m.Peer == self || !m.MaySpeak() || !m.InReach() || m.Status == nil {
 				continue
 			}
 			if p := pauses[m.Peer]; p.epoch == m.Status.Epoch && h.cfg.Now() < p.until {
@@ -122,9 +120,8 @@ func (h *Holder) Run(ctx context.Context) {
 
 // ask returns the key, or else how long to leave the member alone.
 func (h *Holder) ask(ctx context.Context, peer p2p.PeerID) (key ed25519.PrivateKey, again time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	a, err := peers.Ask[answer](ctx, h.cfg.Peers, peer, protocol, question{Chain: h.cfg.Identity.Chain})
+	call := peers.Call[question, answer]{Protocol: protocol, Timeout: askTimeout}
+	a, err := call.AskPeer(ctx, h.cfg.Peers, peer, question{Chain: h.cfg.Identity.Chain})
 	if err != nil && !errors.Is(err, p2p.ErrNoHandler) { // which an earlier version says
 		return nil, afterSilence
 	}

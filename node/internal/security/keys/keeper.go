@@ -146,7 +146,7 @@ func growthPatience(members int) time.Duration {
 func (k *Keeper) keyMembers() (members []p2p.PeerID, alive []string) {
 	for _, m := range k.cfg.View().Members {
 		// Records are heard of before the view that follows from them.
-		if m.State == "left" || m.ShutOut || k.ring.hasLeft(m.Peer) {
+		if !m.MaySpeak() || k.ring.hasLeft(m.Peer) {
 			continue
 		}
 		members = append(members, m.Peer)

@@ -1,8 +1,6 @@
 package datadir
 
 import (
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -28,10 +26,8 @@ func (d *loopDisk) dir() string { return filepath.Join(d.root, "data") }
 
 func (d *loopDisk) run(script string) {
 	d.t.Helper()
-	cmd := exec.Command("sh", "-ec", script)
-	cmd.Env = append(os.Environ(), "image="+d.image, "root="+d.root)
-	if said, err := cmd.CombinedOutput(); err != nil {
-		d.t.Fatalf("%s: %v: %s", script, err, said)
+	if err := testenv.Script("image='" + d.image + "' root='" + d.root + "'; " + script)(); err != nil {
+		d.t.Fatal(err)
 	}
 }
 
