@@ -86,7 +86,7 @@ type Config struct {
 	Blocked []string
 	// SaveDataKeys keeps the data keys beside the identity, synced; nil: nowhere.
 	SaveDataKeys func([][]byte) error
-	// SaveClusterKey does the same with the cluster key, when another member has handed it over. Both may be called at once.
+	// SaveClusterKey does the same with the cluster key, when another member has handed it over. The two may be called concurrently.
 	SaveClusterKey func(ed25519.PrivateKey) error
 	// DiskFree tells how many bytes are free where a directory is; nil: the file
 	// system says.

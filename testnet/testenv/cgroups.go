@@ -35,8 +35,9 @@ func IsolateCgroups() {
 
 // enterCgroups runs its arguments in a namespace whose root is the new group $0 of each hierarchy.
 //
-// A namespace has its root where its maker is, so a child makes it. The suite itself stays in the groups of version 1 that it has,
-// with their limits and their share of the CPU. Version 2 lets it move containers only from inside, and only from a leaf.
+// A cgroup namespace is rooted at the groups of the process that creates it, so a child joins the new groups and creates it.
+// On cgroups v1 the suite stays in its old groups, and so keeps its limits and its share of the CPU. On v2 it has to move into a
+// leaf of the new group, or the kernel would not let Podman put containers there.
 const enterCgroups = `
 	export MOUNTS="$(grep -E '^\S+ /sys/fs/cgroup\S* cgroup2? ' /proc/mounts | sort -u)"
 	hierarchies=$(echo "$MOUNTS" | cut -d' ' -f2)

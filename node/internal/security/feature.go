@@ -25,7 +25,8 @@ type Needs struct {
 	SaveClusterKey func(ed25519.PrivateKey) error // stores it with the identity; may be nil
 }
 
-// Parts keep the keys of Secrets, and share and replace those of the cluster.
+// Parts holds this node's key handling: Keys encrypts Secrets, Rotator replaces the cluster's keys, and ClusterKey
+// has the key that signs new members.
 type Parts struct {
 	feature.Feature
 	Keys       *keys.Keeper

@@ -4,7 +4,7 @@
 // have only cert.MaxDepth steps. If the key stayed on the first node, a cluster that goes on replacing its machines would
 // end up with none that can admit another.
 //
-// Whoever lacks the key asks the others for it. It is given only to a member whose certificate lets it admit nodes anyway.
+// Whoever lacks the key asks the others for it. It is given only to a member whose certificate marks it as an introducer.
 package clusterkey
 
 import (
@@ -30,7 +30,7 @@ const protocol = "/holon/clusterkey/1"
 const (
 	lookEvery  = time.Second
 	askTimeout = 5 * time.Second
-	// A member is asked again after these, or once its daemon has restarted.
+	// How long to wait before asking the same member again. A restart of its daemon ends the wait early.
 	afterSilence = 30 * time.Second
 	afterNo      = time.Hour
 )
@@ -43,7 +43,7 @@ type answer struct {
 	Seed []byte `json:"seed,omitempty"` // of the key; empty: no
 }
 
-// Config is what a Holder needs of its node.
+// Config gives a Holder the node's identity, a way to save the key, and access to the other members.
 type Config struct {
 	Identity  datadir.Identity
 	Introduce bool                           // the node is willing to admit others; else it does not ask
@@ -122,7 +122,7 @@ func (h *Holder) Run(ctx context.Context) {
 func (h *Holder) ask(ctx context.Context, peer p2p.PeerID) (key ed25519.PrivateKey, again time.Duration) {
 	call := peers.Call[question, answer]{Protocol: protocol, Timeout: askTimeout}
 	a, err := call.AskPeer(ctx, h.cfg.Peers, peer, question{Chain: h.cfg.Identity.Chain})
-	if err != nil && !errors.Is(err, p2p.ErrNoHandler) { // which an earlier version says
+	if err != nil && !errors.Is(err, p2p.ErrNoHandler) { // an earlier version has no handler, which counts as a no
 		return nil, afterSilence
 	}
 	return a.privateOf(h.cfg.Identity.ClusterKey), afterNo
@@ -139,7 +139,7 @@ func (a answer) privateOf(public ed25519.PublicKey) ed25519.PrivateKey {
 	return nil
 }
 
-// keep uses the key even if the disk is full. The next start then asks again.
+// keep saves the key and starts using it. If saving fails, as on a full disk, it is still used, and fetched again at the next start.
 func (h *Holder) keep(key ed25519.PrivateKey, from string) {
 	if h.cfg.Save != nil {
 		if err := h.cfg.Save(key); err != nil {

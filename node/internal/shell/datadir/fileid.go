@@ -16,8 +16,8 @@ import (
 // So only the file systems that are known to keep a part are asked for it.
 type fileID struct {
 	Inode uint64 `json:"inode,omitempty"`
-	// Origin tells files with the same inode number apart. A new file system hands out the same numbers as
-	// any other, and ext4 and XFS reuse those of deleted files.
+	// Origin is needed because a copy can get the same inode number as the original: every new file system
+	// starts with the same numbers, and ext4 and XFS reuse the number of a deleted file.
 	Origin string `json:"origin,omitempty"`
 }
 

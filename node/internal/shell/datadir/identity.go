@@ -34,7 +34,7 @@ type Identity struct {
 	Key        ed25519.PrivateKey `json:"key"`
 	Cluster    string             `json:"cluster"`
 	ClusterKey ed25519.PublicKey  `json:"clusterKey"`
-	// ClusterPrivate is there on the node that made it, and on the members that may admit others once they have fetched it.
+	// ClusterPrivate is the private half of ClusterKey. The node that made the key has it, and members that may admit others fetch it.
 	ClusterPrivate ed25519.PrivateKey `json:"clusterPrivate,omitempty"`
 	Chain          []byte             `json:"chain"`  // cert.Chain, leaf first
 	CACert         []byte             `json:"caCert"` // PEM, of the API

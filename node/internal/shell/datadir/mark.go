@@ -38,7 +38,7 @@ type mark struct {
 	Committed uint64  `json:"committed"`
 	Reserved  uint64  `json:"reserved"`
 	Machine   Machine `json:"machine,omitempty"`
-	// fileID is that of the mark's own file.
+	// fileID identifies the file that this mark was written to. If we later read it from another file, it was copied.
 	fileID
 
 	// seq is the least number that the database's n/seq has; it is in the head,
