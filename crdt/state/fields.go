@@ -171,6 +171,7 @@ func Changes(have map[string]crdt.Register, old, new map[string][]byte) map[stri
 			delete(delta, path)
 		}
 	}
+	dropEmptied(delta, have, new)
 	if len(whole) == 0 {
 		return delta
 	}
@@ -183,6 +184,27 @@ func Changes(have map[string]crdt.Register, old, new map[string][]byte) map[stri
 		}
 	}
 	return delta
+}
+
+// dropEmptied also takes away the objects that lose their last field in a list that is one register. They would stay as empty ones.
+func dropEmptied(delta map[string][]byte, have map[string]crdt.Register, after map[string][]byte) {
+	emptied := map[string]bool{}
+	for path, value := range delta {
+		if value == nil && seeded(have, path) {
+			below(path, func(above string) bool { emptied[above] = seeded(have, above); return false })
+		}
+	}
+	if len(emptied) == 0 {
+		return
+	}
+	for path := range after {
+		below(path+"/", func(needed string) bool { emptied[needed] = false; return false })
+	}
+	for path, gone := range emptied {
+		if gone {
+			delta[path] = nil
+		}
+	}
 }
 
 // content reports whether a value is an object or list with something in it.

@@ -442,3 +442,24 @@ func FuzzBuild(f *testing.F) {
 		}
 	})
 }
+
+// An object inside such a list goes with its last field, and does not stay behind as an empty one.
+func TestAnObjectIsRemovedFromTheOldForm(t *testing.T) {
+	const resource = "validatingwebhookconfigurations.admissionregistration.k8s.io"
+	with := func(client map[string]any) map[string]any {
+		hook := map[string]any{"name": "a"}
+		if client != nil {
+			hook["clientConfig"] = client
+		}
+		return map[string]any{"webhooks": []any{hook}}
+	}
+	have := with(map[string]any{"url": "x", "service": map[string]any{"name": "x"}})
+	o := written(mustFlatten(t, have), 1)
+	for step, after := range []map[string]any{with(map[string]any{"url": "x"}), with(nil), with(map[string]any{"caBundle": "x"})} {
+		write(o, Changes(o.Registers, mustFlattenAs(t, resource, have), mustFlattenAs(t, resource, after)), uint64(step+2))
+		if built, err := BuildObject(o); err != nil || !reflect.DeepEqual(built, after) {
+			t.Errorf("built %v, %v; want %v", built, err, after)
+		}
+		have = after
+	}
+}
