@@ -103,6 +103,10 @@ func (v *volumeDir) write(f File) error {
 	if v.group != nil && os.Geteuid() != 0 {
 		mode |= mode & 0o070 >> 3
 	}
+	owned := f.UID != 0 || f.GID != 0
+	if owned && os.Geteuid() != 0 {
+		mode |= 0o444
+	}
 	info, err := root.Lstat(path)
 	if err == nil && info.Mode() == mode && info.Size() == int64(len(f.Data)) {
 		if now, err := root.ReadFile(path); err == nil && bytes.Equal(now, f.Data) {
@@ -122,6 +126,11 @@ func (v *volumeDir) write(f File) error {
 	}
 	if v.group != nil && os.Geteuid() == 0 {
 		if err := root.Chown(into, -1, int(*v.group)); err != nil {
+			return err
+		}
+	}
+	if owned && os.Geteuid() == 0 {
+		if err := root.Chown(into, int(f.UID), int(f.GID)); err != nil {
 			return err
 		}
 	}

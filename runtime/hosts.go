@@ -64,5 +64,5 @@ func (s *Spec) ownHosts(b *strings.Builder, ip string) {
 	if s.Domain != "" {
 		names = s.Hostname + "." + s.Domain + "\t" + names
 	}
-	fmt.Fprintf(b, "%s\t%s\n", ip, names)
+	fmt.Fprintf(b, "%s\t%s\n", ip, strings.Join(append([]string{names}, s.OwnNames...), "\t"))
 }

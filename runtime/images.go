@@ -62,6 +62,7 @@ type Image struct {
 type ImageConfig struct {
 	Created     time.Time    `json:"created,omitzero"`
 	Volumes     []string     `json:"volumes,omitempty"` // sorted
+	Ports       []string     `json:"ports,omitempty"`   // of EXPOSE, such as 80/tcp; sorted
 	Healthcheck *Healthcheck `json:"healthcheck,omitempty"`
 }
 

@@ -169,11 +169,13 @@ type Spec struct {
 	// DockerDefaults gives containers the capabilities that Docker gives, and no limit on their number of processes.
 	DockerDefaults bool `json:",omitempty"`
 	// Of a pod that has a network and processes of its own:
-	Hosts    []Host  `json:",omitempty"` // more lines of /etc/hosts
-	DNS      *DNS    `json:",omitempty"` // nil: the node's resolver
-	Domain   string  `json:",omitempty"` // that Hostname is in, as `hostname -d` says it
-	Network  Network `json:",omitzero"`  // zero: the runtime's default
-	ShareIDs bool    `json:",omitempty"` // its containers see each other's processes
+	Hosts []Host `json:",omitempty"` // more lines of /etc/hosts
+	// OwnNames are more names for the pod's own address there.
+	OwnNames []string `json:",omitempty"`
+	DNS      *DNS     `json:",omitempty"` // nil: the node's resolver
+	Domain   string   `json:",omitempty"` // that Hostname is in, as `hostname -d` says it
+	Network  Network  `json:",omitzero"`  // zero: the runtime's default
+	ShareIDs bool     `json:",omitempty"` // its containers see each other's processes
 	// DockerDNS makes the first of DNS.Servers answer at 127.0.0.11 too, where the runtime can.
 	DockerDNS bool `json:",omitempty"`
 	// What the pod has of the host instead of its own. In the host's network its address is
@@ -337,6 +339,9 @@ type File struct {
 	Path string // relative to the volume, no ".."
 	Data []byte
 	Mode uint32 // permission bits; 0 is 0644
+	// UID and GID are its owner's. A node without root cannot give files away, and lets all read them instead.
+	UID uint32 `json:",omitempty"`
+	GID uint32 `json:",omitempty"`
 }
 
 // Mount shows a volume inside a container.
@@ -453,7 +458,19 @@ type ExecOptions struct {
 	// Resize is what it has later.
 	Size   Size
 	Resize <-chan Size
+	// As is how the command differs from the container's own program.
+	As ExecAs
 }
+
+// ExecAs has what `docker exec` can say and `kubectl exec` cannot. Empty fields are as in the container.
+type ExecAs struct {
+	User       string   `json:"user,omitempty"`
+	WorkingDir string   `json:"workingDir,omitempty"`
+	Env        []string `json:"env,omitempty"` // NAME=VALUE, besides the container's
+}
+
+// IsZero reports whether it changes nothing.
+func (a ExecAs) IsZero() bool { return a.User == "" && a.WorkingDir == "" && len(a.Env) == 0 }
 
 // AttachOptions are the streams of one who attaches to a container; nil ones are
 // neither given nor taken. Of a container with a TTY, Stdout is all of its output.

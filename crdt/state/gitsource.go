@@ -58,6 +58,7 @@ type GitSourceSpec struct {
 	Interval           string `json:"interval,omitempty"`
 	ServiceAccountName string `json:"serviceAccountName"`
 	SecretName         string `json:"secretName,omitempty"`
+	EnvSecretName      string `json:"envSecretName,omitempty"`
 	TargetNamespace    string `json:"targetNamespace,omitempty"`
 	Suspend            bool   `json:"suspend,omitempty"`
 	MajorityOnly       bool   `json:"majorityOnly,omitempty"`
@@ -79,7 +80,8 @@ func (s *GitSourceSpec) Line() string { return gitDigest(s.URL, s.Branch, s.Rewi
 
 // Digest changes with everything that calls for applying again. Prune is left out, as older nodes must get the same digest.
 func (s *GitSourceSpec) Digest() string {
-	return gitDigest(s.Line(), s.Path, s.ServiceAccountName, s.SecretName, s.TargetNamespace, s.Sync, strconv.FormatBool(s.MajorityOnly))
+	secrets := strings.TrimSuffix(s.SecretName+" "+s.EnvSecretName, " ") // as it was, for a source without variables
+	return gitDigest(s.Line(), s.Path, s.ServiceAccountName, secrets, s.TargetNamespace, s.Sync, strconv.FormatBool(s.MajorityOnly))
 }
 
 var (

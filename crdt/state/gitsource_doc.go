@@ -18,6 +18,7 @@ func (GitSourceSpec) SwaggerDoc() map[string]string {
 		"path":               "A directory or a file in the repository. Default: all of it.",
 		"interval":           "How often the repository is asked. From 5s to 24h. Default: 1m.",
 		"serviceAccountName": "The ServiceAccount, in this namespace, with whose rights objects are applied and pruned.",
+		"envSecretName":      "A Secret in this namespace whose keys are variables of the Compose files. The account must be allowed to read it.",
 		"secretName":         "A Secret in this namespace. For HTTPS: username, password and ca.crt, as needed. For SSH: ssh-privatekey and known_hosts.",
 		"targetNamespace":    "As -n of 'holon apply'. Default: what each manifest says, or default; for a Compose project, its name.",
 		"suspend":            "Nothing is fetched or applied.",

@@ -23,6 +23,8 @@ type Service struct {
 	Spec      corev1.ServiceSpec
 	Born      crdt.Stamp
 	Given     Allocation
+	// Lasts is set for a headless Service with LastingAnnotation. It is given an address, which its spec does not show.
+	Lasts bool
 
 	Wish    valid.Wish
 	BadWish error // why Wish cannot be relied on
@@ -46,6 +48,21 @@ type Allocation struct {
 // ServiceAllocation is the hidden register of a Service's Allocation.
 const ServiceAllocation = "#allocated"
 
+// LastingAnnotation asks for an address that leads to the pods of a headless Service on every port, and outlasts them.
+const LastingAnnotation = "compose.holon.dev/lasting-address"
+
+// lastingAllocation takes the place of ServiceAllocation for such a Service. Nodes that do not know the annotation would
+// take the address away again if they saw it.
+const lastingAllocation = "#lasting"
+
+// AllocationRegister names the register that has the Service's Allocation.
+func (s *Service) AllocationRegister() string {
+	if s.Lasts {
+		return lastingAllocation
+	}
+	return ServiceAllocation
+}
+
 // DecodeService reads a Service from its record; nil if it is gone.
 func DecodeService(key Key, rec *crdt.Record) (*Service, error) {
 	var typed corev1.Service
@@ -58,13 +75,14 @@ func DecodeService(key Key, rec *crdt.Record) (*Service, error) {
 		Key: key, UID: obj.UID, Object: obj.Value, Conflicts: builtin.Of(key).Conflicts(rec), Born: live.Birth.Stamp,
 		Spec: typed.Spec, selector: labels.SelectorFromSet(typed.Spec.Selector),
 	}
+	s.Lasts = typed.Spec.ClusterIP == corev1.ClusterIPNone && typed.Annotations[LastingAnnotation] == "true"
 	wish, errs := valid.WishOf(&typed)
 	if s.Wish = wish; len(errs) > 0 {
 		s.BadWish = errs[0]
 	}
-	err = DecodeRegisters(key, live, map[string]any{ServiceAllocation: &s.Given, ServiceGrant: &s.Granted})
+	err = DecodeRegisters(key, live, map[string]any{s.AllocationRegister(): &s.Given, ServiceGrant: &s.Granted})
 	s.Contested = len(live.Registers[ServiceGrant].Siblings) > 0
-	s.Given.keepMove(live.Registers[ServiceAllocation].Siblings)
+	s.Given.keepMove(live.Registers[s.AllocationRegister()].Siblings)
 	return s, err
 }
 

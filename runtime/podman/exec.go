@@ -75,6 +75,7 @@ func (r *Runtime) Exec(ctx context.Context, run runtime.RunID, container string,
 func execConfig(opts runtime.ExecOptions) *handlers.ExecCreateConfig {
 	c := new(handlers.ExecCreateConfig)
 	c.Cmd = opts.Command
+	c.User, c.WorkingDir, c.Env = opts.As.User, opts.As.WorkingDir, opts.As.Env
 	c.Tty = opts.TTY
 	c.AttachStdin = opts.Stdin != nil
 	c.DetachKeys = noDetach(opts.TTY)

@@ -81,6 +81,7 @@ func configOf(report *entities.ImageInspectReport) *runtime.ImageConfig {
 	}
 	if report.Config != nil {
 		config.Volumes = slices.Sorted(maps.Keys(report.Config.Volumes))
+		config.Ports = slices.Sorted(maps.Keys(report.Config.ExposedPorts))
 	}
 	if h := report.HealthCheck; h != nil {
 		config.Healthcheck = &runtime.Healthcheck{Test: h.Test, Interval: h.Interval, Timeout: h.Timeout, StartPeriod: h.StartPeriod, Retries: h.Retries}

@@ -26,6 +26,9 @@ func (r *Runtime) Exec(ctx context.Context, id runtime.RunID, name string, opts 
 	if len(opts.Command) == 0 || opts.Command[0] == "" {
 		return 0, &runtime.Error{Kind: runtime.BadSpec, Op: op, Err: errors.New("no command was specified")}
 	}
+	if !opts.As.IsZero() {
+		return 0, &runtime.Error{Kind: runtime.BadSpec, Op: op, Err: errors.New("another user, directory or variables need a node with Podman")}
+	}
 	_, c, err := r.find(op, id, name)
 	if err != nil {
 		return 0, err

@@ -15,24 +15,29 @@ import (
 type Name string
 
 const (
-	HostSearchDomains     Name = "host-search-domains"
-	ContainerDefaults     Name = "container-defaults"
-	NginxRouting          Name = "nginx-routing"
-	KeepDeletedVolumes    Name = "keep-deleted-volumes"
-	PodSourceAddresses    Name = "pod-source-addresses"
-	LoadBalancersOnNodes  Name = "load-balancers-on-nodes"
-	RemoveUnusedImages    Name = "remove-unused-images"
-	MajorityLeases        Name = "majority-leases"
-	AggregateRoles        Name = "aggregate-roles"
-	AdoptPods             Name = "adopt-pods"
-	Preemption            Name = "preemption"
-	ReadBackups           Name = "read-backups"
-	RenewAnonymousVolumes Name = "renew-anonymous-volumes"
-	IsolateNetworks       Name = "isolate-networks"
-	ImageHealthchecks     Name = "image-healthchecks"
-	ShareNamedVolumes     Name = "share-named-volumes"
-	MovableSharedVolumes  Name = "movable-shared-volumes"
-	PassDevices           Name = "pass-devices"
+	HostSearchDomains      Name = "host-search-domains"
+	ContainerDefaults      Name = "container-defaults"
+	NginxRouting           Name = "nginx-routing"
+	KeepDeletedVolumes     Name = "keep-deleted-volumes"
+	PodSourceAddresses     Name = "pod-source-addresses"
+	LoadBalancersOnNodes   Name = "load-balancers-on-nodes"
+	RemoveUnusedImages     Name = "remove-unused-images"
+	MajorityLeases         Name = "majority-leases"
+	AggregateRoles         Name = "aggregate-roles"
+	AdoptPods              Name = "adopt-pods"
+	Preemption             Name = "preemption"
+	ReadBackups            Name = "read-backups"
+	ManifestsBesideCompose Name = "manifests-beside-compose"
+	RenewAnonymousVolumes  Name = "renew-anonymous-volumes"
+	IsolateNetworks        Name = "isolate-networks"
+	ImageHealthchecks      Name = "image-healthchecks"
+	ShareNamedVolumes      Name = "share-named-volumes"
+	MovableSharedVolumes   Name = "movable-shared-volumes"
+	PassDevices            Name = "pass-devices"
+	LastingAddresses       Name = "lasting-addresses"
+	ClaimBindMounts        Name = "claim-bind-mounts"
+	ServeRoutes            Name = "serve-routes"
+	ContainerSettings      Name = "container-settings"
 )
 
 // Scope says who adopts a default.
@@ -66,12 +71,17 @@ var All = []Default{
 	{Name: AdoptPods, Scope: Cluster, Effect: "workloads release pods whose labels no longer match, and adopt matching ones that have no owner"},
 	{Name: Preemption, Scope: Cluster, Effect: "pods that fit nowhere take the room of pods of lower priority, and NoExecute taints delete bare Pods"},
 	{Name: ReadBackups, Scope: Cluster, Effect: "after each backup a part of the backups is downloaded and verified, so that all are within 30 days"},
+	{Name: ManifestsBesideCompose, Scope: Cluster, Effect: "a followed repository's manifests are also applied from the directories of its Compose projects"},
 	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
 	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
 	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},
 	{Name: ShareNamedVolumes, Scope: Project, Effect: "projects that give a volume the same name share its data", Final: true},
 	{Name: MovableSharedVolumes, Scope: Project, Effect: "services that share a volume can move to another node with it"},
 	{Name: PassDevices, Scope: Project, Effect: "services get the devices and GPUs that the file names, and run only where those are"},
+	{Name: LastingAddresses, Scope: Project, Effect: "a service's name leads to an address that outlasts its containers"},
+	{Name: ClaimBindMounts, Scope: Project, Effect: "bind mounts are backed up where they lie, and keep their services on their node", Final: true},
+	{Name: ServeRoutes, Scope: Project, Effect: "Traefik's labels and VIRTUAL_HOST become Ingresses, and projects on one network know each other's names"},
+	{Name: ContainerSettings, Scope: Project, Effect: "dns, a hostname with dots, and the modes and owners of secrets and configs apply as with Docker"},
 }
 
 // Choice is what an administrator has decided about a default.
@@ -126,6 +136,9 @@ const ClusterRecord = "kube-system"
 
 // ProjectLabel marks the objects of a Compose project.
 const ProjectLabel = "compose.holon.dev/project"
+
+// ServiceLabel names the service of that project which an object belongs to.
+const ServiceLabel = "compose.holon.dev/service"
 
 // ProjectResources are what makes a project exist: it has services or volumes.
 var ProjectResources = []string{state.Deployments, state.DaemonSets, state.Jobs, state.Claims}

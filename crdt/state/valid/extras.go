@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -26,6 +27,10 @@ const (
 	UlimitsAnnotation = "holon.dev/ulimits"
 	// TmpfsAnnotation is VOLUME=MODE[:UID:GID],... for emptyDirs in memory, with the mode in octal.
 	TmpfsAnnotation = "holon.dev/tmpfs"
+	// FilesAnnotation is the same for the files of a volume that is a Secret or a ConfigMap.
+	FilesAnnotation = "holon.dev/files"
+	// HostnameAnnotation is a host name that may have dots. It takes the place of spec.hostname inside the pod.
+	HostnameAnnotation = "holon.dev/hostname"
 )
 
 // ForContainer names the form of UserAnnotation, UlimitsAnnotation, DevicesAnnotation or a backup hook that applies to one container, in place of the pod's.
@@ -41,7 +46,7 @@ func splitExtra(name string) (annotation, container string, ok bool) {
 			return annotation, container, true
 		}
 	}
-	return name, "", slices.Contains([]string{PopulateAnnotation, SysctlsAnnotation, TmpfsAnnotation, MountOptionsAnnotation}, name)
+	return name, "", slices.Contains([]string{PopulateAnnotation, SysctlsAnnotation, TmpfsAnnotation, FilesAnnotation, HostnameAnnotation, MountOptionsAnnotation}, name)
 }
 
 func isExtra(name string) bool {
@@ -76,6 +81,12 @@ func (e Extras) Ulimits(container string) map[string]Ulimit {
 // Tmpfs says how the top directories of volumes in memory are made.
 func (e Extras) Tmpfs() map[string]Tmpfs {
 	all, _ := parsePairs(e[TmpfsAnnotation], parseTmpfs)
+	return all
+}
+
+// Files says whose the files of volumes are, and which mode they have.
+func (e Extras) Files() map[string]Tmpfs {
+	all, _ := parsePairs(e[FilesAnnotation], parseTmpfs)
 	return all
 }
 
@@ -183,6 +194,17 @@ func checkExtra(name, text string, pod *corev1.PodSpec) (err error) {
 		_, err = parseSysctls(text, pod)
 	case UlimitsAnnotation:
 		_, err = parsePairs(text, parseUlimit)
+	case HostnameAnnotation:
+		if !IsHostname(text) {
+			err = fmt.Errorf("must be a host name of at most %d characters", validation.DNS1123LabelMaxLength)
+		}
+	case FilesAnnotation:
+		_, err = parsePairs(text, func(volume, value string) (Tmpfs, error) {
+			if !slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == volume && (v.Secret != nil || v.ConfigMap != nil) }) {
+				return Tmpfs{}, errors.New("must be a volume of the pod that is a Secret or a ConfigMap")
+			}
+			return parseTmpfs(volume, value)
+		})
 	case TmpfsAnnotation:
 		_, err = parsePairs(text, func(volume, value string) (Tmpfs, error) {
 			if !slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool {
@@ -194,4 +216,10 @@ func checkExtra(name, text string, pod *corev1.PodSpec) (err error) {
 		})
 	}
 	return err
+}
+
+// IsHostname reports whether HostnameAnnotation takes a name. Like Docker, it allows capitals and underscores.
+func IsHostname(name string) bool {
+	plain := strings.ReplaceAll(strings.ToLower(name), "_", "-")
+	return len(validation.IsDNS1123Subdomain(plain)) == 0 && len(name) <= validation.DNS1123LabelMaxLength
 }
