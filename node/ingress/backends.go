@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"holon/crdt/state/defaults"
 	"holon/node/names"
 	"holon/node/network"
 )
@@ -70,7 +71,11 @@ func (find Services) named(name string) (s *corev1.Service, inCluster bool) {
 }
 
 // portOf finds a TCP port by number or name. Like ingress-nginx, it also accepts those of the pods.
+// The service of a Compose project has all numbers.
 func portOf(s *corev1.Service, number int32, name string) *corev1.ServicePort {
+	if name == "" && len(s.Spec.Ports) == 0 && s.Spec.ClusterIP == corev1.ClusterIPNone && s.Labels[defaults.ProjectLabel] != "" {
+		return &corev1.ServicePort{Port: number}
+	}
 	for _, meant := range []func(p *corev1.ServicePort) bool{
 		func(p *corev1.ServicePort) bool {
 			return name == "" && p.Port == number || name != "" && p.Name == name

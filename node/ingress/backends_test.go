@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"holon/crdt/state/defaults"
 	"holon/node/network"
 )
 
@@ -28,6 +29,8 @@ func someServices(namespace, name string) *corev1.Service {
 		s.Spec.Ports = []corev1.ServicePort{
 			{Name: "http", Port: 80, TargetPort: intstr.FromInt(8080)}, {Port: 81, TargetPort: intstr.FromString("admin")}, {Port: 53, Protocol: "UDP"},
 		}
+	case name == "composed":
+		s.Labels, s.Spec.ClusterIP = map[string]string{defaults.ProjectLabel: "shop"}, corev1.ClusterIPNone
 	case external != "" && namespace == "shop":
 		s.Spec.Type, s.Spec.ExternalName = corev1.ServiceTypeExternalName, external
 		s.Spec.Ports = []corev1.ServicePort{{Name: "tls", Port: 443, TargetPort: intstr.FromInt(8443)}}
@@ -39,7 +42,7 @@ func someServices(namespace, name string) *corev1.Service {
 
 func TestBackends(t *testing.T) {
 	for backend, want := range map[string]string{
-		"web:80": "80", "web:http": "80", "web:8080": "80", "web:admin": "81",
+		"web:80": "80", "web:http": "80", "web:8080": "80", "web:admin": "81", "composed:3000": "3000",
 		"alias:80": "other web 80", "short:8080": "other web 80", "chain:80": "other web 80",
 		"outside:80": "api.example 80", "outside:tls": "api.example 8443",
 		"none:80":      "there is no Service none",

@@ -61,3 +61,37 @@ func TestNamesOfComposeProjects(t *testing.T) {
 		}
 	}
 }
+
+func TestLastingAddressesAndNeighbours(t *testing.T) {
+	service := func(project, name string, host byte, networks ...string) network.Service {
+		return network.Service{
+			Namespace: project, Name: name, Project: project, Networks: networks, Lasting: netip.AddrFrom4([4]byte{10, 96, 1, host}),
+			Endpoints: []network.Endpoint{{Address: netip.AddrFrom4([4]byte{10, 88, 0, host}), Ready: true, Near: network.SameNode}},
+		}
+	}
+	waiting, impostor := service("shop", "waiting", 4), service("blog", "impostor", 8, "proxy")
+	waiting.Endpoints, impostor.Aliases = nil, []string{"bank.example", "short"}
+	services := []network.Service{
+		service("shop", "web", 2, "proxy"), service("shop", "db", 3), waiting, service("shop", "untranslated", 5),
+		service("blog", "wiki", 6, "proxy"), service("blog", "private", 7, "blog_default"), impostor, service("blog", "db", 9, "proxy"),
+	}
+	translated := map[netip.Addr][]netip.Addr{}
+	for _, s := range services {
+		if s.Name != "untranslated" {
+			translated[place.Here(s.Lasting)] = nil
+		}
+	}
+	table := (&Table{}).Apply(network.Update{Place: place, Whole: true, Services: services}).Translating(translated)
+	lasting := func(host byte) string {
+		return fmt.Sprint([]netip.Addr{place.Here(netip.AddrFrom4([4]byte{10, 96, 1, host}))})
+	}
+	for name, want := range map[string]string{
+		"db": lasting(3), "db.shop.svc.cluster.local": lasting(3), "shop-db-1": lasting(3), "waiting": lasting(4),
+		"web": "[10.88.0.2]", "tasks.db": "[10.88.0.3]", "untranslated": "[10.88.0.5]",
+		"wiki": lasting(6), "wiki.shop.svc.cluster.local": lasting(6), "short": lasting(8), "private": "[]", "bank.example": "[]",
+	} {
+		if got := fmt.Sprint(table.LookFor(address("10.88.0.2"), name).Addrs); got != want {
+			t.Errorf("web asks for %s: %s, want %s", name, got, want)
+		}
+	}
+}

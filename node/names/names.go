@@ -3,6 +3,7 @@
 package names
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -39,6 +40,9 @@ type Table struct {
 	reverse  map[netip.Addr][2]string // keys of services
 	projects map[netip.Addr]project   // see composed
 	aliases  map[[2]string][]*network.Service
+	joining  []*network.Service
+	// translated has the lasting addresses that work on this node. A Service with another one is answered like any headless one.
+	translated map[netip.Addr][]netip.Addr
 }
 
 // Apply takes an update over, as a network.Network does. The table that it returns shares nothing
@@ -49,7 +53,7 @@ func (t *Table) Apply(u network.Update) *Table {
 	}
 	next := &Table{place: u.Place, services: maps.Clone(t.services)}
 	next.services.Learn(&u)
-	next.projects, next.aliases = composed(next.services), aliased(next.services)
+	next.projects, next.aliases, next.joining = composed(next.services), aliased(next.services), joining(next.services)
 	if next.reverse = t.reverse; t.place.Equal(u.Place) && t.services.SameDoors(&u) {
 		return next
 	}
@@ -58,11 +62,18 @@ func (t *Table) Apply(u network.Update) *Table {
 		next.reverse[next.place.DNS()] = kubeDNS
 	}
 	for key, s := range next.services {
-		if here := next.place.Here(s.Address); here.IsValid() {
+		if here := next.place.Here(cmp.Or(s.Address, s.Lasting)); here.IsValid() {
 			next.reverse[here] = key
 		}
 	}
 	return next
+}
+
+// Translating returns a table that knows which lasting addresses the node's kernel translates. The map must not change.
+func (t *Table) Translating(addresses map[netip.Addr][]netip.Addr) *Table {
+	next := *t
+	next.translated = addresses
+	return &next
 }
 
 // Services lists those that the table knows.
@@ -86,7 +97,9 @@ type Host struct {
 
 // Look answers for a name, without the dot at its end: web.shop.svc.cluster.local, or the name of a
 // pod below that of its Service.
-func (t *Table) Look(name string) Answer {
+func (t *Table) Look(name string) Answer { return t.look(netip.Addr{}, name) }
+
+func (t *Table) look(client netip.Addr, name string) Answer {
 	rest, below := strings.CutSuffix(strings.ToLower(name), "."+Zone)
 	if !below {
 		return Answer{Ours: strings.EqualFold(name, Zone), Known: strings.EqualFold(name, Zone)}
@@ -106,13 +119,19 @@ func (t *Table) Look(name string) Answer {
 		return Answer{Ours: true, Known: len(labels) == 0 || t.has(labels[0])}
 	case 2, 3:
 		s, ok := t.named(labels[len(labels)-2:])
-		if !ok {
+		switch {
+		case !ok && len(labels) == 2: // this goes by the namespace, because a program may ask before its pod is known here
+			a := t.anyOf(client, t.neighbours(labels[1], labels[0]))
+			a.Ours = true
+			return a
+		case !ok:
 			return Answer{Ours: true}
-		}
-		if len(labels) == 3 {
+		case len(labels) == 3 && labels[0] == tasks && s.Project != "":
+			return podsOf(s)
+		case len(labels) == 3:
 			return pod(s, labels[0])
 		}
-		return t.service(s)
+		return t.service(client, s)
 	case 4: // _port._protocol.service.namespace
 		s, ok := t.named(labels[2:])
 		if !ok {
@@ -148,7 +167,7 @@ func (t *Table) has(namespace string) bool {
 	return namespace == kubeDNS[0]
 }
 
-func (t *Table) service(s *network.Service) Answer {
+func (t *Table) service(client netip.Addr, s *network.Service) Answer {
 	a := Answer{Ours: true, Known: true, Alias: s.External}
 	switch {
 	case s.External != "":
@@ -162,16 +181,24 @@ func (t *Table) service(s *network.Service) Answer {
 				a.Hosts = append(a.Hosts, Host{Of(s.Namespace, s.Name), here, uint16(p.Port)})
 			}
 		}
-	default: // without a head: the pods themselves, and as with CoreDNS no such name where none is ready
-		a.Known = slices.ContainsFunc(s.Endpoints, func(e network.Endpoint) bool { return e.Ready })
-		for _, e := range s.Endpoints {
-			if published(&e) && !slices.Contains(a.Addrs, e.Address) {
-				a.Addrs = append(a.Addrs, e.Address)
-			}
-			for _, port := range e.Ports { // peers of a database find each other so
-				if published(&e) && port != 0 {
-					a.Hosts = append(a.Hosts, Host{podName(s, &e), e.Address, uint16(port)})
-				}
+	case t.lastsFor(client, s):
+		a.Addrs = []netip.Addr{t.place.Here(s.Lasting)}
+	default:
+		return podsOf(s)
+	}
+	return a
+}
+
+// podsOf answers for a Service without a head: the pods themselves, and as with CoreDNS no such name where none is ready.
+func podsOf(s *network.Service) Answer {
+	a := Answer{Ours: true, Known: slices.ContainsFunc(s.Endpoints, func(e network.Endpoint) bool { return e.Ready })}
+	for _, e := range s.Endpoints {
+		if published(&e) && !slices.Contains(a.Addrs, e.Address) {
+			a.Addrs = append(a.Addrs, e.Address)
+		}
+		for _, port := range e.Ports { // peers of a database find each other so
+			if published(&e) && port != 0 {
+				a.Hosts = append(a.Hosts, Host{podName(s, &e), e.Address, uint16(port)})
 			}
 		}
 	}

@@ -58,7 +58,7 @@ func (known *Services) Learn(u *Update) {
 func (known Services) SameDoors(u *Update) bool {
 	return !u.Whole && !slices.ContainsFunc(u.Services, func(s Service) bool {
 		was := known[[2]string{s.Namespace, s.Name}]
-		return s.Gone || was == nil || was.Address != s.Address || !slices.Equal(was.Ports, s.Ports) ||
+		return s.Gone || was == nil || was.Address != s.Address || was.Lasting != s.Lasting || !slices.Equal(was.Ports, s.Ports) ||
 			!slices.Equal(was.Floating, s.Floating) || !slices.Equal(was.Sources, s.Sources)
 	})
 }
@@ -185,6 +185,11 @@ type Service struct {
 	// Project is the Compose project that it is a service of, Aliases are more names by which that project's pods find it.
 	Project string   `json:",omitempty"`
 	Aliases []string `json:",omitempty"`
+	// Member is that service's name, and Networks are those that it is on, by Docker's names.
+	Member   string   `json:",omitempty"`
+	Networks []string `json:",omitempty"`
+	// Lasting is the address in Place.Range that leads to its pods on every port; zero: it has none.
+	Lasting netip.Addr `json:",omitzero"`
 
 	// Affinity is for how long after its last connection a client's address still leads to the same pod; 0: it does not.
 	Affinity time.Duration `json:",omitempty"`
@@ -224,6 +229,7 @@ type Endpoint struct {
 func (s *Service) Equal(o *Service) bool {
 	return s.Namespace == o.Namespace && s.Name == o.Name && s.Gone == o.Gone && s.Address == o.Address && s.External == o.External &&
 		s.Affinity == o.Affinity && s.InternalLocal == o.InternalLocal && s.ExternalLocal == o.ExternalLocal && s.Prefer == o.Prefer &&
+		s.Member == o.Member && slices.Equal(s.Networks, o.Networks) && s.Lasting == o.Lasting &&
 		s.Project == o.Project && slices.Equal(s.Aliases, o.Aliases) && slices.Equal(s.Floating, o.Floating) && slices.Equal(s.Sources, o.Sources) &&
 		slices.Equal(s.Ports, o.Ports) && slices.EqualFunc(s.Endpoints, o.Endpoints, func(a, b Endpoint) bool {
 		return a.Pod == b.Pod && a.Node == b.Node && a.Host == b.Host && a.Address == b.Address && a.Far == b.Far && a.Routed == b.Routed &&

@@ -92,7 +92,14 @@ func Run(ctx context.Context, cfg Config) error {
 	})
 	conns.Go(func() { p.followHeld(ctx) })
 	err = l.await(ctx)
-	replaced := err != nil || watch(ctx, cfg.Socket, l.file, func() { p.keepEnforcing(); p.keepDoors(l); p.keepPublic(ctx, l); p.resetLost(); p.tendNames() })
+	replaced := err != nil || watch(ctx, cfg.Socket, l.file, func() {
+		p.keepEnforcing()
+		p.keepDoors(l)
+		p.keepLasting(l)
+		p.keepPublic(ctx, l)
+		p.resetLost()
+		p.tendNames()
+	})
 	_ = l.Close()
 	if replaced {
 		stop()
@@ -147,6 +154,7 @@ type path struct {
 
 	sources sources
 	public  public
+	lasting lasting
 }
 
 func (p *path) serve(ctx context.Context, c net.Conn, socket *control) {
@@ -217,11 +225,12 @@ func (p *path) apply(ctx context.Context, u network.Update) ([]network.Problem, 
 	problems, err := p.proxy.Apply(ctx, u)
 	problems = append(unmet, problems...)
 	p.fast.Apply(&u)
+	problems = append(problems, p.applyLasting(&u)...)
 	problems = append(problems, p.pages.apply(ctx, &u, &p.place, p.webAt)...)
 	problems = append(problems, p.local.Apply(&u)...)
 	problems = append(problems, p.applyPods(&u)...)
 	problems = append(problems, p.floats.apply(&u)...)
-	p.table = p.table.Apply(u)
+	p.table = p.table.Apply(u).Translating(p.lasting.table.Pods())
 	p.dns.Know(p.table)
 	// Last, because the former agent gets no new connections from then on.
 	return slices.Concat(problems, p.commitPublic(), p.doors.problems()), errors.Join(err, p.doors.commit())
@@ -236,7 +245,7 @@ func (p *path) settle(place network.Place) (err error) {
 		disown(&p.owned)
 		p.stopEnforcing()
 		p.floats.end(true)
-		_ = p.doors.release()
+		_ = errors.Join(p.lasting.table.Close(p.place.Local), p.doors.release())
 	}
 	if p.owned == nil {
 		if p.owned, err = own(place.Local.String(), p.cfg.Socket); err != nil {
@@ -293,7 +302,7 @@ func (p *path) end() {
 	if exists(p.cfg.Socket) != nil { // else a signal ends this process, and the pods run on
 		p.stopEnforcing()
 	}
-	if err := p.doors.release(); err != nil {
+	if err := errors.Join(p.lasting.table.Close(p.place.Local), p.doors.release()); err != nil {
 		p.cfg.Log.Warn("routes or rules for the range of Services stay on this host", "error", err)
 	}
 }
@@ -306,6 +315,7 @@ func (p *path) drain() {
 	p.local.Close()
 	p.floats.end(false)
 	p.fast.HandOver()
+	p.lasting.table.HandOver()
 	p.doors.table.HandOver()
 	p.public.table.HandOver()
 	p.public.steering.table.Close()

@@ -73,7 +73,7 @@ func removeLeftovers(socket string) error {
 
 func (c claim) releaseRange(socket string) error {
 	return unlessTaken(c.Range.String(), socket, func() error {
-		return errors.Join(nft.RemoveServices(c.Range), nft.RemoveDoors(c.Range), nft.RemovePolicies(c.Range), nft.RemovePublic(c.Range),
+		return errors.Join(nft.RemoveServices(c.Range), nft.RemoveLasting(c.Range), nft.RemoveDoors(c.Range), nft.RemovePolicies(c.Range), nft.RemovePublic(c.Range),
 			nft.Pause(c.Range, nil), route.Release(c.Range))
 	})
 }

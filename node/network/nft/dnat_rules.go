@@ -46,7 +46,7 @@ func (t *dnatTable) addRules(local netip.Prefix) {
 	t.addClients(local)
 	t.addFirstTry()
 	t.addReplies(local)
-	t.addMasquerade(local)
+	addMasquerade(t.conn, t.hook("sources", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, beforeSNAT), local)
 }
 
 func (t *dnatTable) hook(name string, kind nftables.ChainType, at *nftables.ChainHook, priority nftables.ChainPriority) *nftables.Chain {
@@ -146,15 +146,14 @@ func unreachableByTCP(within netip.Prefix) clause {
 
 // addMasquerade replaces the client's address where replies would not come back through conntrack otherwise. Filters in
 // the forward hook still see the real one.
-func (t *dnatTable) addMasquerade(local netip.Prefix) {
-	chain := t.hook("sources", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, beforeSNAT)
+func addMasquerade(conn *nftables.Conn, chain *nftables.Chain, local netip.Prefix) {
 	masquerade := slices.Concat(translated, clause{&expr.Masq{}})
 
 	// A process of the host calls from an address of the range, which every other host takes for its own, too.
-	addRule(t.conn, chain, saddr.in(local), device(expr.MetaKeyOIFNAME, expr.CmpOpNeq, "lo"), masquerade)
+	addRule(conn, chain, saddr.in(local), device(expr.MetaKeyOIFNAME, expr.CmpOpNeq, "lo"), masquerade)
 	// A pod answers its neighbour across the bridge, where conntrack sees it only with bridge-nf-call-iptables. With that
 	// setting the request is bridged as well, has no input device here, and keeps its source. Podman does the same for its host ports.
 	for _, bridge := range podBridges {
-		addRule(t.conn, chain, devices(expr.MetaKeyIIFNAME, bridge), devices(expr.MetaKeyOIFNAME, bridge), masquerade)
+		addRule(conn, chain, devices(expr.MetaKeyIIFNAME, bridge), devices(expr.MetaKeyOIFNAME, bridge), masquerade)
 	}
 }

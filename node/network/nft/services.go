@@ -102,6 +102,9 @@ func dropsForwarded(chains []*nftables.Chain) string {
 	return ""
 }
 
+// Blocked reports whether the host's firewall drops what the kernel would translate.
+func (s *Services) Blocked() bool { return s.firewall != "" }
+
 // Path tells an operator what carries connections to Services, and why.
 func (s *Services) Path() string {
 	switch {

@@ -52,6 +52,9 @@ func (p *Proxy) Reach(ctx context.Context, namespace, name string, port int32) (
 	s, known := p.services[[2]string{namespace, name}]
 	p.mu.Unlock()
 	at := -1
+	if known && s.AnyPort() {
+		s = s.WithPort(port)
+	}
 	if known {
 		at = slices.IndexFunc(s.Ports, func(o network.Port) bool { return o.Port == port && o.Protocol == "TCP" })
 	}

@@ -27,7 +27,7 @@ func Admit(ask Ask, own string, known network.Services, judge *network.Judge) (n
 		}
 		for i := range s.Endpoints {
 			e := &s.Endpoints[i]
-			if e.Node != own || e.Pod != ask.Pod || ask.Port == 0 || !slices.Contains(e.Ports, ask.Port) {
+			if e.Node != own || e.Pod != ask.Pod || ask.Port == 0 || !s.AnyPort() && !slices.Contains(e.Ports, ask.Port) {
 				continue
 			}
 			at := netip.AddrPortFrom(e.Address, uint16(ask.Port))

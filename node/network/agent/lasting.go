@@ -1,0 +1,56 @@
+package agent
+
+import (
+	"fmt"
+	"slices"
+
+	"holon/node/network"
+	"holon/node/network/nft"
+	"holon/node/network/route"
+)
+
+// lasting is an agent's part in the lasting addresses of Compose services.
+type lasting struct {
+	known network.Services
+	table nft.Lasting
+	err   error // of the last write
+}
+
+// applyLasting takes an update over. Where the kernel cannot serve an address, the name leads to the pods themselves.
+func (p *path) applyLasting(u *network.Update) []network.Problem {
+	p.lasting.known.Learn(u)
+	p.translate()
+	if p.lasting.err == nil {
+		return nil
+	}
+	return []network.Problem{{Text: fmt.Sprintf("the names of Compose services lead to addresses that do not outlast their containers: %v", p.lasting.err)}}
+}
+
+// translate writes the table, and makes the kernel forget the flows that still go to a pod which is no longer behind their address.
+// A client that keeps sending datagrams from one port, or repeats a SYN, would never reach the next pod otherwise.
+func (p *path) translate() {
+	l, services := &p.lasting, p.lasting.known
+	if p.doors.lacks != nil || p.fast.Blocked() { // each has a report of its own
+		services = nil
+	}
+	var changed bool
+	if changed, l.err = l.table.Apply(p.place, services); !changed {
+		return
+	}
+	err := route.Forget(func(f route.Flow) bool {
+		pods, lasts := l.table.Pods()[f.Called.Addr()]
+		return lasts && (f.UDP || f.Opening) && !slices.Contains(pods, f.Reached.Addr())
+	})
+	if err != nil {
+		p.cfg.Log.Warn("some clients of Compose services may have to connect again", "error", err)
+	}
+}
+
+// keepLasting restores the table after a flush, also while there is no daemon.
+func (p *path) keepLasting(socket *control) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.lasting.table.Intact() && socket.inCharge() {
+		p.translate()
+	}
+}
