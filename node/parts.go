@@ -58,7 +58,8 @@ func (n *Node) makeParts() (err error) {
 	n.volume = volume.Build(shell, volume.Needs{
 		Local: cfg.Volumes, Engine: cfg.Disks, Seed: datadir.DiskSecret(id), Blocked: cfg.Blocked, Epoch: cfg.Core.Epoch,
 		Host: func() core.Host { return n.host.Current() }, Observe: func(ctx context.Context) { n.pods.Worker.Observe(ctx) },
-		Troubles: func(list []state.Trouble) { n.host.SetTroubles("volumes", list) },
+		Troubles:     func(list []state.Trouble) { n.host.SetTroubles("volumes", list) },
+		PathTroubles: func(list []state.Trouble) { n.host.SetTroubles("paths", list) },
 	})
 	keys, volumes := n.security.Keys, n.volume.Store
 	n.host = host.NewMonitor(host.MonitorConfig{

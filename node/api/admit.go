@@ -151,7 +151,7 @@ func (s *Server) admitAction(w http.ResponseWriter, r *http.Request, t *target) 
 	if op == admissionv1.Create {
 		a.Object["metadata"] = map[string]any{"namespace": t.namespace, "name": t.name}
 	} else if t.sub == "exec" || t.sub == "attach" {
-		a.Object["container"], a.Object["command"] = r.URL.Query().Get("container"), r.URL.Query()["command"]
+		a.Object["container"], a.Object["command"] = r.URL.Query().Get("container"), execOf(r).Command
 		for _, stream := range []string{"stdin", "stdout", "stderr", "tty"} {
 			a.Object[stream] = route.IsTrue(r, stream)
 		}

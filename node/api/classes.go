@@ -154,7 +154,7 @@ func (r *classReview) claim(c, old *corev1.PersistentVolumeClaim, at *field.Path
 	}
 	replicated, parameters := r.kindOf(c)
 	if !replicated {
-		if class := valid.Deref(c.Spec.StorageClassName); old == nil && class != "" && class != valid.LocalClass {
+		if class := valid.Deref(c.Spec.StorageClassName); old == nil && class != "" && class != valid.LocalClass && c.Spec.VolumeName == "" {
 			r.advise(classAt, "%s is that of volumes which you write; %s", class, orElse)
 		}
 		for _, name := range changed {

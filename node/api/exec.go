@@ -46,20 +46,31 @@ type Streams interface {
 
 // execOptions are the query parameters of exec and attach.
 type execOptions struct {
-	command                    []string
+	holonv1.Exec
 	stdin, stdout, stderr, tty bool
+}
+
+// execOf reads the command of a request; it has none if that cannot be read.
+func execOf(r *http.Request) (exec holonv1.Exec) {
+	query := r.URL.Query()
+	if !query.Has(holonv1.ExecParameter) {
+		exec.Command = query["command"]
+	} else if json.Unmarshal([]byte(query.Get(holonv1.ExecParameter)), &exec) != nil {
+		return holonv1.Exec{}
+	}
+	return exec
 }
 
 func execOptionsOf(r *http.Request, sub string) (execOptions, error) {
 	o := execOptions{
-		command: r.URL.Query()["command"],
-		stdin:   route.IsTrue(r, "stdin"), stdout: route.IsTrue(r, "stdout"), stderr: route.IsTrue(r, "stderr"), tty: route.IsTrue(r, "tty"),
+		Exec:  execOf(r),
+		stdin: route.IsTrue(r, "stdin"), stdout: route.IsTrue(r, "stdout"), stderr: route.IsTrue(r, "stderr"), tty: route.IsTrue(r, "tty"),
 	}
 	if o.tty {
 		o.stderr = false // a terminal has one output
 	}
 	switch {
-	case sub == "exec" && len(o.command) == 0:
+	case sub == "exec" && len(o.Command) == 0:
 		return o, apierrors.NewBadRequest("you must specify a command for the container")
 	case !o.stdin && !o.stdout && !o.stderr:
 		return o, apierrors.NewBadRequest("you must specify at least 1 of stdin, stdout, stderr")
@@ -160,12 +171,12 @@ func (h *streamHandlers) execIn(ctx context.Context, sess *session, t *target, c
 	}
 	streams := holonv1.Stream{
 		Stdin: sess.stdin, Stdout: sess.stdout, Stderr: sess.stderr, TTY: opts.tty, Resize: sizes,
-		Actor: access.ActorOf(ctx),
+		Actor: access.ActorOf(ctx), As: opts.ExecAs,
 	}
 	if t.sub == "attach" {
 		return 0, h.backend.Attach(ctx, t.namespace, t.name, container, streams)
 	}
-	return h.backend.Exec(ctx, t.namespace, t.name, container, opts.command, streams)
+	return h.backend.Exec(ctx, t.namespace, t.name, container, opts.Command, streams)
 }
 
 // closeResize frees whoever reads the sizes.

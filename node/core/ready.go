@@ -85,6 +85,8 @@ type Ack struct {
 	Promotion *Promotion
 	// Converting answers ConvertVolume.
 	Converting *Converting
+	// Stopped answers HoldClaims: no container has their data any more.
+	Stopped bool
 	// Undeleted answers UndeleteVolume.
 	Undeleted *Undeleted
 	// Agreement and Lease answer Contend and ReadLease.

@@ -145,6 +145,11 @@ type (
 	// ConvertVolume prepares giving a claim on this node the other kind of volume. If it has stopped the pods, EndConversion must follow.
 	ConvertVolume move.Conversion
 	EndConversion struct{ Claim state.Key }
+	// HoldClaims stops the pods of some claims on this node, until it is asked again with Release or the daemon ends.
+	HoldClaims struct {
+		Claims  []state.Key
+		Release bool
+	}
 	// CheckRebind, BeginRebind and EndRebind give a claim other data; see storage.BeginRebind.
 	CheckRebind Rebinding
 	BeginRebind Rebinding
@@ -212,6 +217,7 @@ func (CancelMove) op()    {}
 func (PromoteVolume) op() {}
 func (ConvertVolume) op() {}
 func (EndConversion) op() {}
+func (HoldClaims) op()    {}
 func (ShutDown) op()      {}
 func (Vouch) op()         {}
 func (CheckVouchers) op() {}
@@ -352,6 +358,8 @@ func (c *Core) answerVolumes(op Op, ack *Ack) {
 		ack.Converting, ack.Err = c.relocate.Convert(move.Conversion(op))
 	case EndConversion:
 		c.relocate.EndConversion(op.Claim)
+	case HoldClaims:
+		ack.Stopped = c.relocate.Hold(op.Claims, !op.Release)
 	case LookAtMove:
 		ack.Moving, ack.Err = c.relocate.Look(op.Claim)
 	case CancelMove:

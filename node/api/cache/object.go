@@ -113,3 +113,12 @@ func UIDOf(value map[string]any) string { return MetaString(value, "uid") }
 
 // FormatRV writes a resourceVersion as the API shows it.
 func FormatRV(rv uint64) string { return strconv.FormatUint(rv, 10) }
+
+// Annotations are those of an object's value.
+func Annotations(value map[string]any) map[string]string {
+	notes := map[string]string{}
+	for key, note := range MetaMap(value, "annotations") {
+		notes[key], _ = note.(string)
+	}
+	return notes
+}

@@ -63,7 +63,7 @@ var Receiver = merged(typeRules.at(""), metadataRules.at("metadata"), rules{hono
 }}.at("spec"))
 
 var GitSource = merged(typeRules.at(""), metadataRules.at("metadata"), rules{honoured: []string{
-	"url", "branch", "path", "interval", "serviceAccountName", "secretName", "targetNamespace", "suspend", "majorityOnly", "sync", "rewind", "prune",
+	"url", "branch", "path", "interval", "serviceAccountName", "secretName", "envSecretName", "targetNamespace", "suspend", "majorityOnly", "sync", "rewind", "prune",
 }}.at("spec"))
 
 var VolumeSnapshot = merged(typeRules.at(""), metadataRules.at("metadata"), rules{

@@ -16,6 +16,8 @@ type GitOrder struct {
 	Prune      bool
 	Applied    []GitObject       // by earlier runs
 	Others     map[string]string // the other sources, as NAMESPACE/NAME by UID
+	EnvSecret  string            // NAMESPACE/NAME of the Secret with the variables; empty: none
+	Beside     bool              // manifests in the directories of Compose projects are read
 }
 
 // GitObject is an object that has a GitSource's mark.

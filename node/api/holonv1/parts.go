@@ -7,6 +7,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/access"
 	"holon/node/api/cache"
+	"holon/runtime"
 )
 
 // These never travel over HTTP. The server passes them to the parts of its node when it serves Kubernetes' own routes.
@@ -59,6 +60,16 @@ type Stream struct {
 	Resize         <-chan TerminalSize
 	// Actor is the user, whose rights the node that runs the pod judges, too.
 	Actor access.Actor
+	As    runtime.ExecAs
+}
+
+// ExecParameter takes an Exec in JSON, in place of the parameter "command" of a pod's exec. An older node refuses that for lack of a command.
+const ExecParameter = "holon.dev/exec"
+
+// Exec is a command with a user, a directory or variables of its own.
+type Exec struct {
+	Command []string `json:"command"`
+	runtime.ExecAs
 }
 
 // TerminalSize is a terminal's size in characters.

@@ -75,6 +75,8 @@ type WhatIf struct {
 	// Data are the claims whose only data is on these nodes, and BackupTargets those that are directories on them.
 	Data          []LostData `json:"data"`
 	BackupTargets []string   `json:"backupTargets,omitempty"`
+	// Unsaved are the paths there that pods mount without a claim.
+	Unsaved []Unsaved `json:"unsaved,omitempty"`
 	// Replicated are the replicated volumes that have an image on these nodes.
 	Replicated []VolumeFate `json:"replicated,omitempty"`
 }
@@ -112,6 +114,7 @@ type LostData struct {
 	Namespace string `json:"namespace"`
 	Claim     string `json:"claim"`
 	Node      string `json:"node"`
+	Path      string `json:"path,omitempty"` // of the bind mount that the claim stands for
 	// LastGood is the newest backup that is not lost with the nodes. Without one, all of the data would be gone.
 	LastGood *LastBackup `json:"lastGood,omitempty"`
 }

@@ -62,6 +62,7 @@ func validGitSource(g *state.GitSource) field.ErrorList {
 		{"path", spec.Path, fs.ValidPath(spec.Path), "a path inside the repository, such as apps/shop"},
 		{"interval", spec.Interval, interval == spec.Period(), "a duration from 5s to 24h, such as 1m"},
 		{"serviceAccountName", spec.ServiceAccountName, validation.IsDNS1123Subdomain(spec.ServiceAccountName) == nil, "the name of a ServiceAccount"},
+		{"envSecretName", spec.EnvSecretName, validation.IsDNS1123Subdomain(spec.EnvSecretName) == nil, "the name of a Secret"},
 		{"secretName", spec.SecretName, validation.IsDNS1123Subdomain(spec.SecretName) == nil, "the name of a Secret"},
 		{"targetNamespace", spec.TargetNamespace, validation.IsDNS1123Label(spec.TargetNamespace) == nil, "the name of a namespace"},
 		{"prune", spec.Prune, gitCommit.MatchString(spec.Prune), "7 or more digits of a commit's hash"},

@@ -86,7 +86,7 @@ func (t *Table) Follow(before, now *state.Service) {
 
 // Allot says what a Service is to have: what it has, where that is its own and fits.
 func (t *Table) Allot(s *state.Service, within netip.Prefix) (next state.Allocation) {
-	if s.WantsAddress() {
+	if s.WantsAddress() || s.Lasts {
 		next.Address = choose(t.Addresses, s.Key, s.Given.Address, func(a netip.Addr) bool {
 			return within.Contains(a) && !network.Taken(within, a)
 		}, func(n int) netip.Addr { return s.AddressIn(within, n) })

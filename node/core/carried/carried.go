@@ -25,6 +25,8 @@ func Service(s *state.Service, endpoints []state.Endpoint) network.Service {
 	}
 	if s.WantsAddress() {
 		out.Address = s.Given.Address
+	} else if s.Lasts {
+		out.Lasting = s.Given.Address
 	}
 	policies(&s.Spec, &out)
 	composed(s.Object, &out)
@@ -46,8 +48,12 @@ func Service(s *state.Service, endpoints []state.Endpoint) network.Service {
 	return out
 }
 
-// aliasesAnnotation lists, by commas, the names of a Compose service that no Service can have.
-const aliasesAnnotation = "compose.holon.dev/aliases"
+const (
+	// aliasesAnnotation lists, by commas, the names of a Compose service that no Service can have.
+	aliasesAnnotation = "compose.holon.dev/aliases"
+	// networksAnnotation lists the networks that it is on.
+	networksAnnotation = "compose.holon.dev/networks"
+)
 
 // composed adds what the name server has to know of a Compose service.
 func composed(object map[string]any, out *network.Service) {
@@ -58,6 +64,10 @@ func composed(object map[string]any, out *network.Service) {
 	if aliases, _ := notes[aliasesAnnotation].(string); aliases != "" && out.Project != "" {
 		out.Aliases = strings.Split(aliases, ",")
 	}
+	if networks, _ := notes[networksAnnotation].(string); networks != "" && out.Project != "" {
+		out.Networks = strings.Split(networks, ",")
+	}
+	out.Member, _ = labels[defaults.ServiceLabel].(string)
 }
 
 // policies adds which of its pods a Service wants a client to get.

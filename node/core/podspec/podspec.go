@@ -34,6 +34,8 @@ type Pod struct {
 	Begun     []bool // which of state.Containers are to have begun by now
 	Node      Node
 	Sources
+	// Lasting lists the Services of a namespace that have lasting addresses, as the pod reaches them. It may be nil.
+	Lasting func(namespace string) []network.Service
 }
 
 // Node is the one that it is made on.
@@ -170,6 +172,7 @@ func (p *Pod) outline() *runtime.Spec {
 	requests := state.Requests(&t.Spec)
 	spec.Requests = runtime.Requests{CPU: requests.CPU, Memory: requests.Memory}
 	spec.Hostname = hostName(cmp.Or(t.Spec.Hostname, p.Workload.Hostname(t, p.Slot.Index), spec.Name))
+	spec.Hostname = cmp.Or(t.Annotations[valid.HostnameAnnotation], spec.Hostname)
 	p.surround(spec, &t.Spec)
 	if s := t.Spec.SecurityContext; s != nil {
 		spec.FSGroup = s.FSGroup

@@ -3,6 +3,7 @@ package podspec
 import (
 	"net/netip"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -22,6 +23,7 @@ func (p *Pod) surround(spec *runtime.Spec, from *corev1.PodSpec) {
 	if !from.HostNetwork {
 		spec.Network = p.Node.Network
 		spec.DockerDNS = p.asksCluster(from) && p.Template.Labels[defaults.ProjectLabel] != ""
+		p.nameServices(spec, from)
 	}
 	subdomain := from.Subdomain
 	if p.Workload.Set() {
@@ -29,6 +31,26 @@ func (p *Pod) surround(spec *runtime.Spec, from *corev1.PodSpec) {
 	}
 	if subdomain != "" {
 		spec.Domain = names.Of(p.Workload.Namespace, subdomain)
+	}
+}
+
+// nameServices puts the names of a Compose project into /etc/hosts, where the name server cannot answer them.
+//
+// A program may listen on its service's name at once, before the name server knows that it is the one who asks. Replicas get no
+// such line, because they use that name to find each other. And a pod with name servers of its own does not ask the cluster's at all.
+func (p *Pod) nameServices(spec *runtime.Spec, from *corev1.PodSpec) {
+	project, member := p.Template.Labels[defaults.ProjectLabel], p.Template.Labels[defaults.ServiceLabel]
+	if project == "" || p.Lasting == nil {
+		return
+	}
+	for _, s := range p.Lasting(p.Workload.Namespace) {
+		names := slices.Compact(append([]string{s.Name, strings.ReplaceAll(s.Name, "-", "_")}, s.Aliases...))
+		switch {
+		case s.Project == project && s.Member == member && p.Workload.Replicas <= 1:
+			spec.OwnNames = append(spec.OwnNames, names...)
+		case from.DNSPolicy == corev1.DNSNone && s.Lasting.IsValid():
+			spec.Hosts = append(spec.Hosts, runtime.Host{IP: s.Lasting.String(), Names: names})
+		}
 	}
 }
 

@@ -25,6 +25,11 @@ func (p *Pod) volumes(spec *runtime.Spec, from []corev1.Volume) (sealed []Sealed
 			err = cmp.Or(err, failed)
 			continue
 		}
+		if owned, ok := p.extras().Files()[v.Name]; ok {
+			for j := range v.Files {
+				v.Files[j].Mode, v.Files[j].UID, v.Files[j].GID = owned.Mode, owned.UID, owned.GID
+			}
+		}
 		for _, use := range uses {
 			use.Volume = len(spec.Volumes)
 			sealed = append(sealed, use)

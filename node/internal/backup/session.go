@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -18,6 +19,7 @@ import (
 	"holon/node/internal/backup/restic"
 	"holon/node/internal/backup/target"
 	"holon/node/internal/backup/vault"
+	"holon/node/internal/volume/tree"
 )
 
 const (
@@ -90,14 +92,33 @@ func (s *session) source(ctx context.Context, o *core.BackupOrder) (dir string, 
 			return "", err
 		}
 	}
-	const remedy = "; leave the claim out with the annotation holon.dev/backup-mode: none"
-	if vault.Contains(dir, s.cfg.DataDir) {
-		return "", fmt.Errorf("its volume %s contains the node's data directory, whose keys must not be in a backup%s", dir, remedy)
-	}
-	if u, err := target.Parse(o.Spec.URL); err == nil && u.Node == s.cfg.Node && vault.Contains(dir, u.Path) {
-		return "", fmt.Errorf("its volume %s contains the target%s", dir, remedy)
-	}
 	return dir, nil
+}
+
+// part says what a backup has of a directory. That is never the node's data directory, with its keys, or a target's backups.
+func (s *session) part(dir string, o *core.BackupOrder) (tree.Part, error) {
+	part, others := tree.Part{Only: o.File, Except: slices.Clone(o.Except)}, []string{s.cfg.DataDir}
+	for _, url := range append(slices.Clone(o.URLs), o.Spec.URL) {
+		if u, err := target.Parse(url); err == nil && u.Node == s.cfg.Node {
+			others = append(others, u.Path)
+		}
+	}
+	for _, other := range others {
+		switch below, contains := vault.Below(dir, other); {
+		case contains && below == "." && o.File == "":
+			return part, fmt.Errorf("its volume %s is the node's data directory or a target; "+
+				"leave the claim out with the annotation holon.dev/backup-mode: none", dir)
+		case contains:
+			part.Except = append(part.Except, below)
+		}
+	}
+	if o.File == "" {
+		return part, nil
+	}
+	if info, err := os.Lstat(filepath.Join(dir, o.File)); err != nil || !info.Mode().IsRegular() {
+		return part, fmt.Errorf("%s is missing, or no longer a file; if its disk is not mounted, mount it", filepath.Join(dir, o.File))
+	}
+	return part, nil
 }
 
 // checkOwn fails if a user's directory is only what is left where its disk should be. The mount may not have been noted yet,
@@ -130,10 +151,14 @@ func (s *session) upload(ctx context.Context, o *core.BackupOrder) error {
 	if err := s.checkThere(ctx, err); err != nil {
 		return err
 	}
+	part, err := s.part(dir, o)
+	if err != nil {
+		return err
+	}
 	if err := s.open(ctx, o); err != nil {
 		return err
 	}
-	options := restic.BackupOptions{SpoolDir: s.cfg.DataDir, MaxSpool: spoolMax, Progress: s.meter.follow(o.Claim)}
+	options := restic.BackupOptions{Part: part, SpoolDir: s.cfg.DataDir, MaxSpool: spoolMax, Progress: s.meter.follow(o.Claim)}
 	if free, err := s.cfg.DiskFree(s.cfg.DataDir); err == nil {
 		options.MaxSpool = int64(min(spoolMax, free/2+1))
 	}

@@ -16,9 +16,11 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
 	"holon/node/api/rbac"
+	adoption "holon/node/internal/kube/defaults"
 )
 
 const (
@@ -35,7 +37,12 @@ func (t *task) order() *holonv1.GitOrder {
 			others[uid] = o.Namespace + "/" + o.Name
 		}
 	}
+	variables := ""
+	if g.Spec.EnvSecretName != "" {
+		variables = g.Namespace + "/" + g.Spec.EnvSecretName
+	}
 	return &holonv1.GitOrder{
+		EnvSecret: variables, Beside: adoption.Cluster(t.cfg.Cache.Now()).Has(defaults.ManifestsBesideCompose),
 		SourceUID: string(g.UID), User: rbac.AccountPrefix + g.Namespace + ":" + g.Spec.ServiceAccountName,
 		Namespace: g.Spec.TargetNamespace, Root: t.root(), Path: g.Spec.Path, Others: others,
 	}

@@ -6,11 +6,13 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/core"
+	"holon/node/internal/kube/route"
 	"holon/node/internal/kube/route/released"
 	"holon/node/internal/shell/feature"
 	"holon/node/internal/volume/archive"
 	"holon/node/internal/volume/convert"
 	"holon/node/internal/volume/gauge"
+	"holon/node/internal/volume/hostdata"
 	"holon/node/internal/volume/move"
 	"holon/node/internal/volume/rebind"
 	"holon/node/internal/volume/replicated"
@@ -19,14 +21,15 @@ import (
 
 // Needs is what the feature needs beyond feature.Node.
 type Needs struct {
-	Local    runtime.VolumeStore // has the volumes that are not replicated
-	Engine   *replicated.Engine  // nil: the node has no replicated ones
-	Seed     [32]byte            // of the keys between disk processes
-	Blocked  []string            // in a test network
-	Epoch    uint64              // of this boot
-	Host     func() core.Host
-	Troubles func([]state.Trouble)
-	Observe  func(context.Context) // tells the core which volumes are here now
+	Local   runtime.VolumeStore // has the volumes that are not replicated
+	Engine  *replicated.Engine  // nil: the node has no replicated ones
+	Seed    [32]byte            // of the keys between disk processes
+	Blocked []string            // in a test network
+	Epoch   uint64              // of this boot
+	Host    func() core.Host
+	// Troubles takes those about full and flawed volumes, PathTroubles those about the paths of Compose projects.
+	Troubles, PathTroubles func([]state.Trouble)
+	Observe                func(context.Context) // tells the core which volumes are here now
 }
 
 // Parts keep the volumes of a node, and serve `holon volume`.
@@ -66,7 +69,11 @@ func Build(n *feature.Node, needs Needs) *Parts {
 		released.Volumes(p.Service), released.Undeletion(p.Service), released.Promotion(p.Service),
 		released.Archives(p.Archives), released.Moves(p.Mover), released.Conversions(p.Converter), p.Converter.RepairRoutes(),
 	)
-	p.Routes = append(p.Routes, p.Service.movedRoute())
-	p.Loops = []feature.Loop{disks.Run, p.Archives.Run, p.Converter.Run, p.Gauges.Run}
+	paths := hostdata.New(hostdata.Config{
+		Node: n.Name, DataDir: n.DataDir, Log: n.Log, Store: store, Peers: n.Peers, Cache: n.Cache, Binder: binder, Ask: n.Ask, Troubles: needs.PathTroubles,
+	})
+	grower := &grower{log: n.Log, cache: n.Cache, store: store, volumes: p.Gauges.Volumes, mutate: n.Mutate, record: n.Record}
+	p.Routes = slices.Concat(p.Routes, paths.Routes(), []route.Row{p.Service.movedRoute()})
+	p.Loops = []feature.Loop{disks.Run, p.Archives.Run, p.Converter.Run, p.Gauges.Run, paths.Transfer, paths.Show, grower.run}
 	return p
 }

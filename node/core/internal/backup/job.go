@@ -128,7 +128,7 @@ func (c *Controller) act(j *job) {
 	case failed && j.phase <= capturing:
 		c.release(j)
 	case j.phase == uploading:
-		c.order(j, Order{Kind: Upload, Dir: c.storage.Locate(j.claim.Key).Volume.Dir()})
+		c.order(j, c.upload(c.storage.Locate(j.claim.Key).Volume))
 	case j.phase == tellingBefore:
 		c.tellBefore(j)
 	case j.phase == capturing:
@@ -155,6 +155,18 @@ func (c *Controller) act(j *job) {
 		j.known = c.snapshotsOf(j)
 		c.order(j, Order{Kind: List})
 	}
+}
+
+// upload is the first order of a backup. volume is nil unless a user has defined it.
+func (c *Controller) upload(volume *state.Volume) Order {
+	o := Order{Kind: Upload, Dir: volume.Dir()}
+	if volume != nil {
+		o.File, o.Except = volume.Part()
+		for _, key := range step.SortedKeys(c.targets) {
+			o.URLs = append(o.URLs, c.targets[key].Typed.Spec.URL)
+		}
+	}
+	return o
 }
 
 // waits reports whether a phase may wait any longer for pods. Any change in them brings a Step.

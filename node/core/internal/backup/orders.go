@@ -48,6 +48,9 @@ type Order struct {
 	Spec   state.BackupTargetSpec
 	Claim  *state.Claim // nil for the cluster's objects; shared: read only
 	Dir    string       // of a volume that a user has defined; empty for one of holon's
+	// File is the only name in Dir that is saved, and Except are paths in it that are not. Neither are the targets at URLs.
+	File         string
+	Except, URLs []string
 
 	Hooks  []Hook
 	Freeze []runtime.RunID

@@ -31,6 +31,8 @@ type Config struct {
 type Services interface {
 	// InNamespace lists the Services that have addresses, as pods of this node reach them.
 	InNamespace(namespace string) []network.Service
+	// Lasting does the same for those with lasting addresses.
+	Lasting(namespace string) []network.Service
 	// API is the Service of the API, as pods of this node reach it.
 	API() network.Service
 	// LeadTo reports whether a pod is behind some Service.

@@ -20,6 +20,7 @@ const orphanGrace = 30 * time.Second
 type noServices struct{}
 
 func (noServices) InNamespace(string) []network.Service { return nil }
+func (noServices) Lasting(string) []network.Service     { return nil }
 func (noServices) API() network.Service                 { return network.Service{Ports: make([]network.Port, 1)} }
 func (noServices) LeadTo(*state.Workload, string) bool  { return false }
 

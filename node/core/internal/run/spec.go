@@ -62,7 +62,7 @@ func (sp *specs) podOf(r *record) *podspec.Pod {
 			Name: sp.env.Node, HostIP: sp.env.Host.HostIP, Allocatable: sp.env.Host.Allocatable, RootCA: sp.rootCA, DNS: sp.dns(), Network: sp.roster.Subnets.PodNetwork(),
 			Resolver: &sp.env.Host.Resolver,
 		},
-		Sources: sources{sp, r},
+		Sources: sources{sp, r}, Lasting: sp.services.Lasting,
 	}
 }
 

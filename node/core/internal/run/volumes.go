@@ -1,6 +1,7 @@
 package run
 
 import (
+	"path"
 	"slices"
 	"strings"
 
@@ -76,6 +77,39 @@ func borrows(r *record, claim *state.Claim) bool {
 	})
 }
 
+// overlaps reports whether a run mounts the directory of a claim's own PersistentVolume by another way, or a part of it: as a
+// hostPath, or through another such volume.
+func (rn *Runner) overlaps(r *record, claim *state.Claim) bool {
+	own := hostPlace(rn.storage.Locate(claim.Key).Volume)
+	if own == "" || r.template == nil {
+		return false
+	}
+	var paths []string
+	for _, v := range r.template.Spec.Volumes {
+		if v.HostPath != nil && !state.SystemPath(path.Clean(v.HostPath.Path)) { // a monitor that mounts / writes to no database
+			paths = append(paths, path.Clean(v.HostPath.Path))
+		}
+	}
+	for _, use := range rn.table.mounts(r).Uses {
+		paths = append(paths, hostPlace(rn.storage.Locate(use.Claim).Volume))
+	}
+	return slices.ContainsFunc(paths, func(other string) bool { return other != "" && (state.Within(other, own) || state.Within(own, other)) })
+}
+
+// hostPlace is the directory or the file that a user's volume is; empty if it is nil or remote.
+func hostPlace(v *state.Volume) string {
+	if v.Dir() == "" {
+		return ""
+	}
+	file, _ := v.Part()
+	return path.Join(v.Dir(), file)
+}
+
+// Runs reports whether a container here that mounts a claim runs, or may be about to.
+func (rn *Runner) Runs(claim *state.Claim) bool {
+	return slices.ContainsFunc(rn.Writers(claim), func(w Writer) bool { return !w.Borrows && (w.Alive || w.Busy) })
+}
+
 // Writer is a pod on this node that can write to the data of a claim, or soon will.
 type Writer struct {
 	Run      runtime.RunID
@@ -100,7 +134,7 @@ func (rn *Runner) Writers(claim *state.Claim) (list []Writer) {
 		list = append(list, w)
 	}
 	for id, r := range rn.table.runs {
-		if has := rn.table.mountsClaim(r, claim); has || borrows(r, claim) {
+		if has := rn.table.mountsClaim(r, claim); has || borrows(r, claim) || rn.overlaps(r, claim) {
 			add(id, Writer{Pod: r.about(), Template: r.template, Stays: r.goesOn() && !rn.table.pod(r).Over(), Busy: r.busy, Borrows: !has})
 		}
 	}

@@ -14,6 +14,7 @@ const (
 	ForMove Purpose = 1 << iota
 	ForBackup
 	ForConversion
+	ForTransfer
 )
 
 // Hold keeps the pods of a claim from running here, or lets them run again. It lasts until this daemon ends.

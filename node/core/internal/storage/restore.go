@@ -51,6 +51,7 @@ func (st *Storage) Restore(key state.Key, backup, class string, borrower func(vo
 		return err
 	}
 	switch {
+	case at.Volume.BindMount() != "": // the node shows the new volume at that path, and sets the old files aside
 	case at.Volume != nil || at.Waits != "" || claim.Written():
 		return fmt.Errorf("%w: %s uses a PersistentVolume that you defined, and holon does not replace what is in those; "+
 			"restore into a new claim with --as", step.ErrStays, key)

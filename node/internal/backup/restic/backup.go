@@ -21,6 +21,8 @@ type BackupOptions struct {
 	SpoolDir string
 	// MaxSpool bounds the changed data that Capture keeps there. The default is 2 GiB.
 	MaxSpool int64
+	// Part is what the backup has of the directory.
+	Part tree.Part
 	// Progress is called after each piece, so it must be quick.
 	Progress func(Progress)
 }

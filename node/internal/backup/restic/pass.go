@@ -41,11 +41,12 @@ func (b *Backup) newPass(frozen bool) *pass {
 }
 
 func (p *pass) walk(ctx context.Context) error {
+	p.watch.Part = p.options.Part
 	walk := p.watch.Walk
 	if p.frozen && p.Still {
 		walk = p.watch.WalkAgain
 	} else if p.frozen {
-		walk = tree.Walk
+		walk = p.options.Part.Walk
 	}
 	err := walk(ctx, p.dir, func(e *tree.Entry, open tree.Opener) error { return p.visit(ctx, e, open) })
 	for err == nil && len(p.open) > 0 {

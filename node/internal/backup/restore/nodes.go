@@ -62,10 +62,27 @@ func renameNodes(o *unstructured.Unstructured, key state.Key, rename func(string
 	switch resource := key.Resource(); {
 	case state.IsWorkload(resource), resource == state.CronJobs, resource == state.Volumes:
 		renameIn(o.Object["spec"], rename)
+	case resource == state.Namespaces:
+		renameOrigins(o, rename)
 	case resource == state.BackupTargets:
 		url, _, _ := unstructured.NestedString(o.Object, "spec", "url")
 		if parts := strings.SplitN(url, ":", 3); len(parts) == 3 && parts[0] == "dir" {
 			_ = unstructured.SetNestedField(o.Object, "dir:"+rename(parts[1])+":"+parts[2], "spec", "url")
+		}
+	}
+}
+
+// renameOrigins is renameNodes for the paths at which Compose projects have their data shown.
+func renameOrigins(namespace *unstructured.Unstructured, rename func(string) string) {
+	notes := namespace.GetAnnotations()
+	for key, text := range notes {
+		paths := state.ShownPaths(map[string]string{key: text})
+		for i := range paths {
+			paths[i].Node = rename(paths[i].Node)
+		}
+		if len(paths) > 0 {
+			notes[key] = string(state.EncodeRegister(paths))
+			namespace.SetAnnotations(notes)
 		}
 	}
 }

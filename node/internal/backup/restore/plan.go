@@ -42,7 +42,12 @@ func (p *planner) plan(plan holonv1.Recovery) (holonv1.Recovery, error) {
 	}
 	slices.SortStableFunc(p.saved.objects, func(a, b savedObject) int { return cmp.Compare(rank(a.key), rank(b.key)) })
 	var empty []string
-	paths := map[string]bool{}
+	paths, saved := map[string]bool{}, map[string]bool{} // the latter has the volumes of bind mounts that are backed up
+	for _, o := range p.saved.objects {
+		if notes := o.GetAnnotations(); o.claim != nil && notes[state.PathAnnotation] != "" {
+			saved[o.claim.Volume] = valid.BackupPolicyOf(notes).Mode != valid.BackupNone
+		}
+	}
 	for _, o := range p.saved.objects {
 		now := p.present(o.key)
 		if now != nil && now.GetDeletionTimestamp() != nil && (o.claim != nil || o.key.Resource() == state.Namespaces) {
@@ -56,7 +61,7 @@ func (p *planner) plan(plan holonv1.Recovery) (holonv1.Recovery, error) {
 				return plan, fmt.Errorf("claim %s/%s: %w", o.GetNamespace(), o.GetName(), err)
 			} else if lost {
 				empty = append(empty, o.GetNamespace()+"/"+o.GetName())
-			} else if step.Data != nil && o.claim.Written() {
+			} else if step.Data != nil && o.claim.Written() && o.GetAnnotations()[state.PathAnnotation] == "" {
 				plan.Notes = append(plan.Notes, fmt.Sprintf("claim %s/%s gets its data in a volume that holon makes, not in the PersistentVolume %s",
 					o.GetNamespace(), o.GetName(), o.claim.Volume))
 			}
@@ -65,7 +70,7 @@ func (p *planner) plan(plan holonv1.Recovery) (holonv1.Recovery, error) {
 		case now != nil && (o.key.Resource() == state.BackupTargets || o.definition != nil && p.request.Namespace != ""):
 			step.Write = false // --replace must not turn back today's backups, or the kinds of other namespaces
 		}
-		if step.Write && p.foreign {
+		if step.Write && p.foreign && (o.key.Resource() != state.Volumes || !saved[o.GetName()]) {
 			hostPaths(o.Object["spec"], paths)
 		}
 		plan.Steps = append(plan.Steps, step)
@@ -146,7 +151,8 @@ func (p *planner) placeOnNodes(plan *holonv1.Recovery) error {
 // planClaim says where a claim's data comes from. lost: it had data, has no backup, and would start empty.
 func (p *planner) planClaim(step *holonv1.RecoveryStep, o savedObject, now *unstructured.Unstructured) (lost bool, err error) {
 	step.Write, step.Vital = now == nil, true
-	if o.claim.Written() && now != nil {
+	bindMount := o.GetAnnotations()[state.PathAnnotation] != "" // its new volume is shown at that path
+	if o.claim.Written() && now != nil && !bindMount {
 		return false, nil // holon does not replace what is in a user's own directory
 	}
 	// The restore of one namespace brings no StorageClass. The claim has the parameters of its own as annotations.
@@ -160,7 +166,7 @@ func (p *planner) planClaim(step *holonv1.RecoveryStep, o savedObject, now *unst
 	case step.Data == nil:
 		unstructured.RemoveNestedField(o.Object, "spec", "dataSource") // its pods would wait for ever
 		unstructured.RemoveNestedField(o.Object, "spec", "dataSourceRef")
-		return now == nil && !o.claim.Written() && (o.claim.Node != "" || o.claim.Restoring()) && valid.BackupPolicyOf(o.GetAnnotations()).Mode != valid.BackupNone, nil
+		return now == nil && (!o.claim.Written() || bindMount) && (o.claim.Node != "" || o.claim.Restoring()) && valid.BackupPolicyOf(o.GetAnnotations()).Mode != valid.BackupNone, nil
 	case now == nil:
 		fillFrom(o.Unstructured, step.Data.Ref)
 	default:

@@ -138,6 +138,12 @@ func Contains(dir, path string) bool {
 	return dir != "" && path != "" && strings.HasPrefix(resolve(path)+"/", strings.TrimSuffix(resolve(dir), "/")+"/")
 }
 
+// Below is Contains, and also returns the path as seen from the directory.
+func Below(dir, path string) (relative string, contains bool) {
+	relative, err := filepath.Rel(resolve(dir), resolve(path))
+	return relative, err == nil && Contains(dir, path)
+}
+
 // resolve follows the symbolic links in as much of a path as exists.
 func resolve(path string) string {
 	if absolute, err := filepath.Abs(path); err == nil {

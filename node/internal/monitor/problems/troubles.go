@@ -51,6 +51,9 @@ var troubleKinds = map[string]troubleKind{
 		"", view.Warning, "Replicated volumes on NODE may run out of room on its disk",
 		"Free some space on NODE, or delete snapshots of that disk. A copy that you remove is built again with its room reserved.", "holon volume ls",
 	},
+	"PathNotShown": {
+		"", view.Warning, "A path on NODE does not lead to the data of its Compose project", "The services are not affected, but edits at that path do not reach them.", "",
+	},
 	"ClockWrong": {
 		"", view.Warning, "The clock of NODE is wrong", "Set the clock on NODE, or run 'timedatectl set-ntp true' there.", "",
 	},

@@ -2,6 +2,7 @@ package session
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"holon/node/api/access"
+	"holon/node/api/holonv1"
 	"holon/p2p"
 	"holon/runtime"
 )
@@ -139,8 +141,9 @@ func (b *Broker) runSession(ctx context.Context, req sessionRequest, stdin io.Re
 			Stdin: stdin, Stdout: stdout, Stderr: stderr, Size: firstSize(ctx, req, resize), Resize: resize,
 		})
 	default:
+		exec := cmp.Or(req.Exec, &holonv1.Exec{Command: req.Command})
 		result.ExitCode, err = b.cfg.Runtime.Exec(ctx, req.Run, req.Container, runtime.ExecOptions{
-			Command: req.Command, TTY: req.TTY, Stdin: stdin, Stdout: stdout, Stderr: stderr,
+			Command: exec.Command, As: exec.ExecAs, TTY: req.TTY, Stdin: stdin, Stdout: stdout, Stderr: stderr,
 			Size: firstSize(ctx, req, resize), Resize: resize,
 		})
 	}

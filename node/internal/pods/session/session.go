@@ -123,6 +123,9 @@ func (b *Broker) Exec(ctx context.Context, namespace, pod, container string, com
 	b.cfg.Log.Info("exec requested", "pod", namespace+"/"+pod, "container", container, "run", p.Run, "owner", p.Node, "user", s.Actor.User)
 	req := p.request(container, s.Actor)
 	req.Command, req.TTY, req.Stdin = command, s.TTY, s.Stdin != nil
+	if !s.As.IsZero() {
+		req.Command, req.Exec = nil, &holonv1.Exec{Command: command, ExecAs: s.As}
+	}
 	return b.session(ctx, p.Node, req, s)
 }
 

@@ -45,6 +45,8 @@ type sessionRequest struct {
 	Stdin     bool                `json:"stdin,omitempty"`
 	Attach    bool                `json:"attach,omitempty"`
 	Port      int                 `json:"port,omitempty"` // to be connected to; no container, no command
+	// Exec takes the place of Command if it says more, so that an older node refuses it and does not run it as the wrong user.
+	Exec *holonv1.Exec `json:"exec,omitempty"`
 	// Snapshot and SnapshotUID name the object whose copy is wanted; nothing else is.
 	Snapshot    string `json:"snapshot,omitempty"`
 	SnapshotUID string `json:"snapshotUID,omitempty"`

@@ -3,10 +3,12 @@
 package ownmount
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
@@ -34,11 +36,30 @@ func (g *Guard) CheckPod(ctx context.Context, spec *runtime.Spec) error {
 		if v.Claim == "" || v.HostPath == nil {
 			continue
 		}
-		if err := g.Check(ctx, v.Claim, v.HostPath.Path); err != nil {
+		if err := cmp.Or(g.Check(ctx, v.Claim, v.HostPath.Path), g.checkFile(spec, &v)); err != nil {
 			return &runtime.Error{Kind: runtime.BadMount, Op: "show " + v.HostPath.Path, Err: err}
 		}
 	}
 	return nil
+}
+
+// checkFile is for a volume that stands for one file. A pod gets nothing else of the directory around it, and no new directory in its place.
+func (g *Guard) checkFile(spec *runtime.Spec, v *runtime.Volume) error {
+	stored, ok := g.Cache.Get(cache.Key{Resource: state.Volumes, Name: v.Claim})
+	if !ok {
+		return nil
+	}
+	file := cache.Annotations(stored.Value())[state.FileAnnotation]
+	if file == "" {
+		return nil
+	}
+	for i := range spec.Containers {
+		if slices.ContainsFunc(spec.Containers[i].Mounts, func(m runtime.Mount) bool { return m.Volume == v.Name && m.SubPath != file }) {
+			return fmt.Errorf("PersistentVolume %s has only the file %s; mount that with subPath", v.Claim, file)
+		}
+	}
+	_, err := os.Stat(filepath.Join(v.HostPath.Path, file))
+	return err
 }
 
 // Check fails if the disk that a PersistentVolume was on is not mounted. Otherwise it notes which one it is on now.

@@ -27,6 +27,8 @@ type Progress struct {
 // A context cannot interrupt a stream, so the caller must break the stream when the context ends. After an
 // error, the Sender and its stream are of no further use. It is not safe for concurrent use.
 type Sender struct {
+	Part Part // of the directory that is sent; set it before the first pass
+
 	dir, scratch string
 	in           *frameReader
 	out          frameWriter
@@ -215,6 +217,7 @@ func (s *Sender) sendChanges(ctx context.Context, p *pass, last bool) error {
 	sys := newSystem()
 	defer sys.close()
 	w := newWalker(sys)
+	w.part = s.Part
 	if w.settled = s.settled; last {
 		w.settled = -1 // making a file Stable waits for the disk, and no later pass would gain from it
 	}

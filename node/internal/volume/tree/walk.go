@@ -35,9 +35,16 @@ const (
 // Its memory does not grow with the number of files, except that it holds the path of a file with several
 // hard links until it has seen them all.
 func Walk(ctx context.Context, dir string, visit func(e *Entry, open Opener) error) error {
+	return Part{}.Walk(ctx, dir, visit)
+}
+
+// Walk is the function of that name, for a part of dir.
+func (p Part) Walk(ctx context.Context, dir string, visit func(e *Entry, open Opener) error) error {
 	sys := newSystem()
 	defer sys.close()
-	return newWalker(sys).walk(ctx, dir, visit)
+	w := newWalker(sys)
+	w.part = p
+	return w.walk(ctx, dir, visit)
 }
 
 type walker struct {
@@ -48,6 +55,7 @@ type walker struct {
 	links      map[inode]*linked
 	clean      cleaner // nil: no file is Stable
 
+	part         Part
 	watch        *Watch
 	first, again bool // this is a walk of the watch, and which one
 }
@@ -173,6 +181,9 @@ func (w *walker) directory(ctx context.Context, fd int, path string) error {
 }
 
 func (w *walker) child(ctx context.Context, dir int, at watched, path string) error {
+	if !w.part.has(path) {
+		return nil
+	}
 	fd, err := w.sys.open(dir, at.name, unix.O_PATH)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

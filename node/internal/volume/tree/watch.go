@@ -29,6 +29,8 @@ var watchable = []uint32{unix.TMPFS_MAGIC, zfsMagic, unix.MSDOS_SUPER_MAGIC, uni
 //
 // The zero value is ready for use. The caller must Close it.
 type Watch struct {
+	Part Part // of the directory that it walks
+
 	on     bool
 	fd     int
 	since  time.Time
@@ -60,7 +62,7 @@ func (wt *Watch) walk(ctx context.Context, dir string, again bool, visit func(*E
 	sys := newSystem()
 	defer sys.close()
 	w := newWalker(sys)
-	w.watch, w.first, w.again = wt, !again, again
+	w.part, w.watch, w.first, w.again = wt.Part, wt, !again, again
 	return w.walk(ctx, dir, visit)
 }
 
@@ -69,7 +71,7 @@ func (wt *Watch) Close() {
 	if wt.on {
 		unix.Close(wt.fd)
 	}
-	*wt = Watch{}
+	*wt = Watch{Part: wt.Part}
 }
 
 // begin leaves the watch off where it cannot work. All files are then read again.

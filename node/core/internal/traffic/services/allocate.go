@@ -40,7 +40,7 @@ func (c *Controller) allocateDue() {
 			c.env.Wake(a.Due[key] + turn)
 			continue
 		}
-		if !s.Given.Address.IsValid() && next.Address.IsValid() { // this version gives one with the Service itself
+		if !s.Given.Address.IsValid() && next.Address.IsValid() && !s.Lasts { // this version gives one with the Service itself
 			c.env.Info(key, "ClusterIPAllocated", "its address is %s from now on, whichever one an earlier version has shown", next.Address)
 		}
 		c.allocate(s, next)
@@ -99,7 +99,7 @@ func (c *Controller) allot(s *state.Service) state.Allocation {
 
 func (c *Controller) allocate(s *state.Service, next state.Allocation) {
 	a, was := &c.table, s.Given
-	if err := c.env.Set(s.Key, s.UID, map[string][]byte{state.ServiceAllocation: state.EncodeRegister(next)}); err != nil {
+	if err := c.env.Set(s.Key, s.UID, map[string][]byte{s.AllocationRegister(): state.EncodeRegister(next)}); err != nil {
 		c.env.Warn(s.Key, "NotWritten", "cannot store the Service's address: %v", err)
 		a.Due[s.Key] = c.env.Now + c.cfg.RankDelay
 		return

@@ -85,6 +85,19 @@ func (c *Controller) InNamespace(namespace string) (here []network.Service) {
 	return here
 }
 
+// Lasting lists the Services of a namespace that have lasting addresses, as pods of this node reach them.
+func (c *Controller) Lasting(namespace string) (here []network.Service) {
+	of := c.byName[namespace]
+	for _, name := range step.SortedKeys(of) {
+		if of[name].Service != nil && of[name].Lasts {
+			s := carried.Service(of[name].Service, nil)
+			s.Lasting = c.env.Host.Network.Here(s.Lasting)
+			here = append(here, s)
+		}
+	}
+	return here
+}
+
 // far reports whether connections to a pod go through its node: it is in a network of that
 // host. Nodes that share this host share that, too. What is no pod is reached by any.
 func (c *Controller) far(e *network.Endpoint) bool {

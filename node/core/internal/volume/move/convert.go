@@ -103,3 +103,16 @@ func (rl *Relocator) unconvertible(claim *state.Claim, c Conversion) string {
 	}
 	return ""
 }
+
+// Hold stops the pods of some claims while the shell copies their data elsewhere, or lets them run again. It reports whether
+// none of them has its volume any more.
+func (rl *Relocator) Hold(claims []state.Key, on bool) (stopped bool) {
+	stopped = rl.run.Observed()
+	for _, key := range claims {
+		rl.storage.Hold(key, storage.ForTransfer, on)
+		if claim := rl.storage.Locate(key).Claim; claim != nil && claim.Volume != "" && rl.run.Runs(claim) {
+			stopped = false
+		}
+	}
+	return stopped
+}

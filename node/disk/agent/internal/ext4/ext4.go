@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
@@ -195,7 +196,16 @@ func Drop(point string) error {
 }
 
 // detach also removes the point, which ends the copies of the mount that other namespaces have made.
+// Parts of the file system that are shown at other paths go first, or they would keep it alive.
 func detach(point string) error {
+	mounts, _ := mountinfo.GetMounts(nil) // without the list there is still the point itself
+	if at := slices.IndexFunc(mounts, func(m *mountinfo.Info) bool { return m.Mountpoint == point }); at >= 0 && mounts[at].Major == loopMajor {
+		for _, m := range slices.Backward(mounts) {
+			if m.Major == loopMajor && m.Minor == mounts[at].Minor && m.Root != "/" {
+				_ = unix.Unmount(m.Mountpoint, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW)
+			}
+		}
+	}
 	unmounted := unix.Unmount(point, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW)
 	if err := unix.Rmdir(point); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("unmount %s: %w", point, errors.Join(err, unmounted))

@@ -118,12 +118,16 @@ func (l *backupLedger) addLosses(w *holonv1.WhatIf) error {
 			return v.Namespace == o.Namespace && v.Claim == o.Name && len(v.Left) > 0
 		})
 		if claim.Status.Phase == corev1.ClaimBound && slices.Contains(w.Lose, node) && !copied {
-			w.Data = append(w.Data, holonv1.LostData{Namespace: o.Namespace, Claim: o.Name, Node: node, LastGood: l.newest(l.byClaim[string(claim.UID)], w.Lose...)})
+			w.Data = append(w.Data, holonv1.LostData{
+				Namespace: o.Namespace, Claim: o.Name, Node: node, Path: claim.Annotations[state.PathAnnotation],
+				LastGood: l.newest(l.byClaim[string(claim.UID)], w.Lose...),
+			})
 		}
 	}
 	slices.SortFunc(w.Data, func(a, b holonv1.LostData) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Claim, b.Claim))
 	})
+	w.Unsaved = slices.DeleteFunc(Unsaved(l.objects), func(u holonv1.Unsaved) bool { return u.Claim != "" || !slices.Contains(w.Lose, u.Node) })
 	for _, t := range l.targets {
 		if liesOn(t, w.Lose...) {
 			w.BackupTargets = append(w.BackupTargets, t.Name)

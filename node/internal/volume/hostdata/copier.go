@@ -1,0 +1,263 @@
+package hostdata
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"holon/crdt/state"
+	"holon/node/api/holonv1/onhost"
+	"holon/node/internal/shell/host"
+	"holon/node/internal/volume/rebind"
+	"holon/node/internal/volume/tree"
+)
+
+const (
+	// incoming begins the name of a copy that is not complete, and stagedPrefix that of such a volume.
+	incoming     = ".holon-incoming"
+	stagedPrefix = "transfer-"
+	// volumeWait is how long a new claim may take to reach this node, and its volume to be mounted.
+	volumeWait = time.Minute
+)
+
+// A copier makes one Copy under a name of its own, in passes, and gives it its real name at the end.
+type copier struct {
+	name   string // of the source, for errors
+	sender *tree.Sender
+	commit func(context.Context) error
+	close  func()
+}
+
+// A target is where a copy is made.
+type target struct {
+	dir    string
+	commit func(context.Context) error
+	clear  func() // removes what is left of it
+}
+
+func (k *Keeper) newCopier(ctx context.Context, namespace string, c onhost.Copy, number int) (*copier, error) {
+	from, err := k.source(ctx, namespace, c.From)
+	if err != nil {
+		return nil, err
+	}
+	var to target
+	switch {
+	case c.File != "" && c.File != filepath.Base(c.File):
+		err = fmt.Errorf("%q is not the name of a file", c.File)
+	case c.To.Claim == "":
+		to, err = k.toHost(c.To.Path, c.File)
+	case c.To.SubPath == "":
+		to, err = k.toNewVolume(ctx, namespace, c.To.Claim, stagedPrefix+strconv.Itoa(number))
+	default:
+		to, err = k.toSubPath(ctx, namespace, c.To)
+	}
+	if err != nil {
+		return nil, err
+	}
+	near, far := net.Pipe()
+	var receiving sync.WaitGroup
+	receiving.Go(func() {
+		defer far.Close()
+		_ = tree.Receive(ctx, far, to.dir) // it tells the sender what has failed
+	})
+	unhook := context.AfterFunc(ctx, func() { _ = near.Close() })
+	sender := tree.NewSender(near, from, k.cfg.DataDir)
+	sender.Part = tree.Part{Only: c.File}
+	return &copier{name: filepath.Join(cmp.Or(c.From.Path, c.From.Claim), c.File), sender: sender, commit: to.commit, close: func() {
+		unhook()
+		sender.Close()
+		_ = near.Close()
+		receiving.Wait()
+		to.clear()
+	}}, nil
+}
+
+func (c *copier) pass(ctx context.Context, last bool, report func(bytes int64)) (int64, error) {
+	pass := c.sender.Pass
+	if last {
+		pass = c.sender.Finish
+	}
+	done, err := pass(ctx, func(p tree.Progress) { report(p.Bytes) })
+	return done.Bytes, err
+}
+
+func (k *Keeper) source(ctx context.Context, namespace string, p onhost.Place) (string, error) {
+	if p.Claim == "" {
+		return p.Path, plain(p.Path)
+	}
+	volume, err := k.locate(ctx, namespace, p.Claim)
+	if err != nil {
+		return "", err
+	}
+	if !filepath.IsLocal(cmp.Or(p.SubPath, ".")) {
+		return "", fmt.Errorf("%q leads out of its volume", p.SubPath)
+	}
+	dir := filepath.Join(resolve(volume), p.SubPath)
+	if err := plain(dir); err != nil {
+		return "", err
+	}
+	return dir, os.MkdirAll(dir, 0o755) // no pod may have asked for it yet
+}
+
+// plain fails for a path that is relative or goes through a symbolic link, which a container or a local user could have planted.
+func plain(name string) error {
+	if !filepath.IsAbs(name) || resolve(name) != name {
+		return fmt.Errorf("%s goes through a symbolic link, or is not a clean absolute path", name)
+	}
+	return nil
+}
+
+// toNewVolume makes the first volume of a claim.
+func (k *Keeper) toNewVolume(ctx context.Context, namespace, claim, staged string) (target, error) {
+	key := state.MakeKey(state.Claims, namespace, claim)
+	err := await(ctx, func() error { return k.cfg.Binder.Check(ctx, key) })
+	if _, node := k.volumeOf(namespace, claim); err == nil && node != "" {
+		err = fmt.Errorf("it has data on %s already", node)
+	}
+	if err != nil {
+		return target{}, fmt.Errorf("the claim %s/%s cannot get the data: %w", namespace, claim, err)
+	}
+	dir, err := k.cfg.Store.Stage(ctx, staged)
+	return target{dir: dir, clear: func() {}, commit: func(ctx context.Context) error {
+		r := rebind.Request{Claim: key, Reason: "VolumeImported", Why: "what 'holon compose up' has brought along"}
+		_, err := k.cfg.Binder.Bind(ctx, r, func(volume string) error { return k.cfg.Store.Commit(ctx, staged, volume) })
+		return err
+	}}, err
+}
+
+func (k *Keeper) discardStaged(ctx context.Context) {
+	all, err := k.cfg.Store.Staged(ctx)
+	for _, name := range all {
+		if strings.HasPrefix(name, stagedPrefix) {
+			err = cmp.Or(err, k.cfg.Store.Discard(ctx, name))
+		}
+	}
+	if err != nil {
+		k.cfg.Log.Warn("cannot remove an unfinished transfer; the next start tries again", "error", err)
+	}
+}
+
+// toSubPath makes a directory in a volume. A claim that has no volume yet gets an empty one here.
+func (k *Keeper) toSubPath(ctx context.Context, namespace string, p onhost.Place) (target, error) {
+	if p.SubPath != filepath.Base(p.SubPath) || !filepath.IsLocal(p.SubPath) {
+		return target{}, fmt.Errorf("%q is not the name of a directory", p.SubPath)
+	}
+	if _, node := k.volumeOf(namespace, p.Claim); node == "" {
+		empty, err := k.toNewVolume(ctx, namespace, p.Claim, stagedPrefix+"empty")
+		if err == nil {
+			err = empty.commit(ctx)
+		}
+		if err != nil {
+			return target{}, err
+		}
+	}
+	var volume string
+	err := await(ctx, func() (err error) {
+		volume, err = k.locate(ctx, namespace, p.Claim)
+		return err
+	})
+	if err != nil {
+		return target{}, err
+	}
+	final := filepath.Join(resolve(volume), p.SubPath)
+	t, err := stage(filepath.Join(filepath.Dir(final), incoming+"-"+p.SubPath))
+	t.commit = func(context.Context) error {
+		if _, err := setAside(final); err != nil { // an earlier attempt has left it
+			return err
+		}
+		return rename(t.dir, final)
+	}
+	return t, err
+}
+
+// toHost makes a directory or a file of the host. The copy grows beside or inside its place, so that it is on the right disk.
+func (k *Keeper) toHost(dir, file string) (target, error) {
+	final := filepath.Join(dir, file)
+	if err := plain(final); err != nil {
+		return target{}, err
+	}
+	resume, err := k.shows.suspend(final)
+	if err != nil {
+		return target{}, err
+	}
+	t, err := stage(filepath.Join(dir, strings.TrimSuffix(incoming+"-"+file, "-")))
+	if err != nil {
+		resume()
+		return t, err
+	}
+	remove := t.clear
+	t.clear = func() { remove(); resume() }
+	t.commit = func(context.Context) error {
+		if file == "" {
+			return moveUp(t.dir)
+		}
+		if !isPlaceholder(final) {
+			if _, err := setAside(final); err != nil {
+				return err
+			}
+		}
+		return rename(filepath.Join(t.dir, file), final)
+	}
+	return t, nil
+}
+
+func stage(dir string) (target, error) {
+	if err := cmp.Or(plain(dir), os.MkdirAll(filepath.Dir(dir), 0o755), os.MkdirAll(dir, 0o700)); err != nil {
+		return target{}, err
+	}
+	return target{dir: dir, clear: func() { _ = os.RemoveAll(dir) }}, nil
+}
+
+// moveUp turns the directory around a complete copy into that copy. What else it had is set aside in it.
+func moveUp(copied string) error {
+	dir := filepath.Dir(copied)
+	info, err := os.Stat(copied)
+	if err != nil {
+		return err
+	}
+	if _, err := setContentsAside(dir); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(copied)
+	for _, e := range entries {
+		if to := filepath.Join(dir, e.Name()); err == nil && e.Name() != "lost+found" {
+			err = os.Rename(filepath.Join(copied, e.Name()), to)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	owner, _ := info.Sys().(*syscall.Stat_t)
+	_ = os.Remove(filepath.Join(dir, noteName)) // it may have had none
+	return errors.Join(os.Chown(dir, int(owner.Uid), int(owner.Gid)), os.Chmod(dir, info.Mode()), syncDir(dir))
+}
+
+func rename(from, to string) error { return cmp.Or(os.Rename(from, to), syncDir(filepath.Dir(to))) }
+
+func syncDir(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// await tries until try succeeds, and returns its last error after volumeWait.
+func await(ctx context.Context, try func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, volumeWait)
+	defer cancel()
+	for {
+		if err := try(); err == nil || !host.Sleep(ctx, poll) {
+			return err
+		}
+	}
+}
