@@ -120,7 +120,7 @@ func newRootCommand(a *app) *cobra.Command {
 		manifests.NewApplyCommand(c), inspect.NewGetCommand(c), inspect.NewDescribeCommand(c), pods.NewLogsCommand(c), pods.NewExecCommand(c),
 		workloads.NewScaleCommand(c), manifests.NewDeleteCommand(c), manifests.NewCreateCommand(c), workloads.NewLabelCommand(c),
 		workloads.NewAnnotateCommand(c), workloads.NewPatchCommand(c), workloads.NewRolloutCommand(c), workloads.NewWaitCommand(c),
-		manifests.NewComposeCommand(c), follow.NewCommand(c), pods.NewRunCommand(c), manifests.NewEditCommand(c), manifests.NewDiffCommand(c),
+		manifests.NewComposeCommand(c, pods.ForCompose(c)), follow.NewCommand(c), pods.NewRunCommand(c), manifests.NewEditCommand(c), manifests.NewDiffCommand(c),
 		workloads.NewSetCommand(c), workloads.NewRestartCommand(c), pods.NewCopyCommand(c), pods.NewPortForwardCommand(c), explain.NewCommand(c))
 	addGrouped(root, groupCluster,
 		cluster.NewStatusCommand(c), ui.NewCommand(c), receivers.NewCommand(c), cluster.NewWhyCommand(c), inspect.NewEventsCommand(c), inspect.NewTopCommand(c),

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/compose/internal/source"
@@ -24,6 +25,56 @@ import (
 
 // tagLength is how much of an image's ID is its tag. Nodes fetch images by name, so each build needs a name of its own.
 const tagLength = 12
+
+func (c *commands) buildCommand() *cobra.Command {
+	var noCache, pull bool
+	var arguments []string
+	cmd := &cobra.Command{
+		Use:     "build [SERVICE...]",
+		Short:   "Build the services' images for the next 'up'",
+		Example: "  holon compose build --pull && holon compose up",
+		RunE: func(cmd *cobra.Command, services []string) error {
+			p, err := c.load(cmd.Context(), services, false)
+			if err != nil {
+				return err
+			}
+			for name := range p.Services {
+				if b := p.Services[name].Build; b != nil {
+					b.NoCache, b.Pull, b.Args = b.NoCache || noCache, b.Pull || pull, maps.Collect(maps.All(b.Args))
+					maps.Copy(b.Args, types.NewMappingWithEquals(arguments).Resolve(p.Environment.Resolve))
+				}
+			}
+			return c.buildForLater(cmd.Context(), p)
+		},
+	}
+	cmd.Flags().BoolVar(&noCache, "no-cache", false, "use no layer of an earlier build")
+	cmd.Flags().BoolVar(&pull, "pull", false, "pull newer base images")
+	cmd.Flags().StringArrayVar(&arguments, "build-arg", nil, "NAME=VALUE for the Dockerfile")
+	return cmd
+}
+
+// buildForLater builds images, and notes them where the next up looks.
+func (c *commands) buildForLater(ctx context.Context, p *project) error {
+	k, err := c.connect(p.Name)
+	if err != nil {
+		return err
+	}
+	s, err := c.look(ctx, k, p, "")
+	if err != nil {
+		return err
+	}
+	s.settings.Built = maps.Collect(maps.All(s.settings.Built))
+	if err := c.buildImages(ctx, p, s.settings.Built, true); err != nil || len(s.settings.Built) == 0 {
+		return err
+	}
+	if s.New {
+		plan := convert.Project(p.Project, c.options(p, &s.Options, func(string) {}))
+		if err := c.newStarter(k, &convert.Plan{Namespace: plan.Namespace, Record: plan.Record}, nil).begin(ctx, s); err != nil {
+			return err
+		}
+	}
+	return k.remember(ctx, s.remembered())
+}
 
 // buildImages adds to built the images that the selected services lack, or all of theirs again.
 func (c *commands) buildImages(ctx context.Context, p *project, built map[string]string, again bool) error {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -25,12 +27,34 @@ type Checkout struct {
 	Prunes func(*unstructured.Unstructured) bool
 	// Admit is an optional check that can refuse the project before anything is written. live has the project's existing objects.
 	Admit func(namespace, project string, live []*unstructured.Unstructured) error
+	// Variables take the place of a shell's, and of a .env that the repository lacks.
+	Variables map[string]string
+}
+
+// NamespaceOf is the namespace that a project in a repository gets.
+func NamespaceOf(files []File, variables map[string]string, decode func(string, []byte) ([]byte, error)) string {
+	name, _ := source.Identify(files, source.Options{Environment: variables, Decode: decode})
+	return convert.Name(name)
+}
+
+// lend gives the loader the variables.
+func (k *Checkout) lend(o *source.Options) {
+	if k == nil || k.Variables == nil {
+		return
+	}
+	o.Environment, o.Borrowed = k.Variables, func(string) {}
+	o.Instead = func(name string) (text []byte, has bool) {
+		for _, variable := range slices.Sorted(maps.Keys(k.Variables)) {
+			text = append(text, variable+"\n"...) // a name alone takes its value from the environment
+		}
+		return text, filepath.Base(name) == ".env"
+	}
 }
 
 // ApplyCheckout is Apply for a project in a followed repository.
 func ApplyCheckout(ctx context.Context, app *client.App, verbs Verbs, checkout Checkout, dryRun bool) error {
 	c := &commands{App: app, verbs: verbs, files: checkout.Files, checkout: &checkout}
-	_, err := c.up(ctx, upOptions{dryRun: dryRun, timeout: checkoutWait}, nil)
+	_, err := c.up(ctx, &upOptions{dryRun: dryRun, timeout: checkoutWait}, nil)
 	return err
 }
 

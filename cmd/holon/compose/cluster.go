@@ -2,6 +2,7 @@ package compose
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -29,7 +30,7 @@ const policyKind = "networkpolicies"
 // The kinds that a project consists of.
 var (
 	workloadKinds = []string{"deployments", "daemonsets", "jobs"}
-	serviceKinds  = slices.Concat(workloadKinds, []string{"services", "secrets", "configmaps", policyKind})
+	serviceKinds  = slices.Concat(workloadKinds, []string{"services", "secrets", "configmaps", "ingresses", policyKind})
 	balancerKinds = []string{"services"}
 	claimKinds    = []string{"persistentvolumeclaims"}
 	allKinds      = slices.Concat(serviceKinds, claimKinds)
@@ -59,6 +60,15 @@ func (c *commands) open(ctx context.Context) (*cluster, error) {
 	return c.connect(name)
 }
 
+// openWith is open for a command about some services, and fails unless the cluster has them.
+func (c *commands) openWith(ctx context.Context, services []string) (*cluster, error) {
+	k, err := c.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return k, k.checkServices(ctx, services)
+}
+
 // list returns the project's objects of some kinds.
 func (k *cluster) list(ctx context.Context, kinds []string) (convert.Live, error) {
 	return k.listIn(ctx, k.Namespace, kinds, k.selector("="))
@@ -68,7 +78,7 @@ func (k *cluster) list(ctx context.Context, kinds []string) (convert.Live, error
 func (k *cluster) listIn(ctx context.Context, namespace string, kinds []string, query url.Values) (live convert.Live, err error) {
 	for _, kind := range kinds {
 		data, err := k.Do(ctx, client.Request{Path: client.MustResource(kind).Path(namespace, ""), Query: query})
-		if kind == policyKind && (apierrors.IsNotFound(err) || apierrors.IsForbidden(err)) { // most projects need none
+		if (kind == policyKind || kind == "ingresses") && (apierrors.IsNotFound(err) || apierrors.IsForbidden(err)) { // most projects need none
 			continue
 		}
 		if err != nil {
@@ -90,10 +100,23 @@ func (k *cluster) listOfAllProjects(ctx context.Context, kinds []string) (conver
 
 // mark gives a claim an annotation that apply leaves alone.
 func (k *cluster) mark(ctx context.Context, namespace, claim, annotation string) error {
-	_, err := k.Do(ctx, client.Request{
-		Method: http.MethodPatch, Path: client.MustResource(claimKinds[0]).Path(namespace, claim), ContentType: string(types.MergePatchType),
-		Body: fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"true"}}}`, annotation),
-	})
+	return k.annotate(ctx, client.MustResource(claimKinds[0]).Path(namespace, claim), map[string]string{annotation: "true"})
+}
+
+func (k *cluster) claimPath(name string) string {
+	return client.MustResource(claimKinds[0]).Path(k.Namespace, name)
+}
+
+// annotate changes annotations of the object at a path. An empty value removes one.
+func (k *cluster) annotate(ctx context.Context, path string, annotations map[string]string) error {
+	return k.patch(ctx, path, map[string]any{"metadata": map[string]any{"annotations": nullable(annotations)}})
+}
+
+func (k *cluster) patch(ctx context.Context, path string, change map[string]any) error {
+	body, err := json.Marshal(change)
+	if err == nil {
+		_, err = k.Do(ctx, client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: body})
+	}
 	return err
 }
 

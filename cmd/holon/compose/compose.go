@@ -23,6 +23,8 @@ type Verbs struct {
 	LoadImage func(ctx context.Context, name string) error
 	// Decode turns the bytes of a file into UTF-8.
 	Decode func(name string, data []byte) ([]byte, error)
+	// Containers are needed by NewCommand only.
+	Containers Containers
 }
 
 // commands holds the flags that all subcommands have.
@@ -35,16 +37,8 @@ type commands struct {
 	files                       []File    // read already, in place of sources
 	pasted                      *Pasted   // nil: the files are this machine's
 	checkout                    *Checkout // nil: the files are not from a followed repository
+	shelf                       *shelf    // nil until the files are read
 	warned                      map[string]bool
-}
-
-// otherVerbs are Compose's commands that holon spells differently.
-var otherVerbs = map[string]string{
-	"build":   "holon compose up --build",
-	"exec":    "holon exec -n PROJECT -it deploy/SERVICE -- COMMAND",
-	"restart": "holon rollout restart -n PROJECT deploy/SERVICE",
-	"start":   "holon compose up SERVICE",
-	"stop":    "holon compose up --scale SERVICE=0 SERVICE",
 }
 
 // NewCommand returns `holon compose`.
@@ -55,17 +49,22 @@ func NewCommand(app *client.App, verbs Verbs) *cobra.Command {
 its name. Whatever holon cannot honour is reported with its line.
 
 Without -f, holon looks for compose.yaml or docker-compose.yml here and in the
-directories above.`,
+directories above. If there is none, -p NAME uses the files of the last 'up',
+which the cluster keeps.`,
 		`  holon compose up
   holon compose ps
   holon compose logs -f web
+  holon compose exec db psql
   holon compose -f shop.yaml config   # print the manifests
   holon compose down`,
-		c.upCommand(), c.psCommand(), c.logsCommand(), c.pullCommand(), c.configCommand(), c.downCommand())
-	for verb, line := range otherVerbs {
-		group.AddCommand(&cobra.Command{Use: verb, Hidden: true, DisableFlagParsing: true, RunE: func(*cobra.Command, []string) error {
-			return term.Usagef("there is no 'compose %s'; use: %s", verb, line)
-		}})
+		c.upCommand(), c.psCommand(), c.logsCommand(), c.pullCommand(), c.configCommand(), c.downCommand(),
+		c.execCommand(), c.runCommand(), c.cpCommand(), c.stopCommand(), c.startCommand(), c.restartCommand(), c.buildCommand(), c.lsCommand())
+	for _, sub := range group.Commands() {
+		run := sub.RunE
+		sub.RunE = func(cmd *cobra.Command, args []string) error {
+			defer func() { c.shelf.close() }()
+			return run(cmd, args)
+		}
 	}
 	f := group.PersistentFlags()
 	f.StringArrayVarP(&c.sources, "file", "f", nil, "Compose file; later ones override earlier ones")
@@ -80,7 +79,7 @@ directories above.`,
 // Apply is `holon apply` for Compose files. A dry run builds, deletes and waits for nothing.
 func Apply(ctx context.Context, app *client.App, verbs Verbs, files []File, dryRun bool) error {
 	c := &commands{App: app, verbs: verbs, files: files}
-	_, err := c.up(ctx, upOptions{dryRun: dryRun, timeout: defaultWait}, nil)
+	_, err := c.up(ctx, &upOptions{dryRun: dryRun, timeout: defaultWait}, nil)
 	return err
 }
 
@@ -89,7 +88,7 @@ func (c *commands) Warn(text string) {
 	if c.warned == nil {
 		c.warned = map[string]bool{}
 	}
-	if !c.warned[text] {
+	if text = c.shelf.unscratched(text); !c.warned[text] {
 		c.warned[text] = true
 		c.App.Warn(text)
 	}

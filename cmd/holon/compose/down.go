@@ -15,6 +15,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/term"
+	"holon/crdt/state"
 	"holon/crdt/state/defaults"
 )
 
@@ -89,18 +90,53 @@ func (c *commands) down(ctx context.Context, k *cluster, o downOptions) error {
 		term.Fprintf(c.Err, "Kept %s, which the file does not have, or only in another profile; 'holon compose -p %s down' deletes all services.\n",
 			strings.Join(left, ", "), k.project)
 	}
-	doomed, err := c.doomedVolumes(ctx, k, claims, o)
+	if claims, err = c.releasePaths(ctx, k, claims, o.volumes && len(left) == 0); err != nil {
+		return err
+	}
+	doomed, err := c.doomedVolumes(ctx, k, claims.Without(claims.OfPaths()), o)
 	if err != nil {
 		return err
 	}
-	// While data waits, the record stays too: a project that has an undeleted claim and no record would pass for an old one.
-	if waits, err := c.removeClaims(ctx, k, doomed); err != nil || waits || len(left)+len(claims) > len(doomed) || record == nil {
+	waits, err := c.removeClaims(ctx, k, doomed)
+	if err != nil || len(left)+len(claims) > len(doomed) || record == nil {
+		return err
+	}
+	// While data waits, the record stays: a project that has an undeleted claim and no record would pass for an old one.
+	if err := k.forget(ctx, client.MustResource("secrets").Path(k.Namespace, savedName(k.project))); err != nil || waits {
 		return err
 	}
 	if !o.volumes && !maps.Equal(adopted, defaults.New(defaults.Project)) {
 		return nil // the next up is to find what the administrator has chosen
 	}
 	return c.remove(ctx, k, convert.Live{record})
+}
+
+// releasePaths does what -v means for bind mounts, whose data holon never deletes, and returns the claims that are left.
+func (c *commands) releasePaths(ctx context.Context, k *cluster, claims convert.Live, volumes bool) (convert.Live, error) {
+	if !volumes || len(claims.OfPaths()) == 0 {
+		return claims, nil
+	}
+	inPlace := claims.InPlace()
+	if err := c.removePathClaims(ctx, k, inPlace); err != nil {
+		return nil, err
+	}
+	for _, claim := range claims.PathClaims() {
+		text := "%s is untouched, and no longer backed up.\n"
+		if convert.Find(inPlace, claim) == nil {
+			text = "Kept the data of %s, in pvc/" + claim.GetName() + ".\n"
+		}
+		term.Fprintf(c.Err, text, shortPath(claim.GetAnnotations()[state.PathAnnotation]))
+	}
+	claims = claims.Without(inPlace)
+	if volume := claims.OfPaths().ProjectVolume(); volume != nil {
+		contents := claims.Contents()
+		for i := range contents {
+			contents[i].Released = contents[i].Volume != ""
+		}
+		term.PrintWrapped(c.Err, "", "Kept pvc/"+volume.GetName()+", which has the data of bind mounts. The next 'up' starts the volumes in it empty, and leaves their old files there.")
+		return claims, k.noteContents(ctx, volume, contents)
+	}
+	return claims, nil
 }
 
 // choose selects the objects that down deletes.
@@ -181,10 +217,23 @@ func namesOf(objects convert.Live) (names []string) {
 
 // retire removes services for good. As with Docker, the next container of one does not inherit its anonymous volumes.
 func (c *commands) retire(ctx context.Context, k *cluster, objects convert.Live, adopted defaults.Set) error {
-	if err := c.remove(ctx, k, objects); err != nil || !adopted.Has(defaults.RenewAnonymousVolumes) {
+	claims, err := k.list(ctx, claimKinds)
+	if err != nil {
 		return err
 	}
-	claims, err := k.list(ctx, claimKinds)
+	renews := adopted.Has(defaults.RenewAnonymousVolumes)
+	if volume := claims.ProjectVolume(); volume != nil && len(objects) > 0 {
+		contents := slices.Concat(claims, objects).Contents()
+		for i := range contents {
+			contents[i].Released = contents[i].Released || renews && contents[i].Owner != "" && slices.Contains(objects.Services(), convert.LabelValue(contents[i].Owner))
+		}
+		if err := k.noteContents(ctx, volume, contents); err != nil {
+			return err
+		}
+	}
+	if err := c.remove(ctx, k, objects); err != nil || !renews {
+		return err
+	}
 	for _, claim := range claims.Anonymous(k.project, objects.Services()...) {
 		if err == nil && claim.GetAnnotations()[convert.ReleasedAnnotation] == "" {
 			err = k.mark(ctx, k.Namespace, claim.GetName(), convert.ReleasedAnnotation)
@@ -205,6 +254,11 @@ func (c *commands) remove(ctx context.Context, k *cluster, objects convert.Live)
 			stopping = append(stopping, serviceOf(o))
 		}
 	}
+	return c.awaitGone(ctx, k, stopping)
+}
+
+// awaitGone waits until some services have no pods.
+func (c *commands) awaitGone(ctx context.Context, k *cluster, stopping []string) error {
 	if len(stopping) == 0 {
 		return nil
 	}

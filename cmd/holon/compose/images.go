@@ -52,6 +52,9 @@ type images struct {
 func usersOfImages(p *project, built map[string]string) map[string][]string {
 	users := map[string][]string{}
 	for _, service := range p.selected {
+		if slices.Contains(p.leftOut, service) {
+			continue
+		}
 		name := convert.ImageOf(p.Project, built, service)
 		users[name] = append(users[name], service)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/compose/internal/saved"
 	"holon/cmd/holon/compose/internal/source"
 	"holon/cmd/holon/term"
 )
@@ -27,6 +29,7 @@ type project struct {
 	files    []File
 	named    []string // the services that the user named, or all active ones
 	selected []string // these with the services that share their pods, and with their dependencies unless --no-deps is given
+	leftOut  []string // those that need no image
 }
 
 // load reads the project as Docker Compose would. Naming a service enables its profiles.
@@ -93,6 +96,15 @@ func (c *commands) read(ctx context.Context, skim bool) (*project, error) {
 	if err := c.findFiles(ctx, o); err != nil {
 		return nil, err
 	}
+	if err := c.openShelf(ctx, o); err != nil {
+		return nil, err
+	}
+	o.Directory = c.directory
+	c.lend(&o)
+	c.checkout.lend(&o)
+	if len(c.files) == 0 {
+		return nil, errors.New("there is no compose.yaml or docker-compose.yml here or above; name a file with -f")
+	}
 	loaded, err := source.Load(ctx, c.files, o)
 	if err != nil {
 		return nil, err
@@ -118,9 +130,6 @@ func (c *commands) findFiles(ctx context.Context, o source.Options) (err error) 
 		}
 		c.files = append(c.files, files...)
 	}
-	if len(c.files) == 0 {
-		return errors.New("there is no compose.yaml or docker-compose.yml here or above; name a file with -f")
-	}
 	return nil
 }
 
@@ -134,13 +143,25 @@ func shortPath(path string) string {
 // notesMax bounds the warnings, and the errors, that are printed.
 const notesMax = 200
 
+// filesOf is what a conversion may read.
+func (c *commands) filesOf(warn func(string)) fs.FS {
+	if c.pasted != nil {
+		return source.NoFiles{}
+	}
+	return overlay{c.shelf, func(name string) { c.borrowed(warn, name) }}
+}
+
+// options completes those of a conversion with what this command knows.
+func (c *commands) options(p *project, known *convert.Options, warn func(string)) convert.Options {
+	o := *known
+	o.Files, o.Namespace, o.Selected = c.filesOf(warn), c.namespace(p.Name), p.selected
+	o.Node.Remote, o.OwnerOf = o.Node.Remote || c.pasted != nil, saved.OwnerOf
+	return o
+}
+
 // plan converts the selected services, and tells what is not honoured.
 func (c *commands) plan(p *project, o convert.Options, warn func(string)) (*convert.Plan, error) {
-	o.Files, o.Namespace, o.Selected = os.DirFS("/"), c.namespace(p.Name), p.selected
-	if c.pasted != nil {
-		o.Files, o.Node.Remote = source.NoFiles{}, true
-	}
-	plan := convert.Project(p.Project, o)
+	plan := convert.Project(p.Project, c.options(p, &o, warn))
 	var err error
 	lines, told := source.NewLocator(p.files), map[bool]int{}
 	for _, note := range plan.Notes {
@@ -148,7 +169,7 @@ func (c *commands) plan(p *project, o convert.Options, warn func(string)) (*conv
 			continue
 		}
 		if text := lines.Locate(note.Path, note.Item) + ": " + note.String(); note.Fatal {
-			c.PrintError(text)
+			c.PrintError(c.shelf.unscratched(text))
 			err = term.ErrPrinted
 		} else {
 			warn(text)

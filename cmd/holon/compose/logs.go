@@ -52,11 +52,11 @@ func (c *commands) logsCommand() *cobra.Command {
 				c.sources, args = append(c.sources, args[0]), args[1:]
 			}
 			o.follow = given > 0
-			k, err := c.open(cmd.Context())
-			if err != nil {
-				return err
+			if c.meansTail(cmd.Context()) {
+				o.tail, c.Namespace = c.Namespace, ""
 			}
-			if err := k.checkServices(cmd.Context(), args); err != nil {
+			k, err := c.openWith(cmd.Context(), args)
+			if err != nil {
 				return err
 			}
 			return c.logs(cmd.Context(), k, args, o)
@@ -70,6 +70,19 @@ func (c *commands) logsCommand() *cobra.Command {
 	f.BoolVarP(&o.timestamps, "timestamps", "t", false, "start each line with its timestamp")
 	f.BoolVar(&o.noPrefix, "no-log-prefix", false, "leave out the names of the services")
 	return cmd
+}
+
+// meansTail reports whether -n is Docker's, which is --tail. It is holon's if the project is in a namespace of that name.
+func (c *commands) meansTail(ctx context.Context) bool {
+	if _, err := strconv.ParseUint(c.Namespace, 10, 31); err != nil && c.Namespace != "all" {
+		return false
+	}
+	k, err := c.open(ctx)
+	if err != nil {
+		return false
+	}
+	workloads, _ := k.list(ctx, workloadKinds) // a namespace that the user may not see is not meant either
+	return len(workloads) == 0
 }
 
 func isFileName(word string) bool {

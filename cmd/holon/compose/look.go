@@ -30,7 +30,10 @@ const podmanRange = "10.88.0.0/16"
 // sight is what a conversion needs of the cluster, read once.
 type sight struct {
 	convert.Options
-	images *images
+	images   *images
+	settings settings
+	adopted  []defaults.Name // by a flag of this command
+	remote   bool            // this machine is not the project's node
 }
 
 // look reads the cluster. The project's node is the named one, the one it had, or the one that is asked.
@@ -50,6 +53,7 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 		return nil, err
 	case record != nil:
 		s.Defaults, s.Address = record.GetAnnotations(), record.GetAnnotations()[convert.AddressAnnotation]
+		s.settings = settingsOf(record.GetAnnotations())
 	case len(live) == 0:
 		s.Defaults, s.New = defaults.New(defaults.Project), true
 	}
@@ -81,6 +85,8 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 		return nil, err
 	}
 	s.Built, s.Cluster.Nodes = live.Built(p.Project), nodes.Items
+	s.remote = s.Node.Remote
+	c.shelf.settle(&s.Options, s.Cluster.Live)
 	s.readAbilities(&status)
 	s.images = &images{commands: c, cluster: k, known: &s.Cluster, status: status, home: s.Node.Name}
 	return s, nil

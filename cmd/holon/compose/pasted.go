@@ -16,6 +16,6 @@ type Pasted struct {
 // ApplyPasted is Apply for a pasted project.
 func ApplyPasted(ctx context.Context, app *client.App, verbs Verbs, p Pasted, dryRun bool) error {
 	c := &commands{App: app, verbs: verbs, files: []File{p.File}, name: p.Name, pasted: &p}
-	_, err := c.up(ctx, upOptions{dryRun: dryRun, timeout: defaultWait}, nil)
+	_, err := c.up(ctx, &upOptions{dryRun: dryRun, timeout: defaultWait}, nil)
 	return err
 }

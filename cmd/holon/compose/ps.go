@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,34 +18,46 @@ import (
 	"holon/cmd/holon/term"
 )
 
+type psOptions struct {
+	output          string
+	quiet, services bool
+}
+
 func (c *commands) psCommand() *cobra.Command {
-	var output string
+	var o psOptions
 	cmd := &cobra.Command{
 		Use:   "ps [SERVICE...]",
 		Short: "List the containers, their nodes and their published ports",
 		Example: `  holon compose ps
   holon compose ps -o wide web`,
 		RunE: func(cmd *cobra.Command, services []string) error {
-			k, err := c.open(cmd.Context())
+			k, err := c.openWith(cmd.Context(), services)
 			if err != nil {
 				return err
 			}
-			if err := k.checkServices(cmd.Context(), services); err != nil {
-				return err
-			}
-			return c.ps(cmd.Context(), k, services, output)
+			return c.ps(cmd.Context(), k, services, &o)
 		},
 	}
-	term.AddOutputFlag(cmd, &output, "wide", "json", "yaml")
+	term.AddOutputFlag(cmd, &o.output, "wide", "json", "yaml")
+	cmd.Flags().BoolVarP(&o.quiet, "quiet", "q", false, "print only the names of the pods")
+	cmd.Flags().BoolVar(&o.services, "services", false, "print only the names of the services")
 	cmd.Flags().BoolP("all", "a", false, "no effect: containers that have exited are always listed")
 	return cmd
 }
 
-func (c *commands) ps(ctx context.Context, k *cluster, services []string, output string) error {
+func (c *commands) ps(ctx context.Context, k *cluster, services []string, o *psOptions) error {
+	output := o.output
 	containers, err := k.containers(ctx, services)
 	switch {
 	case err != nil:
 		return err
+	case o.quiet || o.services:
+		var names []string
+		for _, one := range containers {
+			names = append(names, map[bool]string{true: one.service, false: one.pod.Name}[o.services])
+		}
+		printNames(c.Out, names)
+		return nil
 	case output == "json" || output == "yaml":
 		list := corev1.PodList{Items: []corev1.Pod{}}
 		for i, c := range containers {
@@ -92,6 +106,13 @@ func (c *commands) ps(ctx context.Context, k *cluster, services []string, output
 	}
 	term.PrintTable(c.Out, header, rows)
 	return nil
+}
+
+// printNames prints each name once, in order.
+func printNames(w io.Writer, names []string) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		term.Fprintf(w, "%s\n", name)
+	}
 }
 
 func publishedPorts(pod *corev1.Pod, c corev1.Container) (ports []string) {

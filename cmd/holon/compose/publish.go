@@ -3,24 +3,19 @@ package compose
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
 	"holon/crdt/state"
-	"holon/crdt/state/defaults"
 )
 
 // assignWait bounds the wait for ports that one service takes over from another.
@@ -88,23 +83,6 @@ func (s *starter) awaitAddresses(ctx context.Context, wanted convert.Live) error
 		}
 		return done, err
 	})
-}
-
-// rememberAddress keeps --address on the project's record, so that a later up without it moves nothing.
-func (k *cluster) rememberAddress(ctx context.Context, address string) error {
-	var value any // null forgets it
-	if address != "" {
-		value = address
-	}
-	name, records := defaults.ProjectRecord(convert.LabelValue(k.project)), client.MustResource("configmaps")
-	body, _ := json.Marshal(map[string]any{ // strings cannot fail
-		"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]any{"name": name, "annotations": map[string]any{convert.AddressAnnotation: value}},
-	})
-	_, err := k.Do(ctx, client.Request{Method: http.MethodPatch, Path: records.Path(k.Namespace, name), ContentType: string(types.MergePatchType), Body: body})
-	if apierrors.IsNotFound(err) { // a project of an earlier version, to which a record without choices makes no difference
-		_, err = k.Do(ctx, client.Request{Method: http.MethodPost, Path: records.Path(k.Namespace, ""), ContentType: "application/json", Body: body})
-	}
-	return err
 }
 
 // floatingPorts lists the ports that lead to a pod from a floating address.

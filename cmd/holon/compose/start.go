@@ -13,6 +13,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/term"
+	"holon/crdt/state"
 )
 
 // starter applies the services of a plan, each as soon as its dependencies allow.
@@ -22,6 +23,9 @@ type starter struct {
 	plan    *convert.Plan
 	before  convert.Live
 	applied convert.Live
+	shown   []state.ShownPath // before this command, if showed
+	showed  bool
+	oneOff  string // the service of `run`, whose command waits for it by itself
 	since   map[trouble]time.Time
 	alive   map[string]life // by service
 
@@ -30,6 +34,10 @@ type starter struct {
 	pods      []corev1.Pod
 	begun     convert.Live // what had been applied when these were read
 	awaited   []string
+}
+
+func (c *commands) newStarter(k *cluster, plan *convert.Plan, before convert.Live) *starter {
+	return &starter{commands: c, cluster: k, plan: plan, before: before, since: map[trouble]time.Time{}, alive: map[string]life{}}
 }
 
 // trouble is one way in which a service fails a condition.
@@ -58,7 +66,7 @@ func (s *starter) trust(pods []corev1.Pod) {
 	}
 }
 
-func (s *starter) run(ctx context.Context, o upOptions) error {
+func (s *starter) run(ctx context.Context, o *upOptions) error {
 	ctx, cancel := client.WithTimeout(ctx, o.timeout)
 	defer cancel()
 	goal, status := convert.Running, "the services"
@@ -99,6 +107,10 @@ func (s *starter) round(ctx context.Context, goal string) (done bool, err error)
 	done = true
 	var failures []error
 	for i := range s.plan.Services {
+		if service := &s.plan.Services[i]; service.Name == s.oneOff {
+			done = done && convert.Find(s.applied, service.Workload) != nil
+			continue
+		}
 		met, err := s.meets(&s.plan.Services[i], goal)
 		done, failures = done && (met || err != nil), append(failures, err)
 	}
@@ -133,6 +145,14 @@ func (s *starter) start(ctx context.Context, service *convert.Service) error {
 			return nil
 		}
 	}
+	return s.launch(ctx, service)
+}
+
+// launch applies a service.
+func (s *starter) launch(ctx context.Context, service *convert.Service) error {
+	if convert.Find(s.applied, service.Workload) != nil { // with another of its pod
+		return nil
+	}
 	if err := s.remove(ctx, s.cluster, s.before.Replaced(service)); err != nil {
 		return err
 	}
@@ -162,7 +182,7 @@ func (s *starter) meets(service *convert.Service, condition string) (bool, error
 		return false, fmt.Errorf("service %s: %s; see 'holon compose -p %s logs %[1]s' and 'holon events -n %[4]s'",
 			service.Name, p.State, s.cluster.project, s.cluster.Namespace)
 	}
-	state, _, _ := strings.Cut(p.State, ": ")
-	s.awaited = append(s.awaited, service.Name+" ("+state+")")
+	brief, _, _ := strings.Cut(p.State, ": ")
+	s.awaited = append(s.awaited, service.Name+" ("+brief+")")
 	return false, nil
 }

@@ -3,7 +3,9 @@ package compose
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +19,7 @@ import (
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
+	"holon/crdt/state/defaults"
 )
 
 type upOptions struct {
@@ -26,6 +29,14 @@ type upOptions struct {
 	pull                               string // empty: as the file says
 	scale                              []string
 	timeout                            time.Duration
+
+	replicated, acme, fromDocker *bool // nil: not said
+	hosts, paths                 []string
+	yes                          bool
+	planOnly                     bool    // with dryRun: nothing is even tried
+	oneOff                       *oneOff // nil: this is not for `run`
+	secondStep                   bool    // see upInTwoSteps
+	tells                        bool    // it ends with the containers, the routes and what the project would survive
 }
 
 func (c *commands) upCommand() *cobra.Command {
@@ -40,8 +51,14 @@ A new image under the old name is a change.
 
 Bind mounts, volumes and published ports go to the project's node: the one that
 you asked first, or the one that --node names. With --address, the ports are
-published on a floating address instead, which outlives any one node.`,
+published on a floating address instead, which outlives any one node.
+
+With --replicated, the project's directories and volumes move into a volume
+that has copies on other nodes, and the project survives the loss of a machine.
+Later runs keep that, and --address, --host, --acme and --path.`,
 		Example: `  holon compose up
+  holon compose up --replicated
+  holon compose up --host photos.example
   holon compose up --build web
   holon compose up --pull always --no-deps web
   holon compose up --address 192.168.1.240
@@ -54,11 +71,10 @@ published on a floating address instead, which outlives any one node.`,
 			if _, err := convert.ParseAddress(o.address); err != nil && cmd.Flags().Changed("address") {
 				return term.Usagef("--address %v", err)
 			}
-			k, err := c.up(cmd.Context(), o, services)
-			if err != nil {
-				return err
-			}
-			return c.ps(cmd.Context(), k, nil, "")
+			o.readSwitches(cmd)
+			o.dryRun, o.tells = o.planOnly, true
+			_, err := c.up(cmd.Context(), &o, services)
+			return err
 		},
 	}
 	f := cmd.Flags()
@@ -73,8 +89,30 @@ published on a floating address instead, which outlives any one node.`,
 	f.StringArrayVar(&o.scale, "scale", nil, "SERVICE=N: replicas, in place of the file's")
 	f.StringVar(&o.address, "address", "", "floating address for published ports; later runs keep it until you say none")
 	f.BoolP("detach", "d", false, "no effect: services always run in the background")
+	f.Bool("from-docker", false, "take the project over from Docker, with its volumes and images")
+	f.BoolVar(&o.planOnly, "dry-run", false, "show what would become of the data, and change nothing")
+	cli.AddYesFlag(cmd, &o.yes)
+	o.addSettings(cmd)
 	c.addNodeFlag(cmd, &o.node)
 	return cmd
+}
+
+// addSettings adds the flags that config has too.
+func (o *upOptions) addSettings(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.Bool("replicated", false, "keep the data on several nodes; =false moves it back")
+	f.StringArrayVar(&o.paths, "path", nil, "PATH=data, library (not backed up) or shared (every node has it)")
+	f.StringArrayVar(&o.hosts, "host", nil, "NAME[=SERVICE[:PORT]]: serve this name by an Ingress; or none")
+	f.Bool("acme", false, "get certificates from Let's Encrypt, and accept its terms")
+}
+
+// readSwitches reads the flags whose absence means something else than false.
+func (o *upOptions) readSwitches(cmd *cobra.Command) {
+	for name, into := range map[string]**bool{"replicated": &o.replicated, "acme": &o.acme, "from-docker": &o.fromDocker} {
+		if on, err := cmd.Flags().GetBool(name); err == nil && cmd.Flags().Changed(name) {
+			*into = &on
+		}
+	}
 }
 
 func (c *commands) addNodeFlag(cmd *cobra.Command, node *string) {
@@ -82,13 +120,19 @@ func (c *commands) addNodeFlag(cmd *cobra.Command, node *string) {
 	_ = cmd.RegisterFlagCompletionFunc("node", c.CompleteNodes)
 }
 
-func (c *commands) up(ctx context.Context, o upOptions, services []string) (*cluster, error) {
+// up returns the cluster once it has begun to change it.
+func (c *commands) up(ctx context.Context, o *upOptions, services []string) (*cluster, error) {
 	p, err := c.load(ctx, services, !o.noDeps)
 	if err != nil {
 		return nil, err
 	}
 	if err := p.scale(o.scale); err != nil {
 		return nil, err
+	}
+	if o.oneOff != nil {
+		if err := o.oneOff.join(p); err != nil {
+			return nil, err
+		}
 	}
 	k, err := c.connect(p.Name)
 	if err != nil {
@@ -99,42 +143,162 @@ func (c *commands) up(ctx context.Context, o upOptions, services []string) (*clu
 		return nil, err
 	}
 	if c.checkout != nil {
-		if err := c.checkout.adjust(p, sight, &o, k.Namespace); err != nil {
+		if err := c.checkout.adjust(p, sight, o, k.Namespace); err != nil {
 			return nil, err
 		}
 	}
-	remembered := sight.Address
-	if sight.Address = cmp.Or(o.address, remembered); sight.Address == convert.NoAddress {
-		sight.Address = ""
+	remembered := sight.remembered()
+	if err := c.decide(ctx, k, p, sight, o); err != nil {
+		return nil, err
 	}
-	plan, err := c.prepare(ctx, sight, p, o)
+	docker, err := c.meetDocker(ctx, sight, o)
 	if err != nil {
 		return nil, err
 	}
-	s := &starter{commands: c, cluster: k, plan: plan, before: sight.Cluster.Live, since: map[trouble]time.Time{}, alive: map[string]life{}}
+	plan, err := c.prepare(ctx, sight, p, o, docker)
+	if err != nil {
+		return nil, err
+	}
+	if sight.settings.Hosts = plan.Hosts; o.tells {
+		c.printData(plan, o.planOnly)
+	}
+	if o.planOnly {
+		if sight.Replicated {
+			c.printOutlook(p, plan, &sight.Options, nil)
+		}
+		return nil, nil
+	}
+	s := c.newStarter(k, plan, sight.Cluster.Live)
+	s.oneOff = sight.OneOff
 	s.trust(sight.Cluster.Pods)
-	if err := s.applyNamespace(ctx); err != nil {
-		return nil, err
-	}
 	if o.dryRun {
-		return k, s.apply(ctx, plan.Objects()...)
+		return k, firstOf(func() error { return s.applyNamespace(ctx) }, func() error { return s.apply(ctx, plan.Objects()...) })
 	}
-	if err := s.makeRoom(ctx, p, sight, o.removeOrphans); err != nil {
+	if err := c.confirmMoves(ctx, plan, o); err != nil {
 		return nil, err
 	}
-	if sight.Address != remembered {
-		if err := k.rememberAddress(ctx, sight.Address); err != nil {
-			return nil, err
+	if plan.Data.Unheld {
+		return c.upInTwoSteps(ctx, k, sight, o, services)
+	}
+	if err := s.carryOut(ctx, p, sight, o, docker, remembered); err != nil || !o.tells {
+		return k, err
+	}
+	return k, cmp.Or(c.ps(ctx, k, nil, &psOptions{}), c.conclude(ctx, k, p, sight, plan))
+}
+
+// decide completes what the cluster has said with the flags, and with a first look at the project's node.
+func (c *commands) decide(ctx context.Context, k *cluster, p *project, s *sight, o *upOptions) (err error) {
+	if err := s.choose(o, p); err != nil {
+		return err
+	}
+	if o.oneOff != nil {
+		s.OneOff = o.oneOff.name
+	}
+	if o.replicated != nil && *o.replicated && s.Address == "" && o.address == "" && p.publishes() {
+		if s.Address, err = k.freeAddress(ctx, p, s.Cluster.Services); err != nil {
+			return err
 		}
 	}
-	if err := cmp.Or(s.run(ctx, o), s.isolate(ctx, p, sight)); err != nil {
+	if err := k.lookAtPaths(ctx, s); err != nil {
+		return err
+	}
+	return c.survey(ctx, k, p, s, false)
+}
+
+// upInTwoSteps is for containers of an earlier version, whose bind mounts have no claims by which a node could stop them. They get claims first.
+func (c *commands) upInTwoSteps(ctx context.Context, k *cluster, s *sight, o *upOptions, services []string) (*cluster, error) {
+	if o.secondStep {
+		return nil, errors.New("a container mounts data that is to move, and has no claim for it; run 'holon compose down' first")
+	}
+	if err := k.remember(ctx, s.adoptions()); err != nil {
 		return nil, err
 	}
-	live, err := k.list(ctx, serviceKinds)
+	first, second := *o, *o
+	first.replicated, first.tells, first.secondStep, second.yes, second.secondStep = new(false), false, true, true, true
+	if s.Cluster.Live.ProjectVolume() != nil {
+		first.replicated = nil
+	}
+	if _, err := c.up(ctx, &first, services); err != nil {
+		return k, err
+	}
+	return c.up(ctx, &second, services)
+}
+
+// carryOut changes the cluster. remembered is what the project's record had before.
+func (s *starter) carryOut(ctx context.Context, p *project, sight *sight, o *upOptions, docker *docker, remembered map[string]string) error {
+	if err := s.begin(ctx, sight); err != nil {
+		return err
+	}
+	remember := func() error {
+		if now := sight.remembered(); !maps.Equal(now, remembered) {
+			return s.cluster.remember(ctx, now)
+		}
+		return nil
+	}
+	makeRoom := func() error { return s.makeRoom(ctx, p, sight, o.removeOrphans) }
+	for _, service := range p.selected {
+		delete(sight.settings.Built, service) // its workload has that image from now on
+	}
+	var err error
+	if len(s.plan.Data.Moves) > 0 || docker != nil { // all or nothing, so the flags are kept only after a success
+		m := &mover{starter: s, docker: docker, earlier: slices.Concat(sight.Cluster.Live, sight.Cluster.Others.Claims())}
+		sight.settings.Moved = sight.settings.Moved || docker != nil
+		if err := m.move(ctx, makeRoom, o); err != nil {
+			return err
+		}
+		docker.leave(ctx)
+		err = remember()
+	} else if err = firstOf(makeRoom, remember, func() error { return s.showStaying(ctx) }); err == nil {
+		err = s.run(ctx, o)
+	}
+	if err := cmp.Or(err, s.isolate(ctx, p, sight)); err != nil {
+		return err
+	}
+	return s.finish(ctx, p, sight, o)
+}
+
+// firstOf takes steps until one fails.
+func firstOf(steps ...func() error) error {
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// begin does what changes nothing for the running containers.
+func (s *starter) begin(ctx context.Context, sight *sight) error {
+	if err := s.applyNamespace(ctx); err != nil {
+		return err
+	}
+	if s.plan.Record != nil { // first: a project that has anything else and no record is an old one
+		if err := s.apply(ctx, s.plan.Record); err != nil {
+			return err
+		}
+	} else if len(sight.adopted) > 0 {
+		if err := s.cluster.remember(ctx, sight.adoptions()); err != nil {
+			return err
+		}
+	}
+	return s.preparePaths(ctx)
+}
+
+// finish follows the start of all services.
+func (s *starter) finish(ctx context.Context, p *project, sight *sight, o *upOptions) error {
+	if err := s.settleData(ctx); err != nil {
+		return err
+	}
+	if sight.Defaults.Has(defaults.ClaimBindMounts) && s.checkout == nil && s.pasted == nil && o.oneOff == nil {
+		if err := s.shelve(ctx, s.cluster, s.gather(p, s.plan, sight.Node.Remote)); err != nil {
+			return err
+		}
+	}
+	live, err := s.cluster.list(ctx, serviceKinds)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return k, c.remove(ctx, k, c.checkout.prunable(live.Unused(plan))) // only now: the old pods needed them
+	return s.remove(ctx, s.cluster, s.checkout.prunable(live.Unused(s.plan))) // only now: the old pods needed them
 }
 
 // scale applies --scale.
@@ -160,7 +324,7 @@ func (p *project) scale(flags []string) error {
 }
 
 // prepare makes the plan. It checks the project before it spends time on images, and again before anything is changed.
-func (c *commands) prepare(ctx context.Context, sight *sight, p *project, o upOptions) (*convert.Plan, error) {
+func (c *commands) prepare(ctx context.Context, sight *sight, p *project, o *upOptions, docker *docker) (*convert.Plan, error) {
 	if sight.Cluster.RemovesOrphans = o.removeOrphans; o.recreate {
 		sight.Recreate = p.named
 	}
@@ -178,6 +342,14 @@ func (c *commands) prepare(ctx context.Context, sight *sight, p *project, o upOp
 				itemOf(object).Name(object.GetName()), object.GetNamespace(), p.Name)
 		}
 	}
+	for _, flag := range o.paths {
+		if name := flag[:strings.LastIndexByte(flag, '=')]; slices.Contains(plan.Data.Unmatched, sight.pathOf(name, p)) {
+			return nil, term.Usagef("--path %s: no service mounts %s", flag, name)
+		}
+	}
+	if docker != nil && !o.dryRun {
+		docker.bringImages(ctx, p, sight, o.build)
+	}
 	if o.dryRun {
 		o.pull = pullNothing
 	} else if err := c.buildImages(ctx, p, sight.Built, o.build); err != nil {
@@ -187,6 +359,11 @@ func (c *commands) prepare(ctx context.Context, sight *sight, p *project, o upOp
 	defer cancel()
 	if sight.Images, err = sight.images.find(ctx, p, sight.Built, o.pull); err != nil {
 		return nil, err
+	}
+	if sight.Replicated || sight.Returns || slices.ContainsFunc(plan.Data.Paths, func(p convert.Path) bool { return p.New }) {
+		if err := c.survey(ctx, sight.images.cluster, p, sight, true); err != nil {
+			return nil, err
+		}
 	}
 	if plan, err = c.plan(p, sight.Options, c.Warn); err != nil || o.dryRun {
 		return plan, err
@@ -204,11 +381,6 @@ func adoptable(o *unstructured.Unstructured) bool {
 
 // makeRoom does what must come before the first service is applied.
 func (s *starter) makeRoom(ctx context.Context, p *project, sight *sight, removeOrphans bool) error {
-	if s.plan.Record != nil { // first: a project that has anything else and no record is an old one
-		if err := s.apply(ctx, s.plan.Record); err != nil {
-			return err
-		}
-	}
 	for _, e := range convert.Live(s.plan.Objects()).Borrowed() {
 		if err := s.cluster.mark(ctx, e.Namespace, e.Claim, convert.LentAnnotation); err != nil {
 			return fmt.Errorf("cannot share the volume %s, which is %s: %w", e.Volume, e, err)
@@ -231,6 +403,15 @@ func (s *starter) makeRoom(ctx context.Context, p *project, sight *sight, remove
 	}
 	if err := s.publish(ctx); err != nil {
 		return err
+	}
+	// A program may look a name up once, before the service of that name has started.
+	if err := s.apply(ctx, convert.Live(s.plan.Objects()).OnlyNames()...); err != nil {
+		return err
+	}
+	if volume := s.plan.Data.Volume; volume != nil {
+		if err := s.apply(ctx, volume); err != nil {
+			return err
+		}
 	}
 	s.before = s.before.Without(evicted)
 	return s.remove(ctx, s.cluster, evicted)

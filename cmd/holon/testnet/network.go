@@ -49,7 +49,7 @@ func (t *testnet) killNetwork(ctx context.Context, n *node) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.Kill(ctx), nft.RemoveServices(t.servicesOf(n)), nft.RemoveDoors(t.servicesOf(n)), nft.RemovePolicies(t.servicesOf(n)))
+	return errors.Join(p.Kill(ctx), nft.RemoveServices(t.servicesOf(n)), nft.RemoveLasting(t.servicesOf(n)), nft.RemoveDoors(t.servicesOf(n)), nft.RemovePolicies(t.servicesOf(n)))
 }
 
 func (t *testnet) endNetwork(ctx context.Context, n *node) error {
@@ -61,5 +61,5 @@ func (t *testnet) removeRules(n *node) error {
 	if !mayChangeNetwork() {
 		return nil
 	}
-	return errors.Join(nft.RemoveServices(t.servicesOf(n)), nft.RemoveDoors(t.servicesOf(n)), nft.RemovePolicies(t.servicesOf(n)), route.Release(t.servicesOf(n)))
+	return errors.Join(nft.RemoveServices(t.servicesOf(n)), nft.RemoveLasting(t.servicesOf(n)), nft.RemoveDoors(t.servicesOf(n)), nft.RemovePolicies(t.servicesOf(n)), route.Release(t.servicesOf(n)))
 }

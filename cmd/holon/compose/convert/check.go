@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -8,6 +9,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"holon/crdt/state"
+	"holon/node/api/holonv1/onhost"
 )
 
 // This file finds what would stop a plan halfway, when an old container is gone and its successor cannot start.
@@ -21,9 +25,6 @@ type candidate struct {
 }
 
 func (c *converter) check(plan *Plan) {
-	if c.Cluster.Nodes == nil {
-		return
-	}
 	var changed []*candidate
 	for i := range plan.Services {
 		s := &plan.Services[i]
@@ -34,9 +35,16 @@ func (c *converter) check(plan *Plan) {
 		}
 	}
 	for i, next := range changed {
+		if c.Cluster.Nodes == nil { // the project's node has told its ports all the same
+			if next.nodes = []string{c.Node.Name}; len(c.rulesOf(next.Name)) == 0 {
+				c.checkHostPorts(next)
+			}
+			continue
+		}
 		c.checkExternals(next)
 		c.checkTwins(next)
 		if c.findNodes(next) && c.checkDevices(next) {
+			c.checkHostPorts(next)
 			c.checkPorts(next, changed[:i], changed)
 		}
 	}
@@ -57,7 +65,10 @@ func (k *Cluster) find(kind, name string) *unstructured.Unstructured {
 func (k *Cluster) has(kind, name string) bool { return k.find(kind, name) != nil }
 
 func (c *converter) checkExternals(s *candidate) {
-	planned := Cluster{Live: s.Objects}
+	planned := Cluster{Live: slices.Clone(s.Objects)}
+	if c.data.Volume != nil {
+		planned.Live = append(planned.Live, c.data.Volume)
+	}
 	need := func(field, kind, name string) {
 		if !planned.has(kind, name) && !c.Cluster.has(kind, name) {
 			c.object(s, true, field, "", "namespace %s has no %s %s, which the file calls external; create it first", c.Namespace, kind, name)
@@ -107,12 +118,13 @@ func (c *converter) findNodes(s *candidate) bool {
 	}
 	var reasons []string
 	for _, r := range required {
-		reasons = append(reasons, r.Key+map[bool]string{true: "==", false: "!="}[r.Operator == corev1.NodeSelectorOpIn]+r.Values[0])
+		reasons = append(reasons, c.origin(s.Name, &r))
 	}
 	for _, name := range claimsOf(&s.spec) {
 		if claim := c.Cluster.find("PersistentVolumeClaim", name); claim != nil && nodeOfClaim(claim) != "" {
 			required = append(required, labelIs(corev1.LabelHostname, nodeOfClaim(claim)))
-			reasons = append(reasons, "the volume "+name+", which is on "+nodeOfClaim(claim))
+			what := cmp.Or(c.short(claim.GetAnnotations()[state.PathAnnotation]), "the volume "+name)
+			reasons = append(reasons, what+", which is on "+nodeOfClaim(claim))
 		}
 	}
 	requests := ContainerOf(&s.spec, "").Resources.Requests
@@ -123,10 +135,7 @@ func (c *converter) findNodes(s *candidate) bool {
 	}
 	for i := range c.Cluster.Nodes {
 		node := &c.Cluster.Nodes[i]
-		fits := !slices.ContainsFunc(required, func(r corev1.NodeSelectorRequirement) bool {
-			value, has := node.Labels[r.Key]
-			return (has && value == r.Values[0]) != (r.Operator == corev1.NodeSelectorOpIn)
-		})
+		fits := !slices.ContainsFunc(required, func(r corev1.NodeSelectorRequirement) bool { return !meets(node, &r) })
 		for name, amount := range requests {
 			if room, known := node.Status.Allocatable[name]; known && !room.IsZero() && amount.Cmp(room) > 0 {
 				fits = false
@@ -140,6 +149,48 @@ func (c *converter) findNodes(s *candidate) bool {
 		c.object(s, true, "", "", "no node has all that it needs: %s; see 'holon get nodes --show-labels'", strings.Join(reasons, "; "))
 	}
 	return len(s.nodes) > 0
+}
+
+// origin says, in the words of the file, why a service needs nodes with a label.
+func (c *converter) origin(service string, r *corev1.NodeSelectorRequirement) string {
+	for _, written := range c.rulesOf(service) {
+		if encode(written.NodeSelectorRequirement) == encode(r) {
+			return written.text
+		}
+	}
+	if r.Key == corev1.LabelArchStable {
+		return "platform " + c.all[service].Platform
+	}
+	return "its mounts, which are on " + r.Values[0]
+}
+
+// checkHostPorts finds the ports that a program of the machine has. A container may have those that pods publish.
+func (c *converter) checkHostPorts(s *candidate) {
+	node, before := s.likelyNode(c.Node.Name), c.past[s.Name].template.Spec
+	survey := c.Surveys[node]
+	for _, p := range published(&s.spec) {
+		same := func(h onhost.Port) bool {
+			return h.Port == p.HostPort && h.UDP == (p.Protocol == corev1.ProtocolUDP)
+		}
+		publishes := func(spec *corev1.PodSpec) bool {
+			_, clashes := clash([]corev1.ContainerPort{p}, published(spec))
+			return clashes
+		}
+		pods := slices.ContainsFunc(c.Cluster.Pods, func(pod corev1.Pod) bool { return pod.Spec.NodeName == node && publishes(&pod.Spec) })
+		dockers := slices.ContainsFunc(survey.Docker.Containers, func(d onhost.DockerContainer) bool { return d.Service != "" && slices.ContainsFunc(d.Ports, same) })
+		taken := slices.ContainsFunc(survey.Taken, func(h onhost.Port) bool { return same(h) && h.Address == c.Node.Binds(p.HostIP) })
+		if port := strconv.Itoa(int(p.HostPort)); taken && !pods && !dockers && !before.HostNetwork && !publishes(&before) {
+			c.object(s, true, "ports", port, "port %s of %s is taken by a program there, or by an Ingress; stop that, or publish another port", port, node)
+		}
+	}
+}
+
+// Binds is the address at which a port is published that the file gives another, or none. Nodes that share a host have one each.
+func (n *Node) Binds(written string) string {
+	if written == "" && isLoopback(n.Address) {
+		return n.Address
+	}
+	return written
 }
 
 // clash returns a port that two pods cannot both publish on one node.

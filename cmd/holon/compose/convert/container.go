@@ -27,7 +27,7 @@ const (
 func (s *service) process() {
 	s.container = corev1.Container{
 		Name: Name(s.Name), Command: literals(s.Entrypoint), Args: literals(s.Command),
-		WorkingDir: s.WorkingDir, Stdin: s.StdinOpen, TTY: s.Tty,
+		WorkingDir: s.WorkingDir, Stdin: s.StdinOpen, StdinOnce: s.StdinOpen && s.Name == s.c.OneOff, TTY: s.Tty,
 	}
 	s.container.Image, s.container.ImagePullPolicy = s.image()
 	switch {

@@ -16,14 +16,16 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"holon/cmd/holon/compose/internal/routes"
 	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
+	"holon/node/api/holonv1/onhost"
 )
 
 // The labels and annotations by which later commands recognize a project's objects.
 const (
 	ProjectLabel = defaults.ProjectLabel
-	ServiceLabel = "compose.holon.dev/service"
+	ServiceLabel = defaults.ServiceLabel
 	// NodeAnnotation remembers the project's node, so that asking another node moves nothing.
 	NodeAnnotation = "compose.holon.dev/node"
 	// RevisionAnnotation tells the pods that the file describes now from earlier ones.
@@ -37,6 +39,8 @@ type Options struct {
 	Address   string            // of --address, now or earlier; empty: none
 	Files     fs.FS             // the root of the file system that the project was loaded from
 	Built     map[string]string // images by service, for those with a build section; BuiltImage if absent
+	// OwnerOf tells who owns one of the Files. If it is nil, their copies can be read by all.
+	OwnerOf func(fs.FileInfo) (uid, gid uint32)
 	// Defaults are the project's choices. New asks for their record in the plan.
 	Defaults defaults.Set
 	New      bool
@@ -48,6 +52,27 @@ type Options struct {
 	Cluster   Cluster
 	Images    map[string]Image     // by name; of the others, the cluster remembers what it last knew
 	Elsewhere map[string]Elsewhere // by the key of the volume
+
+	// Here is a directory of this machine that stands for There on the nodes; empty: paths are the same.
+	Here, There string
+	// Surveys are the nodes' answers to Data.Questions. If it is nil, there is no cluster, and Files stand in for them.
+	// Unsurveyed says why a node has told nothing about its paths.
+	Surveys    map[string]onhost.Survey
+	Unsurveyed map[string]string
+	// Claimed are the paths for which other projects have claims, and Lent those that they mount without one.
+	// Mounted has, by claim, the disk that its PersistentVolume was seen on.
+	Claimed, Lent []PathClaim
+	Mounted       map[string]string
+
+	Paths      map[string]string // of --path: AsData, AsLibrary or AsShared, by the path on the node
+	Replicated bool              // the data goes into the project's volume
+	Returns    bool              // the data that has left its paths and claims goes back there
+	FromDocker bool              // new volumes get the data of Docker's
+	Hosts      []string          // of --host
+	ACME       bool
+	Scaled     []string // the services that --scale names
+	Unchecked  bool     // nothing is refused for what the nodes lack now
+	OneOff     string   // the service that stands for `run`
 }
 
 // Node stands for the one host that a Compose file assumes.
@@ -63,6 +88,11 @@ type Plan struct {
 	Record    *unstructured.Unstructured // of the defaults; nil unless the project is new
 	Services  []Service                  // each after those that it depends on
 	Notes     []Note
+	Data      Data
+	Routes    []Route
+	Hosts     []string // those of the options, each with its service, so that it keeps that when another gets a port
+	LeftOut   []string // the services that get no container, because they cannot work without Docker
+	Read      []string // the files of Options.Files that it has copies of
 }
 
 // Service is what one service becomes. Services that share a pod have the same Objects, Workload and DependsOn.
@@ -102,13 +132,18 @@ type converter struct {
 	done    []Service
 	notes   []Note
 	stored  int // bytes that were read from files
+	opened  []string
+	copies  map[string]*copied
+	routes  []routes.Route
+	hosts   []string // see Plan.Hosts
+	layout
 }
 
 // Project converts the active services of a project. A plan with a fatal note must not be applied.
 func Project(project *types.Project, o Options) *Plan {
 	c := &converter{
 		Options: o, project: project, all: project.AllServices(), past: o.Cluster.pasts(project),
-		owners: map[string]string{}, claims: map[string]string{}, begun: map[string]bool{},
+		owners: map[string]string{}, claims: map[string]string{}, begun: map[string]bool{}, copies: map[string]*copied{},
 	}
 	plan := &Plan{Namespace: &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": o.Namespace},
@@ -121,6 +156,9 @@ func Project(project *types.Project, o Options) *Plan {
 	}
 	c.reserveNames()
 	if c.withinBounds() {
+		c.reviewDocker()
+		c.layOut()
+		c.findRoutes()
 		for _, name := range project.ServiceNames() {
 			c.convert(name)
 		}
@@ -131,7 +169,12 @@ func Project(project *types.Project, o Options) *Plan {
 		c.note(Note{Path: []string{"jobs", name}, Text: "ignored: write a Job or a CronJob"})
 	}
 	plan.Services = slices.DeleteFunc(c.done, func(s Service) bool { return !c.selects(s.Name) })
-	c.check(plan)
+	c.finishData(plan)
+	plan.Routes, plan.Hosts = c.listRoutes(), c.hosts
+	plan.LeftOut = slices.DeleteFunc(project.ServiceNames(), func(name string) bool { return c.leftOut(name) == "" })
+	if plan.Read = slices.Compact(slices.Sorted(slices.Values(c.opened))); !o.Unchecked {
+		c.check(plan)
+	}
 	said := map[string]bool{}
 	for _, note := range c.notes {
 		if !said[note.String()] && (len(note.Path) < 2 || note.Path[0] != "services" || c.selects(note.Path[1])) {
@@ -173,6 +216,9 @@ func (p *Plan) Objects() []*unstructured.Unstructured {
 	all, listed := []*unstructured.Unstructured{p.Namespace}, map[[2]string]bool{}
 	if p.Record != nil {
 		all = append(all, p.Record)
+	}
+	if p.Data.Volume != nil {
+		all = append(all, p.Data.Volume)
 	}
 	for _, s := range p.Services {
 		for _, o := range append(slices.Clone(s.Objects), s.Workload) {
@@ -239,7 +285,7 @@ func (s *service) manifest(apiVersion, kind string, typed runtime.Object) *unstr
 	o := &unstructured.Unstructured{Object: fields}
 	o.SetAPIVersion(apiVersion)
 	o.SetKind(kind)
-	plural := strings.Replace(strings.ToLower(kind)+"s", "ys", "ies", 1)
+	plural := strings.NewReplacer("ys", "ies", "sss", "sses").Replace(strings.ToLower(kind) + "s")
 	resource := strings.TrimSuffix(plural+"."+o.GroupVersionKind().Group, ".")
 	rules, _ := valid.Of(resource)
 	defaulted := typed.DeepCopyObject()

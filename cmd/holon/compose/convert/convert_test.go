@@ -46,6 +46,9 @@ func load(t *testing.T, text string) *types.Project {
 // "new" gives the project all defaults, and the image db has a VOLUME and a HEALTHCHECK.
 func TestGolden(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
+		if strings.HasPrefix(path, "testdata/layout/") { // TestLayout has those
+			return
+		}
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			o := options()
 			o.Node.Remote, o.Cluster.PodRanges = d.HasArg("remote"), []string{"10.244.0.0/14"}
@@ -82,6 +85,7 @@ func checkHonoured(t *testing.T, o *unstructured.Unstructured) {
 	table := map[string]fields.Table{
 		"Deployment": fields.Deployment, "DaemonSet": fields.DaemonSet, "Job": fields.Job, "Service": fields.Service,
 		"Secret": fields.Secret, "ConfigMap": fields.ConfigMap, "PersistentVolumeClaim": fields.Claim, "NetworkPolicy": fields.NetworkPolicy,
+		"PersistentVolume": fields.Volume, "Ingress": fields.Ingress,
 	}[o.GetKind()]
 	for _, err := range table.Review(o.DeepCopy().Object, t.Errorf) {
 		t.Error(err)

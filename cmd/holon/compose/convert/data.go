@@ -7,13 +7,18 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/compose-spec/compose-go/v2/types"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"holon/crdt/state/defaults"
+	"holon/crdt/state/valid"
 )
 
 const (
@@ -68,13 +73,15 @@ func (s *service) secretsAndConfigs() {
 	for _, use := range s.Secrets {
 		name, key := s.fileObject("Secret", "secrets", use.Source, types.FileObjectConfig(s.c.project.Secrets[use.Source]))
 		at, items := fileMount(secretsDir, key, types.FileReferenceConfig(use))
-		s.attach(at, corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: name, Items: items}})
+		volume := s.attach(at, corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: name, Items: items}})
+		s.own(volume, s.c.project.Secrets[use.Source].File, types.FileReferenceConfig(use))
 	}
 	for _, use := range s.Configs {
 		name, key := s.fileObject("ConfigMap", "configs", use.Source, types.FileObjectConfig(s.c.project.Configs[use.Source]))
 		at, items := fileMount("/", key, types.FileReferenceConfig(use))
 		object := corev1.LocalObjectReference{Name: name}
-		s.attach(at, corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: object, Items: items}})
+		volume := s.attach(at, corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: object, Items: items}})
+		s.own(volume, s.c.project.Configs[use.Source].File, types.FileReferenceConfig(use))
 	}
 }
 
@@ -124,12 +131,21 @@ func fileMount(dir, key string, use types.FileReferenceConfig) (corev1.VolumeMou
 	return corev1.VolumeMount{MountPath: target, SubPath: key, ReadOnly: true}, []corev1.KeyToPath{{Key: key, Path: key, Mode: &mode}}
 }
 
-// copyOf mounts a copy of a file or a small directory, for a node that does not see it. It reports whether that was possible.
-func (s *service) copyOf(source string, at corev1.VolumeMount) bool {
-	root, data := inFS(source), map[string][]byte{}
-	var items []corev1.KeyToPath
-	room, entries := dataBytesMax, 0
-	err := fs.WalkDir(s.c.Files, root, func(name string, entry fs.DirEntry, err error) error {
+// copied is a file or a small directory, as a Secret has it.
+type copied struct {
+	data  map[string][]byte
+	items []corev1.KeyToPath
+	file  bool
+}
+
+// readCopy reads a file or a small directory of this machine; nil if that is not possible.
+func (c *converter) readCopy(source string) *copied {
+	if known, tried := c.copies[source]; tried {
+		return known
+	}
+	root, found := inFS(source), &copied{data: map[string][]byte{}}
+	room, entries, opened := dataBytesMax, 0, len(c.opened)
+	err := fs.WalkDir(c.Files, root, func(name string, entry fs.DirEntry, err error) error {
 		if entries++; entries > copyEntriesMax {
 			return errTooLarge
 		}
@@ -140,25 +156,64 @@ func (s *service) copyOf(source string, at corev1.VolumeMount) bool {
 		if err != nil || !info.Mode().IsRegular() {
 			return cmp.Or(err, fs.ErrInvalid)
 		}
-		key, mode := "file-"+strconv.Itoa(len(items)), int32(info.Mode().Perm())|defaultMode
+		key, mode := "file-"+strconv.Itoa(len(found.items)), int32(info.Mode().Perm())|defaultMode
 		item := corev1.KeyToPath{Key: key, Path: strings.TrimPrefix(name, root+"/"), Mode: &mode}
 		if name == root {
-			item.Path, at.SubPath = contentKey, contentKey
+			item.Path, found.file = contentKey, true
 		}
-		data[key], err = s.c.read(name, room)
-		items, room = append(items, item), room-len(data[key])
+		found.data[key], err = c.read(name, room)
+		found.items, room = append(found.items, item), room-len(found.data[key])
 		return err
 	})
-	if err != nil || len(items) == 0 {
+	if err != nil || len(found.items) == 0 {
+		found, c.opened = nil, c.opened[:opened]
+	}
+	c.copies[source] = found
+	return found
+}
+
+// copyOf mounts a copy of a file or a small directory, for a node that does not see it. It reports whether that was possible.
+func (s *service) copyOf(source string, at corev1.VolumeMount) bool {
+	found := s.c.readCopy(source)
+	if found == nil {
 		return false
 	}
 	if !at.ReadOnly {
 		s.warn("volumes", at.MountPath, "%s is a read-only copy: the service may run on another machine", at.MountPath)
 		at.ReadOnly = true
 	}
-	secret := s.store("Secret", path.Base(source), data)
-	s.attach(at, corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: secret, Items: items}})
+	if found.file {
+		at.SubPath = contentKey
+	}
+	secret := s.store("Secret", path.Base(source), found.data)
+	name := s.attach(at, corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: secret, Items: found.items}})
+	if found.file {
+		s.own(name, source, types.FileReferenceConfig{})
+	}
 	return true
+}
+
+// own gives the file of a volume its mode and owner: those that the Compose file names, or else those of its source, as under Docker.
+// The volume's own mode lets everybody read it, which is what a node of an earlier version goes by.
+func (s *service) own(volume, source string, use types.FileReferenceConfig) {
+	mode, uid, gid := uint32(defaultMode), "0", "0"
+	if info, err := fs.Stat(s.c.Files, inFS(source)); err == nil && source != "" && info.Mode().Perm()&0o004 == 0 && s.c.OwnerOf != nil {
+		user, group := s.c.OwnerOf(info)
+		mode, uid, gid = uint32(info.Mode().Perm()), fmt.Sprint(user), fmt.Sprint(group)
+	}
+	if use.Mode != nil {
+		mode = uint32(*use.Mode & 0o777)
+	}
+	text := fmt.Sprintf("%o:%s:%s", mode, cmp.Or(use.UID, uid), cmp.Or(use.GID, gid))
+	switch plain := text == fmt.Sprintf("%o:0:0", mode) && (use.Mode != nil || mode == defaultMode); {
+	case plain || slices.Contains(s.pod.owned, volume):
+	case s.c.Defaults.Has(defaults.ContainerSettings):
+		s.pod.owned = append(s.pod.owned, volume)
+		list := strings.TrimPrefix(s.pod.Annotations[valid.FilesAnnotation]+","+volume+"="+text, ",")
+		metav1.SetMetaDataAnnotation(&s.pod.ObjectMeta, valid.FilesAnnotation, list)
+	case use.UID != "" || use.GID != "":
+		s.warn("", "", "the uid and gid of %s are ignored until %s", use.Source, s.c.adoption(defaults.ContainerSettings))
+	}
 }
 
 func (c *converter) read(name string, limit int) ([]byte, error) {
@@ -169,6 +224,7 @@ func (c *converter) read(name string, limit int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.opened = append(c.opened, name)
 	data, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
 	if c.stored += len(data); len(data) > limit {
 		err = errTooLarge

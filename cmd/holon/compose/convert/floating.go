@@ -78,7 +78,7 @@ func floats(p *types.ServicePortConfig, at netip.Addr) bool {
 // floatingPorts lists the ports of a service at its floating address.
 func (c *converter) floatingPorts(service string) (ports []corev1.ServicePort) {
 	at, seen := c.addressOf(service), map[string]bool{}
-	if !slices.Contains([]string{"", "bridge", "default"}, c.all[service].NetworkMode) {
+	if !slices.Contains([]string{"", "bridge", "default"}, c.all[service].NetworkMode) || c.leftOut(service) != "" {
 		return nil
 	}
 	for _, p := range c.all[service].Ports {

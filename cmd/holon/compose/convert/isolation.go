@@ -21,7 +21,7 @@ func (c *converter) strangers(service string) (names []string) {
 	own := sortedKeys(c.all[service].Networks)
 	for name := range c.all {
 		networks := c.all[name].Networks
-		if len(own) > 0 && len(networks) > 0 && !slices.ContainsFunc(own, func(n string) bool { _, ok := networks[n]; return ok }) {
+		if name != c.OneOff && len(own) > 0 && len(networks) > 0 && !slices.ContainsFunc(own, func(n string) bool { _, ok := networks[n]; return ok }) {
 			names = append(names, name)
 		}
 	}
@@ -68,6 +68,10 @@ func (c *converter) reviewIsolation() {
 
 // isolate adds the NetworkPolicy of a service that may not reach everything.
 func (s *service) isolate() {
+	if s.NetworkMode == "none" {
+		s.addPolicy(networkingv1.NetworkPolicySpec{PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress}})
+		return
+	}
 	strangers := s.c.strangers(s.Name)
 	outside, projects := s.c.reach(s.Name)
 	if len(strangers) == 0 && outside || s.c.whyOpen() != "" {
@@ -94,10 +98,14 @@ func (s *service) isolate() {
 			rules = append(rules, s.c.toPublishedPorts(name)...)
 		}
 	}
-	policy := &networkingv1.NetworkPolicy{ObjectMeta: s.meta(Name(s.Name + "-networks")), Spec: networkingv1.NetworkPolicySpec{
-		PodSelector: metav1.LabelSelector{MatchLabels: s.labels()}, PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeEgress},
-		Egress: append([]networkingv1.NetworkPolicyEgressRule{{To: to}}, rules...),
-	}}
+	s.addPolicy(networkingv1.NetworkPolicySpec{
+		PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeEgress}, Egress: append([]networkingv1.NetworkPolicyEgressRule{{To: to}}, rules...),
+	})
+}
+
+func (s *service) addPolicy(spec networkingv1.NetworkPolicySpec) {
+	spec.PodSelector = metav1.LabelSelector{MatchLabels: s.labels()}
+	policy := &networkingv1.NetworkPolicy{ObjectMeta: s.meta(Name(s.Name + "-networks")), Spec: spec}
 	s.pod.objects = append(s.pod.objects, s.manifest("networking.k8s.io/v1", "NetworkPolicy", policy))
 }
 

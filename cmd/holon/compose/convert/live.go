@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 )
@@ -48,7 +49,7 @@ func (l Live) Labelled(label, name string) Live {
 
 // Node is the node that the objects were placed for; empty if they do not say.
 func (l Live) Node() string {
-	for _, o := range l {
+	for _, o := range append(l.Without(l.PathClaims()), l.PathClaims()...) { // a path may be on the node of a service's constraints
 		if node := o.GetAnnotations()[NodeAnnotation]; node != "" {
 			return node
 		}
@@ -117,6 +118,7 @@ func (l Live) VolumesOf(project *types.Project) Live {
 			}
 		}
 	}
+	names = append(names, ProjectClaim(project.Name))
 	anonymous := l.Anonymous(project.Name, project.ServiceNames()...)
 	return l.Claims().NotExternal(project).where(func(o *unstructured.Unstructured) bool {
 		return slices.Contains(names, o.GetName()) || slices.Contains(anonymous, o)
@@ -160,8 +162,9 @@ func (l Live) Replaced(s *Service) Live {
 		}
 		_, failed := conditionOf(o, "Failed")
 		_, complete := conditionOf(o, "Complete")
+		stopped, _, _ := unstructured.NestedBool(o.Object, "spec", "suspend")
 		server := s.unhealthyAfter > 0 && !s.oneShot // it is meant to be healthy, which it cannot be once it has ended
-		return o.GetKind() == "Job" && (failed || complete && server || revision(o) != revision(s.Workload))
+		return o.GetKind() == "Job" && (failed || stopped || complete && server || revision(o) != revision(s.Workload))
 	})
 }
 
@@ -173,3 +176,24 @@ func (l Live) Unused(plan *Plan) Live {
 	}
 	return l.Of(services...).Without(plan.Objects())
 }
+
+// OfServices selects the objects that belong to a service.
+func (l Live) OfServices() Live {
+	return l.where(func(o *unstructured.Unstructured) bool { return o.GetLabels()[ServiceLabel] != "" })
+}
+
+// OnlyNames selects the Services by which services find each other.
+func (l Live) OnlyNames() Live { return l.ofKind("Service").Without(l.OnlyBalancers()) }
+
+// SameRevision reports whether two workloads make the same containers.
+func SameRevision(a, b *unstructured.Unstructured) bool { return revision(a) == revision(b) }
+
+// HasEnded reports whether a workload is a Job that is over.
+func HasEnded(workload *unstructured.Unstructured) bool {
+	_, failed := conditionOf(workload, "Failed")
+	_, complete := conditionOf(workload, "Complete")
+	return workload.GetKind() == "Job" && (failed || complete)
+}
+
+// RequestOf is the size that a claim asks for.
+func RequestOf(claim *unstructured.Unstructured) *resource.Quantity { return new(sizeOf(claim)) }

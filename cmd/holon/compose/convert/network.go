@@ -1,12 +1,19 @@
 package convert
 
 import (
+	"cmp"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/crdt/state/valid"
 )
 
 func (s *service) network() {
@@ -19,7 +26,11 @@ func (s *service) network() {
 			s.warn("ports", "", "ignored: with network_mode host, the container's ports are the node's")
 		}
 	case "none":
-		s.refuse("network_mode", "", "every pod has a network; remove this line, and isolate the pod with a NetworkPolicy")
+		if why := s.c.Cluster.NoPolicies; why != "" {
+			s.refuse("network_mode", "", "none needs NetworkPolicies, and %s", why)
+		} else if len(s.Ports) > 0 {
+			s.warn("ports", "", "ignored: with network_mode none, nothing reaches the container")
+		}
 	default: // often the way into a VPN, which traffic must not bypass
 		s.refuse("network_mode", "", "%s is not supported; write service:NAME for a service that has a network of its own", s.NetworkMode)
 	}
@@ -77,7 +88,11 @@ func (s *service) names() {
 	s.alias("container_name", s.ContainerName)
 	if s.Hostname != "" {
 		short, _, _ := strings.Cut(s.Hostname, ".")
-		if s.pod.Spec.Hostname = Name(short); s.pod.Spec.Hostname != s.Hostname {
+		switch s.pod.Spec.Hostname = Name(short); {
+		case s.pod.Spec.Hostname == s.Hostname:
+		case s.c.Defaults.Has(defaults.ContainerSettings) && valid.IsHostname(s.Hostname):
+			metav1.SetMetaDataAnnotation(&s.pod.ObjectMeta, valid.HostnameAnnotation, s.Hostname)
+		default:
 			s.warn("hostname", "", "the host name is %s", s.pod.Spec.Hostname)
 		}
 		s.alias("hostname", s.pod.Spec.Hostname)
@@ -98,7 +113,9 @@ func (s *service) names() {
 		}
 	}
 	if len(s.pod.aliases) > 0 {
-		s.pod.objects[own].SetAnnotations(map[string]string{aliasesAnnotation: strings.Join(s.pod.aliases, ",")})
+		notes := map[string]string{aliasesAnnotation: strings.Join(s.pod.aliases, ",")}
+		maps.Copy(notes, s.pod.objects[own].GetAnnotations())
+		s.pod.objects[own].SetAnnotations(notes)
 	}
 }
 
@@ -117,14 +134,28 @@ func (s *service) alias(field, alias string) {
 	}
 }
 
-// addName adds a headless Service. It stands for the pods' own addresses, so every port works without being declared.
+// networksAnnotation lists the networks of a service by Docker's names. Projects that have one in common find each other's services.
+const networksAnnotation = "compose.holon.dev/networks"
+
+// addName adds a headless Service, so that every port works without being declared.
 func (s *service) addName(name string) {
 	if slices.Contains(s.pod.names, Name(name)) {
 		return
 	}
 	s.pod.names = append(s.pod.names, Name(name))
+	meta, host := s.meta(Name(name)), s.pod.owner
+	if s.c.Defaults.Has(defaults.LastingAddresses) && valid.Deref(host.Deploy).EndpointMode != "dnsrr" {
+		metav1.SetMetaDataAnnotation(&meta, state.LastingAnnotation, "true")
+	}
+	var networks []string
+	for _, key := range sortedKeys(host.Networks) {
+		networks = append(networks, cmp.Or(s.c.project.Networks[key].Name, key))
+	}
+	if len(networks) > 0 && s.c.Defaults.Has(defaults.ServeRoutes) {
+		metav1.SetMetaDataAnnotation(&meta, networksAnnotation, strings.Join(networks, ","))
+	}
 	s.add("Service", &corev1.Service{
-		ObjectMeta: s.meta(Name(name)),
+		ObjectMeta: meta,
 		Spec:       corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone, Selector: s.labels(), PublishNotReadyAddresses: true},
 	})
 }
@@ -157,6 +188,25 @@ func (s *service) resolver() {
 		}
 		spec.DNSConfig.Options = append(spec.DNSConfig.Options, option)
 	}
+	s.nameServers()
+}
+
+// nameServers has the container ask the servers that the file names. The node then writes the project's names into its /etc/hosts.
+func (s *service) nameServers() {
+	const serversMax = 3
+	// On the container's loopback there is either a server of its own, or Docker's, for which the cluster's stands in.
+	servers := slices.DeleteFunc(slices.Clone([]string(s.DNS)), func(server string) bool { return server == "127.0.0.11" })
+	switch spec := &s.pod.Spec; {
+	case len(servers) == 0:
+	case !s.c.Defaults.Has(defaults.ContainerSettings) || !s.c.Defaults.Has(defaults.LastingAddresses):
+		s.warn("dns", "", "ignored until 'holon defaults adopt %s %s --project %s'", defaults.ContainerSettings, defaults.LastingAddresses, s.c.project.Name)
+	default:
+		if len(servers) > serversMax {
+			s.warn("dns", "", "only the first %d servers are asked", serversMax)
+		}
+		spec.DNSPolicy, spec.DNSConfig = corev1.DNSNone, cmp.Or(spec.DNSConfig, &corev1.PodDNSConfig{})
+		spec.DNSConfig.Nameservers = servers[:min(len(servers), serversMax)]
+	}
 }
 
 // reviewNetworks notes where the file's networks would behave differently from the one that all pods are in.
@@ -168,9 +218,9 @@ func (c *converter) reviewNetworks() {
 			}
 		}
 		network := c.project.Networks[name]
-		warn(bool(network.External), "external", "a service of another project is SERVICE.PROJECT")
-		if !network.External && network.Name != "" && network.Name != c.project.Name+"_"+name {
-			warn(true, "name", "a service of another project is SERVICE.PROJECT")
+		if !c.Defaults.Has(defaults.ServeRoutes) {
+			warn(bool(network.External), "external", "a service of another project is SERVICE.PROJECT")
+			warn(!bool(network.External) && network.Name != "" && network.Name != c.project.Name+"_"+name, "name", "a service of another project is SERVICE.PROJECT")
 		}
 		warn(!slices.Contains([]string{"", "bridge", "overlay"}, network.Driver), "driver", "all pods are in the pod network")
 		warn(len(network.DriverOpts) > 0, "driver_opts", "all pods are in the pod network")
@@ -190,3 +240,15 @@ func isLoopback(address string) bool {
 	parsed, err := netip.ParseAddr(address)
 	return err == nil && parsed.IsLoopback()
 }
+
+// HostPorts lists the ports that the plan's services take from the nodes.
+func (p *Plan) HostPorts() (ports []corev1.ContainerPort) {
+	for i := range p.Services {
+		spec := templateOf(p.Services[i].Workload).Spec
+		ports = append(ports, published(&spec)...)
+	}
+	return ports
+}
+
+// FacesOutside reports whether other machines reach such a port.
+func FacesOutside(p corev1.ContainerPort) bool { return !isLoopback(p.HostIP) }

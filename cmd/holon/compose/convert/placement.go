@@ -27,7 +27,7 @@ func (s *service) placement() {
 	required, home := s.constraints(), labelIs(corev1.LabelHostname, s.c.Node.Name)
 	// A claim keeps its pods together without a rule, and a rule that names a node would keep it from moving.
 	shares := len(s.c.sharers(s.Name)) > len(s.pod.services)
-	movable := s.followsCopies() || s.c.Defaults.Has(defaults.MovableSharedVolumes)
+	movable := s.followsCopies() || s.pod.gathered || s.c.Defaults.Has(defaults.MovableSharedVolumes)
 	tied := s.pod.usesHost || shares && !movable
 	for _, node := range s.pod.lenders {
 		required = append(required, labelIs(corev1.LabelHostname, node))
@@ -40,7 +40,8 @@ func (s *service) placement() {
 		}
 	case tied:
 		required = append(required, home)
-	case s.publishes() || s.pod.hasClaims || s.pod.hasDevices:
+	case s.publishes() || s.pod.hasClaims || s.pod.hasDevices,
+		s.c.hasData() && !s.c.replicated(s.Name): // or the project would need two machines to be up
 		term := corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{home}}
 		nodes.PreferredDuringSchedulingIgnoredDuringExecution = []corev1.PreferredSchedulingTerm{{Weight: 100, Preference: term}}
 		s.pod.Spec.Affinity = &corev1.Affinity{NodeAffinity: &nodes}
@@ -70,18 +71,63 @@ func (c *converter) replicated(service string) bool {
 
 func (s *service) placesItself() bool { return s.global() || len(s.constraints()) > 0 }
 
-// constraints are the service's own and those of its sharers: the first of them to start decides where the data is.
+// A rule is a constraint that is understood.
+type rule struct {
+	corev1.NodeSelectorRequirement
+	text string // as the file has it
+}
+
+func (r *rule) pins() bool {
+	return r.Key == corev1.LabelHostname && r.Operator == corev1.NodeSelectorOpIn
+}
+
+func parseRule(text string) (r rule, ok bool) {
+	parts := constraintSyntax.FindStringSubmatch(text)
+	if parts == nil || nodeLabel(parts[1]) == "" {
+		return r, false
+	}
+	if r = (rule{labelIs(nodeLabel(parts[1]), parts[3]), text}); parts[2] == "!=" {
+		r.Operator = corev1.NodeSelectorOpNotIn
+	}
+	return r, true
+}
+
+// rulesOf are a service's own constraints and those of its sharers: the first of them to start decides where the data is.
+func (c *converter) rulesOf(service string) (rules []rule) {
+	for _, name := range c.sharers(service) {
+		for _, text := range valid.Deref(c.all[name].Deploy).Placement.Constraints {
+			if r, ok := parseRule(text); ok {
+				rules = append(rules, r)
+			}
+		}
+	}
+	return rules
+}
+
+func (c *converter) allowedNodes(rules []rule) (names []string) {
+	for i := range c.Cluster.Nodes {
+		if node := &c.Cluster.Nodes[i]; !slices.ContainsFunc(rules, func(r rule) bool { return !meets(node, &r.NodeSelectorRequirement) }) {
+			names = append(names, node.Name)
+		}
+	}
+	return names
+}
+
+func meets(node *corev1.Node, r *corev1.NodeSelectorRequirement) bool {
+	value, has := node.Labels[r.Key]
+	return (has && value == r.Values[0]) == (r.Operator == corev1.NodeSelectorOpIn)
+}
+
+// constraints are the rules of the service. It notes those of its pod that are not understood.
 func (s *service) constraints() (required []corev1.NodeSelectorRequirement) {
-	for _, name := range s.c.sharers(s.Name) {
+	for _, r := range s.c.rulesOf(s.Name) {
+		required = append(required, r.NodeSelectorRequirement)
+	}
+	for _, name := range s.pod.services {
 		for _, text := range valid.Deref(s.c.all[name].Deploy).Placement.Constraints {
+			_, understood := parseRule(text)
 			switch parts := constraintSyntax.FindStringSubmatch(text); {
-			case parts != nil && nodeLabel(parts[1]) != "":
-				requirement := labelIs(nodeLabel(parts[1]), parts[3])
-				if parts[2] == "!=" {
-					requirement.Operator = corev1.NodeSelectorOpNotIn
-				}
-				required = append(required, requirement)
-			case !slices.Contains(s.pod.services, name):
+			case understood:
 			case parts != nil && parts[1] == "node.role":
 				s.warn("deploy.placement.constraints", text, "%q is ignored: all nodes have the same role", text)
 			default:

@@ -33,8 +33,11 @@ type pod struct {
 
 	usesHost    bool // it mounts files that differ from node to node
 	hasClaims   bool
+	hasPaths    bool // it has the claim of a bind mount
+	gathered    bool // it mounts the project's volume
 	hasDevices  bool
 	writesShare bool     // of an NFS server
+	owned       []string // the volumes whose files have an owner
 	lenders     []string // the nodes that have the volumes that it borrows
 	atMostOnce  string   // the value of its workload's annotation; empty: none
 }
@@ -141,7 +144,11 @@ func (c *converter) draft(names, follows []string, f form) (*pod, []Service) {
 	p := &pod{host: names[0], services: names, follows: follows, tuning: tuning{}, memory: memory{Images: map[string]Image{}}}
 	var services []*service
 	for _, name := range names {
-		services = append(services, &service{ServiceConfig: c.project.Services[name], c: c, pod: p})
+		s := &service{ServiceConfig: c.project.Services[name], c: c, pod: p}
+		if c.leftOut(name) != "" { // it keeps a workload, so that it is no orphan when it is asked for
+			s.Scale, s.Deploy, s.Ports, s.Restart = new(0), nil, nil, ""
+		}
+		services = append(services, s)
 	}
 	p.owner = services[0]
 	for _, s := range services {
@@ -180,6 +187,7 @@ func (s *service) convert() {
 		s.join()
 	}
 	s.float()
+	s.ingresses()
 	s.mounts()
 	s.devices()
 	s.warnLeftBehind()
@@ -221,7 +229,7 @@ func (s *service) join() {
 		{"deploy.mode", valid.Deref(s.Deploy).Mode != valid.Deref(host.Deploy).Mode},
 		{"pid", cmp.Or(s.Pid, "private") != cmp.Or(host.Pid, "private")}, {"ipc", (s.Ipc == "host") != (host.Ipc == "host")},
 		{"init", valid.Deref(s.Init) != valid.Deref(host.Init)}, {"hostname", s.Hostname != ""}, {"extra_hosts", len(s.ExtraHosts) > 0},
-		{"dns_search", len(s.DNSSearch) > 0}, {"dns_opt", len(s.DNSOpts) > 0}, {"platform", cmp.Or(s.Platform, host.Platform) != host.Platform},
+		{"dns", len(s.DNS) > 0}, {"dns_search", len(s.DNSSearch) > 0}, {"dns_opt", len(s.DNSOpts) > 0}, {"platform", cmp.Or(s.Platform, host.Platform) != host.Platform},
 	} {
 		if field.differs {
 			s.warn(field.name, "", "that of %s applies, whose pod %s joins", host.Name, s.Name)

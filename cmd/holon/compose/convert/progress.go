@@ -120,6 +120,13 @@ func (s *Service) behindSidecars(pod *corev1.Pod, state string) Progress {
 	return Progress{State: state}
 }
 
+// schedulersWords puts what the scheduler says into the terms of a Compose file, which has no affinities.
+var schedulersWords = strings.NewReplacer(
+	"didn't match Pod's node affinity/selector", "don't have its bind mounts or don't meet its constraints",
+	"had volume node affinity conflict", "don't have its data",
+	"didn't match pod anti-affinity rules", "have max_replicas_per_node already",
+)
+
 // PodState is ServiceState for the service that a pod is named after.
 func PodState(pod *corev1.Pod) (state, trouble string) {
 	return ServiceState(pod, pod.Labels[ServiceLabel])
@@ -158,7 +165,7 @@ func ServiceState(pod *corev1.Pod, service string) (state, trouble string) {
 	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return "pending", c.Message
+			return "pending", schedulersWords.Replace(c.Message)
 		}
 	}
 	return "starting", ""

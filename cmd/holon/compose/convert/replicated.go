@@ -188,13 +188,13 @@ func (s *service) followsCopies() bool {
 		return false
 	}
 	const stays = "so the service cannot follow its replicated volume to another node"
-	if s.pod.usesHost && !s.placesItself() {
+	if (s.pod.usesHost && !s.placesItself() || s.pod.hasPaths) && !s.c.Replicated { // which tells what holds a service
 		s.warn("volumes", "", "its bind mounts are on one node, %s; use configs or replicated volumes instead", stays)
 	}
 	for _, m := range s.c.mountsOf(s.Name) {
 		declared := s.c.project.Volumes[m.Source]
 		claimed := m.Type == types.VolumeTypeVolume && len(declared.DriverOpts) == 0 && !(m.anonymous && s.c.replicated(s.Name))
-		if claimed && !wantsCopies(declared) && !bool(declared.External) {
+		if claimed && !s.pod.gathered && !wantsCopies(declared) && !bool(declared.External) {
 			s.warn("volumes", m.Target, "the volume at %s is local, %s", m.Target, stays)
 		}
 	}

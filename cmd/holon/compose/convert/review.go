@@ -10,7 +10,7 @@ import (
 // handled are the fields of a service that the conversion reads, each with all that is below it. Every other field gets a note,
 // including those that later versions of Compose will add. A star stands for the name of a network.
 var handled = strings.Fields(`
-	annotations attach cap_add cap_drop command container_name cpu_count cpus depends_on devices dns_opt dns_search entrypoint
+	annotations attach cap_add cap_drop command container_name cpu_count cpus depends_on devices dns dns_opt dns_search entrypoint
 	env_file environment expose extends extra_hosts group_add healthcheck hostname image init ipc label_file labels links mem_limit
 	mem_reservation network_mode networks.*.aliases pid ports post_start.command pre_stop.command privileged profiles pull_policy
 	read_only restart scale security_opt shm_size stdin_open stop_grace_period sysctls tmpfs tty ulimits user volumes_from working_dir
@@ -19,9 +19,9 @@ var handled = strings.Fields(`
 	build.additional_contexts build.args build.context build.dockerfile build.dockerfile_inline build.extra_hosts build.labels
 	build.network build.no_cache build.pull build.secrets build.tags build.target
 
-	configs.mode configs.source configs.target secrets.mode secrets.source secrets.target
+	configs.gid configs.mode configs.source configs.target configs.uid secrets.gid secrets.mode secrets.source secrets.target secrets.uid
 
-	deploy.labels deploy.mode deploy.placement deploy.replicas deploy.resources.limits.cpus deploy.resources.limits.memory
+	deploy.endpoint_mode deploy.labels deploy.mode deploy.placement deploy.replicas deploy.resources.limits.cpus deploy.resources.limits.memory
 	deploy.resources.reservations.cpus deploy.resources.reservations.memory deploy.resources.reservations.devices
 	deploy.restart_policy.condition
 	deploy.restart_policy.max_attempts deploy.update_config.delay deploy.update_config.order deploy.update_config.parallelism
@@ -32,20 +32,15 @@ var handled = strings.Fields(`
 
 // instead says what happens in place of the ignored fields that are common.
 var instead = map[string]string{
-	"configs.gid":                  "the file belongs to root",
-	"configs.uid":                  "the file belongs to root",
 	"deploy.restart_policy.delay":  "restarts back off from 10 s to 5 min",
 	"deploy.restart_policy.window": "restarts back off from 10 s to 5 min",
 	"device_cgroup_rules":          "name the device in devices, by its path in /dev/serial/by-id if it has one",
 	"runtime":                      "for an NVIDIA GPU, write gpus: all",
 	"develop":                      "run 'holon compose up --build' after a change",
-	"dns":                          "names outside the cluster go to the node's name servers",
 	"external_links":               "a service of another project is SERVICE.PROJECT",
 	"logging":                      "the node keeps and rotates the log",
 	"networks.*.ipv4_address":      "a pod gets its address from its node; use the service's name",
 	"networks.*.ipv6_address":      "a pod gets its address from its node; use the service's name",
-	"secrets.gid":                  "the file belongs to root",
-	"secrets.uid":                  "the file belongs to root",
 	"stop_signal":                  "the container gets its image's stop signal",
 	"volumes.bind.selinux":         "host files are not relabelled; with SELinux, run 'chcon -Rt container_file_t' on them",
 }

@@ -2,7 +2,6 @@ package convert
 
 import (
 	"cmp"
-	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -199,31 +198,42 @@ const leftBehind = "%s starts on a new volume; the old one is kept as pvc/%s"
 func (s *service) warnLeftBehind() {
 	for _, claim := range s.c.Cluster.Live.Claims() {
 		a, ok := anonymityOf(claim)
-		if ok && a.service == s.Name && mountsClaim(s.c.past[s.Name].template, claim.GetName()) && !mountsClaim(s.pod.PodTemplateSpec, claim.GetName()) {
+		moves := slices.ContainsFunc(s.c.moves, func(m Move) bool { return m.Leaves == claim.GetName() })
+		if ok && !moves && a.service == s.Name && mountsClaim(s.c.past[s.Name].template, claim.GetName()) && !mountsClaim(s.pod.PodTemplateSpec, claim.GetName()) {
 			s.warn("", "", leftBehind, a.target, claim.GetName())
 		}
 	}
 }
 
-// anonymousClaim adds the claim of an anonymous volume, and returns its name.
-func (s *service) anonymousClaim(m mount) string {
-	generations := map[int]*unstructured.Unstructured{}
-	now := anonymity{m.owner, m.Target, 1}
-	for _, claim := range s.c.Cluster.Live.Claims() {
-		if a, ok := anonymityOf(claim); ok && Name(a.service) == Name(m.owner) && a.target == m.Target {
-			generations[a.generation] = claim
-		} else if claim.GetName() == claimName(s.c.project, m.Source) { // the first versions did not annotate it
-			generations[1] = claim
+// lastGeneration finds the newest claim of an anonymous volume; nil if there is none.
+func (c *converter) lastGeneration(m *mount) (generation int, last *unstructured.Unstructured) {
+	for _, claim := range c.Cluster.Live.Claims() {
+		a, ok := anonymityOf(claim)
+		if !ok || Name(a.service) != Name(m.owner) || a.target != m.Target {
+			if a.generation = 1; claim.GetName() != claimName(c.project, m.Source) { // the first versions did not annotate it
+				continue
+			}
+		}
+		if a.generation >= generation {
+			generation, last = a.generation, claim
 		}
 	}
-	if len(generations) > 0 {
-		now.generation = slices.Max(slices.Collect(maps.Keys(generations)))
-		last := generations[now.generation]
-		released := last.GetAnnotations()[ReleasedAnnotation] != "" && !mountsClaim(s.c.past[m.owner].template, last.GetName())
-		if released && s.c.Defaults.Has(defaults.RenewAnonymousVolumes) || slices.Contains(s.c.Renew, m.owner) {
-			now.generation++
-			s.warn("", "", leftBehind, m.Target, last.GetName())
-		}
+	return generation, last
+}
+
+// renews reports whether the next container does not inherit that claim.
+func (c *converter) renews(m *mount, last *unstructured.Unstructured) bool {
+	released := last.GetAnnotations()[ReleasedAnnotation] != "" && !mountsClaim(c.past[m.owner].template, last.GetName())
+	return released && c.Defaults.Has(defaults.RenewAnonymousVolumes) || slices.Contains(c.Renew, m.owner)
+}
+
+// anonymousClaim adds the claim of an anonymous volume, and returns its name.
+func (s *service) anonymousClaim(m mount) string {
+	generation, last := s.c.lastGeneration(&m)
+	now := anonymity{m.owner, m.Target, max(generation, 1)}
+	if last != nil && s.c.renews(&m, last) {
+		now.generation++
+		s.warn("", "", leftBehind, m.Target, last.GetName())
 	}
 	name := claimName(s.c.project, now.claim())
 	s.pod.hasClaims = true

@@ -30,6 +30,9 @@ type memory struct {
 	Stale    bool                 `json:"stale,omitempty"`    // the containers run older images than these
 	Untuned  string               `json:"untuned,omitempty"`  // the digest of the tuning that has been put off
 	Borrowed map[string]Elsewhere `json:"borrowed,omitempty"` // by the key of the volume
+	// Contents are the directories of the project's volume that it mounts, and Returned those whose data has gone back to where it was.
+	Contents []Content `json:"contents,omitempty"`
+	Returned []string  `json:"returned,omitempty"`
 }
 
 func memoryOf(workload *unstructured.Unstructured) (m memory, ok bool) {
@@ -175,4 +178,14 @@ func (c *converter) rescue(service string) string {
 // adoption is the command that makes the project adopt a default.
 func (c *converter) adoption(name defaults.Name) string {
 	return "'holon defaults adopt " + string(name) + " --project " + c.project.Name + "'"
+}
+
+// Loose lists the VOLUMEs whose data is in the container of a workload, and would go with it. known is false for one of the first versions.
+func Loose(workload *unstructured.Unstructured) (paths []string, known bool) {
+	p := past{workload: workload, template: templateOf(workload)}
+	p.memory, known = memoryOf(workload)
+	for _, service := range sortedKeys(p.memory.Images) {
+		paths = append(paths, slices.DeleteFunc(volumesOf(p.memory.Images[service].Config), func(target string) bool { return p.mounts(service, target) })...)
+	}
+	return paths, known
 }

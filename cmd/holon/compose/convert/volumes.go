@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/crdt/state/valid"
+	"holon/node/api/holonv1/onhost"
 )
 
 // claimSize is there because a claim must have one. It is enforced only for a replicated volume.
@@ -31,7 +32,12 @@ func (s *service) mounts() {
 		}
 	}
 	for _, m := range s.c.mountsOf(s.Name) {
-		at := corev1.VolumeMount{MountPath: m.Target, ReadOnly: m.ReadOnly, SubPath: valid.Deref(m.Volume).Subpath}
+		at := corev1.VolumeMount{MountPath: m.Target, ReadOnly: m.ReadOnly, SubPath: subPathOf(&m)}
+		if _, sorted := s.c.uses[[2]string{s.Name, m.Target}]; sorted {
+			s.c.refuseClass(m.Source, "the volume is a directory of the host")
+			s.mountBind(&m, at)
+			continue
+		}
 		switch m.Type {
 		case types.VolumeTypeVolume:
 			s.volume(m, at)
@@ -53,6 +59,8 @@ func (s *service) mounts() {
 		s.memory(corev1.VolumeMount{MountPath: "/dev/shm"}, s.ShmSize)
 	}
 }
+
+func subPathOf(m *mount) string { return valid.Deref(m.Volume).Subpath }
 
 // attach mounts a volume, and returns its name in the pod.
 func (s *service) attach(at corev1.VolumeMount, source corev1.VolumeSource) string {
@@ -78,7 +86,7 @@ func (s *service) volume(m mount, at corev1.VolumeMount) {
 	declared := s.c.project.Volumes[m.Source]
 	var source corev1.VolumeSource
 	switch options := declared.DriverOpts; {
-	case overlap(strings.Split(options["o"], ","), []string{"bind", "rbind"}):
+	case isBind(options):
 		s.c.refuseClass(m.Source, "the volume is a directory of the host")
 		s.hostPath(options["device"], corev1.HostPathDirectory, at)
 		return
@@ -90,27 +98,40 @@ func (s *service) volume(m mount, at corev1.VolumeMount) {
 		text := "a volume is a directory of a node or on NFS; mount this storage on the node, and use a bind mount"
 		s.c.note(Note{Path: []string{"volumes", m.Source}, Text: text, Fatal: true})
 		return
-	case m.anonymous && s.c.replicated(s.Name): // each replica has its own
+	case m.anonymous && (s.c.replicated(s.Name) || m.owner == s.c.OneOff): // each container has its own
 		source.EmptyDir = &corev1.EmptyDirVolumeSource{}
 	case s.c.global(s.Name):
 		s.refuse("volumes", m.Target, "the volume %s is on one node, and a global service on all; use a bind mount", m.Source)
 		return
-	case m.anonymous:
-		source.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: s.anonymousClaim(m)}
-	case s.borrow(m.Source, at):
+	case !m.anonymous && s.c.contentOf(s.c.volumeKey(&m)) < 0 && s.borrow(m.Source, at):
 		s.c.refuseClass(m.Source, "the volume belongs to another project")
 		return
+	case s.gatherVolume(&m, at):
+		return
+	case m.anonymous:
+		source.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: s.anonymousClaim(m)}
 	default:
-		source.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: s.claim(m.Source, declared)}
+		source.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: s.claim(m, declared)}
+	}
+	if claim := source.PersistentVolumeClaim; claim != nil && s.c.ownClaim(&m) == nil {
+		s.c.bring(&m, nil, onhost.Place{Claim: claim.ClaimName})
 	}
 	if name := s.attach(at, source); !valid.Deref(m.Volume).NoCopy {
-		list := strings.TrimPrefix(s.pod.Annotations[valid.PopulateAnnotation]+","+name, ",")
-		metav1.SetMetaDataAnnotation(&s.pod.ObjectMeta, valid.PopulateAnnotation, list)
+		s.populate(name)
 	}
 }
 
-// claim adds the claim of a volume, unless that is external, and returns its name.
-func (s *service) claim(key string, declared types.VolumeConfig) string {
+// populate has a volume of the pod filled from the image while it is empty.
+func (s *service) populate(volume string) {
+	list := strings.TrimPrefix(s.pod.Annotations[valid.PopulateAnnotation]+","+volume, ",")
+	metav1.SetMetaDataAnnotation(&s.pod.ObjectMeta, valid.PopulateAnnotation, list)
+}
+
+// claim adds the claim of a volume, and returns its name. An external volume gets one only if its data is about to come.
+func (s *service) claim(m mount, declared types.VolumeConfig) string {
+	key := m.Source
+	_, dockers := s.c.dockerVolume(&m)
+	comes := dockers || s.c.contentOf(s.c.volumeKey(&m)) >= 0
 	s.pod.hasClaims = true
 	written := cmp.Or(declared.Name, key)
 	name := claimName(s.c.project, written)
@@ -118,7 +139,7 @@ func (s *service) claim(key string, declared types.VolumeConfig) string {
 		s.c.note(collision("volumes", key, other))
 	}
 	s.c.claims[name] = key
-	if annotations := s.c.backupPolicy(key, declared); !declared.External {
+	if annotations := s.c.backupPolicy(key, declared); !bool(declared.External) || comes && s.c.ownClaim(&m) == nil {
 		annotations[volumeAnnotation] = written
 		s.addClaim(name, s.c.request(key, name, annotations), annotations)
 	} else {
@@ -141,13 +162,11 @@ func claimName(project *types.Project, volume string) string {
 	return Name(strings.TrimPrefix(volume, project.Name+"_"))
 }
 
+// bind is mountBind for a project whose bind mounts get no claims.
 func (s *service) bind(m mount, at corev1.VolumeMount) {
 	source, kind := path.Clean(m.Source), corev1.HostPathUnset
 	if path.Ext(source) == ".sock" {
 		kind = corev1.HostPathSocket // a directory in place of a missing socket would break its server
-	}
-	if path.Base(source) == "docker.sock" {
-		s.warn("volumes", m.Target, "%s must exist on the node, and Docker does not see holon's containers", source)
 	}
 	relative, inProject := strings.CutPrefix(source+"/", s.c.project.WorkingDir+"/")
 	elsewhere := s.c.Node.Remote || s.pod.owner.placesItself()
@@ -161,7 +180,7 @@ func (s *service) bind(m mount, at corev1.VolumeMount) {
 	case !elsewhere && errors.Is(err, fs.ErrNotExist) && (m.Bind == nil || !bool(m.Bind.CreateHostPath)):
 		s.refuse("volumes", m.Target, "%s does not exist; create it, or set bind.create_host_path", source)
 	}
-	s.hostPath(source, kind, at)
+	s.hostPath(s.c.onNode(source), kind, at)
 }
 
 func (s *service) hostPath(source string, kind corev1.HostPathType, at corev1.VolumeMount) {

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
 )
 
@@ -65,7 +66,9 @@ func (s *service) annotate(meta *metav1.ObjectMeta, field string, labels map[str
 	for _, key := range sortedKeys(labels) {
 		switch {
 		case strings.HasPrefix(key, "traefik."):
-			s.warn(field, "", "Traefik's labels are ignored; write an Ingress")
+			if !s.c.Defaults.Has(defaults.ServeRoutes) {
+				s.warn(field, "", "Traefik's labels are ignored; write an Ingress, or run %s", s.c.adoption(defaults.ServeRoutes))
+			}
 		case len(validation.IsQualifiedName(strings.ToLower(key))) > 0:
 			s.warn(field, key, "%s is ignored: an annotation cannot have this name", key)
 		default:

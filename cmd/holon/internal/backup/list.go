@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 )
@@ -48,6 +49,7 @@ failed. With a claim, list its backups, which are VolumeSnapshots.`,
 				printStates(a.Out, &all[i].Status)
 				warnOfSameNode(a, &all[i])
 			}
+			cli.PrintUnsaved(ctx, a.Out, c)
 			return nil
 		}),
 	}

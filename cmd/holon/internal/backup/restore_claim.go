@@ -175,7 +175,9 @@ func (a *app) refill(ctx context.Context, c *client.Client, claim *corev1.Persis
 	if err := askRefill(ctx, c, claim, holonv1.VolumeRestore{Ref: point.Ref, Class: o.class, Size: o.request()}); err != nil {
 		return err
 	}
-	if node := state.DataNode(claim.Annotations); node != "" {
+	if node, path := state.DataNode(claim.Annotations), claim.Annotations[state.PathAnnotation]; path != "" && state.WrittenVolume(claim.Spec.VolumeName) {
+		term.Fprintf(a.Out, "%s/%s: the restored data is shown at %s; the files there now are kept beside it, on %s\n", claim.Namespace, claim.Name, path, node)
+	} else if node != "" {
 		term.Fprintf(a.Out, "%s/%s: the replaced data is kept; to go back to it: holon volume undelete %[1]s/%[2]s --from %s/%s\n",
 			claim.Namespace, claim.Name, node, claim.Spec.VolumeName)
 	}

@@ -21,6 +21,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/internal/offsite"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
@@ -279,6 +280,7 @@ func (s *setup) firstBackups(ctx context.Context, c *client.Client, name string,
 	}
 	var t state.BackupTarget
 	err = c.Get(ctx, targets.Path("", name), nil, &t)
+	cli.PrintUnsaved(ctx, s.app.Out, c)
 	if warnOfSameNode(s.app, &t); r.failed > 0 {
 		return fmt.Errorf("the target is set up, but %s failed; mend the cause, and run 'holon backup now'", term.Plural(r.failed, "backup"))
 	}

@@ -180,6 +180,12 @@ func printLostData(a *client.App, w holonv1.WhatIf) {
 		}
 		term.PrintTable(a.Out, []string{"CLAIM", "NODE", "BACKUP", "TARGET", "LOST"}, rows)
 	}
+	for _, d := range w.Data {
+		if d.Path != "" {
+			term.PrintWrapped(a.Out, "- ", d.Namespace+"/"+d.Claim+" is the bind mount "+d.Path)
+		}
+	}
+	cli.ListUnsaved(a.Out, "Lost too, and in no backup:", w.Unsaved)
 	if len(w.BackupTargets) > 0 {
 		term.Fprintf(a.Out, "\n")
 		term.PrintWrapped(a.Out, "", "The backups at "+strings.Join(w.BackupTargets, ", ")+" would be lost too: they are in a directory there.")

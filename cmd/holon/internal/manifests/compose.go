@@ -16,8 +16,10 @@ import (
 	"holon/cmd/holon/term"
 )
 
-func NewComposeCommand(a *client.App) *cobra.Command {
-	return compose.NewCommand(a, composeVerbs(a, &Options{DryRun: "none", Validate: "strict"}, clientSideApply(a)))
+func NewComposeCommand(a *client.App, containers compose.Containers) *cobra.Command {
+	verbs := composeVerbs(a, &Options{DryRun: "none", Validate: "strict"}, clientSideApply(a))
+	verbs.Containers = containers
+	return compose.NewCommand(a, verbs)
 }
 
 func isCompose(f manifestFile) bool {

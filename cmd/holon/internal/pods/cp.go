@@ -76,9 +76,13 @@ func copyFiles(ctx context.Context, a *client.App, source, destination, containe
 	if t.container, err = pickContainer(a, t.pod, container); err != nil {
 		return err
 	}
+	return t.copy(ctx, from, to, toPod != "")
+}
+
+func (t transfer) copy(ctx context.Context, from, to string, upload bool) error {
 	onStreamError(func(error) {}) // one end of the pipeline reports the cause
-	defer a.StartProgress("copying %s to %s", source, destination).Stop()
-	if toPod != "" {
+	defer t.a.StartProgress("copying %s to %s", from, to).Stop()
+	if upload {
 		return t.upload(ctx, from, to)
 	}
 	return t.download(ctx, from, to)

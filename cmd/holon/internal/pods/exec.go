@@ -2,6 +2,7 @@ package pods
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -19,11 +20,14 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
+	"holon/node/api/holonv1"
+	"holon/runtime"
 )
 
 type execOptions struct {
 	stdin, tty bool
 	container  string
+	as         runtime.ExecAs
 }
 
 func NewExecCommand(a *client.App) *cobra.Command {
@@ -77,6 +81,11 @@ func usableTTY(a *client.App, wanted bool) bool {
 // stream connects this process to the exec or attach subresource at path.
 func stream(ctx context.Context, a *client.App, c *client.Client, o execOptions, path string, command []string) error {
 	q := url.Values{"container": {o.container}, "command": command, "stdout": {"true"}}
+	if !o.as.IsZero() {
+		text, _ := json.Marshal(holonv1.Exec{Command: command, ExecAs: o.as}) // strings cannot fail
+		q.Del("command")
+		q.Set(holonv1.ExecParameter, string(text))
+	}
 	if o.stdin {
 		q.Set("stdin", "true")
 	}

@@ -6,10 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,6 +36,7 @@ type runOptions struct {
 	env                                []string
 	port                               int32
 	command, attach, remove            bool
+	feed                               bool // the container gets stdin, and its output comes from its log, which has the first lines too
 	startTimeout                       time.Duration
 }
 
@@ -187,6 +190,16 @@ func attachToPod(ctx context.Context, a *client.App, c *client.Client, o runOpti
 		if attached = err == nil || errors.As(err, new(term.CommandExit)) || ctx.Err() != nil; !attached {
 			a.Warn("cannot attach, showing the log instead: " + client.ErrorText(err))
 		}
+	}
+	if o.feed && status.State.Running != nil {
+		quiet, input := *a, execOptions{stdin: true, container: status.Name}
+		quiet.Out, quiet.Err = io.Discard, io.Discard
+		onStreamError(func(error) {}) // the container need not read all its input
+		var feeding sync.WaitGroup
+		fed, stop := context.WithCancel(ctx)
+		defer feeding.Wait()
+		defer stop()
+		feeding.Go(func() { _ = stream(fed, &quiet, c, input, pods.Path(c.Namespace, name)+"/attach", nil) }) // it may have exited by now
 	}
 	if !attached {
 		source := logSource{c.Namespace, name, status.Name}

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
@@ -63,6 +64,7 @@ are listed as set aside. A volume that is nearly full, full or read-only says so
 				return term.Print(a.Out, output, list)
 			}
 			printVolumes(a, &list)
+			cli.PrintUnsaved(cmd.Context(), a.Err, c)
 			return nil
 		},
 	}

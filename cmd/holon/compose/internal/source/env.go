@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
@@ -72,6 +73,21 @@ func readFile(path string) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(f, fileBytesMax+1))
 	if len(data) > fileBytesMax {
 		return nil, fmt.Errorf("%s is larger than %d MiB", path, fileBytesMax>>20)
+	}
+	return data, err
+}
+
+// readFile is the function of that name, with Options.Saw and Options.Instead.
+func (r *reader) readFile(path string) ([]byte, error) {
+	data, err := readFile(path)
+	if errors.Is(err, fs.ErrNotExist) && r.Instead != nil {
+		if kept, has := r.Instead(path); has {
+			r.Borrowed(filepath.Base(path))
+			data, err = kept, nil
+		}
+	}
+	if err == nil && r.Saw != nil {
+		r.Saw(path, data)
 	}
 	return data, err
 }

@@ -75,7 +75,7 @@ func LoadPasted(ctx context.Context, f File, variables string, o Options) (*type
 func (r *reader) envFile(name string) ([]byte, error) {
 	switch {
 	case r.pasted == nil:
-		return readFile(name)
+		return r.readFile(name)
 	case path.Clean(name) == dotEnv:
 		return []byte(*r.pasted), nil
 	}

@@ -6,9 +6,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/cli"
@@ -44,6 +46,15 @@ type Options struct {
 	// Decode turns a file into UTF-8.
 	Decode func(name string, data []byte) ([]byte, error)
 	Warn   func(string)
+
+	// Environment has variables that count as those of the process do.
+	Environment map[string]string
+	// Saw is told of each env file and included file that is read. It may be nil.
+	Saw func(path string, data []byte)
+	// Variables stand in for those that are not set, and Instead for an env file that is missing. Borrowed is told when one has. All may be nil.
+	Variables map[string]string
+	Instead   func(path string) ([]byte, bool)
+	Borrowed  func(what string)
 }
 
 // reader is one reading of a project.
@@ -71,13 +82,13 @@ func Load(ctx context.Context, files []File, o Options) (*types.Project, error) 
 	defer logrus.SetFormatter(logrus.StandardLogger().Formatter)
 	logrus.SetFormatter(warnings(o.Warn))
 	r := &reader{Options: o, files: files}
-	directory := "."
-	if info, err := os.Stat(files[0].Name); err == nil && info.Mode().IsRegular() {
-		directory = filepath.Dir(files[0].Name)
-	}
-	found, err := r.environment(cmp.Or(o.Directory, directory))
+	found, err := r.environment(r.directory())
 	if err != nil {
 		return nil, err
+	}
+	lacking := slices.DeleteFunc(slices.Sorted(maps.Keys(o.Variables)), func(name string) bool { _, set := found.Environment[name]; return set })
+	if found.Environment.Merge(o.Variables); len(lacking) > 0 {
+		o.Borrowed("a value for " + strings.Join(lacking, ", "))
 	}
 	details := types.ConfigDetails{WorkingDir: found.WorkingDir, Environment: found.Environment}
 	for _, f := range files {
@@ -94,6 +105,33 @@ func Load(ctx context.Context, files []File, o Options) (*types.Project, error) 
 		return project, nil
 	}
 	return project, r.resolveFiles(project)
+}
+
+func (r *reader) directory() string {
+	if len(r.files) > 0 && r.Directory == "" {
+		if info, err := os.Stat(r.files[0].Name); err == nil && info.Mode().IsRegular() {
+			return filepath.Dir(r.files[0].Name)
+		}
+	}
+	return cmp.Or(r.Directory, ".")
+}
+
+// Identify tells the name and the directory of a project without reading all of it, which may fail for lack of a variable.
+func Identify(files []File, o Options) (name, directory string) {
+	defer logrus.SetFormatter(logrus.StandardLogger().Formatter)
+	logrus.SetFormatter(warnings(func(string) {})) // Load will say it
+	r := &reader{Options: o, files: files}
+	found, err := r.environment(r.directory())
+	if err != nil || len(files) == 0 {
+		return o.Name, ""
+	}
+	for _, f := range files {
+		if written := field(parse(f.Text), "name"); written != nil {
+			name, _ = r.substitute(written.Value, found.Environment.Resolve)
+		}
+	}
+	name = cmp.Or(o.Name, found.Environment[consts.ComposeProjectName], name, filepath.Base(found.WorkingDir))
+	return loader.NormalizeProjectName(name), found.WorkingDir
 }
 
 func (r *reader) load(ctx context.Context, details types.ConfigDetails) (*types.Project, error) {
@@ -130,6 +168,7 @@ func (r *reader) load(ctx context.Context, details types.ConfigDetails) (*types.
 // environment returns the project's directory and variables.
 func (r *reader) environment(directory string, more ...cli.ProjectOptionsFn) (*cli.ProjectOptions, error) {
 	dotEnv := func(o *cli.ProjectOptions) error {
+		maps.Copy(o.Environment, r.Environment)
 		variables, err := r.readDotEnv(o.EnvFiles, o.Environment)
 		o.Environment.Merge(variables)
 		return err

@@ -122,7 +122,7 @@ func (r *reader) surveyInclude(at place, include *yaml.Node, above []string) err
 	}
 	for _, name := range paths {
 		path := r.path(at, name)
-		text, err := readFile(path)
+		text, err := r.readFile(path)
 		if os.IsNotExist(err) || slices.Contains(above, path) {
 			continue
 		}

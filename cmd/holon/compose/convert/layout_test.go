@@ -1,0 +1,127 @@
+package convert
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/node/api/holonv1/onhost"
+)
+
+// surveyed is what n1 says of its paths. Their last names tell what they are.
+func surveyed(q *onhost.SurveyRequest) onhost.Survey {
+	s := onhost.Survey{Paths: map[string]onhost.PathInfo{}, Spare: 1 << 40, Taken: []onhost.Port{{Port: 22}}, Docker: onhost.DockerProject{
+		Volumes: map[string]onhost.DockerVolume{"shop_dockers": {Path: "/docker/shop_dockers", Size: onhost.Size{Files: 9}}},
+	}}
+	for _, name := range q.Paths {
+		info := onhost.PathInfo{Kind: onhost.PathDirectory, Real: name, Mount: "/", Size: onhost.Size{Bytes: 1 << 20, Files: 9}}
+		switch name[strings.LastIndexByte(name, '/')+1:] {
+		case "films":
+			info.Bytes = LibraryBytes
+		case "share":
+			info.Share, info.Mount = "nfs4", name
+		case "missing", dockerSocket:
+			info = onhost.PathInfo{Kind: onhost.PathMissing, Real: name, Mount: "/", Empty: true}
+		case "nginx.conf", "app.db":
+			info.Kind = onhost.PathFile
+		}
+		s.Paths[name] = info
+	}
+	return s
+}
+
+// carriedOut is what the cluster has after a plan.
+func carriedOut(before Live, plan *Plan) Live {
+	var after Live
+	for _, o := range plan.Objects()[1:] {
+		if o.GetKind() != "PersistentVolume" {
+			after = append(after, o.DeepCopy())
+		}
+	}
+	after = append(after, before.Claims().Without(after)...).Without(plan.Data.Spent)
+	for _, claim := range after.Claims() {
+		_ = unstructured.SetNestedField(claim.Object, "n1", "metadata", "annotations", state.SelectedNode)
+	}
+	if volume := after.ProjectVolume(); volume != nil {
+		_ = unstructured.SetNestedField(volume.Object, encode(append([]Content{}, plan.Data.Contents...)), "metadata", "annotations", ContentsAnnotation)
+	}
+	return after
+}
+
+// TestLayout shows what becomes of a project's data. "up" starts in an empty cluster, and "again" where the last one ended, with
+// the same file unless it has another. The arguments are the flags of up.
+func TestLayout(t *testing.T) {
+	var live Live
+	var file string
+	datadriven.RunTest(t, "testdata/layout/data.txt", func(t *testing.T, d *datadriven.TestData) string {
+		if d.Cmd == "up" {
+			live = nil
+		}
+		if d.Input != "" {
+			file = d.Input
+		}
+		o := options()
+		o.Defaults, o.Cluster.Live, o.Surveys, o.Paths = defaults.New(defaults.Project), live, map[string]onhost.Survey{}, map[string]string{}
+		o.Replicated, o.Returns, o.FromDocker = d.HasArg("replicated"), d.HasArg("back"), d.HasArg("from-docker")
+		for _, arg := range d.CmdArgs {
+			if strings.HasPrefix(arg.Key, "/") {
+				o.Paths[arg.Key] = arg.Vals[0]
+			}
+		}
+		q := Project(load(t, file), o).Data.Questions["n1"]
+		o.Surveys["n1"] = surveyed(&q)
+		plan := Project(load(t, file), o)
+		for _, object := range plan.Objects()[1:] {
+			checkHonoured(t, object)
+		}
+		out := layoutOf(plan, live)
+		live = carriedOut(live, plan)
+		return out
+	})
+}
+
+func TestAHostKeepsItsService(t *testing.T) {
+	o := options()
+	o.Hosts = []string{"shop.example"}
+	o.Hosts = Project(load(t, "services: {web: {image: web, expose: [80]}}"), o).Hosts
+	plan := Project(load(t, "services: {web: {image: web, expose: [80]}, db: {image: db, expose: [5432]}}"), o)
+	if len(plan.Notes) > 0 || len(plan.Routes) != 1 || plan.Routes[0].Service != "web" {
+		t.Errorf("with a second port, it has the routes %v and the notes %v", plan.Routes, plan.Notes)
+	}
+}
+
+func layoutOf(plan *Plan, before Live) string {
+	var out strings.Builder
+	for _, note := range plan.Notes {
+		fmt.Fprintf(&out, "%s %v\n", map[bool]string{false: "warning:", true: "error:"}[note.Fatal], note)
+	}
+	for _, p := range plan.Data.Paths {
+		fmt.Fprintln(&out, strings.TrimSpace(fmt.Sprint(p.Name, ": ", p.Kind, " ", p.Claim)))
+	}
+	for _, m := range plan.Data.Moves {
+		fmt.Fprintf(&out, "move %s to %s\n", path.Join(m.From.Path, m.From.Claim, m.From.SubPath, m.File), path.Join(m.To.Path, m.To.Claim, m.To.SubPath, m.File))
+	}
+	for _, claim := range plan.Data.Spent {
+		fmt.Fprintln(&out, "delete", claim.GetName())
+	}
+	for _, hold := range plan.Data.Holds {
+		fmt.Fprintln(&out, "hold", hold)
+	}
+	if len(plan.Data.Held) > 0 {
+		fmt.Fprintln(&out, "held:", plan.Data.Held)
+	}
+	if before != nil {
+		fmt.Fprintln(&out, "new containers:", slices.DeleteFunc(Live(plan.Objects()).Workloads().Services(), func(name string) bool {
+			old := before.Workloads().Of(name)
+			return len(old) > 0 && SameRevision(old[0], Live(plan.Objects()).Workloads().Of(name)[0])
+		}))
+	}
+	return out.String()
+}

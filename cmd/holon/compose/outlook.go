@@ -1,0 +1,203 @@
+package compose
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/compose/internal/source"
+	"holon/cmd/holon/term"
+	"holon/node/api/holonv1"
+	"holon/node/api/holonv1/onhost"
+	"holon/node/api/view"
+)
+
+// This file tells the user what becomes of the project's data, and whether the project would survive its machine.
+
+const (
+	// copiesPatience is how long a volume may go without anything that could become a copy.
+	copiesPatience = 20 * time.Second
+	votersLeast    = 3
+)
+
+// printData lists the data of which this plan changes something, or all of it.
+func (c *commands) printData(plan *convert.Plan, all bool) {
+	var rows [][]string
+	var notes []string
+	for i := range plan.Data.Paths {
+		if p := &plan.Data.Paths[i]; all || p.New || p.Mode != "" {
+			rows = append(rows, []string{p.Name, cmp.Or(p.Node, "-"), sizeText(p.Size, p.Missing), fateOf(p)})
+			if p.Kind == convert.AsLibrary {
+				notes = append(notes, fmt.Sprintf("%s is taken for a library, because %s. To back it up, run 'holon compose up --path %[1]s=data'.", p.Name, p.Why))
+			}
+		}
+	}
+	for i := range plan.Data.Moves {
+		m := &plan.Data.Moves[i]
+		if !slices.ContainsFunc(plan.Data.Paths, func(p convert.Path) bool { return p.Name == m.Name }) {
+			fate := map[bool]string{true: "copied from Docker", false: "moved"}[m.Docker] + " to pvc/" + m.To.Claim
+			rows = append(rows, []string{m.Name, m.Node, sizeText(m.Size, false), fate})
+		}
+	}
+	if len(rows) == 0 {
+		return
+	}
+	term.PrintTable(c.Err, []string{"DATA", "NODE", "SIZE", "PLAN"}, rows)
+	if volume := plan.Data.Volume; volume != nil {
+		notes = append(notes, fmt.Sprintf("The volume %s starts at %s, and grows by itself. Old directories are kept beside their paths, "+
+			"and 'holon compose up --replicated=false' is the way back.", volume.GetName(), convert.RequestOf(volume)))
+	}
+	for _, note := range notes {
+		term.PrintWrapped(c.Err, "", note)
+	}
+}
+
+func sizeText(size onhost.Size, missing bool) string {
+	switch {
+	case missing:
+		return "new"
+	case size.Files == 0:
+		return "-"
+	case size.Partial:
+		return "over " + term.FormatBytes(size.Bytes)
+	}
+	return term.FormatBytes(size.Bytes)
+}
+
+func fateOf(p *convert.Path) string {
+	switch {
+	case p.Gathered:
+		return "replicated and backed up in pvc/" + p.Claim
+	case p.Kind == convert.AsData:
+		return "backed up where it lies, as pvc/" + p.Claim
+	case p.Kind == convert.AsLibrary:
+		return "a library: not backed up"
+	case p.Kind == convert.AsShared:
+		return "on every node: not backed up"
+	case p.Why == "":
+		return "copied into the cluster"
+	}
+	return "no claim: " + p.Why
+}
+
+// confirmMoves asks at a terminal before data leaves its place.
+func (c *commands) confirmMoves(ctx context.Context, plan *convert.Plan, o *upOptions) error {
+	if o.yes || !term.IsTerminal(c.In) || !slices.ContainsFunc(plan.Data.Moves, func(m convert.Move) bool { return !m.Docker }) {
+		return nil
+	}
+	return term.Confirm(ctx, c.In, c.Err, "The services stop for a moment. Move the data? [y/N] ")
+}
+
+// holdsOf lists what the file itself has against a failover, with its lines.
+func holdsOf(p *project, plan *convert.Plan) (holds []string) {
+	lines := source.NewLocator(p.files)
+	for _, note := range plan.Data.Holds {
+		holds = append(holds, lines.Locate(note.Path, note.Item)+": "+note.String())
+	}
+	return holds
+}
+
+// printOutlook says whether a project survives the loss of a machine. lacks is what the cluster has against that.
+func (c *commands) printOutlook(p *project, plan *convert.Plan, s *convert.Options, lacks []string) {
+	holds, node := slices.Concat(holdsOf(p, plan), lacks), cmp.Or(s.Node.Name, "its node")
+	switch {
+	case len(holds) == 0:
+		term.Fprintf(c.Err, "Project %s survives the loss of any one machine.\n", p.Name)
+	case len(lacks) == 0:
+		term.PrintWrapped(c.Err, "", fmt.Sprintf("Of project %s, %s would not survive the loss of %s:", p.Name, strings.Join(plan.Data.Held, ", "), node))
+	default:
+		term.Fprintf(c.Err, "Project %s does not survive the loss of a machine yet:\n", p.Name)
+	}
+	for _, hold := range holds {
+		term.PrintWrapped(c.Err, "- ", c.shelf.unscratched(hold))
+	}
+}
+
+// conclude ends an up with where the project answers, and what it would survive.
+func (c *commands) conclude(ctx context.Context, k *cluster, p *project, s *sight, plan *convert.Plan) error {
+	for _, r := range plan.Routes {
+		if !r.Refused {
+			term.Fprintf(c.Err, "%s leads to %s:%d\n", r.URL, r.Service, r.Port)
+		}
+	}
+	if slices.ContainsFunc(plan.Routes, func(r convert.Route) bool { return r.WantsACME }) {
+		term.PrintWrapped(c.Err, "", "The certificates are self-signed. 'holon compose up --acme' gets them from Let's Encrypt, and accepts its terms.")
+	}
+	members := slices.DeleteFunc(slices.Clone(s.images.status.Members), func(m holonv1.MemberInfo) bool { return m.State == "left" })
+	if !s.Replicated {
+		if slices.ContainsFunc(plan.Data.Paths, func(p convert.Path) bool { return p.Claim != "" }) && len(members) > 1 {
+			term.PrintWrapped(c.Err, "", fmt.Sprintf("Project %s stops with the machine that has its data. 'holon compose up --replicated' changes that.", p.Name))
+		}
+		return nil
+	}
+	var lacks []string
+	if len(members) < votersLeast {
+		lacks = append(lacks, fmt.Sprintf("a failover takes %d machines, one of which may be a witness, and the cluster has %d", votersLeast, len(members)))
+	}
+	if slices.ContainsFunc(plan.HostPorts(), convert.FacesOutside) {
+		lacks = append(lacks, "its ports are a node's, so clients would have to call another address; "+
+			"give the cluster a free one of your LAN with 'holon address add ADDRESS', and run 'holon compose up --replicated' again")
+	}
+	if len(plan.Data.Contents) > 0 {
+		why, err := c.awaitCopies(ctx, k, p, s, len(members) > 1 && len(plan.Data.Moves) > 0 || plan.Data.Volume != nil && len(members) > 1)
+		if err != nil {
+			return err
+		} else if why != "" {
+			lacks = append(lacks, why)
+		}
+	}
+	c.printOutlook(p, plan, &s.Options, lacks)
+	return nil
+}
+
+// awaitCopies says why the project's volume has no copy that could take over; empty if it has. It gives their nodes the images.
+func (c *commands) awaitCopies(ctx context.Context, k *cluster, p *project, s *sight, wait bool) (why string, err error) {
+	progress := c.StartProgress("waiting for the copy of the volume")
+	defer progress.Stop()
+	var volume view.Replicated
+	began := time.Now()
+	err = poll(ctx, func() (bool, error) {
+		list, err := k.Volumes(ctx)
+		if at := slices.IndexFunc(list.Replicated, func(v view.Replicated) bool {
+			return v.Namespace == k.Namespace && v.Claim == convert.ProjectClaim(p.Name)
+		}); at >= 0 {
+			volume = list.Replicated[at]
+		}
+		building := slices.ContainsFunc(volume.Images, func(r view.Replica) bool { return r.State == "Inconsistent" })
+		return volume.InStep > 1 || !wait || !building && time.Since(began) > copiesPatience, err
+	})
+	switch {
+	case apierrors.IsForbidden(err): // an administrator has seen to it
+		return "", nil
+	case err != nil:
+		return "", err
+	case volume.InStep < 2:
+		why = "its volume has no copy that is in step: " + cmp.Or(volume.Why, "see 'holon volume ls'")
+	}
+	var nodes []string
+	for _, r := range volume.Images {
+		if r.State != "Away" {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	progress.Stop()
+	for name := range s.Images { // a failover should not wait for a download, or depend on the machine that has failed
+		lacking := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool {
+			return slices.ContainsFunc(s.images.held[name], func(h convert.Holding) bool { return h.Node == node })
+		})
+		if len(lacking) == 0 {
+			continue
+		}
+		if err := s.images.post(ctx, holonv1.CopyImagePath, holonv1.ImageCopy{Name: name, Nodes: lacking}); err != nil {
+			c.Warn(fmt.Sprintf("%s must fetch %s in a failover: %s", strings.Join(lacking, ", "), name, client.ErrorText(err)))
+		}
+	}
+	return why, nil
+}

@@ -1,0 +1,174 @@
+package compose
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"holon/cmd/holon/client"
+	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/term"
+	"holon/crdt/state"
+	"holon/crdt/state/valid"
+	"holon/node/api/holonv1/onhost"
+)
+
+// This file does for the paths of a host what applying objects cannot.
+
+const (
+	// showWait is how long a node may take to show a volume at its paths.
+	showWait = 15 * time.Second
+	// spentKept is how long the volume of a claim is kept whose data has moved into another.
+	spentKept = "168h"
+)
+
+// preparePaths makes the missing directories, as Docker does, and gives claims the backup modes that --path has chosen.
+func (s *starter) preparePaths(ctx context.Context) error {
+	missing := map[string][]string{} // by node
+	for i := range s.plan.Data.Paths {
+		p := &s.plan.Data.Paths[i]
+		if p.Missing && !p.Gathered {
+			missing[p.Node] = append(missing[p.Node], p.Path)
+		}
+		if p.Mode != "" {
+			mode := map[string]string{convert.AsLibrary: string(valid.BackupNone)}[p.Mode]
+			if err := s.cluster.annotate(ctx, s.cluster.claimPath(p.Claim), map[string]string{valid.BackupModeAnnotation: mode}); err != nil {
+				return err
+			}
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(missing)) {
+		if _, err := s.cluster.survey(ctx, &onhost.SurveyRequest{Node: node, Paths: missing[node], Create: true}); err != nil {
+			return fmt.Errorf("cannot create the directories of bind mounts on %s: %w", node, err)
+		}
+	}
+	// The volume of a claim that was deleted by hand waits for that claim, and would keep its namesake from it.
+	for _, o := range s.plan.Objects() {
+		if o.GetKind() == "PersistentVolume" {
+			if err := s.cluster.forget(ctx, itemOf(o).Path()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// show tells the nodes where the project's claims belong, and returns what they were told before.
+func (k *cluster) show(ctx context.Context, paths []state.ShownPath) (before []state.ShownPath, err error) {
+	at, key := client.MustResource("namespaces").Path("", k.Namespace), state.ShownPrefix+convert.LabelValue(k.project)
+	namespace, err := k.DoObject(ctx, client.Request{Path: at})
+	if err != nil {
+		return nil, err
+	}
+	before = state.ShownPaths(map[string]string{key: namespace.GetAnnotations()[key]})
+	if slices.Equal(before, paths) {
+		return before, nil
+	}
+	var text []byte
+	if len(paths) > 0 {
+		text, _ = json.Marshal(paths) // strings cannot fail
+	}
+	err = k.annotate(ctx, at, map[string]string{key: string(text)})
+	if added := slices.ContainsFunc(paths, func(p state.ShownPath) bool { return !slices.Contains(before, p) }); apierrors.IsForbidden(err) && !added {
+		return before, nil // an entry without a claim does nothing
+	}
+	return before, err
+}
+
+// showStaying is show for the paths of the plan whose data is not on its way.
+func (s *starter) showStaying(ctx context.Context) (err error) {
+	if d := &s.plan.Data; len(d.Shown)+len(d.Spent) > 0 {
+		s.shown, err = s.cluster.show(ctx, slices.DeleteFunc(slices.Clone(d.Shown), func(p state.ShownPath) bool { return slices.Contains(d.Arriving, p) }))
+		s.showed = err == nil
+	}
+	return err
+}
+
+// settleData follows a plan whose services have started: it says where the data is now, and lets go of what had it before.
+func (s *starter) settleData(ctx context.Context) error {
+	d, k := &s.plan.Data, s.cluster
+	volume := slices.Concat(s.before, s.applied).ProjectVolume()
+	if volume != nil {
+		if err := k.noteContents(ctx, volume, d.Contents); err != nil {
+			return err
+		}
+	}
+	if len(d.Shown)+len(d.Spent) > 0 {
+		if _, err := k.show(ctx, d.Shown); err != nil {
+			return err
+		}
+	}
+	spent := s.checkout.prunable(d.Spent)
+	for _, claim := range spent.Without(spent.InPlace()) {
+		if err := k.annotate(ctx, k.claimPath(claim.GetName()), map[string]string{valid.KeepDeleted: spentKept}); err != nil {
+			return err
+		}
+		term.Fprintf(s.Err, "The old volume of %s is kept for a week; see 'holon volume ls'.\n", claim.GetName())
+	}
+	if err := s.removePathClaims(ctx, k, spent); err != nil {
+		return err
+	}
+	return s.awaitShown(ctx)
+}
+
+func (k *cluster) noteContents(ctx context.Context, volume *unstructured.Unstructured, contents []convert.Content) error {
+	text, _ := json.Marshal(append([]convert.Content{}, contents...)) // strings cannot fail
+	if volume.GetAnnotations()[convert.ContentsAnnotation] == string(text) {
+		return nil
+	}
+	return k.annotate(ctx, k.claimPath(volume.GetName()), map[string]string{convert.ContentsAnnotation: string(text)})
+}
+
+// removePathClaims deletes claims, and the PersistentVolumes of those that stand for paths. No file goes with those.
+func (c *commands) removePathClaims(ctx context.Context, k *cluster, claims convert.Live) error {
+	if err := c.remove(ctx, k, claims); err != nil {
+		return err
+	}
+	for _, claim := range claims.PathClaims() {
+		err := k.forget(ctx, client.MustResource("persistentvolumes").Path("", convert.VolumeOf(k.Namespace, claim.GetName())))
+		if err != nil && !apierrors.IsForbidden(err) { // the next claim of that name replaces it
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitShown waits until the paths that have moved lead to their data again, and says where their old files are.
+func (s *starter) awaitShown(ctx context.Context) error {
+	q := &onhost.SurveyRequest{}
+	for i := range s.plan.Data.Moves {
+		m := &s.plan.Data.Moves[i]
+		for _, p := range s.plan.Data.Arriving {
+			if p.Claim == m.To.Claim && state.Within(p.SubPath, m.To.SubPath) {
+				q.Node, q.Paths = m.Node, append(q.Paths, p.Path)
+			}
+		}
+	}
+	if q.Paths == nil {
+		return nil
+	}
+	waiting, cancel := client.WithTimeout(ctx, showWait)
+	defer cancel()
+	var found onhost.Survey
+	_ = poll(waiting, func() (done bool, err error) { // what is not shown by then is named below
+		if now, err := s.cluster.survey(waiting, q); err == nil {
+			found = now
+		}
+		return !slices.ContainsFunc(q.Paths, func(name string) bool { return !found.Paths[name].Shown }), nil
+	})
+	for _, name := range q.Paths {
+		switch info := found.Paths[name]; {
+		case !info.Shown:
+			s.Warn(name + " on " + q.Node + " still has the old files, which the project no longer uses; 'holon status' says why")
+		case info.Aside != "":
+			term.Fprintf(s.Err, "%s now shows the volume; its old files are in %s.\n", shortPath(name), shortPath(info.Aside))
+		}
+	}
+	return ctx.Err()
+}
