@@ -243,3 +243,22 @@ func TestFollowingThroughASplit(t *testing.T) {
 	n.says(0, "applied commit", "n3", "follow", "sync", "home", "--rewind")
 	n.awaitOutput("n3", "one", "get", "cm/a", "-o", "jsonpath={.data.v}")
 }
+
+func TestFollowingAnOrdinaryRepository(t *testing.T) {
+	t.Parallel()
+	n, g := up(t, 1, "podman"), serveGit(t)
+	n.composeProject() // for its image
+	g.commit("compose.yaml", "name: shop\n"+fmt.Sprintf(followedProject, "web", ".env")+"    environment: {PASSWORD: '${PASSWORD:?}'}\n",
+		"beside.yaml", followedMap("beside", ""), "package.json", `{"name": "shop"}`)
+	for _, password := range []string{"sesame", "$e # cond"} {
+		if err := os.WriteFile(n.at("variables"), []byte("PASSWORD='"+password+"'\nOTHER='"+password+"'\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		n.says(0, "applied commit", "n1", "follow", g.url, "--env-file", n.at("variables"))
+		n.says(0, password+" "+password, "n1", "compose", "-p", "shop", "exec", "web", "sh", "-c", `echo "$PASSWORD $OTHER"`)
+	}
+	n.on("n1", "get", "cm/beside", "-n", "shop")
+	n.says(0, "package.json is passed over", "n1", "follow", "sync", "home")
+	n.on("n1", "follow", "rm", "home")
+	n.awaitOutput("n1", "", "get", "secrets", "-n", "holon-git", "-o", "name")
+}

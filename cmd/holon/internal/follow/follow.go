@@ -29,6 +29,7 @@ var sources = client.MustResource("gitsources")
 
 type options struct {
 	name, branch, account string
+	envFile               string
 	interval              time.Duration
 	majorityOnly, noWait  bool
 	credentials           credentials
@@ -67,6 +68,7 @@ Run the command again to change the settings; those that you leave out stay.`,
 	f.StringVar(&o.account, "service-account", "", "existing ServiceAccount to act as")
 	f.BoolVar(&o.majorityOnly, "majority-only", false, "in a split, apply only on the side with a majority")
 	f.BoolVar(&o.noWait, "no-wait", false, "return before the first commit is applied")
+	f.StringVar(&o.envFile, "env-file", "", "variables for the Compose files, which go into a Secret")
 	o.credentials.addFlags(f)
 	c.AddCommand(newListCommand(a), newSyncCommand(a), newSuspendCommand(a, true), newSuspendCommand(a, false), newRemoveCommand(a), newApplyCommand(a))
 	return c
@@ -129,7 +131,16 @@ func (o *options) follow(cmd *cobra.Command, a *client.App, url, dir string) err
 	if err != nil {
 		return err
 	}
-	if err := setUp(ctx, a, c, g, secret); err != nil {
+	var variables map[string][]byte
+	if o.envFile != "" {
+		if variables, err = readVariables(o.envFile); err != nil {
+			return err
+		}
+		if err := checkKnowsVariables(ctx, c); err != nil {
+			return err
+		}
+	}
+	if err := setUp(ctx, a, c, g, secret, variables); err != nil {
 		return err
 	}
 	term.Fprintf(a.Out, "%s follows %s\n", name, describe(g))

@@ -35,12 +35,19 @@ func helpersOf(g *state.GitSource) (account, binding, secret helper) {
 	return helper{client.MustResource("serviceaccounts"), g.Namespace, name}, binding, helper{client.MustResource("secrets"), g.Namespace, name}
 }
 
+func variablesOf(g *state.GitSource) helper {
+	return helper{client.MustResource("secrets"), g.Namespace, "follow-" + g.Name + ".env"}
+}
+
 // setUp writes a source, after what it needs.
-func setUp(ctx context.Context, a *client.App, c *client.Client, g *state.GitSource, credentials map[string][]byte) error {
+func setUp(ctx context.Context, a *client.App, c *client.Client, g *state.GitSource, credentials, variables map[string][]byte) error {
 	account, binding, secret := helpersOf(g)
 	makesAccount := g.Spec.ServiceAccountName == ""
 	if g.Spec.ServiceAccountName = cmp.Or(g.Spec.ServiceAccountName, account.name); len(credentials) > 0 {
 		g.Spec.SecretName = secret.name
+	}
+	if variables != nil {
+		g.Spec.EnvSecretName = variablesOf(g).name
 	}
 	write := client.Request{Method: http.MethodPost, Path: sources.Path(g.Namespace, "")}
 	if g.UID != "" {
@@ -74,6 +81,11 @@ func setUp(ctx context.Context, a *client.App, c *client.Client, g *state.GitSou
 	}
 	if len(credentials) > 0 {
 		if err := secret.put(ctx, c, g, map[string]any{"data": credentials}); err != nil {
+			return err
+		}
+	}
+	if variables != nil {
+		if err := variablesOf(g).put(ctx, c, g, map[string]any{"data": variables}); err != nil {
 			return err
 		}
 	}
@@ -122,7 +134,7 @@ func tearDown(ctx context.Context, c *client.Client, name string) error {
 		return err
 	}
 	account, binding, secret := helpersOf(&g)
-	for _, h := range []helper{binding, account, secret} {
+	for _, h := range []helper{binding, account, secret, variablesOf(&g)} {
 		if ours, _ := h.isFor(ctx, c, &g); !ours { // if we can't read it, we didn't create it, so leave it alone
 			continue
 		}

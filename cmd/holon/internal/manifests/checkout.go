@@ -35,6 +35,8 @@ type checkoutRun struct {
 	earlier map[string]*holonv1.GitObject // by their marks
 	present map[string]bool               // the marks of what the commit has
 	outcome holonv1.GitOutcome
+
+	variables map[string]string // of the Compose files; nil: the source has none
 }
 
 // ApplyCheckout applies the manifests and Compose projects of a followed repository, and prunes what they no longer have.
@@ -50,7 +52,7 @@ func ApplyCheckout(ctx context.Context, a *client.App, node string, order *holon
 }
 
 func (run *checkoutRun) all(ctx context.Context) error {
-	files, err := readCheckout(filepath.Join(run.order.Root, run.order.Path))
+	files, err := readCheckout(filepath.Join(run.order.Root, run.order.Path), run.order.Beside)
 	if err != nil {
 		return err
 	}
@@ -58,7 +60,10 @@ func (run *checkoutRun) all(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	docs, resources, err := run.parse(ctx, c, files.manifests)
+	if err := run.readVariables(ctx, c); err != nil {
+		return err
+	}
+	docs, resources, err := run.parse(ctx, c, files)
 	if err != nil {
 		return err
 	}
@@ -89,6 +94,9 @@ func (run *checkoutRun) all(ctx context.Context) error {
 	if err := cmp.Or(run.projects(ctx, files.projects, false), failed); err != nil {
 		return err
 	}
+	for _, note := range files.notes { // last, since only the first few warnings are kept
+		run.app.Warn(note)
+	}
 	run.outcome.Objects = int32(len(run.present))
 	return run.prune(ctx, c)
 }
@@ -99,13 +107,54 @@ func rankOf(d document) int {
 	return -slices.Index(first, d.object.GetKind())
 }
 
-func (run *checkoutRun) parse(ctx context.Context, c *client.Client, files []manifestFile) (docs []document, resources []client.Resource, err error) {
-	for _, f := range files {
+// readVariables reads those of the source's Secret, as its account.
+func (run *checkoutRun) readVariables(ctx context.Context, c *client.Client) error {
+	namespace, name, named := strings.Cut(run.order.EnvSecret, "/")
+	if !named {
+		return nil
+	}
+	var secret corev1.Secret
+	if err := c.Get(ctx, client.MustResource("secrets").Path(namespace, name), nil, &secret); err != nil {
+		return fmt.Errorf("cannot read the variables: %s", client.ErrorText(err))
+	}
+	run.variables = map[string]string{}
+	for variable, value := range secret.Data {
+		run.variables[variable] = string(value)
+	}
+	return nil
+}
+
+// settle puts the manifests beside a Compose file into its project's namespace, unless they name one. It returns that namespace if it is needed.
+func (run *checkoutRun) settle(ctx context.Context, c *client.Client, docs []document, project []compose.File) (needed []document) {
+	if project == nil || run.order.Namespace != "" {
+		return nil
+	}
+	namespace := compose.NamespaceOf(project, run.variables, ReadText)
+	for _, d := range docs {
+		if r, err := c.ResourceOf(ctx, d.object.GetAPIVersion(), d.object.GetKind()); err == nil && r.Namespaced && d.object.GetNamespace() == "" {
+			d.object.SetNamespace(namespace)
+			o := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": namespace}}}
+			needed = []document{{source: d.source, object: o}}
+		}
+	}
+	return needed
+}
+
+func (run *checkoutRun) parse(ctx context.Context, c *client.Client, files *checkoutFiles) (docs []document, resources []client.Resource, err error) {
+	var namespaces []document
+	for _, f := range files.manifests {
 		more, err := parseManifest(f.name, f.data)
 		if err != nil {
 			return nil, nil, err
 		}
-		docs = append(docs, more...)
+		docs, namespaces = append(docs, more...), append(namespaces, run.settle(ctx, c, more, files.beside[f.name])...)
+	}
+	for _, n := range namespaces {
+		if !slices.ContainsFunc(docs, func(d document) bool {
+			return d.object.GetKind() == "Namespace" && d.object.GetName() == n.object.GetName()
+		}) {
+			docs = append(docs, n)
+		}
 	}
 	slices.SortStableFunc(docs, func(a, b document) int { return rankOf(a) - rankOf(b) })
 	if resources, err = resolve(ctx, c, docs); err != nil {
@@ -209,7 +258,8 @@ func (run *checkoutRun) projects(ctx context.Context, projects [][]compose.File,
 	}
 	for _, files := range projects {
 		file = files[0].Name
-		err := compose.ApplyCheckout(ctx, run.app, verbs, compose.Checkout{Files: files, Node: run.node, Prunes: prunes, Admit: admit}, dryRun)
+		checkout := compose.Checkout{Files: files, Node: run.node, Prunes: prunes, Admit: admit, Variables: run.variables}
+		err := compose.ApplyCheckout(ctx, run.app, verbs, checkout, dryRun)
 		if err != nil && !errors.Is(err, term.ErrPrinted) {
 			run.app.PrintError(client.ErrorText(err))
 		}

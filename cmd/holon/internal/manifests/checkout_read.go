@@ -17,16 +17,24 @@ const checkoutBytesMax = 16 << 20 // of the manifests and Compose files that are
 // composeNames are in the order in which Compose prefers them.
 var composeNames = []string{"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"}
 
+var manifestExtensions = []string{".yaml", ".yml", ".json"}
+
 // checkoutFiles are what a followed path has.
 type checkoutFiles struct {
 	manifests []manifestFile
 	projects  [][]compose.File
-	bytes     int
+	// beside has, by the name of a manifest, the project in whose directory it is. It is nil if such manifests are not read.
+	beside map[string][]compose.File
+	notes  []string
+	bytes  int
 }
 
-// readCheckout reads a file, or a directory and all below it. Whatever it passed over would count as removed, so it fails instead.
-func readCheckout(path string) (*checkoutFiles, error) {
+// readCheckout reads a file, or a directory and all below it. A manifest that it passed over would count as removed, so it fails instead.
+func readCheckout(path string, beside bool) (*checkoutFiles, error) {
 	files := &checkoutFiles{}
+	if beside {
+		files.beside = map[string][]compose.File{}
+	}
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -52,14 +60,17 @@ func (c *checkoutFiles) addDirectory(dir string) error {
 	if err != nil {
 		return err
 	}
-	if names := projectIn(entries); len(names) > 0 { // the rest of the directory is the project's own business
+	if names := projectIn(entries); len(names) > 0 {
 		project := make([]manifestFile, len(names))
 		for i, name := range names {
 			if project[i], err = c.read(filepath.Join(dir, name)); err != nil {
 				return err
 			}
 		}
-		return c.addProject(project...)
+		if err := c.addProject(project...); err != nil || c.beside == nil {
+			return err
+		}
+		return c.addBeside(dir, c.projects[len(c.projects)-1])
 	}
 	for _, entry := range entries {
 		if err := c.addEntry(filepath.Join(dir, entry.Name()), entry); err != nil {
@@ -78,10 +89,14 @@ func (c *checkoutFiles) addEntry(path string, entry fs.DirEntry) error {
 		return c.addDirectory(path)
 	case strings.EqualFold(stem, "kustomization"), entry.Name() == "Chart.yaml":
 		return fmt.Errorf("%s: nodes run neither kustomize nor Helm; commit the manifests that they print, and follow those", path)
-	case slices.Contains([]string{".yaml", ".yml", ".json"}, extension):
+	case slices.Contains(manifestExtensions, extension):
 		f, err := c.read(path)
 		if err == nil && isCompose(f) {
 			err = fmt.Errorf("%s is a Compose file; name it compose.yaml in a directory of its own, or follow it alone", path)
+		} else if err == nil && isForeign(f) {
+			c.passOver(path, "it is no manifest")
+			c.bytes -= len(f.data)
+			return nil
 		}
 		c.manifests = append(c.manifests, f)
 		return err
