@@ -8,6 +8,8 @@ import { capital, list, nameOf, plural } from "../model/words";
 import type { Tone } from "../model/workloads";
 import { Badge, Empty, Fact, Heading, Panel, Problem, Since, Table, linkTo } from "../parts/common";
 import type { PageProps } from "../parts/common";
+import { UnsavedPaths } from "../parts/unsaved";
+import type { Unsaved } from "../parts/unsaved";
 
 interface Fate {
   kind: string;
@@ -23,6 +25,7 @@ interface LostData {
   namespace: string;
   claim: string;
   node: string;
+  path?: string;
   lastGood?: LastBackup;
 }
 interface VolumeFate {
@@ -40,6 +43,7 @@ interface WhatIf {
   data?: LostData[];
   backupTargets?: string[];
   replicated?: VolumeFate[];
+  unsaved?: Unsaved[];
 }
 
 const replica = (fate: Fate) => nameOf(fate) + (["DaemonSet", "Pod"].includes(fate.kind) ? "" : ` #${fate.slot}`);
@@ -55,7 +59,7 @@ function Losses({ view, data }: { view: View; data: LostData[] }) {
         items={data.toSorted((a, b) => Number(!!a.lastGood) - Number(!!b.lastGood))}
         columns={[
           { head: "Claim", cell: (lost) => <b>{claimName(lost)}</b> },
-          { head: "On", cell: (lost) => lost.node },
+          { head: "On", cell: (lost) => (lost.path ? `${lost.node}, at ${lost.path}` : lost.node) },
           {
             head: "Lost",
             cell: ({ lastGood }) =>
@@ -93,7 +97,7 @@ function Survivors({ fates }: { fates: VolumeFate[] }) {
   );
 }
 
-function Outcome({ view, majorityView, noQuorum, slots, data, backupTargets, replicated }: WhatIf & { view: View }) {
+function Outcome({ view, majorityView, noQuorum, slots, data, backupTargets, replicated, unsaved }: WhatIf & { view: View }) {
   const gone = data?.filter((lost) => !lost.lastGood);
   const [nowhere, moving] = [slots.filter((fate) => !fate.to), slots.filter((fate) => fate.to)];
   return (
@@ -119,6 +123,7 @@ function Outcome({ view, majorityView, noQuorum, slots, data, backupTargets, rep
         text={backupTargets && `The backups at ${list(backupTargets)} would be lost too: they are in a directory there.`}
       />
       <Losses view={view} data={data ?? []} />
+      <UnsavedPaths title="Lost too, and in no backup" items={unsaved ?? []} />
       <Survivors fates={replicated ?? []} />
       {slots.length > 0 && (
         <Panel title="Pod by pod">

@@ -10,6 +10,8 @@ import { bytes, list, nameOf, plural } from "../model/words";
 import { Badge, Heading, Panel, Problem, Table, linkTo } from "../parts/common";
 import type { PageProps } from "../parts/common";
 import { ReplicatedVolumes } from "../parts/replicated";
+import { UnsavedPaths } from "../parts/unsaved";
+import type { Unsaved } from "../parts/unsaved";
 import { LastGood, VolumePage } from "./volume";
 
 const dotsMax = 12;
@@ -139,6 +141,7 @@ function Everything({ view }: { view: View }) {
   const causes = [round, view.members, view.claims];
   const volumes = useAsk<{ items: Volume[]; missing?: string[] }>(view.node, `${holon}/volumes`, [...causes, view.backupTargets]);
   const images = useAsk<{ items: Image[] | null; silent: string[] | null }>(view.node, `${holon}/images`, causes);
+  const unsaved = useAsk<{ items: Unsaved[] }>(view.node, `${holon}/volumes/unsaved`, causes);
   const silent = [...new Set([...(volumes.value?.missing ?? []), ...(images.value?.silent ?? [])])];
   const found = holdings(view, images.value?.items ?? []);
   return (
@@ -149,6 +152,7 @@ function Everything({ view }: { view: View }) {
       <Troubles view={view} />
       <ReplicatedVolumes view={view} />
       <Volumes view={view} items={volumes.value?.items.filter((v) => v.state !== "copy") ?? []} />
+      <UnsavedPaths title="In no backup" items={unsaved.value?.items ?? []} />
       <Holdings view={view} title="On no node" items={found.filter((h) => h.nodes.length === 0)} />
       <Holdings view={view} title="On one node only" items={found.filter((h) => h.nodes.length === 1)} />
       <Holdings view={view} title="On several nodes" items={found.filter((h) => h.nodes.length > 1)} />
