@@ -77,6 +77,19 @@ func TestComposeFileRuns(t *testing.T) {
 		t.Errorf("a second up changed something:\n%s", again)
 	}
 
+	for _, daily := range [][]string{
+		{"0 /seed 7\n", "exec", "-u", "0", "-w", "/seed", "-e", "N=7", "reporter", "sh", "-c", "echo $(id -u) $PWD $N"},
+		{"noted\n", "run", "--rm", "--no-deps", "--entrypoint", "cat", "reporter", "/seed/note"},
+		{"web stopped\n", "stop", "web"},
+		{"web started\n", "start"},
+		{"store stopped\nstore started\n", "restart", "store"},
+	} {
+		if got := holon("n2", append([]string{"compose"}, daily[1:]...)...); got != daily[0] {
+			t.Errorf("compose %v prints %q, want %q", daily[1:], got, daily[0])
+		}
+	}
+	awaitPage("hi")
+
 	holon("n1", "compose", "down")
 	holon("n1", "compose", "up", "web")
 	awaitPage("hi\nhi") // setup has run twice on one volume

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -29,14 +30,33 @@ services:
 		t.Fatal(err)
 	}
 	n.on("n1", "compose", "-f", n.at("compose.yaml"), "up", "--wait")
-	address := n.on("n1", "get", "pods", "-n", "shop", "-l", "compose.holon.dev/service=api", "-o", "jsonpath={.items[0].status.podIP}")
-	for _, ask := range []string{"api.", "api. 127.0.0.11", "backend.", "api.example.com.", "shop-api-1."} {
+	pod := n.on("n1", "get", "pods", "-n", "shop", "-l", "compose.holon.dev/service=api", "-o", "jsonpath={.items[0].status.podIP}")
+	answer := regexp.MustCompile(`Name:.*\nAddress: (\S+)\n`)
+	look := func(ask string) (address string) {
 		testenv.Eventually(t, "nslookup "+ask, func() error {
 			r := n.ask("n1", append([]string{"exec", "-n", "shop", "deploy/proxy", "--", "/bin/nslookup", "-type=a"}, strings.Fields(ask)...)...)
-			if !strings.Contains(r.out, "Address: "+address+"\n") {
-				return fmt.Errorf("%v; want %s", r, address)
+			found := answer.FindStringSubmatch(r.out)
+			if found == nil {
+				return fmt.Errorf("%v", r)
 			}
+			address = found[1]
 			return nil
 		})
+		return address
+	}
+	lasting := look("api.")
+	if task := look("tasks.api."); task != pod || lasting == pod {
+		t.Errorf("api is %s and tasks.api is %s, for a pod at %s", lasting, task, pod)
+	}
+	n.on("n1", "compose", "-f", n.at("compose.yaml"), "up", "--wait", "--force-recreate", "api")
+	for _, ask := range []string{"api.", "api. 127.0.0.11", "shop-api-1."} {
+		if got := look(ask); got != lasting {
+			t.Errorf("with a new container, %s is %s, and was %s", ask, got, lasting)
+		}
+	}
+	for _, alias := range []string{"backend.", "api.example.com."} {
+		if got := look(alias); got == look("tasks.api.") {
+			t.Errorf("%s is the pod's own address, %s", alias, got)
+		}
 	}
 }

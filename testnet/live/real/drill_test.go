@@ -78,8 +78,7 @@ func TestThreeHostsAreWipedAndTheBlogComesBack(t *testing.T) {
 	}
 
 	s.post("A mistake")
-	claim := s.run(first, "get", "pvc", "-n", "blog", "-o", "name")
-	t.Log(s.run(first, "restore", claim, "-n", "blog"))
+	t.Log(s.run(first, "restore", "pvc/db", "-n", "blog"))
 	s.until("the restore in place has taken the mistake back", "new post, no mistake", func(ctx context.Context) (string, error) {
 		feed, err := s.visit("/?feed=rss2")(ctx)
 		if strings.Contains(feed, "Written on the new hosts") && !strings.Contains(feed, "A mistake") {
