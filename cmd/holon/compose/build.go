@@ -81,7 +81,7 @@ func (c *commands) buildImages(ctx context.Context, p *project, built map[string
 	fresh := map[string]bool{}
 	for _, user := range p.selected {
 		name := convert.Builder(p.Project, user)
-		if name == "" || fresh[name] || built[name] != "" && !again && p.Services[name].PullPolicy != types.PullPolicyBuild {
+		if name == "" || slices.Contains(p.leftOut, user) || fresh[name] || built[name] != "" && !again && p.Services[name].PullPolicy != types.PullPolicyBuild {
 			continue
 		}
 		term.Fprintf(c.Err, "building %s\n", name)

@@ -29,7 +29,7 @@ func (s *service) devices() {
 	for _, d := range s.Devices {
 		target := cmp.Or(d.Target, d.Source)
 		if s.Privileged && d.Source == target && path.IsAbs(d.Source) { // it has all of the host's anyway
-			s.pod.usesHost = true
+			s.pod.usesHost = s.pod.usesHost || !s.c.Replicated || !portable(d.Source)
 			continue
 		}
 		entry := d.Source

@@ -42,12 +42,17 @@ func (c *converter) leftOut(service string) string {
 	if !c.Defaults.Has(defaults.ServeRoutes) || slices.Contains(c.Scaled, service) {
 		return ""
 	}
-	asksDocker := c.socketOf(service) != nil || slices.ContainsFunc(s.Command, func(word string) bool {
+	socket := c.socketOf(service)
+	asksDocker := socket != nil || slices.ContainsFunc(s.Command, func(word string) bool {
 		return strings.HasPrefix(word, "--providers.docker") || strings.HasPrefix(word, "--providers.swarm")
 	})
 	image, _ := runtime.ParseImageName(s.Image)
 	name, _, _ := strings.Cut(path.Base(image.Full), ":")
-	switch name, _, _ = strings.Cut(name, "@"); {
+	name, _, _ = strings.Cut(name, "@")
+	if s.Build != nil && socket != nil && socket.Target == "/tmp/docker.sock" && len(s.Ports) > 0 { // people build it with their settings
+		name = "nginx-proxy"
+	}
+	switch {
 	case !asksDocker:
 	case slices.Contains([]string{"traefik", "nginx-proxy", "acme-companion", "letsencrypt-nginx-proxy-companion"}, name):
 		return "holon serves the routes in labels itself; those in its own configuration files need Ingresses"

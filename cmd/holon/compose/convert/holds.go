@@ -2,11 +2,13 @@ package convert
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"holon/crdt/state"
 	"holon/crdt/state/valid"
 )
 
@@ -81,20 +83,38 @@ func (c *converter) holdOf(name string) (field, item, why string) {
 			return "volumes", m.Target, why
 		}
 	}
-	for _, device := range service.Devices {
-		if !portable(device.Source) {
-			return "devices", device.Source, "it needs the device " + device.Source + ", and fails over only to a node that has one"
-		}
-	}
-	if len(service.Gpus) > 0 {
-		return "gpus", "", "it needs a GPU, and fails over only to a node that has one"
-	}
-	if len(valid.Deref(valid.Deref(service.Deploy).Resources.Reservations).Devices) > 0 {
-		return "deploy.resources.reservations.devices", "", "it needs a device, and fails over only to a node that has one"
+	if field, item, what := c.holdOfDevices(&service); what != "" {
+		return field, item, "it needs " + what + ", and no second node is known to offer that"
 	}
 	rules := c.rulesOf(name)
 	if len(rules) > 0 && (slices.ContainsFunc(rules, func(r rule) bool { return r.pins() }) || c.Cluster.Nodes != nil && len(c.allowedNodes(rules)) < 2) {
 		return "deploy.placement.constraints", "", "only one node meets its constraints"
+	}
+	return "", "", ""
+}
+
+// holdOfDevices names a device that the node of the project's volume does not have in common with another.
+func (c *converter) holdOfDevices(service *types.ServiceConfig) (field, item, what string) {
+	twice := func(is func(device string) bool) bool {
+		var nodes []string
+		for i := range c.Cluster.Nodes {
+			if slices.ContainsFunc(state.DeviceNames(&c.Cluster.Nodes[i]), is) {
+				nodes = append(nodes, c.Cluster.Nodes[i].Name)
+			}
+		}
+		return len(nodes) > 1 && slices.Contains(nodes, c.gatherNode())
+	}
+	for _, d := range service.Devices { // a privileged container takes its host's without asking the scheduler
+		if !portable(d.Source) && (service.Privileged || !twice(func(device string) bool { return device == d.Source })) {
+			return "devices", d.Source, "the device " + d.Source
+		}
+	}
+	for i, r := range slices.Concat(service.Gpus, valid.Deref(valid.Deref(service.Deploy).Resources.Reservations).Devices) {
+		if !twice(func(device string) bool {
+			return strings.HasPrefix(device, gpuKinds[r.Driver]+"=") || slices.Contains(r.IDs, device)
+		}) {
+			return map[bool]string{true: "gpus", false: "deploy.resources.reservations.devices"}[i < len(service.Gpus)], "", "a GPU"
+		}
 	}
 	return "", "", ""
 }
@@ -108,6 +128,8 @@ func (c *converter) holdOfBind(b *bind) string {
 	switch {
 	case b.kind == AsShared, b.kind == asCopy, b.kind == asSystem && portable(b.written), b.store != nil && b.store.gathered:
 		return ""
+	case b.kind == asSystem && path.Base(b.written) == dockerSocket:
+		return "it needs this machine's Docker; to run the project without it, add --scale " + b.users[0] + "=0"
 	case b.kind == asSystem:
 		return name + " is this machine's own; " + shared
 	case b.kind == AsLibrary:
