@@ -230,7 +230,7 @@ func (p *path) apply(ctx context.Context, u network.Update) ([]network.Problem, 
 	problems = append(problems, p.local.Apply(&u)...)
 	problems = append(problems, p.applyPods(&u)...)
 	problems = append(problems, p.floats.apply(&u)...)
-	p.table = p.table.Apply(u).Translating(p.lasting.table.Pods())
+	p.table = p.table.Apply(u).Translating(p.promised())
 	p.dns.Know(p.table)
 	// Last, because the former agent gets no new connections from then on.
 	return slices.Concat(problems, p.commitPublic(), p.doors.problems()), errors.Join(err, p.doors.commit())

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"holon/node/network"
@@ -30,7 +31,7 @@ func (p *path) applyLasting(u *network.Update) []network.Problem {
 // A client that keeps sending datagrams from one port, or repeats a SYN, would never reach the next pod otherwise.
 func (p *path) translate() {
 	l, services := &p.lasting, p.lasting.known
-	if p.doors.lacks != nil || p.fast.Blocked() { // each has a report of its own
+	if p.doors.lacks != nil { // that has a report of its own
 		services = nil
 	}
 	var changed bool
@@ -46,11 +47,20 @@ func (p *path) translate() {
 	}
 }
 
+// promised lists the addresses that the name server may give out. Behind a firewall that drops forwarded packets by default, a pod's
+// own address is the safer answer. The table stays all the same, for the clients that have asked before.
+func (p *path) promised() map[netip.Addr][]netip.Addr {
+	if p.fast.Blocked() {
+		return nil
+	}
+	return p.lasting.table.Pods()
+}
+
 // keepLasting restores the table after a flush, also while there is no daemon.
 func (p *path) keepLasting(socket *control) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.lasting.table.Intact() && socket.inCharge() {
+	if (p.lasting.err != nil || !p.lasting.table.Intact()) && socket.inCharge() {
 		p.translate()
 	}
 }

@@ -65,6 +65,12 @@ func TestALastingAddressFollowsItsPodOnEveryPort(t *testing.T) {
 	client.isSeen("after a flush, the second pod", at, "second")
 	h.sh("nft list table ip holon-lasting-10.96.0.0 | nft --check -f -") // owners save the whole ruleset, and load it at boot
 
+	// A firewall that begins to drop by default must not take the address from the clients that have it.
+	h.sh(`nft 'add table ip owners; add chain ip owners forward { type filter hook forward priority 0; policy drop; }; add rule ip owners forward accept'`)
+	h.connect(h.client.Socket, "2") // a new agent looks at the firewall at once
+	lead(h.podIP)
+	client.isSeen("behind a firewall, the first pod", at, "first")
+
 	lead()
 	soon(t, "without a pod, clients are refused", func() error {
 		if _, err := client.dial("tcp", at, time.Second); !errors.Is(err, syscall.ECONNREFUSED) {

@@ -21,12 +21,13 @@ type Services struct {
 	// Reaches reports whether the kernel can send packets to a pod. Each inspection asks again about all pods.
 	Reaches func(*network.Endpoint) bool
 
-	place     network.Place
-	known     network.Services
-	table     *dnatTable // nil: the proxy carries everything
-	failure   error      // why there is no table
-	firewall  string     // the chain that would drop what the table translates
-	inspected time.Time
+	place      network.Place
+	known      network.Services
+	table      *dnatTable // nil: the proxy carries everything
+	failure    error      // why there is no table
+	firewall   string     // the chain that would drop what the table translates
+	blocksPods bool       // see Blocked
+	inspected  time.Time
 }
 
 // Apply brings the kernel up to date. An update without Services makes it inspect the ruleset, and repair the table.
@@ -83,6 +84,8 @@ func (s *Services) inspect() error {
 		return err
 	}
 	s.firewall = dropsForwarded(chains)
+	// In iptables, Podman and holon make an exception for pods as soon as there is one.
+	s.blocksPods = dropsForwarded(slices.DeleteFunc(chains, func(c *nftables.Chain) bool { return c.Name == "FORWARD" && c.Table.Name == "filter" })) != ""
 	return s.follow(everywhere)
 }
 
@@ -102,8 +105,8 @@ func dropsForwarded(chains []*nftables.Chain) string {
 	return ""
 }
 
-// Blocked reports whether the host's firewall drops what the kernel would translate.
-func (s *Services) Blocked() bool { return s.firewall != "" }
+// Blocked reports whether the host's firewall drops what the kernel would translate for pods.
+func (s *Services) Blocked() bool { return s.blocksPods }
 
 // Path tells an operator what carries connections to Services, and why.
 func (s *Services) Path() string {
