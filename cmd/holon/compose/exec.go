@@ -14,6 +14,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 )
@@ -116,8 +117,8 @@ func (c *commands) cpCommand() *cobra.Command {
   holon compose cp web:/etc/nginx ./nginx`,
 		Args: term.Args(2, 2, "a source and a destination, such as web:/etc/hosts ."),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			fromService, from := splitServicePath(args[0])
-			toService, to := splitServicePath(args[1])
+			fromService, from := cli.SplitRemotePath(args[0])
+			toService, to := cli.SplitRemotePath(args[1])
 			if (fromService == "") == (toService == "") || from == "" || to == "" {
 				return term.Usagef("one side must be SERVICE:PATH and the other a local path")
 			}
@@ -138,15 +139,6 @@ func (c *commands) cpCommand() *cobra.Command {
 	}
 	cmd.Flags().IntVar(&index, "index", 1, "which container of a service with several")
 	return cmd
-}
-
-// splitServicePath takes SERVICE:PATH apart. What starts with . or / is local even if it has a colon.
-func splitServicePath(word string) (service, file string) {
-	service, file, ok := strings.Cut(word, ":")
-	if !ok || strings.IndexAny(word, "./:") == 0 {
-		return "", word
-	}
-	return service, file
 }
 
 // enter finds a running container of a service.

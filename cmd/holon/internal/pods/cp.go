@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/tools/remotecommand"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
 )
@@ -42,18 +43,9 @@ Symbolic links inside a directory are not copied out of a container.`,
 	return c
 }
 
-// splitPodPath takes POD:PATH apart. What starts with . or / is local even if it has a colon.
-func splitPodPath(word string) (pod, file string) {
-	pod, file, ok := strings.Cut(word, ":")
-	if !ok || strings.IndexAny(word, "./:") == 0 {
-		return "", word
-	}
-	return pod, file
-}
-
 func copyFiles(ctx context.Context, a *client.App, source, destination, container string) error {
-	fromPod, from := splitPodPath(source)
-	toPod, to := splitPodPath(destination)
+	fromPod, from := cli.SplitRemotePath(source)
+	toPod, to := cli.SplitRemotePath(destination)
 	if (fromPod == "") == (toPod == "") || from == "" || to == "" {
 		return term.Usagef("one side must be POD:PATH and the other a local path")
 	}

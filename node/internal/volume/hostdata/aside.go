@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"holon/internal/atomicfile"
 )
 
 // While a volume is not shown at its path, a placeholder is there: a directory with a note, or a file with the note's text.
@@ -84,7 +86,7 @@ func setContentsAside(dir string) (aside string, err error) {
 			return "", err
 		}
 	}
-	return aside, errors.Join(syncDir(aside), syncDir(dir))
+	return aside, errors.Join(atomicfile.SyncDir(aside), atomicfile.SyncDir(dir))
 }
 
 // unused finds a name that begins with another, and that nothing has.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/internal/atomicfile"
 	"holon/node/api/holonv1/onhost"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/volume/rebind"
@@ -238,17 +239,11 @@ func moveUp(copied string) error {
 	}
 	owner, _ := info.Sys().(*syscall.Stat_t)
 	_ = os.Remove(filepath.Join(dir, noteName)) // it may have had none
-	return errors.Join(os.Chown(dir, int(owner.Uid), int(owner.Gid)), os.Chmod(dir, info.Mode()), syncDir(dir))
+	return errors.Join(os.Chown(dir, int(owner.Uid), int(owner.Gid)), os.Chmod(dir, info.Mode()), atomicfile.SyncDir(dir))
 }
 
-func rename(from, to string) error { return cmp.Or(os.Rename(from, to), syncDir(filepath.Dir(to))) }
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+func rename(from, to string) error {
+	return cmp.Or(os.Rename(from, to), atomicfile.SyncDir(filepath.Dir(to)))
 }
 
 // await tries until try succeeds, and returns its last error after volumeWait.
