@@ -68,7 +68,7 @@ func isBind(options types.Options) bool {
 	return overlap(strings.Split(options["o"], ","), []string{"bind", "rbind"})
 }
 
-// onNode translates a path of the loaded project into that of its node.
+// onNode translates a path on this machine into the same path on the project's node.
 func (o *Options) onNode(name string) string { return OnNode(name, o.Here, o.There) }
 
 // OnNode moves a path from below one directory to below another. Any other path stays as it is.

@@ -90,7 +90,7 @@ type Plan struct {
 	Notes     []Note
 	Data      Data
 	Routes    []Route
-	Hosts     []string // those of the options, each with its service, so that it keeps that when another gets a port
+	Hosts     []string // the --host flags with their services filled in, so that a new service with a port does not make them ambiguous
 	LeftOut   []string // the services that get no container, because they cannot work without Docker
 	Read      []string // the files of Options.Files that it has copies of
 }

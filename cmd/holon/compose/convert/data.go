@@ -193,8 +193,8 @@ func (s *service) copyOf(source string, at corev1.VolumeMount) bool {
 	return true
 }
 
-// own gives the file of a volume its mode and owner: those that the Compose file names, or else those of its source, as under Docker.
-// The volume's own mode lets everybody read it, which is what a node of an earlier version goes by.
+// own sets the mode and owner of a mounted file. As under Docker, they come from the Compose file, or else from the source file.
+// They go into an annotation. Older nodes ignore it and use the volume's mode, so we leave that readable by everybody.
 func (s *service) own(volume, source string, use types.FileReferenceConfig) {
 	mode, uid, gid := uint32(defaultMode), "0", "0"
 	if info, err := fs.Stat(s.c.Files, inFS(source)); err == nil && source != "" && info.Mode().Perm()&0o004 == 0 && s.c.OwnerOf != nil {

@@ -27,7 +27,7 @@ const ContentsAnnotation = "compose.holon.dev/contents"
 // takeOverAfter is how long the primary may be silent. A client has to wait for that, and for the containers to start again.
 const takeOverAfter = "5s"
 
-// Content is a directory of the project's volume. It is that of a path, or that of a volume.
+// Content is one directory in the project's volume. It holds the data of either a bind mount or a Compose volume.
 type Content struct {
 	Dir string `json:"dir"`
 
@@ -152,7 +152,7 @@ func (c *converter) sizeOfClaim(node, claim string) onhost.Size {
 	return c.Surveys[node].Claims[claim]
 }
 
-// volumeKey is what Content.Volume calls the volume of a mount.
+// volumeKey returns the name under which a mount's volume is recorded in Content.Volume.
 func (c *converter) volumeKey(m *mount) string {
 	if m.anonymous {
 		return claimName(c.project, m.Source)

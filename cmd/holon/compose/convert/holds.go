@@ -12,8 +12,8 @@ import (
 	"holon/crdt/state/valid"
 )
 
-// This file finds what keeps a service on one machine. The data of such a service stays where it is, and so does that of the
-// services which share any with it: in the project's volume it would keep all the others from failing over too.
+// This file finds what keeps a service on one machine. We don't move its data, or the data of services that share some with it.
+// If that data were in the project's volume, it would pin the volume to the machine, and no other service could fail over.
 
 // findHolds fills c.holds and c.held.
 func (c *converter) findHolds() {

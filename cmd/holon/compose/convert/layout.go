@@ -16,7 +16,7 @@ import (
 	"holon/node/api/holonv1/onhost"
 )
 
-// Data is what a plan means for the project's data, besides its objects.
+// Data describes what a plan does with the project's data: which paths it has, what has to be copied, and which claims can go.
 type Data struct {
 	// Questions are what should be asked of each node before the plan is made again, with the answers as Options.Surveys.
 	Questions map[string]onhost.SurveyRequest

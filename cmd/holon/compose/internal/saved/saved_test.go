@@ -54,7 +54,7 @@ func TestWritingReplacesNoFile(t *testing.T) {
 // FuzzUnpack: whoever may edit the Secret cannot make another user's command write outside its directory.
 func FuzzUnpack(f *testing.F) {
 	escaping := shop()
-	escaping.Files["/../../root/.profile"] = File{}
+	escaping.Files["/../../outside"] = File{}
 	f.Add(shop().Pack())
 	f.Add(escaping.Pack())
 	f.Fuzz(func(t *testing.T, packed []byte) {
