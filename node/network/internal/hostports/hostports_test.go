@@ -2,6 +2,7 @@ package hostports
 
 import (
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -15,6 +16,23 @@ import (
 
 // listenAs gives a listener to a program with a name, and returns its port and what ends it.
 func listenAs(t *testing.T, name string) (Port, func()) {
+	return listenWith(t, func(Port) *exec.Cmd {
+		return &exec.Cmd{Path: named(t, "sleep", name), Args: []string{"sleep", "600"}}
+	})
+}
+
+// named is the path of a program under another name.
+func named(t *testing.T, program, name string) string {
+	path, _ := exec.LookPath(program)
+	link := filepath.Join(t.TempDir(), name)
+	if err := os.Symlink(path, link); err != nil {
+		t.Fatal(err)
+	}
+	return link
+}
+
+// listenWith starts a command, which is the only one to have a new listener.
+func listenWith(t *testing.T, command func(Port) *exec.Cmd) (Port, func()) {
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)
@@ -22,18 +40,57 @@ func listenAs(t *testing.T, name string) (Port, func()) {
 	defer l.Close()
 	file, _ := l.File()
 	defer file.Close()
-	sleep, _ := exec.LookPath("sleep")
-	program := filepath.Join(t.TempDir(), name)
-	if err := os.Symlink(sleep, program); err != nil {
-		t.Fatal(err)
-	}
-	c := &exec.Cmd{Path: program, Args: []string{"sleep", "600"}, ExtraFiles: []*os.File{file}}
+	port := Port{Number: uint16(l.Addr().(*net.TCPAddr).Port)}
+	c := command(port)
+	c.ExtraFiles = []*os.File{file}
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
 	end := func() { c.Process.Kill(); c.Wait() }
 	t.Cleanup(end)
-	return Port{Number: uint16(l.Addr().(*net.TCPAddr).Port)}, end
+	return port, end
+}
+
+// fakePodman has a listener and serves its API at an address, in which PORT is the listener's. After handOn, a pod's conmon has the listener.
+func fakePodman(t *testing.T, address string) (port Port, handOn, end func()) {
+	const script = `echo; read line; exec "$0" -c 'echo; read line' conmon -n 0123456789ab-infra`
+	var in io.Writer
+	var out io.Reader
+	port, end = listenWith(t, func(p Port) *exec.Cmd {
+		c := exec.Command(named(t, "sh", "podman"), "-c", script, named(t, "sh", "conmon"), strings.ReplaceAll(address, "PORT", fmt.Sprint(p.Number)))
+		in, _ = c.StdinPipe()
+		out, _ = c.StdoutPipe()
+		return c
+	})
+	started := func() {
+		if _, err := out.Read(make([]byte, 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	started()
+	return port, func() { fmt.Fprintln(in); started() }, end
+}
+
+func TestAPortThatPodmanOpensForAPodIsNotTheHosts(t *testing.T) {
+	ofPod, handOn, endPod := fakePodman(t, "unix:///run/podman/podman.sock")
+	ofAPI, _, endAPI := fakePodman(t, "tcp://127.0.0.1:PORT")
+	w := New(filepath.Join(t.TempDir(), "net.ports"))
+	w.Look()
+	w.Look()
+	handOn()
+	w.Look()
+	if why := w.Why(ofPod); !strings.HasPrefix(why, "a pod uses") {
+		t.Errorf("while the pod runs: %q", why)
+	}
+	endPod()
+	endAPI()
+	w.Look()
+	if why := w.Why(ofPod); why != "" {
+		t.Errorf("after the pod has ended: %q", why)
+	}
+	if why := w.Why(ofAPI); !strings.HasPrefix(why, "podman has used") {
+		t.Errorf("the port of Podman's own API: %q", why)
+	}
 }
 
 func TestOnlyTheHostsPortsAreRemembered(t *testing.T) {

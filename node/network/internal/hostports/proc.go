@@ -63,7 +63,7 @@ const (
 	networkProcess      // of any version; it knows its own ports
 )
 
-// ownersOf leaves out the sockets that were closed meanwhile.
+// ownersOf knows no owner for the sockets that were closed meanwhile, or are being handed on.
 func ownersOf(sockets []socket) map[socket]*owner {
 	owners, missing := map[socket]*owner{}, map[string]socket{}
 	if len(sockets) == 0 {
@@ -78,7 +78,7 @@ func ownersOf(sockets []socket) map[socket]*owner {
 		for _, fd := range descriptors {
 			link, _ := os.Readlink(process + "/fd/" + fd.Name())
 			if s, wanted := missing[link]; wanted {
-				owners[s] = identify(process)
+				owners[s] = identify(process, s.Port)
 				delete(missing, link)
 			}
 		}
@@ -100,10 +100,10 @@ const (
 	ancestorsMax = 16
 )
 
-// identify returns nil if the process has ended.
-func identify(process string) *owner {
+// identify returns nil if the process has ended, or is about to hand the port on.
+func identify(process string, port Port) *owner {
 	name, args, parent := describe(process)
-	if name == "" {
+	if name == "" || handsOn(name, args, port) {
 		return nil
 	}
 	// Versions are told by their first argument, since the program's file may have any name.
@@ -119,6 +119,14 @@ func identify(process string) *owner {
 	return &owner{name: plainName(name)}
 }
 
+// handsOn reports whether a process has a port only while it starts a container. Podman opens the ports that a container publishes,
+// and passes them to its conmon. Only conmon's arguments say whose container that is, and they are empty while it is being loaded.
+// The port of Podman's own API is in its arguments.
+func handsOn(name string, args []string, port Port) bool {
+	namesPort := func(arg string) bool { return strings.HasSuffix(arg, ":"+strconv.Itoa(int(port.Number))) }
+	return name == "podman" && !slices.ContainsFunc(args, namesPort) || name == "conmon" && args[0] == ""
+}
+
 // runsPod knows the supervisors of both runtimes. Podman names the first container of a pod itself.
 func runsPod(name string, args []string) bool {
 	if at := slices.Index(args, "-n"); name == "conmon" && at >= 0 && at+1 < len(args) {
@@ -128,8 +136,9 @@ func runsPod(name string, args []string) bool {
 }
 
 func describe(process string) (name string, args []string, parent string) {
-	line, _ := os.ReadFile(process + "/cmdline")
 	stat, _ := os.ReadFile(process + "/stat") // PID (NAME) STATE PARENT ...
+	// In this order, a process that becomes another program meanwhile never has its new name with its old arguments.
+	line, _ := os.ReadFile(process + "/cmdline")
 	from, to := strings.IndexByte(string(stat), '('), strings.LastIndexByte(string(stat), ')')
 	if rest := strings.Fields(string(stat[to+1:])); from >= 0 && from < to && len(rest) > 1 {
 		return string(stat[from+1 : to]), strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00"), rest[1]
