@@ -63,8 +63,7 @@ func TestBadDaysOfAHost(t *testing.T) {
 func (d *badDays) must(err error) {
 	d.t.Helper()
 	if err != nil {
-		d.showLogs()
-		d.t.Fatal(err)
+		d.fail(err)
 	}
 }
 

@@ -80,18 +80,20 @@ func (p *performer) tell(t *testing.T, play func() error) {
 	}
 	t.Logf("all of it took %.1f s", time.Since(began).Seconds())
 	if err != nil {
-		p.showLogs()
-		t.Fatal(err)
+		p.fail(err)
 	}
 }
 
-func (p *performer) showLogs() {
-	if p.fabric == nil {
-		return
+// fail ends the test. The cause comes before the hosts' logs, so that it is still there when a long report is cut.
+func (p *performer) fail(cause error) {
+	p.t.Helper()
+	p.t.Error(cause)
+	if p.fabric != nil {
+		for _, h := range p.fabric.Hosts {
+			p.t.Logf("%s:\n%s", h.Name, h.Log())
+		}
 	}
-	for _, h := range p.fabric.Hosts {
-		p.t.Logf("%s:\n%s", h.Name, h.Log())
-	}
+	p.t.FailNow()
 }
 
 // close ends the hosts, if there are some; nothing may be left of them.

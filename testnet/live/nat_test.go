@@ -58,15 +58,26 @@ func (p *performer) nat() error {
 		return err
 	}
 	ctx, a, b := p.t.Context(), p.fabric.Hosts[3], p.fabric.Hosts[4]
-	holes := p.said(punched)
+	// Holes to the other hosts do not count. Those have public addresses, so an attempt to punch one succeeds.
+	before := p.holes(a, b) + p.holes(b, a)
 	if err := errors.Join(a.BehindNAT(ctx), b.BehindNAT(ctx), p.pin("apply", a, b)); err != nil {
 		return err
 	}
 	err := p.Until(answeredWithin, "hosts behind NAT reach each other", func() error { return errors.Join(p.reaches(a, b), p.reaches(b, a)) })
-	if err == nil && p.said(punched) > holes {
+	if err == nil && p.holes(a, b)+p.holes(b, a) > before {
 		err = errors.New("a daemon claims a hole in a symmetric NAT")
 	}
 	return errors.Join(err, p.pin("delete", a, b))
+}
+
+// holes counts how often one host has said that it punched a hole to another.
+func (p *performer) holes(from, to *hosts.Host) int {
+	p.t.Helper()
+	n, err := from.Said("punched a hole", fmt.Sprintf("address=/ip4/%s/", to.Address()))
+	if err != nil {
+		p.t.Error(err)
+	}
+	return n
 }
 
 // reaches tries what one host and its pod can ask of the pod of another host.

@@ -2,7 +2,6 @@ package live
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -10,10 +9,7 @@ import (
 	"holon/testnet/testenv"
 )
 
-const (
-	siteName = "shop.example"
-	punched  = "punched a hole" // in a daemon's log
-)
+const siteName = "shop.example"
 
 // TestHostsBehindRouters has no host with a public address. n1 and n2 share a router without hairpin NAT, which forwards
 // holon's ports to n1. n3 and n4 are each behind a cone NAT of their own.
@@ -22,8 +18,7 @@ func TestHostsBehindRouters(t *testing.T) {
 	p := &performer{t: t}
 	t.Cleanup(func() { p.close(t) })
 	if err := p.sites(); err != nil {
-		p.showLogs()
-		t.Fatal(err)
+		p.fail(err)
 	}
 }
 
@@ -49,8 +44,8 @@ func (p *performer) sites() error {
 		func() error { return p.fabric.Found(ctx) },
 		func() error {
 			return until("a hole is punched", func() error {
-				if n, err := a.Said(fmt.Sprintf("address=/ip4/%s/", b.Address())); n == 0 || p.said(punched) == 0 {
-					return errors.Join(errors.New("n3 has not said so of n4"), err)
+				if p.holes(a, b) == 0 {
+					return errors.New("n3 has not said so of n4")
 				}
 				return nil
 			})

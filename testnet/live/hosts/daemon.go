@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -151,12 +152,12 @@ func (h *Host) Plugged() bool { return !h.cut }
 // PodmanUp reports whether the Podman service runs.
 func (h *Host) PodmanUp() bool { return h.podman.running() }
 
-// Said counts the lines with a word that the daemons here wrote.
-func (h *Host) Said(word string) (int, error) {
+// Said counts the lines that the daemons here wrote with all of some words.
+func (h *Host) Said(words ...string) (int, error) {
 	log, err := os.ReadFile(h.at("daemon.log"))
 	n := 0
 	for line := range bytes.Lines(log) {
-		if bytes.Contains(line, []byte(word)) {
+		if !slices.ContainsFunc(words, func(word string) bool { return !bytes.Contains(line, []byte(word)) }) {
 			n++
 		}
 	}
