@@ -19,6 +19,7 @@ import (
 	"holon/node/internal/backup/restic"
 	"holon/node/internal/backup/target"
 	"holon/node/internal/backup/vault"
+	"holon/node/internal/lib/realpath"
 	"holon/node/internal/volume/tree"
 )
 
@@ -104,7 +105,7 @@ func (s *session) part(dir string, o *core.BackupOrder) (tree.Part, error) {
 		}
 	}
 	for _, other := range others {
-		switch below, contains := vault.Below(dir, other); {
+		switch below, contains := realpath.Below(dir, other); {
 		case contains && below == "." && o.File == "":
 			return part, fmt.Errorf("its volume %s is the node's data directory or a target; "+
 				"leave the claim out with the annotation holon.dev/backup-mode: none", dir)

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"holon/node/internal/backup/target"
+	"holon/node/internal/lib/realpath"
 	"holon/p2p"
 )
 
@@ -127,33 +127,8 @@ func (o *Opener) checkDir(dir string) error {
 	if !filepath.IsAbs(dir) {
 		return errors.New("the directory of a target must be an absolute path")
 	}
-	if Contains(o.cfg.DataDir, dir) {
+	if _, below := realpath.Below(o.cfg.DataDir, dir); below {
 		return fmt.Errorf("%s is in the data directory of %s, and would be removed with it; choose another directory", dir, o.cfg.Node)
 	}
 	return nil
-}
-
-// Contains reports whether a path on this machine is a directory or lies below it. An empty one contains nothing.
-func Contains(dir, path string) bool {
-	return dir != "" && path != "" && strings.HasPrefix(resolve(path)+"/", strings.TrimSuffix(resolve(dir), "/")+"/")
-}
-
-// Below is Contains, and also returns the path as seen from the directory.
-func Below(dir, path string) (relative string, contains bool) {
-	relative, err := filepath.Rel(resolve(dir), resolve(path))
-	return relative, err == nil && Contains(dir, path)
-}
-
-// resolve follows the symbolic links in as much of a path as exists.
-func resolve(path string) string {
-	if absolute, err := filepath.Abs(path); err == nil {
-		path = absolute
-	}
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		return real
-	}
-	if parent := filepath.Dir(path); parent != path {
-		return filepath.Join(resolve(parent), filepath.Base(path))
-	}
-	return path
 }

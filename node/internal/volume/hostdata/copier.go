@@ -17,6 +17,7 @@ import (
 	"holon/crdt/state"
 	"holon/internal/atomicfile"
 	"holon/node/api/holonv1/onhost"
+	"holon/node/internal/lib/realpath"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/volume/rebind"
 	"holon/node/internal/volume/tree"
@@ -102,7 +103,7 @@ func (k *Keeper) source(ctx context.Context, namespace string, p onhost.Place) (
 	if !filepath.IsLocal(cmp.Or(p.SubPath, ".")) {
 		return "", fmt.Errorf("%q leads out of its volume", p.SubPath)
 	}
-	dir := filepath.Join(resolve(volume), p.SubPath)
+	dir := filepath.Join(realpath.Of(volume), p.SubPath)
 	if err := plain(dir); err != nil {
 		return "", err
 	}
@@ -111,7 +112,7 @@ func (k *Keeper) source(ctx context.Context, namespace string, p onhost.Place) (
 
 // plain fails for a path that is relative or goes through a symbolic link, which a container or a local user could have planted.
 func plain(name string) error {
-	if !filepath.IsAbs(name) || resolve(name) != name {
+	if !filepath.IsAbs(name) || realpath.Of(name) != name {
 		return fmt.Errorf("%s goes through a symbolic link, or is not a clean absolute path", name)
 	}
 	return nil
@@ -169,7 +170,7 @@ func (k *Keeper) toSubPath(ctx context.Context, namespace string, p onhost.Place
 	if err != nil {
 		return target{}, err
 	}
-	final := filepath.Join(resolve(volume), p.SubPath)
+	final := filepath.Join(realpath.Of(volume), p.SubPath)
 	t, err := stage(filepath.Join(filepath.Dir(final), incoming+"-"+p.SubPath))
 	t.commit = func(context.Context) error {
 		if _, err := setAside(final); err != nil { // an earlier attempt has left it

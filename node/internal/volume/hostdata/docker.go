@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"holon/node/api/holonv1/onhost"
+	"holon/node/internal/lib/realpath"
 )
 
 const (
@@ -97,7 +98,7 @@ func dockerProject(project string, wanted, paths []string, containers []dockerCo
 			if m.Type == "volume" && found.Service != "" {
 				found.Volumes[m.Destination], mounted = m.Name, append(mounted, m.Name)
 			}
-			found.Writes = found.Writes || m.RW && (found.Service == "" && slices.Contains(wanted, m.Name) || m.Type == "bind" && slices.Contains(paths, resolve(m.Source)))
+			found.Writes = found.Writes || m.RW && (found.Service == "" && slices.Contains(wanted, m.Name) || m.Type == "bind" && slices.Contains(paths, realpath.Of(m.Source)))
 		}
 		for _, port := range c.Ports {
 			found.Ports = append(found.Ports, onhost.Port{Address: port.IP, Port: port.PublicPort, UDP: port.Type == "udp"})

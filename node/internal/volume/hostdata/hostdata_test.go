@@ -14,6 +14,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/holonv1/onhost"
+	"holon/node/internal/lib/realpath"
 )
 
 func check(t *testing.T, err error) {
@@ -25,7 +26,7 @@ func check(t *testing.T, err error) {
 
 // withFiles makes a directory whose files each have their own name as their text.
 func withFiles(t *testing.T, names ...string) string {
-	dir := resolve(t.TempDir())
+	dir := realpath.Of(t.TempDir())
 	for _, name := range names {
 		check(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
 		check(t, os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644))

@@ -19,6 +19,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/holonv1/onhost"
+	"holon/node/internal/lib/realpath"
 	"holon/node/internal/shell/peers"
 	"holon/node/internal/volume/room"
 )
@@ -84,7 +85,7 @@ func (k *Keeper) surveyPaths(ctx context.Context, q *surveyQuestion, s *onhost.S
 			return fmt.Errorf("%q is not an absolute path", name)
 		}
 		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) && q.Create {
-			if err := os.MkdirAll(resolve(name), 0o755); err != nil {
+			if err := os.MkdirAll(realpath.Of(name), 0o755); err != nil {
 				return err
 			}
 		}
@@ -119,7 +120,7 @@ func (k *Keeper) surveyPaths(ctx context.Context, q *surveyQuestion, s *onhost.S
 }
 
 func (k *Keeper) describe(name string, mounts []*mountinfo.Info) (onhost.PathInfo, error) {
-	p := onhost.PathInfo{Real: resolve(name), Kind: onhost.PathSpecial}
+	p := onhost.PathInfo{Real: realpath.Of(name), Kind: onhost.PathSpecial}
 	switch info, err := os.Stat(p.Real); {
 	case errors.Is(err, fs.ErrNotExist):
 		p.Kind, p.Empty = onhost.PathMissing, true
@@ -140,22 +141,11 @@ func (k *Keeper) describe(name string, mounts []*mountinfo.Info) (onhost.PathInf
 			p.Mounts = append(p.Mounts, m.Mountpoint)
 		}
 	}
-	own := resolve(k.cfg.DataDir)
+	own := realpath.Of(k.cfg.DataDir)
 	p.Mounts = slices.DeleteFunc(p.Mounts, func(point string) bool { return state.Within(point, own) })
 	p.Holon = state.Within(own, p.Real) || state.Within(p.Real, own)
 	p.Shown, p.Aside = k.shows.at(p.Real)
 	return p, nil
-}
-
-// resolve follows the symbolic links in as much of a path as exists.
-func resolve(name string) string {
-	if found, err := filepath.EvalSymlinks(name); err == nil {
-		return found
-	}
-	if parent := filepath.Dir(name); parent != name {
-		return filepath.Join(resolve(parent), filepath.Base(name))
-	}
-	return name
 }
 
 // isEmpty is false if in doubt.
