@@ -73,7 +73,7 @@ func (p *performer) nat() error {
 // holes counts how often one host has said that it punched a hole to another.
 func (p *performer) holes(from, to *hosts.Host) int {
 	p.t.Helper()
-	n, err := from.Said("punched a hole", fmt.Sprintf("address=/ip4/%s/", to.Address()))
+	n, err := from.SaidAll("punched a hole", fmt.Sprintf("address=/ip4/%s/", to.Address()))
 	if err != nil {
 		p.t.Error(err)
 	}

@@ -152,8 +152,11 @@ func (h *Host) Plugged() bool { return !h.cut }
 // PodmanUp reports whether the Podman service runs.
 func (h *Host) PodmanUp() bool { return h.podman.running() }
 
-// Said counts the lines that the daemons here wrote with all of some words.
-func (h *Host) Said(words ...string) (int, error) {
+// Said counts the lines with a word that the daemons here wrote.
+func (h *Host) Said(word string) (int, error) { return h.SaidAll(word) }
+
+// SaidAll counts the lines that have all of some words.
+func (h *Host) SaidAll(words ...string) (int, error) {
 	log, err := os.ReadFile(h.at("daemon.log"))
 	n := 0
 	for line := range bytes.Lines(log) {
