@@ -15,6 +15,8 @@ const (
 	// NamesMax bounds the registers of a voter. One that was emptied is forgotten, but not one that ever had a lease, since
 	// its fence has to keep growing.
 	NamesMax = 1 << 16
+	// ShareMax bounds the registers of one owner, so that it cannot use up all. The owner of a name KIND/OWNER/REST is OWNER.
+	ShareMax = NamesMax / 4
 
 	itemsMax     = 1024      // in a message, and entries in an item
 	messageBytes = 256 << 10 // a message or a page ends with the entry that takes it beyond this

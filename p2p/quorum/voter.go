@@ -12,8 +12,9 @@ import (
 type voter struct {
 	tenure    tenure // zero: it does not vote
 	registers map[string]*register
-	floor     ballot  // the promise of every register that is not here, as some were forgotten
-	calm      Instant // until then no lease is granted (R10); 0: that is over
+	shares    map[string]int // how many of them each owner has
+	floor     ballot         // the promise of every register that is not here, as some were forgotten
+	calm      Instant        // until then no lease is granted (R10); 0: that is over
 }
 
 // tenure is one unbroken time as a voter.
@@ -50,7 +51,7 @@ func waitFor(term time.Duration) time.Duration { return term + term/50 }
 
 func (m *Machine) load(stored []Pair) error {
 	v := &m.voter
-	v.registers = map[string]*register{}
+	v.registers, v.shares = map[string]*register{}, map[string]int{}
 	for _, p := range stored {
 		var err error
 		if name, ok := strings.CutPrefix(p.Key, registerPrefix); ok {
@@ -58,7 +59,7 @@ func (m *Machine) load(stored []Pair) error {
 			if err = decoding.Unmarshal(p.Value, r); m.opts.Ablate != RestartRule {
 				r.until = m.now + waitFor(r.Value.Term)
 			}
-			v.registers[name] = r
+			v.keep(name, r)
 		} else if p.Key == marksKey {
 			var had marks
 			err = decoding.Unmarshal(p.Value, &had)
@@ -105,13 +106,38 @@ func (m *Machine) saveMarks() {
 	}
 }
 
+// ownerOf is empty for a name that counts for nobody's share.
+func ownerOf(name string) string {
+	_, rest, _ := strings.Cut(name, "/")
+	if owner, _, owned := strings.Cut(rest, "/"); owned {
+		return owner
+	}
+	return ""
+}
+
+// keep replaces a register, or removes it if r is nil.
+func (v *voter) keep(name string, r *register) {
+	before, owner := len(v.registers), ownerOf(name)
+	if v.registers[name] = r; r == nil {
+		delete(v.registers, name)
+	}
+	if v.shares[owner] += len(v.registers) - before; v.shares[owner] == 0 {
+		delete(v.shares, owner)
+	}
+}
+
+func (v *voter) hasRoomFor(name string) bool {
+	owner := ownerOf(name)
+	return v.registers[name] != nil || name == configName || len(v.registers) < NamesMax && (owner == "" || v.shares[owner] < ShareMax)
+}
+
 func (m *Machine) save(name string, r *register) {
-	m.voter.registers[name] = r
+	m.voter.keep(name, r)
 	m.out.Persist = append(m.out.Persist, Pair{registerPrefix + name, encode(r)})
 }
 
 func (m *Machine) drop(name string) {
-	delete(m.voter.registers, name)
+	m.voter.keep(name, nil)
 	m.out.Persist = append(m.out.Persist, Pair{Key: registerPrefix + name})
 }
 
@@ -178,7 +204,7 @@ func (m *Machine) promise(from ID, q *item, r *register, a *item) {
 	case q.Kind == peek:
 		a.Kind, a.Accepted, a.Value = promise, r.Accepted, r.Value
 	case q.Ballot.less(r.Promised):
-	case len(m.voter.registers) >= NamesMax && m.voter.registers[q.Name] == nil && q.Name != configName:
+	case !m.voter.hasRoomFor(q.Name):
 		a.Full = true
 	default:
 		if a.Kind, a.Accepted, a.Value = promise, r.Accepted, r.Value; r.Promised != q.Ballot {
