@@ -171,6 +171,9 @@ type ClaimTemplate struct {
 	value map[string]any
 }
 
+// Value is the claim without its name. It is shared: read only.
+func (t *ClaimTemplate) Value() map[string]any { return t.value }
+
 // claimName names the claim of an ordinal, as Kubernetes does.
 func (t *ClaimTemplate) claimName(set string, ordinal SlotIndex) string {
 	return t.Name + "-" + SetPodName(set, ordinal)

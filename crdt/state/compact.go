@@ -52,7 +52,7 @@ func (k *Kind) Compacted(o *crdt.Object, replica crdt.ReplicaID) (map[string][]b
 	}
 	for path, g := range o.Registers {
 		if g.Value != nil && (path == ValidPath || path == AwaitsPath || path == tooOldPath || strings.HasPrefix(path, conflictPrefix) || strings.HasPrefix(path, formerPrefix) ||
-			path == PodEnded || path == PodEvicted || hiddenOfJob(path)) {
+			path == PodEnded || path == PodEvicted || path == AdmittedPath || hiddenOfJob(path)) {
 			values[path] = g.Value
 		}
 	}

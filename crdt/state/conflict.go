@@ -52,7 +52,7 @@ func (c *Conflict) LoserOf() (uid crdt.UID, ok bool) {
 // resourceVersions, status, claims to a Lease, kubectl's last-applied annotation.
 func (k *Kind) Conflicts(rec *crdt.Record) []Conflict {
 	live := rec.Live()
-	if !k.Shown() || k.LastWins || live == nil {
+	if !k.Shown() || k.LastWins || live == nil || Agreed(live) {
 		return nil
 	}
 	var found []Conflict

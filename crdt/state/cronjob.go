@@ -37,6 +37,8 @@ type CronJob struct {
 	Conflicts         []Conflict
 	AtMostOnce        bool // its Jobs are
 	Deleting          bool // it is marked: no Job of it begins any more
+	Admission         Admission
+	admitted          []byte // the AdmittedPath that its Jobs begin with
 	template          map[string]any
 	labels, notes     map[string]string
 }
@@ -120,6 +122,10 @@ func DecodeCronJob(key Key, rec *crdt.Record) (*CronJob, error) {
 	if err := c.read(value); err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
+	if c.Admission, _, err = admissionOf(key, live, value); err != nil {
+		return nil, err
+	}
+	c.admitted = live.Registers[AdmittedPath].Value // if that is of an earlier template, each Job is admitted by itself
 	life := LifeOf(live)
 	c.Deleting = life.Deleting
 	if c.Scheduled, err = scheduledFor(c.Timing, live.Registers[CronScheduled]); err != nil {
@@ -180,6 +186,9 @@ func (c *CronJob) JobAt(due time.Time) (key Key, values map[string][]byte, err e
 		return key, nil, fmt.Errorf("%s: %w", key, err)
 	}
 	values[IdentityPath] = EncodeRegister(DerivedUID("job", c.UID.String(), string(key), string(text)).String())
+	if c.admitted != nil {
+		values[AdmittedPath] = c.admitted
+	}
 	return key, values, nil
 }
 

@@ -273,6 +273,12 @@ func (p *PodFace) conditions(s *RunStatus) []any {
 		condition("PodScheduled", true, "", ""), initialized,
 		condition("ContainersReady", ready, reason, message), condition("Ready", ready, reason, message),
 	}
+	if reason == "ContainersNotReady" && s.Phase == Running && !s.Stopping && p.Template != nil && len(p.unready(s)) == 0 {
+		if closed := ClosedGates(&p.Template.Spec, p.Kept); len(closed) > 0 {
+			why := fmt.Sprintf("the conditions of the readiness gates %v are not true", closed)
+			list[2], list[3] = condition("ContainersReady", true, "", ""), condition("Ready", false, "ReadinessGatesNotReady", why)
+		}
+	}
 	if resizing := p.resizing(s); resizing != nil {
 		list = append(list, resizing)
 	}

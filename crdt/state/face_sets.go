@@ -66,13 +66,13 @@ func DaemonSetFace(w *Workload, n DaemonCounts) map[string]any {
 // ControllerRevisionFace is a stored template as kubectl wants to undo to it: a patch
 // that puts it in the place of the present one.
 func ControllerRevisionFace(w *Workload, r *Revision) (map[string]any, error) {
-	t, err := Unstructured(r.Template)
+	t, err := Unstructured(r.shown())
 	if err != nil {
 		return nil, err
 	}
 	t["$patch"] = "replace"
 	labels := map[string]any{}
-	merge(labels, r.Template.Labels)
+	merge(labels, r.shown().Labels)
 	labels["controller.kubernetes.io/hash"] = r.Hash
 	if w.Daemon() {
 		labels[RevisionLabel] = r.Hash

@@ -16,7 +16,14 @@ type Revision struct {
 	Created  string // RFC 3339, display only
 	Cause    string // see CauseAnnotation
 	Adopted  string // the name of the ReplicaSet that it came from, if any
+	// Written is the user's template, if webhooks have made Template of it. Clients get this one, so that an undo injects nothing twice.
+	Written *corev1.PodTemplateSpec
 }
+
+// RevisionWritten is the register with Revision.Written.
+const RevisionWritten = "/written"
+
+func (r *Revision) shown() *corev1.PodTemplateSpec { return cmp.Or(r.Written, r.Template) }
 
 // ReplicaSet names the one that shows a revision of a Deployment.
 func (r *Revision) ReplicaSet(w *Workload) string {
@@ -109,7 +116,7 @@ func (n Counts) fill(status map[string]any) {
 
 // ReplicaSetFace is the ReplicaSet of one template of a Deployment.
 func ReplicaSetFace(w *Workload, r *Revision, n Counts) (map[string]any, error) {
-	t, err := Unstructured(r.Template)
+	t, err := Unstructured(r.shown())
 	if err != nil {
 		return nil, err
 	}
@@ -118,14 +125,14 @@ func ReplicaSetFace(w *Workload, r *Revision, n Counts) (map[string]any, error) 
 		merge(l, of)
 		return l
 	}
-	object(t, "metadata")["labels"] = labels(r.Template.Labels)
+	object(t, "metadata")["labels"] = labels(r.shown().Labels)
 	notes := map[string]any{RevisionAnnotation: strconv.FormatInt(r.Number, 10)}
 	if r.Cause != "" {
 		notes[CauseAnnotation] = r.Cause
 	}
 	meta := map[string]any{
 		"name": r.ReplicaSet(w), "namespace": w.Namespace, "uid": ReplicaSetUID(w, r.Hash),
-		"labels": labels(r.Template.Labels), "generation": int64(1),
+		"labels": labels(r.shown().Labels), "generation": int64(1),
 		"annotations":     notes,
 		"ownerReferences": ownerRef("apps/v1", "Deployment", w.Name, w.ObjectUID.String()),
 	}
@@ -137,7 +144,7 @@ func ReplicaSetFace(w *Workload, r *Revision, n Counts) (map[string]any, error) 
 		"apiVersion": "apps/v1", "kind": "ReplicaSet",
 		"metadata": meta,
 		"spec": map[string]any{
-			"replicas": int64(n.Wanted), "selector": map[string]any{"matchLabels": labels(r.Template.Labels)}, "template": t,
+			"replicas": int64(n.Wanted), "selector": map[string]any{"matchLabels": labels(r.shown().Labels)}, "template": t,
 		},
 		"status": status,
 	}, nil

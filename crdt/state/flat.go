@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"holon/crdt"
@@ -47,6 +48,12 @@ func (k *Kind) ViewFlat(record []byte) (Flat, bool) {
 		}
 	}
 	return Flat{uid, k, leaves}, true
+}
+
+// Annotated reports whether the object has an annotation.
+func (f Flat) Annotated(name string) bool {
+	path := "/metadata/annotations/" + strings.ReplaceAll(name, "/", "~1")
+	return slices.ContainsFunc(f.leaves, func(leaf crdt.PathValue) bool { return string(leaf.Path) == path })
 }
 
 // Equal reports whether readers see the same object in both.

@@ -88,6 +88,9 @@ func DerivedUID(parts ...string) crdt.UID {
 	return u
 }
 
+// IsDerivedUID tells what DerivedUID makes from the random UID of an object that a client has created.
+func IsDerivedUID(u crdt.UID) bool { return u[6]&0xf0 == 0x80 }
+
 // RevisionHash names a pod template: 10 hex digits over its canonical JSON.
 // Each template is a record under that name: a node must be able to restart an old pod after the workload has
 // changed, and both sides of a partition write the same content.

@@ -16,7 +16,7 @@ import (
 // honours a field of pods that the one before passes over: such a node would run the pod
 // without it. FirstLevel is that of a node which does not say.
 const (
-	Level      = 9
+	Level      = 10
 	FirstLevel = 1
 	// VolumesLevel is that from which on nodes know the PersistentVolumes that users write. Others
 	// would start the pods of their claims with empty ones.
@@ -35,6 +35,10 @@ const (
 	ExtensionsLevel = 9
 	// PodsLevel is the first at which pods change hands, are resized, debugged and preempted, and at which Jobs have policies.
 	PodsLevel = 9
+	// ReceiptsLevel is the first at which nodes confirm each other's writes, and keep locks that are no Leases.
+	ReceiptsLevel = 10
+	// AdmittedLevel is the first that runs what webhooks have made of a template. An older node would start a pod without its sidecar.
+	AdmittedLevel = 10
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that
@@ -115,6 +119,10 @@ func LevelOf(resource string, registers map[string]crdt.Register) (level int, fi
 			level = QuorumLevel
 			fields = append(fields, FieldName(path))
 		}
+	}
+	if registers[AdmittedPath].Value != nil {
+		level = AdmittedLevel
+		fields = append(fields, "a webhook for its pods")
 	}
 	at := strings.TrimSuffix(podSpecAt(resource), "/spec")
 	for path, register := range registers {

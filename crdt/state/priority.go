@@ -1,6 +1,9 @@
 package state
 
 import (
+	"maps"
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 
@@ -17,6 +20,9 @@ type PriorityClass struct {
 
 // Kubernetes' own classes are always there.
 var systemClasses = map[string]int32{"system-cluster-critical": 2000000000, "system-node-critical": 2000001000}
+
+// SystemClasses names them.
+func SystemClasses() []string { return slices.Sorted(maps.Keys(systemClasses)) }
 
 // SystemPriority is the priority of one of Kubernetes' own classes.
 func SystemPriority(class string) (value int32, ok bool) {

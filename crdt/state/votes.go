@@ -1,6 +1,10 @@
 package state
 
-import "slices"
+import (
+	"slices"
+
+	"holon/crdt"
+)
 
 // Votes tells other nodes which set of voters this one knows, so that they can send it a newer one. It is zero until it knows any.
 type Votes struct {
@@ -18,8 +22,16 @@ const FenceEnv = "HOLON_FENCE"
 // AwaitsLease is the reason of a pod that may start only under a lease, and has none yet.
 const AwaitsLease = "WaitingForLease"
 
-// AgreedPath is the hidden register of a Lease that mirrors what the voters have chosen.
+// AgreedPath is the hidden register of a lock that mirrors what the voters have chosen.
 const AgreedPath = "#agreed"
+
+// Agreed reports whether the voters have ever held an object, which may be nil.
+func Agreed(o *crdt.Object) bool { return o != nil && o.Registers[AgreedPath].Value != nil }
+
+// MayLock reports whether the voters can hold the objects of a resource.
+func MayLock(resource string) bool {
+	return resource == Leases || resource == ConfigMaps || resource == Endpoints
+}
 
 // DiskFails reports whether a node says that it cannot store anything. s may be nil.
 func (s *NodeStatus) DiskFails() bool {

@@ -72,6 +72,8 @@ type Workload struct {
 	Roams bool
 	// WarmStandby has the stand-ins of a Deployment named and prepared before they are needed.
 	WarmStandby bool
+	// Admission says what webhooks have to do with Template, which is what they have made of the user's.
+	Admission Admission
 }
 
 // Bare reports whether w is a Pod that nobody else owns.
@@ -161,8 +163,17 @@ func DecodeWorkload(key Key, rec *crdt.Record) (*Workload, error) {
 	if !ok {
 		return nil, fmt.Errorf("%s is not a workload", key)
 	}
+	var admitted *corev1.PodTemplateSpec
+	if w.Admission, admitted, err = admissionOf(key, rec.Live(), value); err != nil {
+		return nil, err
+	} else if admitted != nil {
+		value = withTemplate(value, templatePath(key), admitted)
+	}
 	if err := read(w, value); err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
+	}
+	if w.Admission.Pending { // or clients would take the rollout for finished
+		w.Generation = max(w.Generation-1, 0)
 	}
 	if w.Job != nil {
 		if err := w.Job.judge(key, rec, w.Replicas); err != nil {

@@ -28,6 +28,13 @@ const (
 	Preemption             Name = "preemption"
 	ReadBackups            Name = "read-backups"
 	ManifestsBesideCompose Name = "manifests-beside-compose"
+	MajorityLocks          Name = "majority-locks"
+	ConfirmedWrites        Name = "confirmed-writes"
+	PodSecurity            Name = "pod-security"
+	AdmitTemplates         Name = "admit-templates"
+	StrictQuotas           Name = "strict-quotas"
+	LinkedFiles            Name = "linked-files"
+	ReadinessGates         Name = "readiness-gates"
 	RenewAnonymousVolumes  Name = "renew-anonymous-volumes"
 	IsolateNetworks        Name = "isolate-networks"
 	ImageHealthchecks      Name = "image-healthchecks"
@@ -72,6 +79,13 @@ var All = []Default{
 	{Name: Preemption, Scope: Cluster, Effect: "pods that fit nowhere take the room of pods of lower priority, and NoExecute taints delete bare Pods"},
 	{Name: ReadBackups, Scope: Cluster, Effect: "after each backup a part of the backups is downloaded and verified, so that all are within 30 days"},
 	{Name: ManifestsBesideCompose, Scope: Cluster, Effect: "a followed repository's manifests are also applied from the directories of its Compose projects"},
+	{Name: MajorityLocks, Scope: Cluster, Effect: "known locks in ConfigMaps and Endpoints, such as Patroni's, need a majority of the voters, as Leases do"},
+	{Name: ConfirmedWrites, Scope: Cluster, Effect: "a write is answered once the other nodes have it on disk, or else with a warning"},
+	{Name: PodSecurity, Scope: Cluster, Effect: "pods and templates that break the Pod Security level of their namespace are refused"},
+	{Name: AdmitTemplates, Scope: Cluster, Effect: "policies and webhooks for Pods also hold for the new templates of workloads, so sidecars are injected"},
+	{Name: StrictQuotas, Scope: Cluster, Effect: "quotas also hold back rollouts and the claims of StatefulSets, and no namespace gets all of a node's replicated volumes"},
+	{Name: LinkedFiles, Scope: Cluster, Effect: "in new pods, the files of ConfigMaps and Secrets are links into ..data and change all at once, as with the kubelet"},
+	{Name: ReadinessGates, Scope: Cluster, Effect: "a pod is ready only when the conditions of its readinessGates are true"},
 	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
 	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
 	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},

@@ -15,7 +15,7 @@ import (
 const (
 	// AtMostOnceAnnotation is "true", "false" or the term of the lease that each pod of a workload runs under.
 	AtMostOnceAnnotation = "holon.dev/at-most-once"
-	// LeaseAnnotation is LeaseMajority or LeaseEachSide, on a Lease or on its Namespace.
+	// LeaseAnnotation is LeaseMajority or LeaseEachSide, on a Lease, a ConfigMap or Endpoints, or on their Namespace.
 	LeaseAnnotation = "holon.dev/lease"
 )
 
@@ -85,6 +85,20 @@ func LeaseMode(namespace, name, own, ofNamespace string) string {
 		return cmp.Or(chosen, LeaseEachSide)
 	}
 	return chosen
+}
+
+// KnownLocks are the sets of annotations in which programs keep a lock on a ConfigMap or on Endpoints.
+var KnownLocks = [][]string{
+	{"leader", "ttl"},                            // Patroni's leader
+	{"leader", "sync_standby"},                   // the standbys that Patroni may promote
+	{"control-plane.alpha.kubernetes.io/leader"}, // client-go, before it had Leases
+}
+
+// IsKnownLock reports whether an object has all annotations of one of the KnownLocks.
+func IsKnownLock(has func(annotation string) bool) bool {
+	return slices.ContainsFunc(KnownLocks, func(all []string) bool {
+		return !slices.ContainsFunc(all, func(name string) bool { return !has(name) })
+	})
 }
 
 func validateLeaseMode(annotations map[string]string) field.ErrorList {

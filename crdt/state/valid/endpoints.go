@@ -50,7 +50,7 @@ func DefaultEndpoints(e *corev1.Endpoints) {
 
 // Endpoints says what is wrong with Endpoints.
 func Endpoints(e *corev1.Endpoints) field.ErrorList {
-	errs := validateMetadata(&e.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
+	errs := append(validateMetadata(&e.ObjectMeta, true, apivalidation.NameIsDNSSubdomain), validateLeaseMode(e.Annotations)...)
 	for i := range e.Subsets {
 		s, at := &e.Subsets[i], field.NewPath("subsets").Index(i)
 		if len(s.Addresses)+len(s.NotReadyAddresses) == 0 {

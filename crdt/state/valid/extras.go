@@ -49,7 +49,8 @@ func splitExtra(name string) (annotation, container string, ok bool) {
 	return name, "", slices.Contains([]string{PopulateAnnotation, SysctlsAnnotation, TmpfsAnnotation, FilesAnnotation, HostnameAnnotation, MountOptionsAnnotation}, name)
 }
 
-func isExtra(name string) bool {
+// IsExtra reports whether an annotation is one of these.
+func IsExtra(name string) bool {
 	_, _, ok := splitExtra(name)
 	return ok
 }

@@ -196,7 +196,7 @@ func NodeUpdate(n, old *corev1.Node) field.ErrorList {
 
 // ConfigMap says what is wrong with a ConfigMap.
 func ConfigMap(c *corev1.ConfigMap) field.ErrorList {
-	errs := validateMetadata(&c.ObjectMeta, true, apivalidation.NameIsDNSSubdomain)
+	errs := append(validateMetadata(&c.ObjectMeta, true, apivalidation.NameIsDNSSubdomain), validateLeaseMode(c.Annotations)...)
 	size := 0
 	key := func(at *field.Path, key string, bytes int) {
 		size += bytes

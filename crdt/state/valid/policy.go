@@ -182,7 +182,7 @@ var shownAnnotations = map[string][]string{
 	"Node": {DrainAnnotation, "holon.dev/server", "holon.dev/peer", DeviceNamesAnnotation, NoReplicasAnnotation},
 
 	"PersistentVolume": {VolumeNode, VolumeMount},
-	"Ingress":          {ACMEServerAnnotation},
+	"Ingress":          {ACMEServerAnnotation, ShareHostsAnnotation},
 	"Secret":           {ACMEServerAnnotation},
 }
 
@@ -190,12 +190,12 @@ var shownAnnotations = map[string][]string{
 // nothing there, sorted.
 func AdviseAnnotations(kind string, annotations map[string]string) (advice []string) {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
-		known := slices.Contains(shownAnnotations[kind], name) || slices.Contains(backupAnnotations[kind], name) || kind == "Pod" && isExtra(name)
+		known := slices.Contains(shownAnnotations[kind], name) || slices.Contains(backupAnnotations[kind], name) || kind == "Pod" && IsExtra(name)
 		if slices.Contains([]string{"Deployment", "Pod", "StatefulSet", "DaemonSet", "Job"}, kind) {
 			known = known || policyAnnotations[name] != nil
 		}
 		known = known || name == AtMostOnceAnnotation && slices.Contains(runAtMostOnce, kind)
-		known = known || name == LeaseAnnotation && (kind == "Lease" || kind == "Namespace")
+		known = known || name == LeaseAnnotation && slices.Contains([]string{"Lease", "ConfigMap", "Endpoints", "Namespace"}, kind)
 		known = known || name == KeepDeleted && (kind == "PersistentVolumeClaim" || kind == "Namespace")
 		known = known || kind == "PersistentVolumeClaim" && (slices.Contains(ReplicaAnnotations, name) || name == ScrubAnnotation || name == ConvertedFrom)
 		known = known || name == BalancerPorts && kind == "Namespace" || name == WarmStandbyAnnotation && kind == "Deployment"
@@ -210,7 +210,7 @@ func AdviseAnnotations(kind string, annotations map[string]string) (advice []str
 func AdviseTemplate(annotations map[string]string) (advice []string) {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
 		switch {
-		case isExtra(name):
+		case IsExtra(name):
 		case policyAnnotations[name] != nil, name == AtMostOnceAnnotation, name == WarmStandbyAnnotation:
 			advice = append(advice, fmt.Sprintf("spec.template.metadata.annotations[%s]: has no effect on a pod template; set it in the metadata of the workload", name))
 		case strings.HasPrefix(name, ownPrefix):
@@ -219,3 +219,6 @@ func AdviseTemplate(annotations map[string]string) (advice []string) {
 	}
 	return advice
 }
+
+// ShareHostsAnnotation of an Ingress lists the namespaces, with commas, whose Ingresses are expected on its hosts; "*" is all.
+const ShareHostsAnnotation = "holon.dev/share-hosts"

@@ -73,7 +73,7 @@ func (k Rules) Judge(value, old map[string]any) error {
 		}
 		errs = append(errs, k.Update(obj, before)...)
 	}
-	return errs.ToAggregate()
+	return First(errs).ToAggregate()
 }
 
 func (k Rules) read(value map[string]any) (runtime.Object, error) {
@@ -82,4 +82,17 @@ func (k Rules) read(value map[string]any) (runtime.Object, error) {
 		return nil, fmt.Errorf("not an object of this kind: %w", err)
 	}
 	return obj, nil
+}
+
+// errorsMax bounds the errors that one refusal names.
+const errorsMax = 100
+
+// First shortens a long list of errors, and says so. The library's time to put a list into words grows with the square of its length.
+func First(errs field.ErrorList) field.ErrorList {
+	if len(errs) <= errorsMax {
+		return errs
+	}
+	rest := *errs[errorsMax]
+	rest.Detail += fmt.Sprintf(" (and %d more errors)", len(errs)-errorsMax-1)
+	return append(errs[:errorsMax:errorsMax], &rest)
 }
