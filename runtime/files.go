@@ -16,8 +16,8 @@ import (
 // stays as it is: who reads one while it changes sees the old or the new content. One that
 // cannot be written keeps no other from it. What else is there stays, so it may be repeated.
 //
-// They are files and not links into a directory of their own that changes as a whole, as
-// kubelet has it: what is mounted by a SubPath, or on one of them, stays mounted.
+// They are plain files, so what is mounted by a SubPath, or on one of them, stays mounted.
+// Spec.PutFiles also knows the kubelet's layout.
 //
 // They belong to a group, nil for none. Who may not give files away opens them to all
 // instead: the way there is for the caller alone to give. See Spec.MountedIn for mounted.
@@ -98,21 +98,33 @@ func (f *File) Perm() fs.FileMode {
 // short as each name that a file system takes.
 const newFile = "..new"
 
-func (v *volumeDir) write(f File) error {
-	root, mode, path := v.root, f.Perm(), filepath.Clean(f.Path)
+func (v *volumeDir) modeOf(f File) fs.FileMode {
+	mode := f.Perm()
 	if v.group != nil && os.Geteuid() != 0 {
 		mode |= mode & 0o070 >> 3
 	}
-	owned := f.UID != 0 || f.GID != 0
-	if owned && os.Geteuid() != 0 {
+	if (f.UID != 0 || f.GID != 0) && os.Geteuid() != 0 {
 		mode |= 0o444
 	}
-	info, err := root.Lstat(path)
-	if err == nil && info.Mode() == mode && info.Size() == int64(len(f.Data)) {
-		if now, err := root.ReadFile(path); err == nil && bytes.Equal(now, f.Data) {
-			return nil
-		}
+	return mode
+}
+
+// has reports whether a file is there as it should be.
+func (v *volumeDir) has(f File) bool {
+	info, err := v.root.Lstat(f.Path)
+	if err != nil || info.Mode() != v.modeOf(f) || info.Size() != int64(len(f.Data)) {
+		return false
 	}
+	now, err := v.root.ReadFile(f.Path)
+	return err == nil && bytes.Equal(now, f.Data)
+}
+
+func (v *volumeDir) write(f File) error {
+	if f.Path = filepath.Clean(f.Path); v.has(f) {
+		return nil
+	}
+	root, mode, path, owned := v.root, v.modeOf(f), f.Path, f.UID != 0 || f.GID != 0
+	info, _ := root.Lstat(path) // nil: nothing is there
 	into, err := v.clear(path, info)
 	if err != nil || into == "" {
 		return err
@@ -175,13 +187,19 @@ func UpdateFiles(dir string, files []File, group *int64, mounted ...string) erro
 	if err != nil {
 		return err
 	}
+	var failed firstOf
+	failed.add(WriteFiles(dir, files, group, mounted...))
+	failed.add(removeUnlisted(dir, ".", files, mounted))
+	return failed.err()
+}
+
+// removeUnlisted removes the files below a name in dir that are not among files.
+func removeUnlisted(dir, below string, files []File, mounted []string) error {
 	listed := make(map[string]bool, len(files))
 	for _, f := range files {
 		listed[filepath.Clean(f.Path)] = true
 	}
-	var failed firstOf
-	failed.add(WriteFiles(dir, files, group, mounted...))
-	failed.add(filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+	return filepath.WalkDir(filepath.Join(dir, below), func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
@@ -190,6 +208,5 @@ func UpdateFiles(dir string, files []File, group *int64, mounted ...string) erro
 			err = os.Remove(path)
 		}
 		return err
-	}))
-	return failed.err()
+	})
 }

@@ -168,6 +168,8 @@ type Spec struct {
 	Sysctls map[string]string `json:",omitempty"`
 	// DockerDefaults gives containers the capabilities that Docker gives, and no limit on their number of processes.
 	DockerDefaults bool `json:",omitempty"`
+	// LinkedFiles lays out new volumes with Files as the kubelet does, see PutFiles.
+	LinkedFiles bool `json:",omitempty"`
 	// Of a pod that has a network and processes of its own:
 	Hosts []Host `json:",omitempty"` // more lines of /etc/hosts
 	// OwnNames are more names for the pod's own address there.

@@ -148,7 +148,7 @@ func (c Config) writeVolumes(spec runtime.Spec) error {
 	for _, v := range spec.Volumes {
 		err := c.makeVolume(spec.ID, &v, spec.FSGroup)
 		if err == nil && v.Files != nil {
-			err = runtime.WriteFiles(c.volumeDir(spec.ID, v.Name), v.Files, spec.FSGroup, mountedIn(&spec, v.Name)...)
+			err = spec.PutFiles(c.volumeDir(spec.ID, v.Name), &v, false, ownMounts...)
 		}
 		if err != nil {
 			return fmt.Errorf("volume %q: %w", v.Name, err)
@@ -183,11 +183,8 @@ func (c Config) makeVolume(id runtime.RunID, v *runtime.Volume, group *int64) er
 	return os.Chmod(dir, 0o755) // umask
 }
 
-// mountedIn lists what lies in a volume on which something is mounted, what Podman mounts in
-// each container by itself included.
-func mountedIn(spec *runtime.Spec, volume string) []string {
-	return spec.MountedIn(volume, "/etc/hostname", "/etc/hosts", "/etc/passwd", "/etc/resolv.conf", "/run/.containerenv")
-}
+// ownMounts are what Podman mounts in each container by itself.
+var ownMounts = []string{"/etc/hostname", "/etc/hosts", "/etc/passwd", "/etc/resolv.conf", "/run/.containerenv"}
 
 // updateVolumes makes the files of a pod that runs those of spec. One volume that fails
 // keeps no other from its files.
@@ -198,7 +195,7 @@ func (c Config) updateVolumes(spec runtime.Spec) (err error) {
 		}
 		failed := c.makeVolume(spec.ID, &v, spec.FSGroup)
 		if failed == nil {
-			failed = runtime.UpdateFiles(c.volumeDir(spec.ID, v.Name), v.Files, spec.FSGroup, mountedIn(&spec, v.Name)...)
+			failed = spec.PutFiles(c.volumeDir(spec.ID, v.Name), &v, true, ownMounts...)
 		}
 		if failed != nil {
 			err = cmp.Or(err, fmt.Errorf("volume %q: %w", v.Name, failed))

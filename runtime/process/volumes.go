@@ -74,7 +74,7 @@ func (r *Runtime) writeVolumes(pod string, spec runtime.Spec) error {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
-		if err := runtime.WriteFiles(dir, v.Files, group, spec.MountedIn(v.Name)...); err != nil {
+		if err := spec.PutFiles(dir, &v, false); err != nil {
 			return fmt.Errorf("volume %s: %w", v.Name, err)
 		}
 	}
@@ -120,7 +120,7 @@ func (r *Runtime) refill(p *pod, spec runtime.Spec) error {
 		} else if again {
 			continue
 		}
-		if err := runtime.WriteFiles(volumeDir(p.dir(r), v.Name), v.Files, spec.FSGroup, spec.MountedIn(v.Name)...); err != nil {
+		if err := spec.PutFiles(volumeDir(p.dir(r), v.Name), &v, false); err != nil {
 			return fmt.Errorf("volume %s: %w", v.Name, err)
 		}
 	}
@@ -157,7 +157,7 @@ func (r *Runtime) UpdateFiles(ctx context.Context, spec runtime.Spec) error {
 		}
 		again, failed := r.remake(p, spec, v)
 		if !again {
-			if failed = runtime.UpdateFiles(volumeDir(p.dir(r), v.Name), v.Files, spec.FSGroup, spec.MountedIn(v.Name)...); failed != nil {
+			if failed = spec.PutFiles(volumeDir(p.dir(r), v.Name), &v, true); failed != nil {
 				failed = fmt.Errorf("volume %s: %w", v.Name, failed)
 			}
 		}
