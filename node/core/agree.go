@@ -13,10 +13,10 @@ import (
 
 // Operations that ask other nodes first.
 type (
-	// Contend is a Mutate that has one winner: by a majority of the voters if it is of a Lease that is a lock, and
+	// Contend is a Mutate that has one winner: by a majority of the voters if it is of a lock, and
 	// else among the nodes that reach each other.
 	Contend Mutate
-	// ReadLease asks the voters for a Lease, if it is a lock.
+	// ReadLease asks the voters for a Lease, a ConfigMap or Endpoints, if it is a lock.
 	ReadLease struct{ Key state.Key }
 	// CatchUp fetches what the members in reach have, or fails with ErrBehind.
 	CatchUp struct{}
@@ -41,6 +41,12 @@ func (c *Core) request(id uint64, op Op) {
 	switch op := op.(type) {
 	case Contend:
 		c.contend(id, Mutate(op))
+	case Mutate:
+		if op.Key.Resource() != state.Leases && c.leases.ByMajority(op.Key, op.New) { // only the record tells that it is a lock
+			c.contend(id, op)
+		} else {
+			c.acks = append(c.acks, c.answer(id, op))
+		}
 	case ReadLease:
 		if !c.leases.ByMajority(op.Key, nil) {
 			c.acks = append(c.acks, Ack{ID: id, Key: op.Key})

@@ -166,6 +166,7 @@ func (c *Core) settle() {
 	c.trash.Step()
 	c.storage.Step() // a run may have bound a claim
 	c.show.Step()
+	c.gc.LookAtDerived(c.show.Board().UID)
 	c.services.Step()
 	c.floats.Step()
 	c.scale.Step()
@@ -203,7 +204,7 @@ func (c *Core) ready() Ready {
 	if r.Derived, r.Explained = c.show.Take(); c.scale.TakeSurvey() {
 		r.Survey = &Survey{}
 	}
-	r.Disks = c.custody.Take()
+	r.Disks, r.Unadmitted = c.custody.Take(), c.plan.TakeUnadmitted()
 	r.Guards, r.Expendable, r.Spreads = c.fences.Take(), c.trash.Take(), c.referee.Sending() || c.votes.Machine().Sending()
 	c.env.Out, c.changed, c.acks = step.Output{}, nil, nil
 	return r

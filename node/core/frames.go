@@ -1,6 +1,7 @@
 package core
 
 import (
+	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core/internal/frame"
 	"holon/node/core/replica"
@@ -55,6 +56,14 @@ func IsLiveness(data []byte) bool { return frame.Of(data).Liveness }
 
 // IsGossip reports whether others may have passed a frame on.
 func IsGossip(data []byte) bool { return frame.Of(data).Gossip }
+
+// ConfirmFrames ask a peer to confirm writes. It answers each with a receipt, whose IDs count from first.
+func ConfirmFrames(first uint64, writes []crdt.Dot) [][]byte {
+	return replica.ConfirmFrames(first, writes)
+}
+
+// ReceiptIn reads the ID of a receipt, and reports false for any other frame. A shell sends a receipt only once its readers see the batch.
+func ReceiptIn(data []byte) (id uint64, is bool) { return replica.ReceiptIn(data) }
 
 // StatusIn is the status that a frame carries, for checkers; nil if it carries none.
 func StatusIn(data []byte) *state.NodeStatus {

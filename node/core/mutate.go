@@ -44,7 +44,22 @@ func (c *Core) mutate(op Mutate) (crdt.UID, error) {
 	case op.Delete:
 		return live.UID, c.delete(op, live)
 	}
+	if op.Unadmitted && live.Registers[state.AdmittedPath].Value == nil {
+		if err := c.keepTemplate(op.Key, live); err != nil {
+			return crdt.UID{}, err
+		}
+		live = c.env.Records.Record(op.Key).Live()
+	}
 	return live.UID, cmp.Or(c.env.Edits.Update(op.Key, live, op.Old, op.New), gc.Release(c.env, op.Key))
+}
+
+// keepTemplate records the present template of a workload as the admitted one, which changes nothing until the next is written.
+func (c *Core) keepTemplate(key state.Key, live *crdt.Object) error {
+	kept, err := state.Unadmitted(key, live)
+	if err != nil {
+		return err
+	}
+	return c.env.Set(key, live.UID, map[string][]byte{state.AdmittedPath: kept})
 }
 
 func (c *Core) delete(op Mutate, live *crdt.Object) error {
@@ -60,6 +75,9 @@ func (c *Core) delete(op Mutate, live *crdt.Object) error {
 
 func (c *Core) create(op Mutate) error {
 	values := state.Changes(nil, nil, op.New)
+	if op.Unadmitted {
+		values[state.AdmittedPath] = state.EncodeRegister(state.Admitted{})
+	}
 	if j := c.cluster.CronOf(op.Key, op.New); j != nil {
 		values[state.JobOwner] = state.EncodeRegister(j.Owner())
 	}

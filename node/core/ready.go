@@ -15,7 +15,7 @@ import (
 //	Guards   until when pods may run under their leases; those marked Sooner also come before Persist
 //	Members  the set of peers that may speak
 //	Send     envelopes to peers; those marked Early need not wait for Persist; what
-//	         Spread gives goes with them
+//	         Spread gives goes with them; receipts wait for Derived, see ReceiptIn
 //	Changed  records that readers may now see
 //	Derived  API objects made from records and statuses, never stored
 //	Services what a data path has to know of them
@@ -58,6 +58,9 @@ type Ready struct {
 	Backups   []BackupOrder
 	Facts     []Fact
 	Wake      Instant
+
+	// Unadmitted, unless it is nil, lists all templates that the shell is to show to webhooks. It answers with AdmitTemplate.
+	Unadmitted []Unadmitted
 
 	// Spreads says that Spread has something, even if nothing else is to be done.
 	Spreads bool

@@ -11,6 +11,7 @@ import (
 	"holon/node/core/edits"
 	"holon/node/core/internal/agreement/leases"
 	"holon/node/core/internal/evict"
+	"holon/node/core/internal/plan"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/volume/move"
@@ -38,7 +39,11 @@ type (
 		Old     map[string][]byte
 		New     map[string][]byte
 		Upsert  bool // write whether the object is there or not
+		// Unadmitted: no pod gets the workload's new template before AdmitTemplate.
+		Unadmitted bool
 	}
+	// AdmitTemplate stores what webhooks have said about a template in Ready.Unadmitted.
+	AdmitTemplate plan.Verdict
 	// Settle answers the conflict at Path of an object: Loser is the index of the
 	// loser whose value is to be taken, or KeepWinner.
 	Settle struct {
@@ -186,6 +191,7 @@ type (
 
 func (Mutate) op()        {}
 func (Settle) op()        {}
+func (AdmitTemplate) op() {}
 func (Compact) op()       {}
 func (DeletePod) op()     {}
 func (Dismiss) op()       {}
@@ -257,6 +263,8 @@ func (c *Core) answer(id uint64, op Op) Ack {
 		if ack.Err == nil && op.Key.Resource() == state.Services && !c.env.Passive {
 			c.services.AllocateNow(op.Key)
 		}
+	case AdmitTemplate:
+		ack.Key, ack.Err = op.Key, c.plan.Admit(new(plan.Verdict(op)))
 	case Settle:
 		ack.Key, ack.Err = op.Key, c.env.Edits.Settle(op.Key, op.Path, op.Loser)
 	case Compact:

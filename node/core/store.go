@@ -20,6 +20,9 @@ func (c *Core) Spread() []Envelope {
 	return slices.Concat(c.roster.Address(c.replica.Spread()), c.referee.Spread(), c.votes.Spread())
 }
 
+// Unspread lists the writes that the next Spread offers, for a shell that wants receipts for them.
+func (c *Core) Unspread() []crdt.Dot { return c.replica.Unspread() }
+
 // Snapshot gives every stored record, one decoded at a time, for a shell that has
 // just started; later changes come with Ready, and derived objects with the first
 // ones.

@@ -80,6 +80,7 @@ type (
 type (
 	Token       = roster.Token
 	Lease       = leases.Lease
+	Unadmitted  = plan.Unadmitted
 	KeptVolume  = storage.KeptVolume
 	Fates       = plan.Fates
 	Fate        = plan.Fate

@@ -54,7 +54,7 @@ func (e Edits) set(key state.Key, uid crdt.UID, values map[string][]byte) error 
 	return e.Write(key, func(rec *crdt.Record, w crdt.Write) (*crdt.Record, error) { return e.setIn(key, rec, uid, w, values) })
 }
 
-// setIn lets the fields overflow for which the object has no register left. Leases are also read register by register.
+// setIn lets the fields overflow for which the object has no register left. Locks are also read register by register.
 func (e Edits) setIn(key state.Key, rec *crdt.Record, uid crdt.UID, w crdt.Write, values map[string][]byte) (*crdt.Record, error) {
 	var o *crdt.Object
 	registers := len(values)
@@ -62,7 +62,8 @@ func (e Edits) setIn(key state.Key, rec *crdt.Record, uid crdt.UID, w crdt.Write
 		o = rec.Objects[uid]
 		registers += len(o.Registers)
 	}
-	if state.Overflows(o) || registers > state.FieldsMax && !key.Internal() && key.Resource() != state.Leases && e.understood(state.ExtensionsLevel) {
+	lock := key.Resource() == state.Leases || values[state.AgreedPath] != nil
+	if state.Overflows(o) || registers > state.FieldsMax && !key.Internal() && !lock && e.understood(state.ExtensionsLevel) {
 		var err error
 		if values, err = state.Overflow(o, values); err != nil {
 			return nil, err

@@ -121,7 +121,7 @@ func (e Edits) collapse(key state.Key, joined *crdt.Record) {
 // agreed reports whether the voters say which object of a record counts.
 func agreed(rec *crdt.Record) bool {
 	for _, o := range rec.Objects {
-		if o.Registers[state.AgreedPath].Value != nil {
+		if state.Agreed(o) {
 			return true
 		}
 	}

@@ -78,6 +78,7 @@ func (p *Pod) Spec() (*runtime.Spec, []SealedUse, error) {
 		return nil, nil, err
 	}
 	spec.DockerDefaults = p.adopted(defaults.ContainerDefaults)
+	spec.LinkedFiles = p.adopted(defaults.LinkedFiles) && p.Template.Labels[defaults.ProjectLabel] == "" // Docker has plain files
 	readOnly := map[string]bool{}
 	for i := range spec.Volumes {
 		readOnly[spec.Volumes[i].Name] = spec.Volumes[i].ReadOnly

@@ -75,8 +75,8 @@ func (r *Replica) sendBack(key state.Key, rec *crdt.Record) {
 		if rec.Objects[uid].Dead != nil || !r.departed.known[uid] {
 			continue
 		}
-		// Each node that mirrors a Lease of the voters may give it a birth, and a late one is no sign of a rollback.
-		if key.Resource() != state.Leases {
+		// Each node that mirrors a lock of the voters may give it a birth, and a late one is no sign of a rollback.
+		if key.Resource() != state.Leases && !state.Agreed(rec.Objects[uid]) {
 			r.count.SentBack++
 			r.fact(true, key, "DeletedAgain",
 				"object %s had been deleted and came back with a database that was rolled back; it was deleted again", uid)

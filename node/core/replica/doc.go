@@ -16,6 +16,8 @@
 // its context can be claimed (sync.go). Equal contexts with different records are a fault of
 // somebody's accounting, and mended (tree.go).
 //
+// A writer that wants to know when a peer has a batch asks it for a receipt (receipts.go).
+//
 // # How deletions end
 //
 // A tombstone is purged once every member that counts has it (floor.go). Who was away for longer asks

@@ -49,6 +49,8 @@ func TestGoldenFormats(t *testing.T) {
 	golden.Check(t, frameFormat("tree.v1", kindTree, treeBody{Context: [32]byte{1}, Sums: []byte{1, 2}}, words[treeBody]))
 	golden.Check(t, frameFormat("leaves.v1", kindLeaves, leavesBody{Buckets: []int{3}, Leaves: []leaf{{Key: "configmaps/default/a", Print: crdt.Fingerprint{High: 5, Low: 6}}}}, words[leavesBody]))
 	golden.Check(t, frameFormat("repair.v1", kindRepair, repairBody{Records: records}, words[repairBody]))
+	golden.Check(t, frameFormat("confirm.v1", kindConfirm, confirmBody{ID: 7, Dots: []packedDot{{By: crdt.ReplicaID{1}, At: 9}}}, words[confirmBody]))
+	golden.Check(t, frameFormat("receipt.v1", kindReceipt, receiptBody{ID: 7}, words[receiptBody]))
 	golden.Check(t, golden.Format{
 		Name: "marks.v1",
 		Make: func(*testing.T) []byte { return encodeMarks(crdt.Marks{Counter: 4096, Time: 77}) },

@@ -27,6 +27,9 @@ const (
 	kindTree   = frame.Tree
 	kindLeaves = frame.Leaves
 	kindRepair = frame.Repair
+
+	kindConfirm = frame.Confirm
+	kindReceipt = frame.Receipt
 )
 
 // Bounds of what a peer may send. A frame is bounded by the mesh.
@@ -130,6 +133,20 @@ type repairBody struct {
 	Records []packedRecord `cbor:"1,keyasint"`
 }
 
+type confirmBody struct {
+	ID   uint64      `cbor:"1,keyasint"`
+	Dots []packedDot `cbor:"2,keyasint"`
+}
+
+type packedDot struct {
+	By crdt.ReplicaID `cbor:"1,keyasint"`
+	At uint64         `cbor:"2,keyasint"`
+}
+
+type receiptBody struct {
+	ID uint64 `cbor:"1,keyasint"`
+}
+
 var decoding, _ = cbor.DecOptions{MaxArrayElements: chunkRecordsMax, MaxNestedLevels: 6, MaxMapPairs: 64}.DecMode()
 
 func encodeMessage(kind byte, body any) []byte {
@@ -169,6 +186,10 @@ func (r *Replica) dispatch(from p2p.PeerID, frame []byte, joined func()) error {
 		return take(frame, func(body leavesBody) error { r.receiveLeaves(from, body); return nil })
 	case kindRepair:
 		return take(frame, func(body repairBody) error { r.receiveRepair(from, body, joined); return nil })
+	case kindConfirm:
+		return take(frame, func(body confirmBody) error { r.receiveConfirm(from, body); return nil })
+	case kindReceipt: // the shell takes these before they get here
+		return nil
 	}
 	return fmt.Errorf("message kind %d is not known to this version", frame[0])
 }

@@ -59,6 +59,7 @@ type Replica struct {
 	aside    quarantine
 	departed departed
 	limits   limits
+	owed     map[p2p.PeerID][]confirmBody // receipts, with the dots that are not here yet
 	count    Counters
 }
 
@@ -142,7 +143,7 @@ type Load = func(prefix string, f func(key string, value []byte) error) error
 // New makes a replica from what its disk holds. each is shown every record as it is read.
 func New(cfg Config, now Instant, peers Peers, load Load, each func(state.Key, *crdt.Record)) (*Replica, Output, error) {
 	cfg.AbsentAfter, cfg.FloorEvery = cmp.Or(cfg.AbsentAfter, absentAfter), cmp.Or(cfg.FloorEvery, floorEvery)
-	r := &Replica{cfg: cfg, peers: peers, now: now, booted: now}
+	r := &Replica{cfg: cfg, peers: peers, now: now, booted: now, owed: map[p2p.PeerID][]confirmBody{}}
 	r.sync, r.floors, r.limits, r.departed = newSyncer(cfg.Seed), newFloors(), newLimits(), newDeparted()
 	if err := r.departed.load(load); err != nil {
 		return nil, Output{}, fmt.Errorf("load what was purged: %w", err)
@@ -194,6 +195,7 @@ func (r *Replica) Tick(now Instant) Output {
 	r.tickSync()
 	r.tickFloor()
 	r.tickQuarantine()
+	r.tickReceipts()
 	return r.end()
 }
 

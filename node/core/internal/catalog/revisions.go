@@ -38,6 +38,7 @@ func (c *Catalog) readRevision(key state.Key, rec *crdt.Record) error {
 	err = state.DecodeRegisters(key, live, map[string]any{
 		state.RevisionTemplate: &r.Template, state.RevisionNumber: &r.Number, state.RevisionCreated: &r.Created,
 		state.RevisionCause: &r.Cause, state.RevisionSet: &r.Adopted, state.RevisionOwner: &r.owner, state.RevisionOwnerBirth: &r.birth,
+		state.RevisionWritten: &r.Written,
 	})
 	if err != nil {
 		return err

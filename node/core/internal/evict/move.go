@@ -40,7 +40,7 @@ func (mv *Mover) DeletePod(slot state.SlotID) error {
 func (mv *Mover) renew(w *state.Workload, s *state.Slot) error {
 	run := s.Run
 	run.Nonce++
-	if w != nil && w.OnDelete && mv.catalog.Revisions(w.UID)[w.Revision].Template != nil {
+	if w != nil && w.OnDelete && mv.catalog.Revisions(w.UID)[w.Revision].Template != nil && mv.plan.Affords(w, s) {
 		run.Revision, run.Prev = w.Revision, ""
 	}
 	return mv.env.Set(state.SlotKey(s.Namespace, s.ID), s.UID, map[string][]byte{state.SlotRun: state.EncodeRegister(run)})

@@ -22,6 +22,8 @@ const (
 	Turns                     // node <-> referee: whose turn it is to write a key; see referee
 	Quorum                    // any <-> voter: see p2p/quorum
 	Restart                   // voter -> all: "lengthen your leases, there is no majority without me"; it has no body
+	Confirm                   // writer -> peer: "tell me when you have these writes"
+	Receipt                   // peer -> writer: "they are on my disk, and my readers see them"
 )
 
 // Handler is who takes a frame.

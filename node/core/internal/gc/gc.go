@@ -22,6 +22,7 @@ const collectMax = 256
 // whatever else is stored, so no change needs a scan.
 type Collector struct {
 	env      *step.Env
+	roster   *roster.Roster
 	statuses *roster.Statuses
 	catalog  *catalog.Catalog
 
@@ -31,6 +32,7 @@ type Collector struct {
 	emptied    map[string]state.Key          // namespaces that are being deleted, by name
 	kinds      *state.Registry               // by which they were last planned
 	graves     graves
+	derived    derivedOwners
 }
 
 // graves know which custom objects are deleted. Once their definition is gone, a dependant's reference no longer leads to their keys.
@@ -68,9 +70,10 @@ type life struct {
 // New makes a collector that knows no objects.
 func New(env *step.Env, ro *roster.Roster, cat *catalog.Catalog) *Collector {
 	return &Collector{
-		env: env, statuses: ro.Statuses, catalog: cat,
+		env: env, roster: ro, statuses: ro.Statuses, catalog: cat,
 		lives: map[state.Key]life{}, keys: map[crdt.UID]state.Key{}, dependants: map[string]map[state.Key]bool{}, emptied: map[string]state.Key{},
 		kinds: env.Kinds, graves: graves{map[state.Key][]string{}, map[string]bool{}},
+		derived: derivedOwners{keys: map[string]state.Key{}, absent: map[string]step.Instant{}, gone: map[string]bool{}},
 	}
 }
 
@@ -124,6 +127,7 @@ func (c *Collector) Read(key state.Key, rec *crdt.Record) {
 		c.env.Journal.NoteWorkload(step.WorkloadChanged, now.planned)
 		for _, o := range now.Owners {
 			step.SetIn(c.dependants, o.UID, key, true)
+			c.noteOwner(o, namespace)
 		}
 	}
 	if key.Resource() == state.Namespaces && now.Deleting {

@@ -100,7 +100,7 @@ func (c *Collector) ownerFate(o *state.Owner, namespace string) fate {
 		}
 		return ownerStays
 	}
-	if c.env.Records.Purged(uid) || rec.Buried(uid) || c.env.Ablate == step.ProofRule {
+	if c.env.Records.Purged(uid) || rec.Buried(uid) || c.derived.gone[o.UID] || c.env.Ablate == step.ProofRule {
 		return ownerGone
 	}
 	return ownerStays

@@ -108,7 +108,7 @@ func (a adopt) Apply(env *step.Env) error {
 func (a adopt) revision() state.Revision {
 	from := a.pod.of
 	if from.Bare() && state.ReleasedRevision(from, a.Env.Records.Record(from.Key).Live()) == a.to.Revision {
-		return state.Revision{Hash: a.to.Revision, Template: a.to.Template, Number: 1}
+		return state.Revision{Hash: a.to.Revision, Template: a.to.Template, Number: 1, Written: a.to.Admission.Written}
 	}
 	r := state.Revision{Template: a.Catalog.Template(from.UID, a.pod.revision).DeepCopy()}
 	maps.DeleteFunc(r.Template.Labels, func(key, _ string) bool {

@@ -145,6 +145,7 @@ func (b Broker) storeSet(pods []pod) error {
 		return fmt.Errorf("%w: a template of %s has not arrived on this node; try again", step.ErrInvalid, from.Key)
 	}
 	var set appsv1.ReplicaSet
+	r.Written = nil // its pods stay as they are, with their sidecars
 	face, err := state.ReplicaSetFace(from, &r.Revision, state.Counts{Wanted: len(pods)})
 	if err == nil {
 		err = state.Convert(face, &set)

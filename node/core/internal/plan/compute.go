@@ -38,7 +38,11 @@ func (pl *Planner) compute(view *scheduler.View, uid crdt.UID) (r result) {
 func (pl *Planner) computeWorkload(view *scheduler.View, w *state.Workload) (r result) {
 	kind := workload.Of(w)
 	slots := kind.Slots(pl.cluster, view, w)
-	allowed, held := pl.withinQuota(view, w, slots)
+	if w.Admission.None {
+		return awaitAdmission(w, slots)
+	}
+	quotas := pl.ledgerOf(w)
+	allowed, held := quotas.admit(w, slots)
 	r.placed = kind.Place(pl.cluster, view, w, allowed)
 	if len(held) > 0 {
 		r.overQuota, r.placed.Waits, r.placed.Reasons = held[0].Text, true, slices.Concat(r.placed.Reasons, held)
@@ -51,8 +55,12 @@ func (pl *Planner) computeWorkload(view *scheduler.View, w *state.Workload) (r r
 	for _, d := range r.placed.Decisions {
 		r.actions = append(r.actions, pl.placement(w, d))
 	}
-	r.actions = append(r.actions, kind.Advance(pl.cluster, view, w, slots, &r.placed)...)
-	r.stable = !kind.Traits().Coupled && !w.Deleting && !w.Keeps() && !r.placed.Heeds && len(held) == 0 && rollout.Done(w, slots)
+	steps, stalled := quotas.pace(w, kind.Advance(pl.cluster, view, w, slots, &r.placed))
+	retired, retiring := quotas.retire(view, w)
+	r.actions = slices.Concat(r.actions, steps, retired)
+	r.overQuota, r.placed.Waits = cmp.Or(r.overQuota, stalled), r.placed.Waits || stalled != ""
+	r.stable = !kind.Traits().Coupled && !w.Deleting && !w.Keeps() && !r.placed.Heeds && len(held) == 0 && !retiring && !w.Admission.Pending &&
+		rollout.Done(w, slots)
 	return r
 }
 

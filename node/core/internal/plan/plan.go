@@ -49,16 +49,17 @@ type Planner struct {
 	next     step.Instant // when to plan although nothing has changed
 
 	// What the last plans have come to.
-	settled   bool // whether the roster had settled when plans were last made
-	booking   booking
-	troubles  troubles
-	refusals  *refusals
-	reasons   map[crdt.UID][]scheduler.Reason // one for each wanted slot
-	unwritten map[crdt.UID]unwritten
-	overQuota map[crdt.UID]string
-	stable    map[crdt.UID]bool // their plans hold whatever their runs report, short of a refusal
-	waiting   map[crdt.UID]bool // a slot of theirs found no node
-	affine    map[crdt.UID]bool // those of them that another workload's pod may let in
+	settled    bool // whether the roster had settled when plans were last made
+	booking    booking
+	troubles   troubles
+	refusals   *refusals
+	reasons    map[crdt.UID][]scheduler.Reason // one for each wanted slot
+	unwritten  map[crdt.UID]unwritten
+	overQuota  map[crdt.UID]string
+	unadmitted unadmitted
+	stable     map[crdt.UID]bool // their plans hold whatever their runs report, short of a refusal
+	waiting    map[crdt.UID]bool // a slot of theirs found no node
+	affine     map[crdt.UID]bool // those of them that another workload's pod may let in
 }
 
 // New makes a planner to which everything is due.
@@ -68,6 +69,7 @@ func New(c *workload.Cluster, collector *gc.Collector, st *storage.Storage, cfg 
 		allDue: true, due: map[crdt.UID]bool{}, strays: map[crdt.UID]bool{}, batches: map[crdt.UID]step.Instant{},
 		refusals: newRefusals(c), reasons: map[crdt.UID][]scheduler.Reason{}, unwritten: map[crdt.UID]unwritten{},
 		stable: map[crdt.UID]bool{}, waiting: map[crdt.UID]bool{}, affine: map[crdt.UID]bool{}, overQuota: map[crdt.UID]string{},
+		unadmitted: unadmitted{all: map[crdt.UID]Unadmitted{}},
 	}
 }
 
@@ -234,6 +236,7 @@ func (pl *Planner) planOne(uid crdt.UID) {
 	if delete(pl.overQuota, uid); r.overQuota != "" {
 		pl.overQuota[uid] = r.overQuota
 	}
+	pl.noteAdmission(uid)
 	pl.alarms.Set(uid, r.placed.Again)
 	setOrDelete(pl.waiting, uid, r.placed.Waits)
 	setOrDelete(pl.affine, uid, r.placed.Heeds)

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/crdt/state/valid"
 	"holon/node/core/internal/agreement/fences"
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/step"
@@ -72,11 +74,24 @@ type reporter struct {
 	warmAt step.Instant // when a run will have been ready for long enough to be available; 0: none waits for that
 }
 
+// gatesOpen reports whether clients have set the conditions of all readiness gates of a pod.
+func (rp *reporter) gatesOpen(r *record) bool {
+	if len(r.template.Spec.ReadinessGates) == 0 || !rp.catalog.Follows(defaults.ReadinessGates) {
+		return true
+	}
+	status, _ := r.workload.Object["status"].(map[string]any)
+	if !r.workload.Bare() {
+		status = valid.Deref(rp.catalog.Amendment(r.workload.Namespace, workload.PodUID(r.workload, &r.slot, r.id))).Status
+	}
+	return len(state.ClosedGates(&r.template.Spec, status)) == 0
+}
+
 func (rp *reporter) status(r *record, halting bool) state.RunStatus {
 	p := rp.table.pod(r)
 	s, alive := p.Report(rp.env.Now, r.wanted && !r.evicted && !halting, &pod.Trouble{Refused: r.refused, Reason: r.reason, Message: r.message, Failed: r.failed})
 	s.Slot, s.Run, s.Revision, s.Refused, s.Message = r.slot.ID, r.id, r.revision, r.refused, r.message
 	s.IP, s.Stopping, s.Fence = rp.table.addressOf(r), !r.wanted, rp.fences.Of(r.id).Fence
+	s.Ready = s.Ready && rp.gatesOpen(r)
 	if s.Ready != r.ready {
 		r.ready, r.since = s.Ready, rp.env.Timestamp()
 	}

@@ -142,6 +142,7 @@ func (rn *Runner) Follow() {
 			rn.files.changed(ch.Key)
 		case step.PodMetaChanged:
 			rn.files.marksChanged()
+			rn.env.Journal.Note(step.ReportChanged) // for readiness gates
 		case step.ClaimChanged:
 			rn.wants.workloadChanged(uid, true)
 			rn.agenda.retryUnconfigured(rn.table.of[uid])

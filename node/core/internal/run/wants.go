@@ -121,7 +121,7 @@ func (wt *wants) wantRevision(w *state.Workload, s state.Slot, revision string) 
 	if r.created == "" { // it is new, or came before this node knew any time
 		r.created = wt.table.createdAt(id)
 	}
-	if !found && r.slot.ID != s.ID { // it has changed hands
+	if !found && (r.slot.ID != s.ID || len(template.Spec.ReadinessGates) > 0) { // it has changed hands, or a gate may have opened
 		wt.env.Journal.Note(step.ReportChanged)
 	}
 	wt.table.put(r, s)

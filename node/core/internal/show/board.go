@@ -7,6 +7,7 @@ import "holon/crdt/state"
 type Board struct {
 	inputs map[state.Key]any
 	out    []Derived
+	uids   map[state.Key]string // see UID
 }
 
 // Derived is an API object (or holon's own explanation) that follows from the
@@ -58,5 +59,20 @@ func (b *Board) Retract(key state.Key) {
 func (b *Board) RetractIfShown(key state.Key) {
 	if _, shown := b.inputs[key]; shown {
 		b.Retract(key)
+	}
+}
+
+// UID is empty unless the Board had shown a pod, a ReplicaSet or a ControllerRevision under a key when it was last taken.
+func (b *Board) UID(key state.Key) string { return b.uids[key] }
+
+func (b *Board) noteUIDs() {
+	for i := range b.out {
+		switch d := &b.out[i]; d.Key.Resource() {
+		case state.Pods, state.ReplicaSets, state.ControllerRevisions:
+			meta, _ := d.Value["metadata"].(map[string]any)
+			if b.uids[d.Key], _ = meta["uid"].(string); d.Value == nil {
+				delete(b.uids, d.Key)
+			}
+		}
 	}
 }

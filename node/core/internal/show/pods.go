@@ -201,7 +201,7 @@ func (pr *Presenter) appendSlotFaces(faces []state.PodFace, w *state.Workload, s
 
 func (pr *Presenter) heldByQuota(w *state.Workload, s *state.Slot) bool {
 	why := pr.plan.OverQuota(w.UID)
-	return why != "" && why == pr.plan.Reason(w, s.ID.Index)
+	return w.Admission.None || why != "" && why == pr.plan.Reason(w, s.ID.Index)
 }
 
 // aboutToPlace reports whether somebody else is expected to write in a moment where slots

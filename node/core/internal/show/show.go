@@ -57,7 +57,7 @@ type Presenter struct {
 func New(c *workload.Cluster, collector *gc.Collector, st *storage.Storage, pl *plan.Planner) *Presenter {
 	return &Presenter{
 		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, gc: collector, storage: st, cluster: c, plan: pl,
-		board: &Board{inputs: map[state.Key]any{}}, allDue: true, due: map[crdt.UID]bool{}, dueKeys: map[state.Key]bool{}, dueNodes: map[string]bool{},
+		board: &Board{inputs: map[state.Key]any{}, uids: map[state.Key]string{}}, allDue: true, due: map[crdt.UID]bool{}, dueKeys: map[state.Key]bool{}, dueNodes: map[string]bool{},
 		objects: map[crdt.UID]map[state.Key]bool{}, sheets: map[crdt.UID]*sheet{}, pods: map[state.Key]madePod{}, nodes: map[string]madeNode{},
 		standings: map[string]standing{}, volumes: map[state.Key]state.Key{}, budgets: map[state.Key]*budget{},
 		specs: map[crdt.UID]map[string]madeSpec{}, lastRuns: map[state.Key]state.RunID{}, progress: map[crdt.UID]rollout.Progress{},
@@ -70,6 +70,7 @@ func (pr *Presenter) Board() *Board { return pr.board }
 
 // Take returns what was published and explained since the last call.
 func (pr *Presenter) Take() (objects []Derived, explanations []Explanation) {
+	pr.board.noteUIDs()
 	objects, explanations = pr.board.out, pr.explanations
 	pr.board.out, pr.explanations = nil, nil
 	return objects, explanations

@@ -127,6 +127,9 @@ func (st *Storage) Bind(m Mounts, otherUser func(volume string) string) error {
 			if err := st.checkLevel(b.Volume); err != nil {
 				return err
 			}
+			if why := st.OverShare(st.env.Node, claim); why != "" && state.Replicated(b.Volume) {
+				return fmt.Errorf("persistentvolumeclaim %q: %s", name, why)
+			}
 			if err := cmp.Or(st.takeParameters(claim), st.setBinding(claim, b)); err != nil {
 				return err
 			}

@@ -3,6 +3,8 @@
 package workload
 
 import (
+	"cmp"
+
 	"holon/crdt/state"
 	"holon/node/core/internal/agreement/votes"
 	"holon/node/core/internal/catalog"
@@ -106,6 +108,6 @@ type inputs[Status comparable] struct {
 // showAs publishes a workload with a status, unless it is shown so already.
 func showAs[Status comparable](c *Cluster, d Display, w *state.Workload, status Status, face func(*state.Workload, Status) map[string]any) {
 	if in := (inputs[Status]{w, status, c.Env.Token(w.Key), d.OverQuota(w)}); d.Outdated(w.Key, in) {
-		d.Publish(w.Key, state.WithReplicaFailure(face(w, status), in.quota), in.token)
+		d.Publish(w.Key, state.WithSkipped(state.WithReplicaFailure(face(w, status), cmp.Or(w.Admission.Refusal, in.quota)), w.Admission.Skipped), in.token)
 	}
 }

@@ -61,7 +61,12 @@ func (a storeRevision) String() string {
 }
 
 func (a storeRevision) Apply(env *step.Env) error {
-	return StoreRevision(env, a.workload, &state.Revision{Hash: a.workload.Revision, Template: a.workload.Template, Number: a.number})
+	w := a.workload
+	r := &state.Revision{Hash: w.Revision, Template: w.Template, Number: a.number}
+	if !w.Admission.Pending && w.Admission.Of != w.Revision {
+		r.Written = w.Admission.Written
+	}
+	return StoreRevision(env, w, r)
 }
 
 // StoreRevision stores a template of a workload.
@@ -72,6 +77,9 @@ func StoreRevision(env *step.Env, w *state.Workload, r *state.Revision) error {
 		state.RevisionCreated:    state.EncodeRegister(env.Timestamp()),
 		state.RevisionOwner:      state.EncodeRegister(w.Key),
 		state.RevisionOwnerBirth: state.EncodeRegister(w.Birth),
+	}
+	if r.Written != nil {
+		values[state.RevisionWritten] = state.EncodeRegister(r.Written)
 	}
 	if r.Adopted != "" {
 		values[state.RevisionSet] = state.EncodeRegister(r.Adopted)

@@ -118,7 +118,7 @@ func (f *Fences) Ask(run state.RunID, w *state.Workload, s *state.Slot) (why str
 	case l.Obstacle.Calm:
 		return fmt.Sprintf("no lease is granted for %v after a recovery of the voters, since earlier ones may still run", valid.TermMax)
 	case l.Obstacle.Full:
-		return fmt.Sprintf("the voters keep %d names, and have no room for another", quorum.NamesMax)
+		return fmt.Sprintf("the voters keep %d names, %d of them for one namespace, and have no room for another", quorum.NamesMax, quorum.ShareMax)
 	}
 	return "the voters have been asked for its lease"
 }

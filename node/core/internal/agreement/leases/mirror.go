@@ -13,6 +13,7 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/p2p/quorum"
 )
 
 // Lease is the data of a register.
@@ -51,6 +52,17 @@ func (l *Lease) encode() []byte {
 		panic(fmt.Sprintf("leases: a Lease does not encode: %v", err)) // plain data
 	}
 	return text
+}
+
+// fits fails if the voters, or the record that mirrors them, have no room for a value.
+func (l *Lease) fits() error {
+	if size := len(l.encode()) + adoptedBytes; size > quorum.DataBytesMax {
+		return fmt.Errorf("a lock of %d bytes, at most %d: %w", size, quorum.DataBytesMax, crdt.ErrTooLarge)
+	}
+	if l != nil && len(l.Fields) > state.FieldsMax {
+		return fmt.Errorf("a lock with %d fields, at most %d: %w", len(l.Fields), state.FieldsMax, crdt.ErrTooLarge)
+	}
+	return nil
 }
 
 func decodeLease(data []byte) (l *Lease, err error) {
@@ -118,6 +130,6 @@ func (ls *Leases) mirror(key state.Key, l *Lease, mend bool) {
 	}
 	values[state.AgreedPath] = state.EncodeRegister(next)
 	if err := ls.env.Set(key, l.UID, values); err != nil {
-		ls.env.Warn(key, "NotWritten", "lists and watches show an older state of this Lease: %v", err)
+		ls.env.Warn(key, "NotWritten", "lists and watches show an older state of this lock: %v", err)
 	}
 }

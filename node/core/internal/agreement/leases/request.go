@@ -154,8 +154,8 @@ func (r *request) apply(now *Lease) (next *Lease, err error) {
 	case !w.Delete:
 		next = &Lease{UID: now.UID, Number: now.Number + 1, Fields: changed(now.Fields, w), Writers: withWriter(now, r.id)}
 	}
-	if size := len(next.encode()) + adoptedBytes; size > quorum.DataBytesMax {
-		return now, fmt.Errorf("%d bytes, at most %d: %w", size, quorum.DataBytesMax, crdt.ErrTooLarge)
+	if err := next.fits(); err != nil {
+		return now, err
 	}
 	if next != nil && (!r.tried || next.Number < r.least) {
 		r.least = next.Number
@@ -205,7 +205,7 @@ func (r *request) end(v quorum.Value, err error) (*Lease, error) {
 		err = gc.Release(ls.env, r.key)
 	}
 	if err != nil {
-		ls.env.Warn(r.key, "NotWritten", "lists and watches still show this Lease: %v", err)
+		ls.env.Warn(r.key, "NotWritten", "lists and watches still show this lock: %v", err)
 	}
 	if r.write != nil {
 		return r.made, r.verdict

@@ -139,6 +139,8 @@ func (k *Keeper) unable(node string, claim *state.Claim) string {
 		return fmt.Sprintf("its disk has no room for %dMi", claim.ImageSize()>>20)
 	case len(s.Disks.Images) >= disk.VolumesMax:
 		return "it has as many replicated volumes as a node can"
+	default:
+		return k.storage.OverShare(node, claim)
 	}
 	return ""
 }
