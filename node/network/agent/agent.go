@@ -97,6 +97,7 @@ func Run(ctx context.Context, cfg Config) error {
 		p.keepDoors(l)
 		p.keepLasting(l)
 		p.keepPublic(ctx, l)
+		p.keepAPI(ctx, l)
 		p.resetLost()
 		p.tendNames()
 	})
@@ -155,11 +156,14 @@ type path struct {
 	sources sources
 	public  public
 	lasting lasting
+	relay   apiRelay
 }
 
 func (p *path) serve(ctx context.Context, c net.Conn, socket *control) {
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
+	p.relay.daemons.Add(1)
+	defer p.relay.daemons.Add(-1)
 	out, in := json.NewEncoder(c), json.NewDecoder(c)
 	if out.Encode(p.greeting()) != nil {
 		return

@@ -55,13 +55,19 @@ func wantsNodes(s network.Service) bool {
 
 func wantsPublic(s network.Service) bool { return len(s.Floating) > 0 || wantsNodes(s) }
 
+// canSteer tries that the first time it is asked.
+func (x *public) canSteer() bool {
+	if !x.tried {
+		x.tried, x.cannot = true, steer.Check()
+	}
+	return x.cannot == nil
+}
+
 // settlePublic tells the proxy of the host, before it gets an update.
 func (p *path) settlePublic(u *network.Update) {
 	x, host := &p.public, proxy.Host{Held: p.floats.held()}
 	if !shared(u.Place) && slices.ContainsFunc(u.Services, wantsPublic) {
-		if !x.tried {
-			x.tried, x.cannot = true, steer.Check()
-		}
+		x.canSteer()
 		if x.surveyed.IsZero() || time.Since(x.surveyed) >= surveyEvery && slices.ContainsFunc(u.Services, wantsNodes) {
 			p.noteSurvey(survey(x.ports))
 		}
