@@ -33,6 +33,7 @@ const (
 	Refused   = "IngressRefused"   // none of its requests gets through
 	Ignored   = "IngressIgnored"   // it is as if it were not there
 	Taken     = "IngressTaken"     // an older Ingress has one of its rules
+	Shared    = "IngressShared"    // Ingresses of two namespaces divide a host
 	Invalid   = "IngressInvalid"   // a part of it makes no sense, and is left out
 	NoEffect  = "IngressNoEffect"  // a part of it changes nothing here
 	NoBackend = "IngressNoBackend" // a Service or port that it leads to is not there, or cannot be served
@@ -73,6 +74,7 @@ func (in Cluster) Compile(objects []*networkingv1.Ingress) ([]network.Ingress, [
 			all = append(all, made)
 		}
 	}
+	c.noteShared(served)
 	return all, c.problems
 }
 
