@@ -85,6 +85,17 @@ func warnOf(m *holonv1.Mutation, op *core.Mutate, agreement core.Agreement) {
 	}
 }
 
+// catchUpOnce fetches what was written while this node was down. Its writers were promised that every node shows it.
+func (n *Node) catchUpOnce(ctx context.Context) {
+	defer close(n.caught)
+	if n.receipts.Wanted() {
+		_, _ = n.ask(ctx, core.CatchUp{}) // without an answer it serves what it has, as on a side of a split
+	}
+}
+
+// CaughtUp implements api.Starter.
+func (b *backend) CaughtUp() <-chan struct{} { return b.caught }
+
 // Pace of what a node asks of the voters before it goes.
 const (
 	partingPatience = 5 * time.Second

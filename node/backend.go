@@ -7,6 +7,7 @@ import (
 	"holon/node/api"
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
+	"holon/node/internal/audit"
 	"holon/node/internal/backup"
 	"holon/node/internal/backup/restore"
 	"holon/node/internal/images"
@@ -37,11 +38,12 @@ type Backend interface {
 // Backend hands each request of the API to the part that serves it.
 func (n *Node) Backend() Backend {
 	b := &backend{
-		requests: n, agreer: agreer{n.cfg.Cache, n.ask}, Journal: n.events, Meter: n.meter,
+		caught: n.caught, templates: n.templates, requests: n, agreer: agreer{n.cfg.Cache, n.ask}, Journal: n.events, Meter: n.meter,
 		Keeper: n.security.Keys, Rotator: n.security.Rotator,
 		Service: n.volume.Service, Porter: n.volume.Archives, Mover: n.volume.Mover, Converter: n.volume.Converter,
 		Archive: n.snapshot.Archive, Checker: n.backup.Checker, Restorer: n.backup.Restorer, Fetcher: n.images.Fetcher, Broker: n.pods.Sessions,
 		Explainer: n.monitor.Explainer, Recorder: n.monitor.Usage, Exporter: n.monitor.Metrics, Notifier: n.monitor.Notifier,
+		Log: n.audit.Log,
 	}
 	b.routes = released.Quorum(b)
 	for _, f := range n.features {
@@ -53,8 +55,11 @@ func (n *Node) Backend() Backend {
 // backend has the methods of every interface that a release has offered through it. A new route needs nothing here.
 type backend struct {
 	routes []route.Row
+	caught <-chan struct{}
 	requests
 	agreer
+	templates
+	*audit.Log
 	*notify.Notifier
 	*events.Journal
 	*host.Meter

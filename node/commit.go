@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -37,8 +36,10 @@ type batch struct {
 	backups []core.BackupOrder
 	facts   []core.Fact
 	disks   []disk.Order
+	confirm []crdt.Dot // the writes of the batch, if a client waits for other nodes to have them
 
 	expendable []core.KeptVolume
+	unadmitted []core.Unadmitted
 	spreads    bool
 }
 
@@ -60,6 +61,9 @@ func (b *batch) add(r core.Ready) {
 	if r.Expendable != nil {
 		b.expendable = r.Expendable
 	}
+	if r.Unadmitted != nil {
+		b.unadmitted = r.Unadmitted
+	}
 	b.why = append(b.why, r.Explained...)
 	if r.Members != nil {
 		b.members = r.Members
@@ -79,7 +83,7 @@ func (b *batch) add(r core.Ready) {
 }
 
 func (b *batch) empty() bool {
-	return !b.spreads && len(b.persist)+len(b.guards)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.moves)+len(b.backups)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil && b.expendable == nil && b.disks == nil
+	return !b.spreads && len(b.persist)+len(b.guards)+len(b.changed)+len(b.derived)+len(b.acks)+len(b.send)+len(b.run)+len(b.hooks)+len(b.copies)+len(b.moves)+len(b.backups)+len(b.facts) == 0 && b.view == nil && b.members == nil && b.carry == nil && b.expendable == nil && b.disks == nil && b.unadmitted == nil
 }
 
 // diskState says whether the store takes writes. While it does not, nothing is
@@ -198,9 +202,15 @@ func (n *Node) release(ctx context.Context, b batch) {
 			n.log.Warn("cannot save the list of known members", "file", KnownFile, "error", err)
 		}
 	}
+	var receipts []core.Envelope
 	for _, e := range b.send {
-		n.send(e)
+		if _, is := core.ReceiptIn(e.Frame); is {
+			receipts = append(receipts, e)
+		} else {
+			n.send(e)
+		}
 	}
+	round := n.receipts.Ask(b.confirm)
 	n.volume.Disks.Order(b.disks)
 	n.monitor.Explainer.NoteMembers(b.view)
 	before := n.cfg.Cache.Now()
@@ -212,7 +222,11 @@ func (n *Node) release(ctx context.Context, b batch) {
 	}
 	n.monitor.Explainer.NoteBatch(b.why, b.changed, b.view != nil, before)
 	n.volume.Reserve.Stored(b.expendable)
-	n.asks.answer(b.acks)
+	for _, e := range receipts {
+		n.send(e)
+	}
+	n.asks.answer(b.acks, round)
+	n.templates.offer(b.unadmitted)
 	for _, o := range b.run {
 		n.pods.Worker.Execute(ctx, o)
 	}
@@ -233,71 +247,4 @@ func (n *Node) release(ctx context.Context, b batch) {
 			n.merged.Note(f.About)
 		}
 	}
-}
-
-// asks remembers who waits for which Ack.
-type asks struct {
-	mu      sync.Mutex
-	next    uint64
-	waiting map[uint64]chan core.Ack
-}
-
-// ask hands a request to the core and waits until it is durable here.
-func (n *Node) ask(ctx context.Context, op core.Op) (core.Ack, error) {
-	if failing := n.disk.failing.Load(); failing != nil {
-		return core.Ack{}, fmt.Errorf("%w: %s", errNotDurable, *failing)
-	}
-	id, answer, err := n.asks.open()
-	if err != nil {
-		return core.Ack{}, err
-	}
-	defer n.asks.drop(id)
-	if !n.tell(ctx, core.Asked{ID: id, Op: op}) {
-		return core.Ack{}, ctx.Err()
-	}
-	select {
-	case ack := <-answer:
-		return ack, ack.Err
-	case <-ctx.Done():
-		return core.Ack{}, ctx.Err()
-	}
-}
-
-func (a *asks) open() (uint64, chan core.Ack, error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if len(a.waiting) >= asksMax {
-		return 0, nil, errBusy
-	}
-	a.next++
-	answer := make(chan core.Ack, 1)
-	a.waiting[a.next] = answer
-	return a.next, answer, nil
-}
-
-func (a *asks) drop(id uint64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	delete(a.waiting, id)
-}
-
-func (a *asks) answer(acks []core.Ack) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, ack := range acks {
-		if answer := a.waiting[ack.ID]; answer != nil {
-			answer <- ack
-			delete(a.waiting, ack.ID)
-		}
-	}
-}
-
-// failAll answers everybody who waits. Batches are stored in order, so one that fails also holds up all requests behind it.
-func (a *asks) failAll(err error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for id, answer := range a.waiting {
-		answer <- core.Ack{ID: id, Err: err}
-	}
-	clear(a.waiting)
 }

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"holon/node/internal/audit"
 	"holon/node/internal/gitops"
 	"holon/node/internal/images"
 	"holon/node/internal/monitor"
@@ -87,7 +88,7 @@ func LoadRuntimeChoice(dir string) (RuntimeChoice, error) { return datadir.LoadR
 
 // Files names what a node itself keeps in its data directory, the identity last.
 func Files() []string {
-	return slices.Concat(snapshot.Files, images.Files, gitops.Files, pods.Files, monitor.Files, datadir.Files())
+	return slices.Concat(snapshot.Files, images.Files, gitops.Files, pods.Files, monitor.Files, audit.Files, datadir.Files())
 }
 
 // WriteFile replaces a file atomically and durably.

@@ -118,6 +118,7 @@ type Node struct {
 	tokens tokenBook
 	door   sync.Mutex // held while the door is opened or closed
 	ready  chan struct{}
+	caught chan struct{} // closed once it has what its peers wrote while it was down, or has given up on that
 	group  sync.WaitGroup
 	stop   context.CancelCauseFunc
 
@@ -163,9 +164,9 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, log: cfg.Logger, core: c,
 		inbox: make(chan core.Event, inboxMax), idle: make(chan struct{}), commits: make(chan batch),
-		heard: make(chan core.Event, inboxMax), ready: make(chan struct{}), evicted: make(chan struct{}),
+		heard: make(chan core.Event, inboxMax), ready: make(chan struct{}), caught: make(chan struct{}), evicted: make(chan struct{}),
 	}
-	n.asks.waiting = map[uint64]chan core.Ack{}
+	n.asks.waiting = map[uint64]asker{}
 	n.tokens.load(cfg.Store)
 	if err := n.makeParts(); err != nil {
 		return nil, err
@@ -235,7 +236,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	defer func() { _ = n.mesh.Close() }()
 	n.peers.Connect(n.mesh)
 	close(n.ready)
-	loops := []feature.Loop{n.loop, n.commit, n.watchTokens, n.watchEviction, n.host.Run, n.merged.Run}
+	loops := []feature.Loop{n.loop, n.commit, n.watchTokens, n.watchEviction, n.host.Run, n.merged.Run, n.renewals.Run, n.catchUpOnce}
 	for _, f := range n.features {
 		loops = append(loops, f.Loops...)
 	}
@@ -269,7 +270,9 @@ func (n *Node) Mesh(ctx context.Context) (Mesh, error) {
 type meshEvents Node
 
 func (m *meshEvents) Frame(from p2p.PeerID, frame []byte) {
-	if len(m.heard) < framesMax {
+	if id, is := core.ReceiptIn(frame); is {
+		m.receipts.Received(from, id)
+	} else if len(m.heard) < framesMax {
 		m.offer(core.Received{From: from, Frame: frame})
 	}
 }
@@ -327,6 +330,9 @@ func (n *Node) loop(ctx context.Context) {
 // handOver gives the committer what it is to make durable, and what may be said of
 // it afterwards.
 func (n *Node) handOver(ctx context.Context) bool {
+	if n.asks.wantReceipts(n.pending.acks) {
+		n.pending.confirm = n.core.Unspread()
+	}
 	n.pending.send = append(n.pending.send, n.core.Spread()...)
 	select {
 	case n.commits <- n.pending:

@@ -5,7 +5,10 @@ import (
 	"fmt"
 
 	"holon/crdt/state"
+	"holon/node/api/holonv1"
 	"holon/node/core"
+	"holon/node/internal/agreement"
+	"holon/node/internal/audit"
 	"holon/node/internal/backup"
 	"holon/node/internal/gitops"
 	"holon/node/internal/images"
@@ -22,6 +25,7 @@ import (
 	"holon/node/internal/snapshot"
 	"holon/node/internal/traffic"
 	"holon/node/internal/volume"
+	"holon/p2p"
 	"holon/runtime/guard"
 )
 
@@ -33,6 +37,9 @@ type parts struct {
 	meter      *host.Meter
 	merged     *custom.Merged
 	projection *projection.Projection
+	receipts   *agreement.Receipts
+	renewals   *agreement.Renewals
+	templates  templates
 
 	security *security.Parts
 	volume   *volume.Parts
@@ -42,6 +49,7 @@ type parts struct {
 	traffic  *traffic.Parts
 	pods     *pods.Parts
 	monitor  *monitor.Parts
+	audit    *audit.Parts
 
 	features []feature.Feature // of all, for their routes and loops
 }
@@ -66,6 +74,8 @@ func (n *Node) makeParts() (err error) {
 		Facts: cfg.Host, DataDir: cfg.DataDir, Runtime: cfg.Runtime, Network: cfg.Network, Spare: cfg.HostSpare, DiskError: n.disk.failure,
 		Volumes: volumes, Devices: cfg.Devices, Tell: func(ctx context.Context, ev core.Event) bool { n.volume.Disks.Look(); return n.tell(ctx, ev) },
 	})
+	n.receipts = agreement.NewReceipts(shell, cfg.Core.Swim.Name == "edge", func(to p2p.PeerID, frame []byte) { n.mesh.Send(to, frame) })
+	n.renewals = agreement.NewRenewals(shell, func(list []state.Trouble) { n.host.SetTroubles("locks", list) })
 	n.snapshot = snapshot.Build(shell, cfg.Host.HolonVersion)
 	n.backup = backup.Build(shell, backup.Needs{Volumes: volumes, Keys: keys, Objects: n.snapshot.Snapshot})
 	n.images = images.Build(shell, images.Needs{Arch: cfg.Host.Arch, Host: n.host, Keys: keys})
@@ -81,9 +91,10 @@ func (n *Node) makeParts() (err error) {
 		Peer: id.Peer(), PodRange: cfg.Core.PodRange, Machine: cfg.HostUsage, Host: n.host, Meter: n.meter, Keys: keys, Traffic: n.traffic,
 		Volumes: n.volume.Gauges.Volumes,
 	})
+	n.audit = audit.Build(shell)
 	n.features = []feature.Feature{
 		n.security.Feature, n.volume.Feature, n.snapshot.Feature, n.backup.Feature, n.images.Feature, n.traffic.Feature, n.pods.Feature, n.monitor.Feature,
-		gitops.Build(shell, gitops.Needs{Socket: cfg.Socket, Keys: keys, Conflicts: n.monitor.Explainer.ConflictsOf, Settle: n.Settle}),
+		n.audit.Feature, gitops.Build(shell, gitops.Needs{Socket: cfg.Socket, Keys: keys, Conflicts: n.monitor.Explainer.ConflictsOf, Settle: n.Settle}),
 	}
 	return nil
 }
@@ -98,6 +109,7 @@ func (n *Node) makeShell() *feature.Node {
 	n.merged = custom.NewMerged(cfg.Cache, func(about state.Key, reason, message string) {
 		n.events.Record(core.Fact{Warning: true, About: about, Reason: reason, Message: message})
 	})
+	n.templates = templates{n.ask, make(chan []holonv1.Unadmitted, 1)}
 	n.projection = projection.New(cfg.Cache, n.log, n.follow)
 	return &feature.Node{
 		Name: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, Log: n.log, Runtime: cfg.Runtime, Cache: cfg.Cache, Peers: n.peers,

@@ -50,6 +50,7 @@ func (n *Node) Mutate(ctx context.Context, m holonv1.Mutation) (cache.Object, er
 	}
 	if contends {
 		warnOf(&m, &op, ack.Agreement)
+		n.renewals.Note(&m, ack.Agreement == core.Voted)
 	}
 	if m.New == nil {
 		return before, nil
@@ -73,7 +74,7 @@ func (n *Node) Mutate(ctx context.Context, m holonv1.Mutation) (cache.Object, er
 
 // mutation translates a write of the API into registers.
 func (n *Node) mutation(m holonv1.Mutation) (core.Mutate, error) {
-	op := core.Mutate{Key: state.MakeKey(m.Resource, m.Namespace, m.Name), Create: m.Old == nil && m.UID == "", Delete: m.New == nil, Cascade: m.Cascade, Token: m.Token}
+	op := core.Mutate{Key: state.MakeKey(m.Resource, m.Namespace, m.Name), Create: m.Old == nil && m.UID == "", Delete: m.New == nil, Cascade: m.Cascade, Token: m.Token, Unadmitted: m.Unadmitted}
 	var err error
 	if m.UID != "" {
 		if op.UID, err = crdt.ParseUID(m.UID); err != nil {
@@ -81,11 +82,12 @@ func (n *Node) mutation(m holonv1.Mutation) (core.Mutate, error) {
 		}
 	}
 	if op.Create {
-		if op.NewUID, err = object.NewUID(); err != nil {
+		if op.NewUID, err = object.NewUID(); m.NewUID != "" {
+			op.NewUID, err = crdt.ParseUID(m.NewUID)
+		}
+		if err != nil {
 			return op, err
 		}
-	}
-	if op.Create {
 		m.New = object.WithCreation(m.New)
 	}
 	written := object.Registers

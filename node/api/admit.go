@@ -143,6 +143,11 @@ func (s *Server) admitAction(w http.ResponseWriter, r *http.Request, t *target) 
 	if !acts {
 		return nil
 	}
+	if t.sub == "exec" {
+		if err := s.judgeExec(t, execOf(r).User); err != nil {
+			return err
+		}
+	}
 	a := s.admitterOf(r.Context(), t, op, r.URL.Query().Has("dryRun"), warningsTo(w))
 	if a == nil {
 		return nil

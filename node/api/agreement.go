@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
@@ -25,15 +26,40 @@ const StaleRV = 1
 
 // Agreer is a Backend that can ask other nodes before it answers a read.
 type Agreer interface {
-	// ReadLease asks the voters for a Lease, and has the cache show it. voted is false if it is no lock, and they were not asked.
+	// ReadLease asks the voters for a Lease or another lock, and has the cache show it. voted is false if it is no lock, and they were not asked.
 	ReadLease(ctx context.Context, k cache.Key) (o cache.Object, voted bool, err error)
 	// CatchUp returns once the cache shows what the members in reach had.
 	CatchUp(ctx context.Context) error
 }
 
-// find is t.find, but by the voters for a Lease that is a lock.
+// Starter is a Backend that may be behind when it has just started.
+type Starter interface {
+	// CaughtUp is closed once it has what the members in reach had, or has waited long enough.
+	CaughtUp() <-chan struct{}
+}
+
+func (s *Server) awaitStart(ctx context.Context) {
+	if starter, ok := s.config.Backend.(Starter); ok {
+		select {
+		case <-starter.CaughtUp():
+		case <-ctx.Done():
+		}
+	}
+}
+
+// mayBeLock reports whether the core has to be asked about an object before it is read.
+func (s *Server) mayBeLock(k cache.Key) bool {
+	if k.Resource == state.Leases || !state.MayLock(k.Resource) {
+		return k.Resource == state.Leases
+	}
+	o, _ := s.config.Cache.Get(k)
+	has := o.Annotated()
+	return has(valid.LeaseAnnotation) || valid.IsKnownLock(has)
+}
+
+// find is t.find, but by the voters for a lock.
 func (s *Server) find(ctx context.Context, t *target) (cache.Object, error) {
-	if agreer, ok := s.config.Backend.(Agreer); ok && t.kind.Key() == state.Leases {
+	if agreer, ok := s.config.Backend.(Agreer); ok && s.mayBeLock(t.key()) {
 		if o, voted, err := agreer.ReadLease(ctx, t.key()); err != nil || voted {
 			return o, route.ErrorFor(err, t.kind.GroupResource(), t.name)
 		}
@@ -59,9 +85,9 @@ func (s *Server) reachLockOf(ctx context.Context, o cache.Object) error {
 	return nil
 }
 
-// taken finds the object that has the name of a new one. A Lease may have been deleted through another node a moment ago.
+// taken finds the object that has the name of a new one. A lock may have been deleted through another node a moment ago.
 func (s *Server) taken(ctx context.Context, t *target) (o cache.Object, there bool, err error) {
-	if o, there = s.config.Cache.Get(t.key()); !there || t.kind.Key() != state.Leases {
+	if o, there = s.config.Cache.Get(t.key()); !there || !s.mayBeLock(t.key()) {
 		return o, there, nil
 	}
 	if o, err = s.find(ctx, t); apierrors.IsNotFound(err) {

@@ -19,6 +19,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/audit"
 	"holon/node/internal/kube/route"
 )
 
@@ -227,7 +228,9 @@ func (s *Server) deleteCollection(w http.ResponseWriter, r *http.Request, t *tar
 	err = eachOf(r.Context(), slices.DeleteFunc(slices.Clone(p.Objects), isReadOnly), func(ctx context.Context, o cache.Object) error {
 		one := &target{kind: t.kind, namespace: o.Namespace, name: o.Name}
 		_, err := s.deleteObject(ctx, one, o, opts, &warnings{header: http.Header{}})
-		if apierrors.IsNotFound(err) {
+		if err == nil {
+			audit.Wrote(ctx, o.Name)
+		} else if apierrors.IsNotFound(err) {
 			return nil
 		}
 		return err

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -31,6 +32,9 @@ func (s *Server) refuseDerived(t *target, o cache.Object, verb string) error {
 	}
 	if isOwnClass(o) {
 		return notAllowed(t, verb, kinds.LocalClassIsOwn)
+	}
+	if _, system := state.SystemPriority(o.Name); system && o.Resource == state.PriorityClasses {
+		return apierrors.NewForbidden(t.kind.GroupResource(), o.Name, errors.New("this is a system priority class, which every cluster has"))
 	}
 	if kinds.OfClaim(o) {
 		return notAllowed(t, verb, kinds.VolumeIsOwn)

@@ -17,6 +17,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
+	"holon/crdt/state/valid"
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
@@ -60,7 +61,7 @@ func (s *Server) judgeBySchema(ctx context.Context, k *kinds.Kind, value, old ma
 		errs = custom.ValidateDefinition(ctx, value, old)
 	}
 	if len(errs) > 0 {
-		return apierrors.NewInvalid(k.GroupKind(), cache.MetaString(value, "name"), errs)
+		return apierrors.NewInvalid(k.GroupKind(), cache.MetaString(value, "name"), valid.First(errs))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	certificatesv1 "k8s.io/api/certificates/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -83,6 +84,11 @@ func (s *Server) furnish(ctx context.Context, t *target, obj, old runtime.Object
 		if u := access.UserOf(ctx); old == nil {
 			o.Spec.Username, o.Spec.Groups, o.Spec.UID, o.Spec.Extra = u.Name, u.Groups, "", nil
 		}
+	case *corev1.Secret:
+		if was, is := old.(*corev1.Secret); is {
+			return s.fillToken(ctx, o, was.UID, false, warn)
+		}
+		return s.fillToken(ctx, o, o.UID, true, warn)
 	case *corev1.ConfigMap:
 		if given, _ := s.config.Cache.Get(t.key()); old != nil && given.IsGiven() && !reflect.DeepEqual(o.Data, old.(*corev1.ConfigMap).Data) {
 			o.Data = old.(*corev1.ConfigMap).Data
@@ -91,6 +97,12 @@ func (s *Server) furnish(ctx context.Context, t *target, obj, old runtime.Object
 	}
 	if kinds.PodSpecOf(obj) != nil && t.kind.Defaults != nil {
 		t.kind.Defaults(obj) // or it could not be compared with the stored one
+	}
+	// The older name of the field counts. A spec that was stored when it did not stays as it is, or a mere scaling would replace its pods.
+	if pod := kinds.PodSpecOf(obj); pod != nil && pod.ServiceAccountName == "" && pod.DeprecatedServiceAccount != "" {
+		if _, isPod := old.(*corev1.Pod); !isPod && !equality.Semantic.DeepEqual(pod, kinds.PodSpecOf(old)) || isPod && kinds.PodSpecOf(old).ServiceAccountName != "" {
+			pod.ServiceAccountName = pod.DeprecatedServiceAccount
+		}
 	}
 	told, err := limits.Complete(s.config.Cache.Now(), t.namespace, obj, old)
 	if err != nil {
@@ -113,7 +125,7 @@ func (s *Server) judgeSigning(ctx context.Context, t *target, obj, old runtime.O
 		verb = "approve"
 	}
 	if errs := valid.SigningStatus(&next.Status, &was.Status, t.sub == "approval"); len(errs) > 0 {
-		return apierrors.NewInvalid(t.kind.GroupKind(), t.name, errs)
+		return apierrors.NewInvalid(t.kind.GroupKind(), t.name, valid.First(errs))
 	}
 	domain, _, _ := strings.Cut(was.Spec.SignerName, "/")
 	may := func(signer string) error {

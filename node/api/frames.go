@@ -10,7 +10,6 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
-	"holon/node/internal/kube/route"
 )
 
 const (
@@ -33,7 +32,7 @@ type look struct {
 // frameWriter writes the events of one watch.
 type frameWriter struct {
 	s       *Server
-	out     route.TimedWriter
+	out     frameSink
 	r       *http.Request
 	kind    *kinds.Kind
 	format  format

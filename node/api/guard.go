@@ -16,6 +16,8 @@ import (
 
 	"holon/node/api/access"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/audit"
+	"holon/node/internal/kube/route"
 )
 
 const (
@@ -73,9 +75,12 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	withoutLastSlash(r.URL)
+	withoutWatchPrefix(r, kinds.In(s.config.Cache.Now()))
 	seen := &statusRecorder{ResponseWriter: w}
 	start := time.Now()
 	var about *intent
+	trail := &audited{}
+	seen.begins = func(code int) { s.record(r, trail, code) }
 	defer func() { s.countRequest(r, about, seen.code, start) }()
 	defer s.finish(seen, r, start)
 	control := http.NewResponseController(w)
@@ -84,6 +89,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = control.SetReadDeadline(start.Add(answerTimeout))
 	bearer, err := s.access.Admit(r, s.issuer, s.checkHost)
 	if err == nil {
+		trail.bearer = bearer
 		err = s.pace.take(bearer, start)
 	}
 	if err != nil {
@@ -92,7 +98,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	about = s.own.refine(s.awaitKind(r, bearer, intentOf(r, kinds.In(s.config.Cache.Now()))), r)
 	user, err := s.authorize(bearer, r.Header, about)
-	if err != nil {
+	if trail.about, trail.user = about, user; err != nil {
 		writeError(seen, r, err)
 		return
 	}
@@ -105,8 +111,11 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer pool.release(user)
-	ctx, cancel := context.WithCancel(withIntent(access.WithUser(r.Context(), user), about))
+	ctx, cancel := context.WithCancel(withIntent(access.WithUser(audit.With(r.Context(), &trail.Trail), user), about))
 	defer cancel()
+	if r.Method != http.MethodGet && !about.lasts {
+		ctx = route.WithWrite(ctx, &seen.write)
+	}
 	if about.lasts {
 		_ = control.SetReadDeadline(time.Time{})
 		// Nobody waits for these when the server closes.
@@ -162,6 +171,7 @@ func (s *Server) finish(seen *statusRecorder, r *http.Request, start time.Time) 
 			p = http.ErrAbortHandler
 		}
 	}
+	seen.begin(http.StatusOK) // of a handler that has written nothing
 	s.log.Debug("API request", "method", r.Method, "uri", r.URL.RequestURI(), "code", seen.code,
 		"took", time.Since(start), "agent", r.UserAgent())
 	if p != nil {
@@ -172,20 +182,33 @@ func (s *Server) finish(seen *statusRecorder, r *http.Request, start time.Time) 
 // statusRecorder remembers the status code; the rest passes through Unwrap.
 type statusRecorder struct {
 	http.ResponseWriter
-	code int
+	code   int
+	write  route.Write
+	begins func(code int) // may be nil
 }
 
-func (w *statusRecorder) WriteHeader(code int) {
-	if w.code == 0 {
-		w.code = code
+// begin notes the status, just before the headers go out.
+func (w *statusRecorder) begin(code int) {
+	if w.code != 0 {
+		return
 	}
+	if w.code = code; w.write.Unconfirmed.Load() {
+		warningsTo(w).say(unconfirmed)
+	}
+	if w.begins != nil {
+		w.begins(code)
+	}
+}
+
+const unconfirmed = "stored on this node only: no other node has confirmed this write yet, so it would be lost with this node; see 'holon status'"
+
+func (w *statusRecorder) WriteHeader(code int) {
+	w.begin(code)
 	w.ResponseWriter.WriteHeader(code)
 }
 
 func (w *statusRecorder) Write(p []byte) (int, error) {
-	if w.code == 0 {
-		w.code = http.StatusOK
-	}
+	w.begin(http.StatusOK)
 	return w.ResponseWriter.Write(p)
 }
 
@@ -194,6 +217,7 @@ func (w *statusRecorder) Unwrap() http.ResponseWriter { return w.ResponseWriter 
 
 // Hijack is looked for by the stream libraries, which do not unwrap.
 func (w *statusRecorder) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	w.begin(http.StatusSwitchingProtocols)
 	w.code = http.StatusSwitchingProtocols
 	return http.NewResponseController(w.ResponseWriter).Hijack()
 }

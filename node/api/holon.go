@@ -32,6 +32,9 @@ func (s *Server) newOwnRoutes() *ownRoutes {
 	rows = append(rows, imagesForDeployers(rows)...)
 	own := &ownRoutes{rows: rows, finder: http.NewServeMux(), server: &route.Server{
 		Cache: s.config.Cache, Access: s.access, Log: s.log, ClusterTime: b.ClusterTime, NamespaceTakes: s.namespaceTakes,
+		AdmitFiles: func(c *route.Call, namespace, claim, action string) error {
+			return s.admitFiles(c.Context(), namespace, claim, action, warningsTo(c.Writer))
+		},
 		Warn: func(w http.ResponseWriter, text string) { warningsTo(w).say(text) },
 	}}
 	own.addTo(own.finder)

@@ -18,7 +18,7 @@ const warningsMax = 64
 // warnings are what the client should know though its request is granted. They
 // travel as Warning headers (RFC 7234 section 5.5, code 299).
 type warnings struct {
-	header http.Header
+	header http.Header // nil: nobody listens
 	said   []string
 }
 
@@ -31,7 +31,7 @@ func (w *warnings) add(format string, args ...any) {
 	if len(args) > 0 {
 		text = fmt.Sprintf(format, args...)
 	}
-	if slices.Contains(w.said, text) || len(w.said) >= warningsMax {
+	if w.header == nil || slices.Contains(w.said, text) || len(w.said) >= warningsMax {
 		return
 	}
 	header, err := utilnet.NewWarningHeader(299, "-", text)
@@ -52,6 +52,7 @@ type writeOptions struct {
 	applies    bool   // a server-side apply: the object names the owners itself
 	// unconditional: the name or the resourceVersion of the object is the server's doing, and no wish of the client.
 	unconditional bool
+	uid           string // that a new object gets
 }
 
 func writeOptionsOf(r *http.Request) (writeOptions, error) {

@@ -140,6 +140,7 @@ func (s *Server) serveObjects(w http.ResponseWriter, r *http.Request) error {
 	case t == nil:
 		return notServed()
 	}
+	s.awaitStart(r.Context())
 	if t.forms = s.forms; t.kind.Deprecation != "" {
 		warningsTo(w).say(t.kind.Deprecation)
 	}

@@ -23,6 +23,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/internal/kube/admission"
+	adoption "holon/node/internal/kube/defaults"
 	"holon/node/internal/kube/limits"
 	"holon/node/internal/kube/webhook"
 )
@@ -93,6 +94,7 @@ type Server struct {
 	forms        *forms
 	quotas       *limits.Quotas
 	admission    *admission.Chain
+	adopted      adoption.Memo
 	own          *ownRoutes
 	exporter     Exporter // nil: the Backend has no metrics
 
@@ -239,6 +241,9 @@ func (s *Server) Run(ctx context.Context) error {
 	own.Go(func() { s.access.Follow(ctx) })
 	own.Go(func() { s.quotas.Follow(ctx, s.log) })
 	own.Go(func() { s.config.Cache.PackHistory(ctx) })
+	if keeper, ok := s.config.Backend.(TemplateKeeper); ok {
+		own.Go(func() { s.admitTemplates(ctx, keeper) })
+	}
 	failed := make(chan error, len(s.listeners))
 	for _, l := range s.listeners {
 		own.Go(func() { failed <- s.http.Serve(l) })

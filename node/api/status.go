@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/node/api/cache"
 	"holon/node/api/fields"
 	"holon/node/api/kinds"
@@ -141,7 +142,7 @@ func withStatusOf(k *kinds.Kind, old map[string]any, obj runtime.Object, warn *w
 	at := field.NewPath("metadata")
 	errs := append(metavalidation.ValidateLabels(next.GetLabels(), at.Child("labels")), apivalidation.ValidateAnnotations(next.GetAnnotations(), at.Child("annotations"))...)
 	if len(errs) > 0 {
-		return nil, apierrors.NewInvalid(k.GroupKind(), next.GetName(), errs)
+		return nil, apierrors.NewInvalid(k.GroupKind(), next.GetName(), valid.First(errs))
 	}
 	return next.Object, nil
 }

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
@@ -66,7 +67,7 @@ func (s *Server) reserveAddresses(ctx context.Context, t *target, obj, old runti
 	}
 	if len(errs) > 0 {
 		s.reserving.Unlock()
-		return nil, apierrors.NewInvalid(t.kind.GroupKind(), service.Name, errs)
+		return nil, apierrors.NewInvalid(t.kind.GroupKind(), service.Name, valid.First(errs))
 	}
 	return s.reserving.Unlock, nil
 }

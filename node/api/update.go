@@ -142,7 +142,9 @@ func (s *Server) replace(
 		}
 		return stored, err
 	}
-	stored, err := s.mutate(ctx, t, u.mutation(value, opts, warn))
+	m := u.mutation(value, opts, warn)
+	m.Unadmitted = s.awaitsWebhooks(obj, u.typed)
+	stored, err := s.mutate(ctx, t, m)
 	if err == nil {
 		warnPending(stored, warn)
 	}
@@ -173,6 +175,9 @@ func (s *Server) revise(
 		return nil, nil, err
 	}
 	if err := s.access.MayChange(access.UserOf(ctx), t.kind.GroupResource(), t.key(), obj, u.typed); err != nil {
+		return nil, nil, err
+	}
+	if err := s.judgePods(ctx, t, obj, u.typed, warn); err != nil {
 		return nil, nil, err
 	}
 	if value["metadata"] = clientMetadata(value, u.old); !t.kind.WritesStatus() {

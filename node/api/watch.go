@@ -3,10 +3,12 @@ package api
 import (
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"holon/node/api/cache"
@@ -30,6 +32,8 @@ type watchOptions struct {
 	bookmarks bool
 	// initial: the present state comes first, and then a bookmark that says so.
 	initial bool
+	// bare: the present state is not wanted, also if no version is named.
+	bare bool
 }
 
 func watchOptionsOf(r *http.Request) (watchOptions, error) {
@@ -39,6 +43,7 @@ func watchOptionsOf(r *http.Request) (watchOptions, error) {
 	match := query.Get("resourceVersionMatch")
 	_, said := query["sendInitialEvents"]
 	o.initial = route.IsTrue(r, "sendInitialEvents")
+	o.bare = said && !o.initial
 	switch {
 	case !said && match != "":
 		errs = append(errs, field.Forbidden(field.NewPath("resourceVersionMatch"),
@@ -89,31 +94,48 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, t *target) error 
 		}
 		defer s.conflicts.keepConflicts(r.Context())()
 	}
-	watcher, err := s.config.Cache.Watch(r.Context(), t.kind.Key(), t.namespace, opts.from)
-	if err != nil {
-		return expired(err)
+	watcher, gone := s.config.Cache.Watch(r.Context(), t.kind.Key(), t.namespace, opts.from)
+	if gone == nil {
+		defer watcher.Stop()
+		if row := t.kind.Stored; row != nil && kinds.In(s.config.Cache.Now()).Look(row.Resource) != row {
+			gone = cache.KindChanged(row.Resource) // after the request came in, too early for the cache to end the watch
+		}
 	}
-	defer watcher.Stop()
-	if row := t.kind.Stored; row != nil && kinds.In(s.config.Cache.Now()).Look(row.Resource) != row {
-		return expired(cache.KindChanged(row.Resource)) // after the request came in, too early for the cache to end the watch
-	}
-	frames := &frameWriter{s: s, out: route.Timed(w, frameTimeout), r: r, kind: t.kind, format: f, include: includeObject(r)}
-	contentType := typeJSON
-	if f.protobuf {
-		contentType = typeProtobufWatch
-	}
-	w.Header().Set("Content-Type", contentType)
-	w.WriteHeader(http.StatusOK)
-	if err := frames.out.Flush(); err != nil {
-		return nil
-	}
-	follow(watcher, sel, opts, frames)
+	frames := &frameWriter{s: s, r: r, kind: t.kind, format: f, include: includeObject(r)}
+	frames.serve(w, func() {
+		// Clients take the HTTP status 410 for a passing failure and ask again for ever. Only the event makes them list again.
+		if gone != nil {
+			_ = frames.fail(expired(gone))
+		} else {
+			follow(watcher, sel, opts, frames)
+		}
+	})
 	return nil
+}
+
+// withoutWatchPrefix rewrites the older form of a watch, /api/v1/watch/namespaces/NS/pods[/NAME], to the usual one.
+func withoutWatchPrefix(r *http.Request, set *kinds.Registry) {
+	gv, segments := splitPath(r.URL.Path)
+	if r.Method != http.MethodGet || len(segments) < 2 || segments[0] != "watch" || set.Of(gv.Group, gv.Version, "watch") != nil {
+		return
+	}
+	t := targetOf(set, gv, segments[1:])
+	if t == nil || t.sub != "" {
+		return
+	}
+	query, rest := r.URL.Query(), segments[1:]
+	if query.Set("watch", "true"); t.name != "" {
+		selector := fields.OneTermEqualSelector("metadata.name", t.name).String()
+		query.Set("fieldSelector", strings.TrimSuffix(selector+","+query.Get("fieldSelector"), ","))
+		rest = rest[:len(rest)-1]
+	}
+	root := strings.TrimSuffix(r.URL.Path, strings.Join(segments, "/"))
+	r.URL.Path, r.URL.RawPath, r.URL.RawQuery = root+strings.Join(rest, "/"), "", query.Encode()
 }
 
 // follow sends changes until the client, the server or the time limit ends it.
 func follow(watcher *cache.Watcher, sel *selector, opts watchOptions, frames *frameWriter) {
-	if frames.start(sel, watcher.Start) != nil {
+	if (opts.from != 0 || !opts.bare) && frames.start(sel, watcher.Start) != nil {
 		return
 	}
 	if opts.initial && opts.bookmarks && frames.bookmark(watcher.From, true) != nil || frames.out.Flush() != nil {

@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"holon/crdt/state"
@@ -26,6 +27,7 @@ import (
 	"holon/node/api/kinds"
 	"holon/node/api/owners"
 	"holon/node/internal/kube/admission"
+	"holon/node/internal/kube/audit"
 	"holon/node/internal/kube/route"
 )
 
@@ -149,10 +151,12 @@ func (s *Server) compose(
 ) (_ runtime.Object, value map[string]any, err error) {
 	named := *t
 	named.name = obj.(metav1.Object).GetName()
+	audit.About(ctx, named.name)
 	admit := s.admitWrite(ctx, &named, nil, opts, warn)
 	if obj, err = admit.mutate(ctx, obj); err != nil {
 		return nil, nil, err
 	}
+	obj.(metav1.Object).SetUID(types.UID(opts.uid)) // a Secret's token is bound to it
 	if err := s.furnish(ctx, &named, obj, nil, warn); err != nil {
 		return nil, nil, err
 	}
@@ -160,6 +164,9 @@ func (s *Server) compose(
 		return nil, nil, err
 	}
 	if err := s.access.MayGrant(access.UserOf(ctx), t.kind.GroupResource(), t.key(), obj); err != nil {
+		return nil, nil, err
+	}
+	if err := s.judgePods(ctx, t, obj, nil, warn); err != nil {
 		return nil, nil, err
 	}
 	if err := s.mayRestoreInto(ctx, obj); err != nil {
@@ -182,6 +189,7 @@ func (s *Server) compose(
 }
 
 func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object, entries []any, opts writeOptions, warn *warnings) (cache.Object, error) {
+	opts.uid = randomUID()
 	obj, value, err := s.compose(ctx, t, obj, entries, opts, warn)
 	if err != nil {
 		return cache.Object{}, err
@@ -206,10 +214,12 @@ func (s *Server) createNamed(ctx context.Context, t *target, obj runtime.Object,
 	defer release()
 	if opts.dryRun {
 		m := value["metadata"].(map[string]any)
-		m["uid"], m["creationTimestamp"] = randomUID(), time.Now().UTC().Format(time.RFC3339)
+		m["uid"], m["creationTimestamp"] = opts.uid, time.Now().UTC().Format(time.RFC3339)
 		return cache.Object{Key: named.key(), Source: untried{withGeneration(t.kind, value, nil)}}, nil
 	}
-	stored, err := s.mutate(ctx, &named, holonv1.Mutation{Key: named.key(), New: value, Conditional: !opts.unconditional, Warn: warn.say})
+	stored, err := s.mutate(ctx, &named, holonv1.Mutation{
+		Key: named.key(), NewUID: opts.uid, New: value, Conditional: !opts.unconditional, Warn: warn.say, Unadmitted: s.awaitsWebhooks(obj, nil),
+	})
 	if err == nil {
 		warnPending(stored, warn)
 	}
@@ -237,7 +247,7 @@ func (s *Server) prepare(k *kinds.Kind, obj, old runtime.Object, oldValue map[st
 		errs, ofClasses = s.reviewClasses(asSent, obj, old)
 	}
 	if len(errs) > 0 {
-		return nil, apierrors.NewInvalid(k.GroupKind(), cache.MetaString(asSent, "name"), errs)
+		return nil, apierrors.NewInvalid(k.GroupKind(), cache.MetaString(asSent, "name"), valid.First(errs))
 	}
 	value := asSent
 	if k.Defaults != nil { // which may have changed it
@@ -271,6 +281,7 @@ func (s *Server) prepare(k *kinds.Kind, obj, old runtime.Object, oldValue map[st
 	}
 	s.adviseAggregation(obj, warn)
 	s.advisePreemption(obj, warn)
+	s.advisePodRules(obj, advice)
 	s.adviseAtMostOnce(k, value, oldValue, warn)
 	if old != nil && reflect.DeepEqual(value["spec"], oldValue["spec"]) && reflect.DeepEqual(value["webhooks"], oldValue["webhooks"]) {
 		return value, nil
@@ -347,6 +358,7 @@ func clientMetadata(value, old map[string]any) map[string]any {
 // mutate performs a write and waits until this node's readers can see it.
 func (s *Server) mutate(ctx context.Context, t *target, m holonv1.Mutation) (cache.Object, error) {
 	m.Kind, m.Actor = t.kind.Stored, access.NameOf(ctx)
+	asked := m
 	if err := s.forms.store(ctx, t.kind, &m); err != nil {
 		return cache.Object{}, err
 	}
@@ -354,7 +366,8 @@ func (s *Server) mutate(ctx context.Context, t *target, m holonv1.Mutation) (cac
 	if err != nil {
 		return cache.Object{}, route.ErrorFor(err, t.kind.GroupResource(), m.Name)
 	}
-	if m.Resource == state.Leases && m.New != nil && stored.RV != 0 {
+	s.noteWrite(ctx, &asked)
+	if state.MayLock(m.Resource) && m.New != nil && stored.RV != 0 {
 		return stored, nil // and not the next holder's
 	}
 	shown, ok := awaitShown(ctx, s.config.Cache, m.Key, func(o cache.Object, there bool) bool {

@@ -126,6 +126,9 @@ func (a *Access) good(u User) error {
 		if b.Pod != nil && !a.there(b.podKey(), b.Pod.UID) {
 			return apierrors.NewUnauthorized(fmt.Sprintf(gone, u.named(), "pod "+b.Pod.Name))
 		}
+		if b.Secret != nil && !a.there(cache.Key{Resource: state.Secrets, Namespace: b.Namespace, Name: b.Secret.Name}, b.Secret.UID) {
+			return apierrors.NewUnauthorized(fmt.Sprintf(gone, u.named(), "Secret "+b.Secret.Name))
+		}
 	}
 	_, revoked := a.current()
 	return revocationOf(revoked, u)

@@ -103,6 +103,21 @@ func (i *Issuer) AccountToken(ask AccountTokenRequest) (AccountToken, error) {
 	return AccountToken{Token: token, Audiences: ask.Audiences, Expires: life.until}, err
 }
 
+// SecretToken makes a token of a ServiceAccount that has no expiry, and ends with a Secret. It also gives the account's UID.
+func (i *Issuer) SecretToken(namespace, account string, secret BoundName) (token, uid string, err error) {
+	bound, err := i.bind(AccountTokenRequest{Namespace: namespace, Account: account})
+	if err != nil {
+		return "", "", err
+	}
+	serial, err := newSerial()
+	if err != nil {
+		return "", "", err
+	}
+	bound.Secret = &secret
+	token, err = i.CA.sign(&claims{Issuer: apiAudience, Subject: accountName(namespace, account), Audience: []string{apiAudience}, Serial: serial.Text(16), Account: bound})
+	return token, bound.Account.UID, err
+}
+
 // bind finds the objects that a token ends with.
 func (i *Issuer) bind(ask AccountTokenRequest) (*Bound, error) {
 	account, ok := i.Cache.Get(cache.Key{Resource: state.ServiceAccounts, Namespace: ask.Namespace, Name: ask.Account})

@@ -45,6 +45,7 @@ type Bound struct {
 	Namespace string     `json:"namespace"`
 	Account   BoundName  `json:"serviceaccount"`
 	Pod       *BoundName `json:"pod,omitempty"`
+	Secret    *BoundName `json:"secret,omitempty"`
 }
 
 func (b *Bound) accountKey() cache.Key {

@@ -42,3 +42,12 @@ func compare(old, next *Object) (sameUID, equal bool) {
 	was, is := old.Value(), next.Value()
 	return UIDOf(was) == UIDOf(is), reflect.DeepEqual(was, is)
 }
+
+// Annotated returns a function that tells whether the object has an annotation. It decodes no flat object.
+func (o Object) Annotated() func(name string) bool {
+	if flat, ok := flatOf(o.Source); ok {
+		return flat.Annotated
+	}
+	notes := MetaMap(o.Value(), "annotations")
+	return func(name string) bool { return notes[name] != nil }
+}

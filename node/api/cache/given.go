@@ -94,6 +94,9 @@ func (c *Cache) Give(ca []byte) error {
 	return c.change(func(w *writing) {
 		c.gives, c.gifts.ca = true, ca
 		w.put(ownClass(valid.LocalClass, state.LocalProvisioner))
+		for _, name := range state.SystemClasses() {
+			w.put(systemClass(name))
+		}
 		w.completeClasses()
 		for _, o := range c.current.Load().List(state.Namespaces, "") {
 			w.completeNamespace(o.Name, nil)
@@ -174,4 +177,13 @@ func ownClass(name, provisioner string) Object {
 		"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": meta,
 		"provisioner": provisioner, "reclaimPolicy": "Delete", "volumeBindingMode": "WaitForFirstConsumer", "allowVolumeExpansion": true,
 	})}
+}
+
+// systemClass is one of Kubernetes' own PriorityClasses.
+func systemClass(name string) Object {
+	value, _ := state.SystemPriority(name)
+	return Object{Key: Key{Resource: state.PriorityClasses, Name: name}, Source: Decoded{
+		"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "value": int64(value), "preemptionPolicy": "PreemptLowerPriority",
+		"metadata": map[string]any{"name": name, "uid": state.DerivedUID("given", state.PriorityClasses, name).String()},
+	}}
 }

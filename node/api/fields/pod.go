@@ -13,7 +13,7 @@ var podSpecRules = rules{
 	honoured: []string{
 		"containers", "initContainers", "volumes", "restartPolicy", "terminationGracePeriodSeconds", "nodeSelector", "nodeName", "hostname", "subdomain",
 		"enableServiceLinks", "activeDeadlineSeconds", "overhead", "overhead.*", "preemptionPolicy", "runtimeClassName",
-		"affinity", "priorityClassName", "serviceAccountName", "serviceAccount", "automountServiceAccountToken",
+		"readinessGates", "readinessGates[].conditionType", "affinity", "priorityClassName", "serviceAccountName", "serviceAccount", "automountServiceAccountToken",
 		"securityContext", "securityContext.fsGroup", "securityContext.fsGroupChangePolicy", "securityContext.runAsGroup",
 		"securityContext.runAsNonRoot", "securityContext.runAsUser", "securityContext.supplementalGroups",
 		"securityContext.seccompProfile", "securityContext.seccompProfile.type",
@@ -57,7 +57,6 @@ var podSpecRules = rules{
 	filled: []string{"priority"},
 	warned: map[string]string{
 		"hostUsers":         "has no effect: the container runtime decides about user namespaces",
-		"readinessGates":    "not supported yet: the pod is ready when its containers are",
 		"setHostnameAsFQDN": "not supported yet: the pod only has its short hostname",
 		"topologySpreadConstraints[].matchLabelKeys": "not supported yet: the whole constraint has no effect",
 

@@ -23,6 +23,8 @@ type Mutation struct {
 	// UID of the object that is meant; empty: create it. A create of a name that
 	// is taken fails with ErrExists, a UID that is not there with ErrNotFound.
 	UID string
+	// NewUID is the UID of an object that is created; empty: any.
+	NewUID string
 	// Token: if not 0, the write fails with ErrConflict unless the stored object is
 	// still the one that had this token.
 	Token uint64
@@ -37,6 +39,8 @@ type Mutation struct {
 	// Conditional: the client counts on being the only one whose write succeeds, as it creates a name or has given a
 	// precondition. Other nodes are then asked first, as they are for every write of a Lease.
 	Conditional bool
+	// Unadmitted: no pod gets the new template of this workload before webhooks have seen it.
+	Unadmitted bool
 	// Warn, unless it is nil, tells the client something.
 	Warn func(text string)
 	// Actor is the user name, for Events and logs.

@@ -1,12 +1,9 @@
 package kinds
 
 import (
-	"cmp"
-
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"holon/crdt/state"
 	"holon/crdt/state/valid"
 )
 
@@ -20,8 +17,8 @@ func AdvisePodSpec(obj runtime.Object) (advice []string) {
 	if spec.DNSConfig != nil && spec.DNSPolicy == corev1.DNSDefault {
 		advice = append(advice, "spec.dnsConfig: not applied with dnsPolicy Default: the pod uses the resolver of its node")
 	}
-	if old := spec.DeprecatedServiceAccount; old != "" && old != cmp.Or(spec.ServiceAccountName, state.DefaultAccount) {
-		advice = append(advice, "spec.serviceAccount: has no effect; use serviceAccountName")
+	if old := spec.DeprecatedServiceAccount; old != "" && spec.ServiceAccountName != "" && old != spec.ServiceAccountName {
+		advice = append(advice, "spec.serviceAccount: has no effect beside serviceAccountName")
 	}
 	return advice
 }

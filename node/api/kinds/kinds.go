@@ -206,9 +206,9 @@ var ordinaryKinds = []*Kind{
 	}),
 	served(state.Secrets, Kind{
 		Verbs: allVerbs, Sealed: true,
-		Fields: fields.Secret,
-		Advise: adviceOn(adviseSecret), Selectable: []string{"type"},
-		columns: secretColumns, row: row(secretRow),
+		Fields:     fields.Secret,
+		Selectable: []string{"type"},
+		columns:    secretColumns, row: row(secretRow),
 	}),
 	eventKind,
 	served(state.Deployments, Kind{

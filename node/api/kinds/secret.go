@@ -14,15 +14,6 @@ func secretRow(s *corev1.Secret) []any {
 	return []any{s.Name, string(s.Type), int64(len(s.Data)), age(s.CreationTimestamp)}
 }
 
-// adviseSecret names what a type promises and holon does not do yet.
-func adviseSecret(s *corev1.Secret) []string {
-	switch s.Type {
-	case corev1.SecretTypeServiceAccountToken:
-		return []string{"type: no token is put into it: 'kubectl create token' makes one that ends"}
-	}
-	return nil
-}
-
 // adviseOnSecrets warns of secrets that a command line would show to every user
 // of the node.
 func adviseOnSecrets(spec *corev1.PodSpec, at string) []string {

@@ -12,9 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/crdt/state"
-	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
 	"holon/node/api/holonv1"
+	"holon/node/internal/shell/object"
 )
 
 // namedMax bounds how many things one sentence names.
@@ -92,7 +92,7 @@ func (p *planner) wholeNew() bool { return p.foreign && p.request.Namespace == "
 // foundation reports whether an object exists only because a new cluster starts with it.
 func (p *planner) foundation(key state.Key) bool {
 	resource, _, name := key.Split()
-	return p.wholeNew() && resource == state.Namespaces && (name == corev1.NamespaceDefault || name == defaults.ClusterRecord)
+	return p.wholeNew() && resource == state.Namespaces && slices.Contains(object.FoundedNamespaces, name)
 }
 
 // rank puts what pods need before the workloads. Above all the claims: a StatefulSet would make empty ones, and so would

@@ -43,6 +43,9 @@ func (rs *Restorer) serveReplace(c *route.Call, r holonv1.VolumeRestore) (none r
 	if err != nil {
 		return none, err
 	}
+	if err := c.AdmitFiles("restore"); err != nil {
+		return none, err
+	}
 	if r.Class != "" {
 		if r.Class != valid.LocalClass && r.Class != valid.ReplicatedClass {
 			return none, apierrors.NewBadRequest(fmt.Sprintf("the class %q is not replicated or local", r.Class))

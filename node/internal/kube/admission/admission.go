@@ -37,6 +37,8 @@ type Request struct {
 	// Tidy gives a patched Object its defaults, or says why it is none of its kind; nil: this request cannot be patched.
 	Tidy func(map[string]any) (map[string]any, error)
 	Warn func(text string)
+	// Skipped, unless it is nil, is told of each webhook that has failed and may be ignored.
+	Skipped func(webhook string)
 }
 
 // Config is what a Chain needs of its server.
@@ -154,14 +156,38 @@ func (c *Chain) Mutate(ctx context.Context, r *Request) (changed bool, err error
 	return changes > 0, nil
 }
 
-// Validate evaluates the policies, and then calls the validating webhooks side by side.
-func (c *Chain) Validate(ctx context.Context, r *Request) error {
+// HasWebhooks reports whether there are any.
+func (c *Chain) HasWebhooks() bool {
 	all := c.current()
-	for _, p := range all.policies {
+	return len(all.mutating)+len(all.validating) > 0
+}
+
+// Webhooks reports whether the rules and selectors of some choose a request. It calls none, and leaves out their matchConditions.
+func (c *Chain) Webhooks(r *Request) (mutating, validating bool) {
+	all, now := c.current(), c.cfg.Cache.Now()
+	chooses := func(h *hook) bool {
+		as, err := h.matcher.match(r, now)
+		return as != nil || err != nil
+	}
+	return slices.ContainsFunc(all.mutating, chooses), slices.ContainsFunc(all.validating, chooses)
+}
+
+// Enforce evaluates the policies.
+func (c *Chain) Enforce(ctx context.Context, r *Request) error {
+	for _, p := range c.current().policies {
 		if err := c.enforce(ctx, p, r); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// Validate evaluates the policies, and then calls the validating webhooks side by side.
+func (c *Chain) Validate(ctx context.Context, r *Request) error {
+	if err := c.Enforce(ctx, r); err != nil {
+		return err
+	}
+	all := c.current()
 	var calls sync.WaitGroup
 	verdicts := make([]verdict, len(all.validating))
 	for i, h := range all.validating {

@@ -98,6 +98,9 @@ func (c *Chain) heed(h *hook, r *Request, v *verdict) error {
 		return apierrors.NewTooManyRequests(fmt.Sprintf("webhook %q: %v", h.Name, v.failure), 1)
 	case v.failure != nil && kinds.Deref(h.FailurePolicy) == admissionregistrationv1.Ignore:
 		c.cfg.Log.Warn("a request has passed without a webhook that may be ignored", "webhook", h.Name, "error", v.failure)
+		if r.Skipped != nil {
+			r.Skipped(h.Name)
+		}
 		return nil
 	case v.failure != nil:
 		return h.failed(v.failure)

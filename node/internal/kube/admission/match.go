@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
@@ -112,4 +113,33 @@ func namespaceOf(r *Request, now *cache.State) map[string]any {
 		return o.Value()
 	}
 	return nil
+}
+
+// RulesForPods names the webhooks or the policy in an object that expect to see every new pod.
+func RulesForPods(obj runtime.Object) (who []string) {
+	creates := &Request{Operation: admissionv1.Create}
+	add := func(name string, rules []admissionregistrationv1.RuleWithOperations) {
+		if slices.ContainsFunc(rules, func(rule admissionregistrationv1.RuleWithOperations) bool {
+			return covers(&admissionregistrationv1.NamedRuleWithOperations{RuleWithOperations: rule}, creates, kinds.Builtin().Named(state.Pods))
+		}) {
+			who = append(who, name)
+		}
+	}
+	switch o := obj.(type) {
+	case *admissionregistrationv1.MutatingWebhookConfiguration:
+		for i := range o.Webhooks {
+			add("webhook "+o.Webhooks[i].Name, o.Webhooks[i].Rules)
+		}
+	case *admissionregistrationv1.ValidatingWebhookConfiguration:
+		for i := range o.Webhooks {
+			add("webhook "+o.Webhooks[i].Name, o.Webhooks[i].Rules)
+		}
+	case *admissionregistrationv1.ValidatingAdmissionPolicy:
+		var rules []admissionregistrationv1.RuleWithOperations
+		for _, rule := range kinds.Deref(o.Spec.MatchConstraints).ResourceRules {
+			rules = append(rules, rule.RuleWithOperations)
+		}
+		add("policy "+o.Name, rules)
+	}
+	return who
 }

@@ -19,6 +19,7 @@ import (
 
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
+	"holon/node/internal/kube/audit"
 )
 
 // paramsMax bounds the objects that one binding selects. The policy is evaluated for each.
@@ -69,6 +70,7 @@ func (c *Chain) enforce(ctx context.Context, p *policy, r *Request) error {
 			if slices.Contains(b.Spec.ValidationActions, admissionregistrationv1.Audit) {
 				c.cfg.Log.Info("a request breaks a policy", "policy", p.Name, "binding", b.Name, "user", r.User.Name,
 					"resource", r.Kind.Key(), "namespace", r.Namespace, "name", r.Name, "message", one.message)
+				audit.Note(ctx, "breaks the policy "+p.Name)
 			}
 			if slices.Contains(b.Spec.ValidationActions, admissionregistrationv1.Warn) {
 				r.Warn(fmt.Sprintf("Validation failed for ValidatingAdmissionPolicy '%s' with binding '%s': %.*s", p.Name, b.Name, warningMax, one.message))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"holon/crdt/state"
+	"holon/crdt/state/valid"
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 )
@@ -59,5 +60,5 @@ func (m *Merged) check(ctx context.Context, key state.Key) error {
 	if own == nil {
 		return err
 	}
-	return own.Validate(ctx, value, nil).ToAggregate()
+	return valid.First(own.Validate(ctx, value, nil)).ToAggregate()
 }

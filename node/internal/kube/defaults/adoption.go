@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
@@ -20,6 +21,28 @@ const projectsNamedMax = 5
 func Cluster(s *cache.State) defaults.Set { return recordOf(s.Find(clusterRecord)) }
 
 var clusterRecord = cache.Key{Resource: state.Namespaces, Name: defaults.ClusterRecord}
+
+// Memo is Cluster for one who asks at every write: it decodes the record only when that has changed. The zero value is ready for use.
+type Memo struct{ last atomic.Pointer[memo] }
+
+type memo struct {
+	rv  uint64
+	set defaults.Set
+}
+
+// Of is the cluster's record. It is shared: read only.
+func (m *Memo) Of(s *cache.State) defaults.Set {
+	record := s.Find(clusterRecord)
+	if record == nil {
+		return nil
+	}
+	last := m.last.Load()
+	if last == nil || last.rv != record.RV {
+		last = &memo{record.RV, recordOf(record)}
+		m.last.Store(last)
+	}
+	return last.set
+}
 
 // LeasesOnEachSide says what to do if a cluster of some members can split, and its Leases are no locks by default; else it is empty.
 func LeasesOnEachSide(s *cache.State, members int) string {

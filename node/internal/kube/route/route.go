@@ -93,6 +93,8 @@ type Server struct {
 	ClusterTime func() (time.Time, bool)
 	// NamespaceTakes fails unless objects can be created in a namespace.
 	NamespaceTakes func(ctx context.Context, name string) error
+	// AdmitFiles asks webhooks and policies about an export, an import or a restore of a claim's files.
+	AdmitFiles func(c *Call, namespace, claim, action string) error
 	// Warn adds a Warning header to an answer.
 	Warn func(w http.ResponseWriter, text string)
 }
@@ -115,6 +117,11 @@ func (c *Call) Namespace() string { return c.PathValue("namespace") }
 
 // Name is the path's {name}.
 func (c *Call) Name() string { return c.PathValue("name") }
+
+// AdmitFiles is Server.AdmitFiles for the claim in the path.
+func (c *Call) AdmitFiles(action string) error {
+	return c.Server.AdmitFiles(c, c.Namespace(), c.Name(), action)
+}
 
 // Query is a parameter of the URL.
 func (c *Call) Query(name string) string { return c.URL.Query().Get(name) }

@@ -26,6 +26,7 @@ const applyPatience = 30 * time.Second
 var ingressSteps = map[string]string{
 	ingress.NoBackend: "Create the Service or its pods, or correct the name, the port or the selector.",
 	ingress.Refused:   "Remove that annotation, and protect the application in another way.",
+	ingress.Shared:    "If that is meant, name the other namespace in the annotation holon.dev/share-hosts of the older Ingress. If not, remove the younger one's rule.",
 	ingress.Taken:     "Remove the rule from one of the two Ingresses.",
 }
 
@@ -84,6 +85,8 @@ func ofIngress(key cache.Key, faults []ingress.Problem, dead bool) view.Problem 
 		p.Severity, p.Summary = view.Critical, name+" answers every request with an error"
 	case first.Reason == ingress.Ignored:
 		p.Summary = name + " is not served"
+	case first.Reason == ingress.Shared:
+		p.Summary = name + " shares a host with another namespace"
 	}
 	return p
 }

@@ -12,6 +12,7 @@ import (
 	"holon/node/api/view"
 	"holon/node/core"
 	"holon/node/ingress"
+	"holon/node/internal/kube/podsecurity"
 	"holon/node/network"
 )
 
@@ -27,6 +28,8 @@ var sources = []func(*Input) []view.Problem{
 	replicated, // before the workloads, which blame volumes
 	workloads,
 	invalidMerges,
+	heldBack,
+	podSecurity,
 	autoscalers, // after the workloads, whose pods they need
 	failedJobs,
 	backups,
@@ -110,6 +113,7 @@ type Finder struct {
 	services    digest[[]string]
 	leased      [len(leasedResources)]digest[bool]
 	leases      digest[string]
+	security    podsecurity.Survey
 }
 
 // Find lists the problems, the worst first. Unless again is zero, the list may be different then although nothing has changed.

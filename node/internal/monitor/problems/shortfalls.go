@@ -24,6 +24,8 @@ var workloadResources = [...]string{state.Deployments, state.StatefulSets, state
 type workload struct {
 	short   bool   // fewer pods are ready than it wants, which shows also if it has none at all
 	invalid string // why an earlier form of it runs
+	refused string // why a quota or admission keeps pods from it
+	skipped string // which webhooks have not seen its pods
 }
 
 func workloadOf(o cache.Object) (w workload) {
@@ -43,8 +45,13 @@ func workloadOf(o cache.Object) (w workload) {
 		w.short = count(status, "readyReplicas") < count(spec, "replicas")
 	}
 	for _, c := range object.List(status["conditions"]) {
-		if c["type"] == mergedInvalid {
-			w.invalid, _ = c["message"].(string)
+		switch message, _ := c["message"].(string); c["type"] {
+		case mergedInvalid:
+			w.invalid = message
+		case "ReplicaFailure":
+			w.refused = message
+		case state.WebhookSkipped:
+			w.skipped = message
 		}
 	}
 	return w

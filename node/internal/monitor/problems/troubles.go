@@ -54,6 +54,7 @@ var troubleKinds = map[string]troubleKind{
 	"PathNotShown": {
 		"", view.Warning, "A path on NODE does not lead to the data of its Compose project", "The services are not affected, but edits at that path do not reach them.", "",
 	},
+	"NoLock": {"", view.Warning, "OBJECT is used as a lock, but each side of a partition would grant it", "", ""},
 	"ClockWrong": {
 		"", view.Warning, "The clock of NODE is wrong", "Set the clock on NODE, or run 'timedatectl set-ntp true' there.", "",
 	},

@@ -71,10 +71,13 @@ func NewUID() (crdt.UID, error) {
 	return u, nil
 }
 
+// FoundedNamespaces are those that a new cluster has.
+var FoundedNamespaces = []string{"default", "kube-public", defaults.ClusterRecord}
+
 // Foundation is what every cluster has.
 func Foundation(cluster string) []core.Mutate {
 	var objects []core.Mutate
-	for _, name := range []string{"default", defaults.ClusterRecord} {
+	for _, name := range FoundedNamespaces {
 		registers := Created(nil)
 		if name == defaults.ClusterRecord {
 			maps.Copy(registers, adoption.Founding())

@@ -42,6 +42,9 @@ func archiveRequestOf(c *route.Call) holonv1.ArchiveRequest {
 
 // exportVolume breaks the connection if it fails halfway, unless the client has promised with ?trailer=1 to read the reason.
 func exportVolume(c *route.Call, b VolumeArchiver) error {
+	if err := c.AdmitFiles("export"); err != nil {
+		return err
+	}
 	header, out, began := c.Writer.Header(), route.Timed(c.Writer, route.Stall), false
 	last, err := b.ExportVolume(c.Context(), archiveRequestOf(c), out, func(n holonv1.ArchiveNote) {
 		if began {
@@ -69,6 +72,9 @@ func exportVolume(c *route.Call, b VolumeArchiver) error {
 }
 
 func importVolume(c *route.Call, b VolumeArchiver) error {
+	if err := c.AdmitFiles("import"); err != nil {
+		return err
+	}
 	request := archiveRequestOf(c)
 	request.Node, request.Replace, request.Await = c.Query("node"), c.Flag("replace"), c.Flag("await")
 	body, lines := archiveBody{c.Upload()}, c.Lines(route.Stall)

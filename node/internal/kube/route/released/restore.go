@@ -76,6 +76,9 @@ func (h restores) inPlace(c *route.Call, point holonv1.RestorePoint) (route.None
 	if err != nil {
 		return route.None{}, err
 	}
+	if err := c.AdmitFiles("restore"); err != nil {
+		return route.None{}, err
+	}
 	return route.None{}, h.backend.RestoreVolume(c.Context(), c.Namespace(), c.Name(), ref)
 }
 
@@ -90,6 +93,9 @@ func OfRestore(c *route.Call, err error) error {
 func (h restores) files(c *route.Call) error {
 	ref, err := ReadableBackup(c.Context(), c.Server, h.backend, c.Query("ref"))
 	if err != nil {
+		return err
+	}
+	if err := c.Server.AdmitFiles(c, ref.Namespace, ref.Claim, "export"); err != nil {
 		return err
 	}
 	return route.Download(c.Writer, typeTar,
