@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/hidden"
 	"holon/cmd/holon/internal/manifests"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
@@ -34,9 +35,11 @@ func newApplyCommand(a *client.App) *cobra.Command {
 			_ = syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: memoryBytesMax, Max: memoryBytesMax}) // it fails if the limit is lower
 			account := *a
 			account.Socket, account.As, account.Namespace, account.Out = holonv1.GitSocket, order.User, order.Namespace, io.Discard
-			outcome, err := manifests.ApplyCheckout(cmd.Context(), &account, args[0], &order)
+			values := &hidden.Values{}
+			account.Err = values.Writer(a.Err)
+			outcome, err := manifests.ApplyCheckout(hidden.With(cmd.Context(), values), &account, args[0], &order)
 			if err != nil {
-				return err
+				return values.Error(err)
 			}
 			return json.NewEncoder(term.Exact(a.Out)).Encode(outcome)
 		},

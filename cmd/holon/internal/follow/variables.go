@@ -8,6 +8,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/dotenv"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/hidden"
 	"holon/cmd/holon/internal/manifests"
 	"holon/node/api/holonv1"
 	"holon/node/api/holonv1/onhost"
@@ -25,7 +26,7 @@ func readVariables(name string) (map[string][]byte, error) {
 	}
 	variables, err := dotenv.UnmarshalBytesWithLookup(append(text, '\n'), os.LookupEnv)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+		return nil, hidden.OfEnvFile(name, text, err)
 	}
 	values := map[string][]byte{}
 	for variable, value := range variables {

@@ -9,11 +9,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/template"
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"holon/cmd/holon/internal/hidden"
 )
 
 const (
@@ -50,7 +54,14 @@ func (r *reader) substitute(text string, lookup template.Mapping) (string, error
 	if err := checkReferences(text); err != nil {
 		return "", err
 	}
-	text, err := template.Substitute(text, r.counted(lookup))
+	text, err := template.Substitute(text, r.counted(func(name string) (string, bool) {
+		value, ok := lookup(name)
+		// What the Compose file says itself is no secret, and may be a service's name.
+		if r.hidden != nil && !slices.ContainsFunc(r.files, func(f File) bool { return bytes.Contains(f.Text, []byte(value)) }) {
+			r.hidden.Note(value, "${"+name+"}")
+		}
+		return value, ok
+	}))
 	return text, cmp.Or(r.overrun(), err)
 }
 
@@ -123,7 +134,11 @@ func (r *reader) readEnv(path, format string, into types.Mapping, outer func(str
 		if value, ok := outer(name); ok {
 			return value, true
 		}
-		return into.Resolve(name)
+		value, ok := into.Resolve(name)
+		if !ok { // the library warns of it by name, which may be the rest of a password that has a $
+			r.hidden.Note(strconv.Quote(name)+" variable", "named variable in "+filepath.Base(path))
+		}
+		return value, ok
 	})
 	if format == "raw" {
 		readRaw(string(text), into, lookup)
@@ -137,7 +152,7 @@ func (r *reader) readEnv(path, format string, into types.Mapping, outer func(str
 	if r.overrun() != nil {
 		return fmt.Errorf("%s: %w", path, errExpansion)
 	}
-	return err
+	return hidden.OfEnvFile(path, text, err)
 }
 
 // readRaw reads the format of `docker run --env-file`, in which quotes and dollar signs are text.

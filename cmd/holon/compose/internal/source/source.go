@@ -18,6 +18,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus"
+
+	"holon/cmd/holon/internal/hidden"
 )
 
 // File is a Compose file.
@@ -61,9 +63,10 @@ type Options struct {
 type reader struct {
 	Options
 	files    []File
-	expanded int     // bytes that variables have stood for
-	values   int     // see survey
-	pasted   *string // the variables of a pasted project; nil for any other
+	expanded int            // bytes that variables have stood for
+	values   int            // see survey
+	hidden   *hidden.Values // may be nil
+	pasted   *string        // the variables of a pasted project; nil for any other
 }
 
 // Discover returns the files that Compose reads when none is named.
@@ -81,7 +84,7 @@ func Discover(o Options) ([]string, error) {
 func Load(ctx context.Context, files []File, o Options) (*types.Project, error) {
 	defer logrus.SetFormatter(logrus.StandardLogger().Formatter)
 	logrus.SetFormatter(warnings(o.Warn))
-	r := &reader{Options: o, files: files}
+	r := &reader{Options: o, files: files, hidden: hidden.In(ctx)}
 	found, err := r.environment(r.directory())
 	if err != nil {
 		return nil, err
