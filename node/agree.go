@@ -88,7 +88,8 @@ func warnOf(m *holonv1.Mutation, op *core.Mutate, agreement core.Agreement) {
 // catchUpOnce fetches what was written while this node was down. Its writers were promised that every node shows it.
 func (n *Node) catchUpOnce(ctx context.Context) {
 	defer close(n.caught)
-	if n.receipts.Wanted() {
+	_, _ = n.ask(ctx, core.ReadLease{}) // of nothing: after any answer the cache shows which defaults are adopted
+	if n.receipts.AsksAll() {
 		_, _ = n.ask(ctx, core.CatchUp{}) // without an answer it serves what it has, as on a side of a split
 	}
 }

@@ -36,6 +36,7 @@ type memory struct {
 	mu    sync.Mutex
 	pairs map[string][]byte
 	fail  error
+	slow  atomic.Int64 // what a commit takes longer
 }
 
 func (m *memory) Load(prefix string, f func(string, []byte) error) error {
@@ -53,7 +54,7 @@ func (m *memory) Load(prefix string, f func(string, []byte) error) error {
 }
 
 func (m *memory) Commit(batch []crdt.KV) error {
-	time.Sleep(time.Millisecond) // a disk takes its time, so batches form
+	time.Sleep(time.Millisecond + time.Duration(m.slow.Load())) // a disk takes its time, so batches form
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.fail != nil {
@@ -70,6 +71,8 @@ func (m *memory) Commit(batch []crdt.KV) error {
 }
 
 func (m *memory) Close() error { return nil }
+
+func (m *memory) slowBy(d time.Duration) { m.slow.Store(int64(d)) }
 
 func (m *memory) breakWith(err error) {
 	m.mu.Lock()

@@ -4,12 +4,14 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,6 +60,24 @@ type adminClient struct {
 }
 
 func (m *member) serveAPI() adminClient {
+	client, _ := m.newAPI()
+	return client
+}
+
+// runAPI is serveAPI with the server's own loops, which stop ends.
+func (m *member) runAPI() (client adminClient, stop func()) {
+	client, server := m.newAPI()
+	done := make(chan error, 1)
+	go func() { done <- server.Run(m.c.t.Context()) }()
+	return client, sync.OnceFunc(func() {
+		server.Close()
+		if err := <-done; err != nil {
+			m.c.t.Error(err)
+		}
+	})
+}
+
+func (m *member) newAPI() (adminClient, *api.Server) {
 	t := m.c.t
 	ca, err := access.NewCA("test")
 	if err != nil {
@@ -75,11 +95,26 @@ func (m *member) serveAPI() adminClient {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return adminClient{t, server.Handler(), pair.Leaf}
+	return adminClient{t, server.Handler(), pair.Leaf}, server
 }
 
 // want sends a request, such as "GET /path", with headers such as "Accept: x". It wants a status code, and returns the body.
 func (c adminClient) want(code int, request, body string, headers ...string) string {
+	c.t.Helper()
+	return c.send(code, request, body, headers...).Body.String()
+}
+
+// says is want for an answer that must have a text in its body or its warnings; with a ! in front, one that must not.
+func (c adminClient) says(code int, text, request, body string, headers ...string) {
+	c.t.Helper()
+	w := c.send(code, request, body, headers...)
+	all := fmt.Sprint(w.Header().Values("Warning"), w.Body)
+	if text, not := strings.CutPrefix(text, "!"); strings.Contains(all, text) == not {
+		c.t.Errorf("%s: %q is there: %t: %s", request, text, not, all)
+	}
+}
+
+func (c adminClient) send(code int, request, body string, headers ...string) *httptest.ResponseRecorder {
 	c.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	r := httptest.NewRequestWithContext(access.ConnContext(c.t.Context(), nil), method, "https://localhost"+path, strings.NewReader(body))
@@ -93,7 +128,7 @@ func (c adminClient) want(code int, request, body string, headers ...string) str
 	if w.Code != code {
 		c.t.Errorf("%s: %d, want %d: %s", request, w.Code, code, w.Body)
 	}
-	return w.Body.String()
+	return w
 }
 
 // shows wants a GET to succeed with all of some texts in its answer.

@@ -2,6 +2,9 @@ package state
 
 import (
 	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
 )
 
@@ -38,8 +41,9 @@ func dropManaged(obj map[string]any) {
 
 // dropFields removes the names in a set of fields that value has nothing for.
 func dropFields(fields map[string]any, value any) {
+	var index listIndex
 	for name, below := range fields {
-		child, there := memberOf(value, name)
+		child, there := memberOf(value, name, &index)
 		if !there {
 			if name != "f:stringData" {
 				delete(fields, name)
@@ -58,7 +62,7 @@ func dropFields(fields map[string]any, value any) {
 
 // memberOf finds what a name in fieldsV1 stands for: f:<field>, k:<keys as JSON>,
 // v:<value as JSON>, i:<index>, or the value itself, a dot.
-func memberOf(value any, name string) (any, bool) {
+func memberOf(value any, name string, index *listIndex) (any, bool) {
 	kind, text, ok := strings.Cut(name, ":")
 	if name == "." {
 		return nil, true
@@ -77,10 +81,11 @@ func memberOf(value any, name string) (any, bool) {
 		if err != nil {
 			return nil, false
 		}
-		for _, item := range list {
-			if kind == "v" && equalJSON(item, want) || kind == "k" && hasKeys(item, want) {
-				return item, true
-			}
+		keys, isObject := want.(map[string]any)
+		if kind == "v" {
+			return index.find(list, nil, want)
+		} else if isObject {
+			return index.find(list, slices.AppendSeq([]string{}, maps.Keys(keys)), want)
 		}
 	case "i":
 		var i int
@@ -91,25 +96,46 @@ func memberOf(value any, name string) (any, bool) {
 	return nil, false
 }
 
-func equalJSON(a, b any) bool {
-	x, err := appendJSON(nil, a, 0)
-	if err != nil {
-		return false
+// listIndex finds the elements of one list by their JSON, for each set of key fields. The zero value is ready for use.
+type listIndex map[string]map[string]any
+
+// keySetsMax bounds those sets. A list has one, but a client may write any managedFields.
+const keySetsMax = 8
+
+// find looks for the first element that is want, or that has want's fields if those are named.
+func (x *listIndex) find(list []any, keys []string, want any) (item any, there bool) {
+	slices.Sort(keys)
+	set := fmt.Sprintf("%#v", keys)
+	byText, made := (*x)[set]
+	if !made && len(*x) < keySetsMax {
+		byText = make(map[string]any, len(list))
+		for _, item := range slices.Backward(list) {
+			if text, ok := identifying(item, keys); ok {
+				byText[text] = item
+			}
+		}
+		if *x == nil {
+			*x = listIndex{}
+		}
+		(*x)[set] = byText
 	}
-	y, err := appendJSON(nil, b, 0)
-	return err == nil && string(x) == string(y)
+	text, ok := identifying(want, keys)
+	item, there = byText[text]
+	return item, there && ok
 }
 
-func hasKeys(item, keys any) bool {
+// identifying is the JSON of some fields of an element, or of all of it if keys is nil.
+func identifying(item any, keys []string) (string, bool) {
+	if keys == nil {
+		text, err := appendJSON(nil, item, 0)
+		return string(text), err == nil
+	}
 	obj, ok := item.(map[string]any)
-	wanted, isObj := keys.(map[string]any)
-	if !ok || !isObj {
-		return false
+	values := make([]any, len(keys))
+	for i, name := range keys {
+		value, there := obj[name]
+		values[i], ok = value, ok && there
 	}
-	for name, want := range wanted {
-		if have, there := obj[name]; !there || !equalJSON(have, want) {
-			return false
-		}
-	}
-	return true
+	text, err := appendJSON(nil, values, 0)
+	return string(text), ok && err == nil
 }

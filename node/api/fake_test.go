@@ -133,7 +133,9 @@ func (m *memory) Mutate(_ context.Context, mu holonv1.Mutation) (cache.Object, e
 		}
 	} else {
 		m.uids++
-		meta["uid"] = fmt.Sprintf("00000000-0000-0000-0000-%012d", m.uids)
+		if meta["uid"] = fmt.Sprintf("00000000-0000-0000-0000-%012d", m.uids); mu.Resource == state.Secrets && mu.NewUID != "" {
+			meta["uid"] = mu.NewUID // to which a token may be bound
+		}
 		meta["creationTimestamp"] = time.Now().UTC().Format(time.RFC3339)
 		meta["generation"] = int64(1)
 	}

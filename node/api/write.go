@@ -315,6 +315,10 @@ func complete(k *kinds.Kind, obj, old runtime.Object) field.ErrorList {
 	case old == nil && k.ValidateCreate != nil:
 		errs = append(errs, k.ValidateCreate(obj)...)
 	case old != nil && k.ValidateUpdate != nil:
+		if k.Defaults != nil { // an earlier release may have stored it without one of today's, which is no change of an immutable field
+			old = old.DeepCopyObject()
+			k.Defaults(old)
+		}
 		errs = append(errs, k.ValidateUpdate(obj, old)...)
 	}
 	return append(errs, heldByNew(obj, old)...)

@@ -128,3 +128,9 @@ func IngressClass(c *networkingv1.IngressClass) field.ErrorList {
 func IngressClassUpdate(c, old *networkingv1.IngressClass) field.ErrorList {
 	return apivalidation.ValidateImmutableField(c.Spec.Controller, old.Spec.Controller, field.NewPath("spec", "controller"))
 }
+
+func defaultIngressClass(c *networkingv1.IngressClass) {
+	if p := c.Spec.Parameters; p != nil {
+		setDefault(&p.Scope, networkingv1.IngressClassParametersReferenceScopeCluster)
+	}
+}

@@ -31,6 +31,14 @@ func DefaultJob(j *batchv1.Job) {
 	setDefault(&spec.CompletionMode, batchv1.NonIndexedCompletion)
 	setDefault(&spec.Suspend, false)
 	setDefault(&spec.PodReplacementPolicy, batchv1.TerminatingOrFailed)
+	if len(j.Labels) == 0 {
+		j.Labels = spec.Template.Labels
+	}
+	for _, rule := range Deref(spec.PodFailurePolicy).Rules {
+		for i := range rule.OnPodConditions {
+			orDefault(&rule.OnPodConditions[i].Status, corev1.ConditionTrue)
+		}
+	}
 	defaultPodSpec(&spec.Template.Spec)
 }
 

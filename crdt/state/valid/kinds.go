@@ -58,11 +58,13 @@ var rules = map[string]Rules{
 		New: of[certificatesv1.CertificateSigningRequest], Whole: on(signingRequest), Update: onUpdate(signingRequestUpdate),
 	},
 	"priorityclasses.scheduling.k8s.io": {
-		New: of[schedulingv1.PriorityClass], Whole: on(PriorityClass), Update: onUpdate(PriorityClassUpdate),
+		New: of[schedulingv1.PriorityClass], Default: by(defaultPriorityClass), Whole: on(PriorityClass), Update: onUpdate(PriorityClassUpdate),
 	},
-	"leases.coordination.k8s.io":       {New: of[coordinationv1.Lease], Whole: on(Lease)},
-	"ingresses.networking.k8s.io":      {New: of[networkingv1.Ingress], Whole: on(Ingress)},
-	"ingressclasses.networking.k8s.io": {New: of[networkingv1.IngressClass], Whole: on(IngressClass), Update: onUpdate(IngressClassUpdate)},
+	"leases.coordination.k8s.io":  {New: of[coordinationv1.Lease], Whole: on(Lease)},
+	"ingresses.networking.k8s.io": {New: of[networkingv1.Ingress], Whole: on(Ingress)},
+	"ingressclasses.networking.k8s.io": {
+		New: of[networkingv1.IngressClass], Default: by(defaultIngressClass), Whole: on(IngressClass), Update: onUpdate(IngressClassUpdate),
+	},
 	"networkpolicies.networking.k8s.io": {
 		New: of[networkingv1.NetworkPolicy], Default: by(DefaultNetworkPolicy), Whole: on(NetworkPolicy),
 	},

@@ -22,6 +22,9 @@ const VolumeMount = "holon.dev/mount"
 func DefaultVolume(v *corev1.PersistentVolume) {
 	orDefault(&v.Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)
 	setDefault(&v.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
+	if v.Spec.HostPath != nil {
+		setDefault(&v.Spec.HostPath.Type, corev1.HostPathUnset)
+	}
 }
 
 // Volume says what is wrong with a PersistentVolume that a user writes.

@@ -38,3 +38,7 @@ func PriorityClassUpdate(c, old *schedulingv1.PriorityClass) field.ErrorList {
 	}
 	return field.ErrorList{field.Forbidden(field.NewPath("value"), "may not be changed in an update.")}
 }
+
+func defaultPriorityClass(c *schedulingv1.PriorityClass) {
+	setDefault(&c.PreemptionPolicy, corev1.PreemptLowerPriority)
+}

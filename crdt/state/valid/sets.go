@@ -23,10 +23,9 @@ func DefaultStatefulSet(s *appsv1.StatefulSet) {
 		setDefault(&spec.UpdateStrategy.RollingUpdate.Partition, 0)
 		setDefault(&spec.UpdateStrategy.RollingUpdate.MaxUnavailable, intstr.FromInt32(1))
 	}
-	if p := spec.PersistentVolumeClaimRetentionPolicy; p != nil {
-		orDefault(&p.WhenDeleted, appsv1.RetainPersistentVolumeClaimRetentionPolicyType)
-		orDefault(&p.WhenScaled, appsv1.RetainPersistentVolumeClaimRetentionPolicyType)
-	}
+	setDefault(&spec.PersistentVolumeClaimRetentionPolicy, appsv1.StatefulSetPersistentVolumeClaimRetentionPolicy{})
+	orDefault(&spec.PersistentVolumeClaimRetentionPolicy.WhenDeleted, appsv1.RetainPersistentVolumeClaimRetentionPolicyType)
+	orDefault(&spec.PersistentVolumeClaimRetentionPolicy.WhenScaled, appsv1.RetainPersistentVolumeClaimRetentionPolicyType)
 	for i := range spec.VolumeClaimTemplates {
 		setDefault(&spec.VolumeClaimTemplates[i].Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
 	}

@@ -50,6 +50,12 @@ func (r *Receipts) Wanted() bool {
 	return r.adopted.Of(r.node.Cache.Now()).Has(defaults.ConfirmedWrites)
 }
 
+// AsksAll reports whether writers count on every member in reach, as they do in a small cluster.
+func (r *Receipts) AsksAll() bool {
+	_, others := confirmers(r.node.View(), r.node.Name)
+	return others < allAskedMax && r.Wanted()
+}
+
 // Ask sends the questions for writes that were just spread. The result is nil if there are none, or if this node is the only member.
 func (r *Receipts) Ask(writes []crdt.Dot) *Round {
 	if len(writes) == 0 {

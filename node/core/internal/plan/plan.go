@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"holon/crdt"
+	"holon/crdt/state"
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/gc"
 	"holon/node/core/internal/roster"
@@ -80,6 +81,11 @@ const nodeChanges = step.HostChanged | step.DrainAsked | step.MemberChanged | st
 // Follow reads the journal.
 func (pl *Planner) Follow() {
 	for ch := range pl.env.Journal.Read(&pl.changes) {
+		if ch.Is(step.WorkloadChanged|step.SlotChanged) || ch.Is(step.ObjectChanged) && ch.Key.Resource() == state.Claims {
+			for uid := range pl.overQuota { // it may have given some back
+				pl.replan(uid)
+			}
+		}
 		switch uid := ch.Slot.Workload; {
 		case ch.Is(nodeChanges):
 			pl.allDue, pl.rebuild = true, true
