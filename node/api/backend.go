@@ -5,7 +5,7 @@
 //
 // Reads are served from a Cache, which the node fills after every durable
 // batch; they never enter the node's loop. Writes go through Backend and return
-// once they are on this node's disk.
+// once they are on this node's disk, and confirmed by the nodes in step.
 package api
 
 import "holon/node/internal/kube/route/released"

@@ -4,9 +4,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
-
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/crdt/state"
 	"holon/crdt/state/schema"
@@ -30,8 +29,9 @@ func TestAWatchIsRefusedIfItsKindChangesBeforeItStarts(t *testing.T) {
 	r := httptest.NewRequest(http.MethodGet, "/apis/example.com/v1/tlsoptions?watch=1&timeoutSeconds=1", nil)
 	about := intentOf(r, defineTLSOptions(t, nil))
 	check(t, s.config.Cache.SetKinds(defineTLSOptions(t, nil), nil))
-	if err := s.watch(httptest.NewRecorder(), r, about.target); !apierrors.IsResourceExpired(err) {
-		t.Errorf("the watch of a former definition ends with %v", err)
+	w := httptest.NewRecorder()
+	if check(t, s.watch(w, r, about.target)); !strings.Contains(w.Body.String(), `"code":410`) {
+		t.Errorf("the watch of a former definition ends with %s", w.Body)
 	}
 }
 

@@ -94,10 +94,9 @@ func TestProtobufWatch(t *testing.T) {
 		t.Errorf("got %+v, want %+v", e, made)
 	}
 	old, err := client.CoreV1().ConfigMaps("").Watch(f.ctx, metav1.ListOptions{ResourceVersion: "77"})
-	if err == nil {
-		old.Stop()
-	}
-	if !apierrors.IsResourceExpired(err) {
+	check(t, err)
+	defer old.Stop()
+	if err := apierrors.FromObject((<-old.ResultChan()).Object); !apierrors.IsResourceExpired(err) {
 		t.Errorf("want expired: %v", err)
 	}
 }

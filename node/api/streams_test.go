@@ -14,7 +14,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
@@ -84,10 +83,6 @@ func TestWatch(t *testing.T) {
 
 func TestWatchRefusals(t *testing.T) {
 	f := serve(t)
-	_, err := f.kube.CoreV1().Pods("").Watch(f.ctx, metav1.ListOptions{ResourceVersion: fmt.Sprint(f.cache.RV() ^ 8)})
-	if !apierrors.IsResourceExpired(err) {
-		t.Errorf("foreign resourceVersion: %v", err)
-	}
 	f.do("GET", "/api/v1/pods?watch=1&sendInitialEvents=true", "").want(t, 422, "NotOlderThan")
 	f.do("GET", "/api/v1/pods?watch=1&timeoutSeconds=x", "").want(t, 422, "timeoutSeconds")
 	f.do("GET", "/api/v1/pods?watch=1&timeoutSeconds=1", "").want(t, 200)

@@ -45,13 +45,14 @@ func frameOf(t interface{ Fatal(...any) }, kind byte, body map[int]any) []byte {
 // FuzzReceive feeds any frame to a node: no panic, nothing is sent that a frame
 // cannot carry, and what it stores it can load again.
 func FuzzReceive(f *testing.F) {
-	for kind := range byte(16) {
+	for kind := range byte(21) {
 		f.Add([]byte{kind, 0xa0})
 	}
 	f.Add([]byte{99, 0xa0})
 	f.Add(PutFrame(map[state.Key][]byte{"configmaps/default/a": {1}}))
 	f.Add(frameOf(f, kindPull, map[int]any{1: 7, 2: (&crdt.Context{}).Encode()}))
 	f.Add(frameOf(f, kindChunk, map[int]any{1: 7, 5: true, 6: (&crdt.Context{}).Encode()}))
+	f.Add(ConfirmFrames(7, []crdt.Dot{{Replica: crdt.ReplicaID{2}, Counter: 1}})[0])
 	f.Add((&state.NodeStatus{Node: "n"}).Encode())
 	nothing := func(string, func(string, []byte) error) error { return nil }
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -23,7 +23,7 @@ func TestFieldsThatDoNotGoTogetherAreNamed(t *testing.T) {
 	}
 }
 
-// TestAnAccountByItsOldName has no effect but beside the same new one.
+// TestAnAccountByItsOldName has no effect beside another by the new one.
 func TestAnAccountByItsOldName(t *testing.T) {
 	for _, c := range []struct {
 		spec corev1.PodSpec
@@ -32,7 +32,8 @@ func TestAnAccountByItsOldName(t *testing.T) {
 		{corev1.PodSpec{}, ""},
 		{corev1.PodSpec{ServiceAccountName: "default", DeprecatedServiceAccount: "default"}, ""},
 		{corev1.PodSpec{ServiceAccountName: "robot", DeprecatedServiceAccount: "robot"}, ""},
-		{corev1.PodSpec{DeprecatedServiceAccount: "robot"}, "spec.serviceAccount: has no effect"},
+		{corev1.PodSpec{DeprecatedServiceAccount: "robot"}, ""},
+		{corev1.PodSpec{ServiceAccountName: "other", DeprecatedServiceAccount: "robot"}, "spec.serviceAccount: has no effect"},
 	} {
 		said := strings.Join(AdvisePodSpec(&corev1.Pod{Spec: c.spec}), "\n")
 		if (c.want == "") != (said == "") || !strings.Contains(said, c.want) {

@@ -77,6 +77,7 @@ var decoders = map[string]string{
 	"node/internal/pods/session Broker.serveSession": "session",
 	"node/internal/pods/session Broker.feedSession":  "session",
 	"node/internal/pods/session receiveOutput":       "session",
+	"node/internal/audit decodeEntries":              "audit",
 	"node/internal/monitor/usage decodeSaved":        "usage",
 	"node/internal/backup/vault DecodeKeys":          "backupkeys",
 	"node/internal/volume/move readLine":             "move",
@@ -214,7 +215,8 @@ var fuzzed = map[string]string{
 	"node/api/access FuzzToken":                        "-",
 	"node/core/internal/volume/trash FuzzNote":         "volumenote",
 	"node/core FuzzLoad":                               "marks stored",
-	"node/core FuzzReceive":                            "put digest pull chunk floor check gone have fetch tree leaves repair status",
+	"node/core FuzzReceive":                            "put digest pull chunk floor check gone have fetch tree leaves repair confirm receipt status",
+	"node/internal/audit FuzzEntries":                  "audit",
 	"node/internal/images/unused FuzzLedger":           "imageledger",
 	"node/image FuzzFrame":                             "image",
 	"node/image FuzzNames":                             "image",
@@ -248,7 +250,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"node/disk/agent", "node/disk/agent/internal/image", "crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/volume/trash", "node/core/internal/agreement/referee", "node/core/internal/agreement/leases", "node/core/internal/agreement/fences", "node/core/internal/volume/replicated", "node/disk/mirror", "p2p/quorum", "node/core/replica", "node/internal/shell/datadir", "node/internal/shell/peers", "node/internal/monitor/usage", "node/internal/security/keys", "node/internal/pods/session", "node/internal/volume/archive", "node/internal/volume/move", "node/internal/backup/vault", "node/image", "node/image/auth", "node/internal/images/unused", "node/image/internal/transfer", "node/internal/volume/tree", "node/internal/backup/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/guard", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
+var decoderDirs = []string{"node/internal/audit", "node/disk/agent", "node/disk/agent/internal/image", "crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/volume/trash", "node/core/internal/agreement/referee", "node/core/internal/agreement/leases", "node/core/internal/agreement/fences", "node/core/internal/volume/replicated", "node/disk/mirror", "p2p/quorum", "node/core/replica", "node/internal/shell/datadir", "node/internal/shell/peers", "node/internal/monitor/usage", "node/internal/security/keys", "node/internal/pods/session", "node/internal/volume/archive", "node/internal/volume/move", "node/internal/backup/vault", "node/image", "node/image/auth", "node/internal/images/unused", "node/image/internal/transfer", "node/internal/volume/tree", "node/internal/backup/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/guard", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {

@@ -13,6 +13,7 @@ func excused(why string) verdict          { return verdict{excuse: why} }
 var warnings = map[string]verdict{
 	// Pods and workloads
 	"CreateContainerConfigError":      listedAs("CannotStart"),
+	"FailedCreate":                    listedAs("FailedCreate", "Unschedulable"),
 	"FailedScheduling":                listedAs("Unschedulable"),
 	"Restarting":                      listedAs("Crashing"),
 	"FailedPostStartHook":             listedAs("Crashing"),

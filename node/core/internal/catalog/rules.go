@@ -48,3 +48,6 @@ func (c *Catalog) readQuota(key state.Key, rec *crdt.Record) error {
 	c.env.Journal.Note(step.QuotaChanged)
 	return nil
 }
+
+// Adopted is Follows for a default that must not lapse while a member has yet to tell its level, as one that joins does.
+func (c *Catalog) Adopted(name defaults.Name) bool { return c.adopted.Has(name) }

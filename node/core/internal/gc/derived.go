@@ -1,6 +1,7 @@
 package gc
 
 import (
+	"slices"
 	"time"
 
 	"holon/crdt"
@@ -41,7 +42,9 @@ func (c *Collector) LookAtDerived(shown func(state.Key) string) {
 		return
 	}
 	d.next = c.env.Now + lookEvery
-	inStep := c.roster.Settled() && c.roster.Majority() && !c.env.Records.Pulling() && !c.env.Records.Overtaken()
+	// The pods of a member that has been away since before this node started are not known here.
+	unheard := slices.ContainsFunc(c.roster.Nodes(), func(node string) bool { return c.statuses.Of(node) == nil })
+	inStep := !unheard && c.roster.Settled() && c.roster.Majority() && !c.env.Records.Pulling() && !c.env.Records.Overtaken()
 	for _, uid := range step.SortedKeys(d.keys) {
 		if len(c.dependants[uid]) == 0 {
 			delete(d.keys, uid)
