@@ -95,10 +95,15 @@ print("<%%s>" %% socket.inet_ntoa(answer[39:43]) if answer[:2] == b"id" else ans
 		return shell(s.visitor, "HOME=%s %s --kubeconfig %s --request-timeout 10s %s 2>&1; true", s.dir, filepath.Join(bin, program), config, line)
 	}
 	s.until("kubectl reaches the holder", `"node":"`+holder.Name+`"`, client("kubectl", "get --raw /apis/holon.dev/v1/status"))
+	s.must("the holder's daemon is killed", holder.Kill)
+	s.until("its address leads to the other's API", `"node":"`+other.Name+`"`, client("kubectl", "get --raw /apis/holon.dev/v1/status"))
+	s.must("the holder's daemon is back", func(ctx context.Context) error { return holder.Start(ctx, "") })
+	s.until("kubectl reaches the holder again", `"node":"`+holder.Name+`"`, client("kubectl", "get --raw /apis/holon.dev/v1/status"))
 	version := s.run(holder, "get", "ingress/web", "-o", "jsonpath={.metadata.resourceVersion}")
 
 	s.must("the holder loses power", holder.PowerCut)
 	s.until("kubectl reaches the next holder", `"node":"`+other.Name+`"`, client("kubectl", "get --raw /apis/holon.dev/v1/status"))
+	s.until("the audit record says whose part it lacks", "requests to "+holder.Name+" are not shown", client("holon", "audit"))
 	s.until("a watch has to list again", "was not issued by this process",
 		client("kubectl", "get --raw '/apis/networking.k8s.io/v1/ingresses?watch=1&resourceVersion="+version+"'"))
 	s.until("the dead node's context is made current", "Switched", client("kubectl", "config use-context "+holder.Name))

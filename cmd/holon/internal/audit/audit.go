@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/term"
@@ -78,7 +79,9 @@ func (o *options) run(ctx context.Context, a *client.App, args []string, inNames
 		}
 	}
 	var list holonv1.AuditList
-	if err := c.Get(ctx, holonv1.AuditPath, query, &list); err != nil {
+	if err := c.Get(ctx, holonv1.AuditPath, query, &list); apierrors.IsNotFound(err) {
+		return fmt.Errorf("%s runs a version of holon that keeps no such record; update it", c.Server)
+	} else if err != nil {
 		return err
 	}
 	if len(list.Missing) > 0 {
