@@ -15,6 +15,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
+	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
 	"holon/node/internal/kube/admission"
 	"holon/node/internal/kube/audit"
@@ -110,7 +111,9 @@ func forbidden(t *target, obj runtime.Object, err error) error {
 	if err == nil {
 		return nil
 	}
-	return apierrors.NewForbidden(t.kind.GroupResource(), obj.(metav1.Object).GetName(), err)
+	refusal := apierrors.NewForbidden(t.kind.GroupResource(), obj.(metav1.Object).GetName(), err)
+	refusal.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: holonv1.CausePodRules}}
+	return refusal
 }
 
 // secure holds a pod to the Pod Security labels of its namespace. Without enforce it only warns.

@@ -17,6 +17,8 @@ type Verbs struct {
 	Read func(ctx context.Context, source string) ([]File, error)
 	// Apply creates or updates an object, and prints which it was.
 	Apply func(ctx context.Context, c *client.Client, item client.Item) error
+	// Try has the node judge what Apply would write, and prints nothing. It may be nil.
+	Try func(ctx context.Context, c *client.Client, item client.Item) error
 	// Delete deletes an object.
 	Delete func(ctx context.Context, c *client.Client, item client.Item) error
 	// LoadImage sends an image of the user's Podman to the cluster.

@@ -174,7 +174,7 @@ func (c *commands) up(ctx context.Context, o *upOptions, services []string) (*cl
 	if o.dryRun {
 		return k, firstOf(func() error { return s.applyNamespace(ctx) }, func() error { return s.apply(ctx, plan.Objects()...) })
 	}
-	if err := c.confirmMoves(ctx, plan, o); err != nil {
+	if err := firstOf(func() error { return s.vet(ctx) }, func() error { return c.confirmMoves(ctx, plan, o) }); err != nil {
 		return nil, err
 	}
 	if plan.Data.Unheld {

@@ -22,3 +22,6 @@ type TemplateVerdict struct {
 	Admitted *corev1.PodTemplateSpec
 	Skipped  []string // the webhooks that failed, and may be ignored
 }
+
+// CausePodRules is the type of the cause with which Pod Security, or a policy for Pods, refuses a pod or a template.
+const CausePodRules = "PodRules"

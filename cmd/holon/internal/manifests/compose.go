@@ -98,6 +98,10 @@ func composeVerbs(a *client.App, o *Options, write writer) compose.Verbs {
 			}
 			return cli.Report(a, o.Output, item.Resource, result, verb+o.Suffix())
 		},
+		Try: func(ctx context.Context, c *client.Client, item client.Item) error {
+			_, _, err := write(ctx, c, &Options{DryRun: "server", Validate: o.Validate}, item.Resource, item.Object.DeepCopy())
+			return err
+		},
 		Delete: func(ctx context.Context, c *client.Client, item client.Item) error {
 			if err := deleteObject(ctx, c, deleteOptions{grace: -1}, item); err != nil {
 				return err
