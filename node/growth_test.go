@@ -3,7 +3,7 @@ package node
 import (
 	"fmt"
 	"net/http"
-	"runtime"
+	goruntime "runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -49,8 +49,8 @@ func TestWorkGrowsNoFasterThanAnObject(t *testing.T) {
 				client := c.nodes[0].serveAPI()
 				client.want(http.StatusCreated, "POST "+definitionsPath, gadgetDefinition(fields))
 				cost := func(n int) uint64 {
-					var before, after runtime.MemStats
-					runtime.ReadMemStats(&before)
+					var before, after goruntime.MemStats
+					goruntime.ReadMemStats(&before)
 					path, body := fmt.Sprint(shape.path, "/o", n), fmt.Sprintf(`{"metadata": {"name": "o%d"}, `+shape.body+`}`, n, repeated(n, shape.element))
 					if client.want(shape.code, "POST "+shape.path, body); shape.code == http.StatusCreated {
 						client.patch(path, `{"metadata": {"labels": {"a": "b"}}}`)
@@ -59,7 +59,7 @@ func TestWorkGrowsNoFasterThanAnObject(t *testing.T) {
 						client.want(http.StatusOK, "DELETE "+path, "")
 					}
 					time.Sleep(time.Second)
-					runtime.ReadMemStats(&after)
+					goruntime.ReadMemStats(&after)
 					return after.TotalAlloc - before.TotalAlloc
 				}
 				cost(1) // which builds what is kept

@@ -50,8 +50,8 @@ func (f *frameWriter) serveSocket(w http.ResponseWriter, send func()) {
 	ctx, hungUp := context.WithCancel(f.r.Context())
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	defer conn.Close()
-	reading.Go(func() { // only a read answers pings, and notices that the client has gone
+	defer func() { _ = conn.Close() }() // the client may have gone first
+	reading.Go(func() {                 // only a read answers pings, and notices that the client has gone
 		defer hungUp()
 		for err := error(nil); err == nil; {
 			_, _, err = conn.NextReader()
