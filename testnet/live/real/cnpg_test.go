@@ -30,7 +30,7 @@ func TestTheOperatorCloudNativePGKeepsOnePrimary(t *testing.T) {
 	}
 	primary := b.healthyCluster()
 	b.open("CREATE TABLE IF NOT EXISTS ledger (n integer PRIMARY KEY)")
-	watch := b.watchPrimaries()
+	watch := b.watchPrimaries(`{"cnpg.io/podRole": "instance"}`)
 	for _, blow := range []struct {
 		name   string
 		strike func()
@@ -76,12 +76,12 @@ type primaries struct {
 	order []string // of the hosts that said so; one that says it after another one is listed again
 }
 
-func (b *bank) watchPrimaries() *primaries {
+func (b *bank) watchPrimaries(selector string) *primaries {
 	const port = 30433
 	b.must("a Service for each host's own instance", func(ctx context.Context) error {
 		_, err := b.nodes[0].Holon(ctx, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "own"}, "spec": {"type": "NodePort",
-			"externalTrafficPolicy": "Local", "publishNotReadyAddresses": true, "selector": {"cnpg.io/podRole": "instance"},
-			"ports": [{"port": 5432, "nodePort": %d}]}}`, port), "apply", "-f", "-")
+			"externalTrafficPolicy": "Local", "publishNotReadyAddresses": true, "selector": %s,
+			"ports": [{"port": 5432, "nodePort": %d}]}}`, selector, port), "apply", "-f", "-")
 		return err
 	})
 	p, ctx := &primaries{}, b.t.Context()

@@ -28,16 +28,30 @@ test-long: bin/_prometheus
 test-prometheus: needs deps build bin/_real bin/_prometheus ## Prometheus as a pod scrapes three hosts; needs micromamba
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run Prometheus ./testnet/live/real
 
-bin/_operators: $(wildcard $(addprefix testnet/live/real/operators/,build.sh go.mod */go.mod))
-	@command -v micromamba >/dev/null || { echo "test-operators gets Prometheus and Traefik from conda-forge with micromamba: install that first"; exit 1; }
-	rm -rf $@-conda && micromamba create --yes --quiet --prefix $(abspath $@-conda) --override-channels --channel conda-forge prometheus traefik
+bin/_operators: $(wildcard $(addprefix testnet/live/real/operators/,build.sh go.mod */go.mod */main.go))
+	@command -v micromamba >/dev/null || { echo "test-operators gets Prometheus, Traefik and OpenTofu from conda-forge with micromamba: install that first"; exit 1; }
+	rm -rf $@-conda && micromamba create --yes --quiet --prefix $(abspath $@-conda) --override-channels --channel conda-forge prometheus traefik \
+		opentofu terraform-provider-kubernetes
 	testnet/live/real/operators/build.sh $(abspath $@) $(abspath $@-conda)
 
-test-long: bin/_operators
+# An image of Debian's Patroni. It is apart from bin/_real, which the second tier needs.
+bin/patroni.tar:
+	@$(MAKE) --no-print-directory deps DEBIAN="$(REAL_DEBIAN)" COMMANDS="mmdebstrap"
+	$(SUDO) mmdebstrap --quiet --variant=essential --format=tar --dpkgopt=force-unsafe-io --dpkgopt='path-exclude=/usr/share/doc/*' \
+		--dpkgopt='path-exclude=/usr/share/locale/*' --dpkgopt='path-exclude=/usr/lib/postgresql/*/lib/bitcode/*' \
+		--essential-hook='mkdir -p "$$1/etc/postgresql-common" && echo create_main_cluster = false >"$$1/etc/postgresql-common/createcluster.conf"' \
+		--include=patroni,python3-kubernetes,postgresql bookworm $@.new
+	mv $@.new $@
+
+test-long: bin/_operators bin/patroni.tar
 
 .PHONY: test-operators
-test-operators: needs deps build bin/helm bin/_real bin/_operators ## five real operators, with CloudNativePG through a power cut and a split; needs micromamba
+test-operators: needs deps build bin/helm bin/kubectl bin/_real bin/_operators bin/patroni.tar ## real operators and OpenTofu, with CloudNativePG and Patroni through splits; needs micromamba
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run Operator ./testnet/live/real
+
+.PHONY: test-answers
+test-answers: needs deps build ## 100 nodes die right after they answer a write, and the others must have it
+	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run TestAnAnsweredWriteOutlivesItsNode ./testnet/live/real
 
 # The machines boot the root that testnet/install uses.
 .PHONY: year-needs test-year
