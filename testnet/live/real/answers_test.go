@@ -2,15 +2,15 @@ package real
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
-
-	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"holon/testnet/live/hosts"
 	"holon/testnet/testenv"
@@ -84,19 +84,25 @@ func (s *site) writer(h *hosts.Host) func(ctx context.Context, metadata string) 
 	s.t.Helper()
 	kubeconfig, err := h.Enter(s.t.Context(), "", "cat", h.DataDir()+"/kubeconfig")
 	s.check(err)
-	config, err := clientcmd.RESTConfigFromKubeConfig([]byte(kubeconfig))
+	field := func(name string) []byte {
+		_, rest, _ := strings.Cut(kubeconfig, name+": ")
+		line, _, _ := strings.Cut(rest, "\n")
+		value, err := base64.StdEncoding.DecodeString(line)
+		s.check(err)
+		return value
+	}
+	pair, err := tls.X509KeyPair(field("client-certificate-data"), field("client-key-data"))
 	s.check(err)
-	config.Dial = h.Dial
-	client, err := rest.HTTPClientFor(config)
-	s.check(err)
+	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
+	config.RootCAs.AppendCertsFromPEM(field("certificate-authority-data"))
+	client := &http.Client{Transport: &http.Transport{DialContext: h.Dial, TLSClientConfig: config, DisableKeepAlives: true}, Timeout: patience}
 	return func(ctx context.Context, metadata string) (bool, error) {
-		request, err := http.NewRequestWithContext(ctx, http.MethodPost, config.Host+"/api/v1/namespaces/default/configmaps",
+		request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+h.Address().String()+":6443/api/v1/namespaces/default/configmaps",
 			strings.NewReader(`{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {`+metadata+`}}`))
 		if err != nil {
 			return false, err
 		}
 		request.Header.Set("Content-Type", "application/json")
-		request.Close = true
 		answer, err := client.Do(request)
 		if err != nil {
 			return false, err

@@ -35,7 +35,6 @@ import (
 	"github.com/cert-manager/cert-manager/pkg/webhook/options"
 	"github.com/spf13/pflag"
 	definitions "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/klog/v2"
 	apiservices "k8s.io/kube-aggregator/pkg/apis/apiregistration/v1"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -72,11 +71,12 @@ func admit(ctx context.Context) error {
 func elected(lease string) (manager.Manager, error) {
 	namespace := pflag.String("leader-election-namespace", "", "")
 	pflag.Parse()
-	if err := errors.Join(cmapi.AddToScheme(scheme.Scheme), definitions.AddToScheme(scheme.Scheme), apiservices.AddToScheme(scheme.Scheme)); err != nil {
+	m, err := ctrl.NewManager(util.RestConfigWithUserAgent(ctrl.GetConfigOrDie(), os.Getenv("ROLE")),
+		ctrl.Options{LeaderElection: true, LeaderElectionNamespace: *namespace, LeaderElectionID: lease})
+	if err != nil {
 		return nil, err
 	}
-	return ctrl.NewManager(util.RestConfigWithUserAgent(ctrl.GetConfigOrDie(), os.Getenv("ROLE")),
-		ctrl.Options{LeaderElection: true, LeaderElectionNamespace: *namespace, LeaderElectionID: lease})
+	return m, errors.Join(cmapi.AddToScheme(m.GetScheme()), definitions.AddToScheme(m.GetScheme()), apiservices.AddToScheme(m.GetScheme()))
 }
 
 func inject(ctx context.Context) error {
