@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
 	"holon/node/internal/shell/object"
+	"holon/runtime"
 )
 
 // conditions are the types in the status of an object as a node shows it.
@@ -57,6 +59,33 @@ func TestConditionsOfOthersAreEverywhere(t *testing.T) {
 			}
 			write(theirs, nil)
 			c.await(key.Resource+": the condition is taken away", func() bool { return !shown(n1) && !shown(n2) })
+		}
+	})
+}
+
+// slowToAnswer is a runtime like a Podman that is still starting.
+type slowToAnswer struct{ runtime.Runtime }
+
+func (slowToAnswer) Info(ctx context.Context) (runtime.Info, error) {
+	<-ctx.Done()
+	return runtime.Info{}, runtime.ErrSlow
+}
+
+// 'holon kubeconfig --user' takes its servers from the status, and scripts run it as soon as the API answers.
+func TestANodeNamesItsAPIBeforeItsRuntimeAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const server = "https://10.0.0.1:6443"
+		c := newCluster(t, 1)
+		defer c.close()
+		n := c.nodes[0]
+		n.down()
+		n.configure = func(cfg *Config) { cfg.Runtime = slowToAnswer{cfg.Runtime} }
+		n.up()
+		n.SetServer(server)
+		synctest.Wait()
+		status, err := n.Backend().Status(t.Context())
+		if endpoints := status.Endpoints(); err != nil || len(endpoints) != 1 || endpoints[0].URL != server {
+			t.Errorf("its endpoints are %v, %v", endpoints, err)
 		}
 	})
 }

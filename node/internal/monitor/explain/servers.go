@@ -17,14 +17,21 @@ func (x *Explainer) Servers() (s holonv1.ClusterStatus) {
 	v := x.cfg.View()
 	for _, m := range v.Members {
 		info := holonv1.MemberInfo{Name: m.Name, State: m.State}
-		if m.Status != nil {
-			info.Server = m.Status.Server
-			info.Advertised = advertisedServer(info.Server, x.cfg.Peers.Advertised(m.Peer))
-		}
+		info.Server, info.Advertised = x.serversOf(&m)
 		s.Members = append(s.Members, info)
 	}
 	s.FloatingServer = x.floatingServer(v)
 	return s
+}
+
+// serversOf is where a member's API answers, near by and for other sites. This node knows its own before its status has it, which waits for the runtime.
+func (x *Explainer) serversOf(m *core.MemberView) (server, advertised string) {
+	if m.Name == x.cfg.Node {
+		server = x.cfg.Host.Current().Server
+	} else if m.Status != nil {
+		server = m.Status.Server
+	}
+	return server, advertisedServer(server, x.cfg.Peers.Advertised(m.Peer))
 }
 
 func (x *Explainer) floatingServer(v *core.View) string {

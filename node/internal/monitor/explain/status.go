@@ -35,9 +35,9 @@ func (x *Explainer) Status(context.Context) (holonv1.ClusterStatus, error) {
 		info := holonv1.MemberInfo{Name: m.Name, Peer: string(m.Peer), State: m.State, Since: (x.cfg.Now() - m.Since).Round(time.Second).String(), Addrs: m.Addrs}
 		info.ShutOut = m.ShutOut
 		info.SinceTime, info.LastHeard = x.history.Member(m.Name)
+		info.Server, info.Advertised = x.serversOf(&m)
 		if m.Status != nil {
-			info.Runtime, info.Server, info.Witness = m.Status.Runtime, m.Status.Server, m.Status.Witness
-			info.Advertised = advertisedServer(info.Server, x.cfg.Peers.Advertised(m.Peer))
+			info.Runtime, info.Witness = m.Status.Runtime, m.Status.Witness
 			if !m.Status.Witness { // or Compose would leave all pods without isolation
 				info.NoPolicies = m.Status.Enforcement.WhyNot()
 			}
