@@ -44,6 +44,8 @@ const (
 	clusterAddress = `"clusterIP":"[\d.]+","clusterIPs":\["[\d.]+"\]`
 	// chosenAnew is what a new cluster has of its own.
 	chosenAnew = "|" + clusterAddress + `|,"volumeName":"pvc-[^"]+"|controller-uid":"[^"]+"|"ca.crt":"[^"]+"`
+	// filledIn are Kubernetes' defaults that the releases lacked. A restore from backups writes through the API, which adds them.
+	filledIn = `|,"type":""|"persistentVolumeClaimRetentionPolicy":\{"whenDeleted":"Retain","whenScaled":"Retain"\},`
 )
 
 func (w written) open(t *testing.T) {
@@ -76,7 +78,7 @@ func (w written) open(t *testing.T) {
 		t.Run("the backups", func(t *testing.T) {
 			n := startAlone(t, at("new"))
 			ended(t, n.ask("restore", "dir:old1:"+at("backups"), "--password-file", at("password"), "--yes"), 0)
-			n.hasObjects(at("exp"), chosenAnew, asRestoredFromBackups)
+			n.hasObjects(at("exp"), chosenAnew+filledIn, asRestoredFromBackups)
 			w.hasFiles(n)
 		})
 	}
