@@ -2,6 +2,7 @@ package edits
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -11,10 +12,11 @@ import (
 
 // desk is a Book of one node, without a cluster.
 type desk struct {
-	id      crdt.ReplicaID
-	time    uint64
-	records map[state.Key]*crdt.Record
-	told    []string
+	id       crdt.ReplicaID
+	time     uint64
+	records  map[state.Key]*crdt.Record
+	told     []string
+	messages []string
 }
 
 func (d *desk) Record(key state.Key) *crdt.Record { return d.records[key] }
@@ -27,7 +29,9 @@ func (d *desk) Due(state.Key, *crdt.Object, map[string][]byte) {}
 
 func (d *desk) Await(state.Key, *crdt.Object, map[string][]byte) error { return nil }
 
-func (d *desk) Tell(_ bool, _ state.Key, reason, _ string, _ ...any) { d.told = append(d.told, reason) }
+func (d *desk) Tell(_ bool, _ state.Key, reason, format string, args ...any) {
+	d.told, d.messages = append(d.told, reason), append(d.messages, fmt.Sprintf(format, args...))
+}
 
 func (d *desk) Write(key state.Key, change func(*crdt.Record, crdt.Write) (*crdt.Record, error)) error {
 	d.time = max(d.time, d.records[key].Time()) + 1
@@ -79,5 +83,30 @@ func TestAConflictIsToldAndSettled(t *testing.T) {
 	live := one.records[key].Live()
 	if got := string(live.Registers[conflicts[0].Path].Value); got != string(conflicts[0].Losers[0].Value) || len(state.Builtin().Of(key).Conflicts(one.records[key])) > 0 {
 		t.Errorf("settled, it says %q, and in conflict are %v", got, state.Builtin().Of(key).Conflicts(one.records[key]))
+	}
+}
+
+// Someone may read Events who may not read the object.
+func TestTheEventsOfAMergeQuoteNoValues(t *testing.T) {
+	key, uid := state.MakeKey(state.ConfigMaps, "default", "c"), crdt.UID{1}
+	edit := func(d *desk, word string) error {
+		return Edits{d}.Update(key, d.records[key].Live(), says(t, "first"), says(t, word))
+	}
+	for reason, meanwhile := range map[string]func(*desk) error{
+		"FieldConflict": func(d *desk) error { return edit(d, "private too") },
+		"EditLost":      func(d *desk) error { return Edits{d}.remove(key, uid) },
+	} {
+		one := &desk{id: crdt.ReplicaID{1}, records: map[state.Key]*crdt.Record{}}
+		if err := (Edits{one}).Create(key, uid, says(t, "first")); err != nil {
+			t.Fatal(err)
+		}
+		other := &desk{id: crdt.ReplicaID{2}, time: 10, records: map[state.Key]*crdt.Record{key: one.records[key]}}
+		if err := errors.Join(edit(one, "private"), meanwhile(other)); err != nil {
+			t.Fatal(err)
+		}
+		one.merge(key, other.records[key])
+		if len(one.told) != 1 || one.told[0] != reason || !strings.Contains(one.messages[0], "data.word") || strings.Contains(one.messages[0], "private") {
+			t.Errorf("want %s with the field and without its values, got %q: %q", reason, one.told, one.messages)
+		}
 	}
 }

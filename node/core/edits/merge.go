@@ -12,6 +12,7 @@ import (
 // Merged looks at what a join has brought together: it says what is in conflict
 // now, what a delete has swallowed, and keeps the last valid form of a workload
 // that is invalid as a merge. Those who only receive a merge say nothing of it.
+// Its Events name fields and not their values, because their readers may have no right to the object.
 func (e Edits) Merged(key state.Key, ours, theirs, joined *crdt.Record) {
 	kind := e.kindOf(key, ours.Live(), theirs.Live())
 	if !kind.Shown() {
@@ -42,8 +43,8 @@ func (e Edits) mergedCustom(key state.Key, ours, theirs, joined *crdt.Record) {
 	}
 	lost := state.Covered(joined, ours, theirs)
 	for _, l := range lost[:min(len(lost), saidMax)] {
-		e.Tell(true, key, "EditLost", "%s: the value %s from %s is lost, because the other side of a partition wrote that field under another schema",
-			l.Field, state.Short(l.Losers[0].Value), e.Author(l.Losers[0].Replica))
+		e.Tell(true, key, "EditLost", "%s: the value from %s is lost, because the other side of a partition wrote that field under another schema",
+			l.Field, e.Author(l.Losers[0].Replica))
 	}
 	if len(lost) > saidMax {
 		e.Tell(true, key, "EditLost", "and %d more fields", len(lost)-saidMax)
@@ -63,8 +64,8 @@ func (e Edits) lostEdits(key state.Key, lost []state.Conflict) {
 			e.Tell(true, key, "EditLost", "and %d more fields", len(lost)-i)
 			return
 		}
-		e.Tell(true, key, "EditLost", "%s: the value %s from %s is lost, because the object had been deleted on %s",
-			l.Field, state.Short(l.Losers[0].Value), e.Author(l.Losers[0].Replica), e.Author(l.Winner.Replica))
+		e.Tell(true, key, "EditLost", "%s: the value from %s is lost, because the object had been deleted on %s",
+			l.Field, e.Author(l.Losers[0].Replica), e.Author(l.Winner.Replica))
 	}
 }
 
@@ -91,8 +92,8 @@ func (e Edits) newConflicts(kind *state.Kind, key state.Key, ours, theirs, joine
 			}
 			continue
 		}
-		e.Tell(true, key, "FieldConflict", "%s: the value %s from %s won over %s from %s; see 'holon conflicts'",
-			now.Field, state.Short(now.Winner.Value), e.Author(now.Winner.Replica), state.Short(loser.Value), e.Author(loser.Replica))
+		e.Tell(true, key, "FieldConflict", "%s: the value from %s won over the one from %s; see 'holon conflicts'",
+			now.Field, e.Author(now.Winner.Replica), e.Author(loser.Replica))
 	}
 }
 
