@@ -112,7 +112,9 @@ type Finder struct {
 	pools       digest[[]state.FloatingAddress]
 	services    digest[[]string]
 	leased      [len(leasedResources)]digest[bool]
-	leases      digest[string]
+	leases      digest[lock]
+	configMaps  digest[lock]
+	endpoints   digest[lock]
 	security    podsecurity.Survey
 }
 

@@ -57,7 +57,7 @@ func voters(in *Input) []view.Problem {
 	if q.InReach || len(q.Voters)+len(q.Awaits) == 0 {
 		return nil
 	}
-	effect := "No pod that runs at most once gets or keeps its lease here, and no Lease by majority can be taken or renewed."
+	effect := "No pod that runs at most once gets or keeps its lease here, and no Lease or other lock by majority can be taken or renewed."
 	if failsOver(in.View) {
 		effect += " No replicated volume fails over, or goes on without a copy."
 	}
@@ -90,7 +90,7 @@ func voters(in *Input) []view.Problem {
 // leasedResources may run at most once, as may bare Pods.
 var leasedResources = [...]string{state.Deployments, state.StatefulSets, state.CronJobs, state.Jobs, state.ReplicaSets, state.ReplicationControllers}
 
-// NeedsVoters reports whether there is a workload that runs at most once, a Lease by majority, or a volume that could fail over.
+// NeedsVoters reports whether there is a workload that runs at most once, a lock by majority, or a volume that could fail over.
 func (f *Finder) NeedsVoters(now *cache.State, v *core.View) bool {
 	if failsOver(v) {
 		return true
@@ -103,32 +103,52 @@ func (f *Finder) NeedsVoters(now *cache.State, v *core.View) bool {
 	if slices.ContainsFunc(f.pods.of(now, state.Pods, podOf), func(p item[pod]) bool { return p.summary.leased }) {
 		return true
 	}
-	modes := f.leaseModes(now)
-	usual := MemberCount(v) >= 3 && slices.Contains(modes, "") && adoption.Cluster(now).Has(defaults.MajorityLeases)
-	return usual || slices.Contains(modes, valid.LeaseMajority)
+	byMajority := func(modes []string, usual defaults.Name) bool {
+		return slices.Contains(modes, valid.LeaseMajority) || MemberCount(v) >= 3 && slices.Contains(modes, "") && adoption.Cluster(now).Has(usual)
+	}
+	return byMajority(f.leaseModes(now), defaults.MajorityLeases) || byMajority(f.otherLockModes(now), defaults.MajorityLocks)
 }
 
-// leaseModes has what each Lease or its namespace asks for; empty: the cluster's default.
-func (f *Finder) leaseModes(now *cache.State) (modes []string) {
+// lock is what a Lease, ConfigMap or Endpoints says of itself.
+type lock struct {
+	mode  string // empty: that of its namespace
+	known bool   // it has the annotations of one of valid.KnownLocks
+}
+
+func lockOf(o cache.Object) lock {
+	notes := cache.Annotations(o.Value())
+	return lock{notes[valid.LeaseAnnotation], valid.IsKnownLock(func(name string) bool { return notes[name] != "" })}
+}
+
+func (f *Finder) leaseModes(now *cache.State) []string {
+	return modesOf(now, f.leases.of(now, state.Leases, lockOf))
+}
+
+// otherLockModes has the modes of those ConfigMaps and Endpoints that are locks.
+func (f *Finder) otherLockModes(now *cache.State) []string {
+	adopted := adoption.Cluster(now).Has(defaults.MajorityLocks)
+	all := slices.Concat(f.configMaps.of(now, state.ConfigMaps, lockOf), f.endpoints.of(now, state.Endpoints, lockOf))
+	return modesOf(now, slices.DeleteFunc(all, func(l item[lock]) bool {
+		return l.summary.mode != valid.LeaseMajority && (!l.summary.known || !adopted)
+	}))
+}
+
+// modesOf has what each lock or its namespace asks for; empty: the cluster's default.
+func modesOf(now *cache.State, locks []item[lock]) (modes []string) {
 	ofNamespace := map[string]string{}
-	for _, l := range f.leases.of(now, state.Leases, leaseMode) {
+	for _, l := range locks {
 		if _, known := ofNamespace[l.Namespace]; !known {
 			if o := now.Find(cache.Key{Resource: state.Namespaces, Name: l.Namespace}); o != nil {
-				ofNamespace[l.Namespace] = leaseMode(*o)
+				ofNamespace[l.Namespace] = lockOf(*o).mode
 			}
 		}
-		modes = append(modes, valid.LeaseMode(l.Namespace, l.Name, l.summary, ofNamespace[l.Namespace]))
+		modes = append(modes, valid.LeaseMode(l.Namespace, l.Name, l.summary.mode, ofNamespace[l.Namespace]))
 	}
 	return modes
 }
 
 func needsLeases(o cache.Object) bool {
 	return kinds.LeaseTerm(o.Value()) > 0 && (o.Resource != state.Jobs || !jobOf(o).ended)
-}
-
-func leaseMode(o cache.Object) string {
-	mode, _ := cache.MetaMap(o.Value(), "annotations")[valid.LeaseAnnotation].(string)
-	return mode
 }
 
 // leaseOverdue reports whether a pod has waited for its lease for longer than a failover takes.

@@ -45,6 +45,33 @@ func TestVotersOutOfReachMatterOnlyWhileSomethingNeedsThem(t *testing.T) {
 	needs(false)
 }
 
+func TestALockThatIsNoLeaseNeedsTheVotersToo(t *testing.T) {
+	patroni := fields{"metadata": fields{"annotations": fields{"leader": "db-0", "ttl": "30"}}}
+	for _, resource := range []string{state.ConfigMaps, state.Endpoints} {
+		c := newCluster(t)
+		c.View.Quorum.Voters = []core.VoterView{{Name: "n1", InReach: true}, {Name: "n2"}, {Name: "n3"}}
+		needs := func(when string, want bool) {
+			t.Helper()
+			c.find()
+			c.Now = c.Now.Add(votersPatience)
+			if got := c.find(); (len(got) > 0) != want {
+				t.Errorf("%s, %s: the problems are %v", resource, when, got)
+			}
+		}
+		c.put(resource, "shop", "db-leader", patroni)
+		needs("before the default is adopted", false)
+		c.put(state.Namespaces, "", defaults.ClusterRecord, annotated(defaults.MajorityLocks.Annotation(), "adopted"))
+		needs("a known lock", true)
+		c.put(state.Namespaces, "", "shop", annotated(valid.LeaseAnnotation, valid.LeaseEachSide))
+		needs("a known lock that each side may grant", false)
+		c.put(resource, "shop", "db-leader", annotated(valid.LeaseAnnotation, valid.LeaseMajority))
+		needs("one that asks for the voters", true)
+		c.put(state.Namespaces, "", "shop", annotated(valid.LeaseAnnotation, valid.LeaseMajority))
+		c.put(resource, "shop", "db-leader", fields{})
+		needs("no lock, in a namespace whose locks ask for the voters", false)
+	}
+}
+
 func TestLostVotersLeadToARecovery(t *testing.T) {
 	c := newCluster(t)
 	c.View.Quorum.Voters = []core.VoterView{{Name: "n1", InReach: true}, {Name: "n4", Lost: true}, {Name: "n5"}}
