@@ -83,7 +83,7 @@ var All = []Default{
 	{Name: ConfirmedWrites, Scope: Cluster, Effect: "a write is answered once the other nodes have it on disk, or else with a warning"},
 	{Name: PodSecurity, Scope: Cluster, Effect: "pods and templates that break the Pod Security level of their namespace are refused"},
 	{Name: AdmitTemplates, Scope: Cluster, Effect: "policies and webhooks for Pods also hold for the new templates of workloads, so sidecars are injected"},
-	{Name: StrictQuotas, Scope: Cluster, Effect: "quotas also hold back rollouts and the claims of StatefulSets, and no namespace gets all of a node's replicated volumes"},
+	{Name: StrictQuotas, Scope: Cluster, Effect: "quotas also hold back rollouts, the claims of StatefulSets and the Jobs of CronJobs, and no namespace gets all of a node's replicated volumes"},
 	{Name: LinkedFiles, Scope: Cluster, Effect: "in new pods, the files of ConfigMaps and Secrets are links into ..data and change all at once, as with the kubelet"},
 	{Name: ReadinessGates, Scope: Cluster, Effect: "a pod is ready only when the conditions of its readinessGates are true"},
 	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},

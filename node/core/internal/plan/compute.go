@@ -18,8 +18,9 @@ import (
 type result struct {
 	actions   []step.Action
 	placed    scheduler.Plan
-	stable    bool   // there is nothing to write, however the runs are
-	overQuota string // see OverQuota
+	stable    bool      // there is nothing to write, however the runs are
+	overQuota string    // see OverQuota
+	fullQuota state.Key // the one that has no room for a CronJob's next Job
 }
 
 // compute plans for one UID. It books the chosen nodes in the view, and writes nothing.
@@ -28,7 +29,7 @@ func (pl *Planner) compute(view *scheduler.View, uid crdt.UID) (r result) {
 		r = pl.computeWorkload(view, w)
 	}
 	if j := pl.catalog.CronJob(uid); j != nil {
-		r.actions, r.placed.Again = pl.cluster.PlanCron(j)
+		r = pl.computeCron(j)
 	}
 	r.actions = append(r.actions, pl.gc.Plan(uid)...)
 	r.stable = r.stable && len(r.actions) == 0

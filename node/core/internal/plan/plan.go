@@ -236,6 +236,9 @@ func (pl *Planner) planOne(uid crdt.UID) {
 	} else {
 		delete(pl.reasons, uid)
 	}
+	if r.fullQuota != "" {
+		pl.sayHeld(pl.catalog.CronJob(uid), &r)
+	}
 	if r.overQuota != pl.overQuota[uid] {
 		pl.env.Journal.NoteWorkload(step.SlotsReplaced, uid)
 	}

@@ -163,6 +163,12 @@ type createJob struct {
 	replaces  []*state.Workload
 }
 
+// AddsJob reports whether an action of PlanCron leaves one Job more than there was.
+func AddsJob(a step.Action) bool {
+	create, is := a.(createJob)
+	return is && create.invalid == nil && len(create.replaces) == 0
+}
+
 func (a createJob) String() string {
 	return fmt.Sprintf("run %s at %d", a.mark.cron.Key, a.mark.to.Last)
 }

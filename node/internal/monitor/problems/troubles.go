@@ -73,6 +73,9 @@ var troubleKinds = map[string]troubleKind{
 	"VolumeNotTidied": {"", view.Warning, "NODE cannot remove or rename a volume", "Check its disk with 'dmesg', and what still uses the volume.", "holon volume ls"},
 	"CopyFailed":      {"", view.Warning, "NODE cannot write or remove its copy of a Snapshot", "Check the disk with its data directory.", "holon get snapshots"},
 	"ThawFailed":      {"", view.Critical, "Pods that a backup has frozen on NODE may still be frozen", readJournal + " Deleting a pod thaws it.", warnings},
+	"FailedCreate": {
+		"", view.Warning, "OBJECT has no room for the next Job of a CronJob", "Delete Jobs that are not needed, let the CronJob keep fewer, or raise the quota.", warnings,
+	},
 	hookFailed: {
 		"", view.Warning, "The hook after a backup of OBJECT has failed",
 		"See whether the application is still locked or in maintenance, and mend the hook. This is listed until it works after a backup.", "holon backup now",
