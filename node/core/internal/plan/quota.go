@@ -66,6 +66,9 @@ func (l *ledger) count() {
 		for pod, times := range l.podsOf(w) {
 			add(pod, quota.OfPod(pod), times)
 		}
+		if w.Key.Resource() == state.Jobs {
+			add(nil, quota.OfObject(state.Jobs), 1)
+		}
 	}
 	for key := range l.pl.storage.Claims() {
 		if _, namespace, _ := key.Split(); namespace == l.namespace {
@@ -133,6 +136,18 @@ func (l *ledger) take(pod, was *corev1.PodSpec, claims corev1.ResourceList) bool
 		quota.Add(l.used[name], more[name], step.Count(l.why == ""))
 	}
 	return l.why == ""
+}
+
+// fullForJob names the first quota that has no room for another Job, and says why. Both are empty if all have room.
+func (l *ledger) fullForJob() (name, why string) {
+	l.count()
+	for _, name := range step.SortedKeys(l.quotas) {
+		q := l.quotas[name]
+		if why := quota.Exceeded(name, q.Hard, l.used[name], quota.OfObject(state.Jobs)); why != "" && quota.Covers(q, nil) {
+			return name, why
+		}
+	}
+	return "", ""
 }
 
 // missingClaims is what the claims use that a slot of a StatefulSet has yet to get.
