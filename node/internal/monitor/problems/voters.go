@@ -109,13 +109,17 @@ func (f *Finder) NeedsVoters(now *cache.State, v *core.View) bool {
 	return byMajority(f.leaseModes(now), defaults.MajorityLeases) || byMajority(f.otherLockModes(now), defaults.MajorityLocks)
 }
 
-// lock is what a Lease, ConfigMap or Endpoints says of itself.
+// lock holds the annotations that decide whether an object is a lock, and who grants it.
 type lock struct {
-	mode  string // empty: that of its namespace
+	mode  string // the value of valid.LeaseAnnotation; without one, the namespace's applies
 	known bool   // it has the annotations of one of valid.KnownLocks
 }
 
+// lockOf decodes only objects that may be locks, since most ConfigMaps are none and some are large.
 func lockOf(o cache.Object) lock {
+	if has := o.Annotated(); !has(valid.LeaseAnnotation) && !valid.IsKnownLock(has) {
+		return lock{}
+	}
 	notes := cache.Annotations(o.Value())
 	return lock{notes[valid.LeaseAnnotation], valid.IsKnownLock(func(name string) bool { return notes[name] != "" })}
 }
