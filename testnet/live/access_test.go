@@ -2,7 +2,6 @@ package live
 
 import (
 	"crypto/tls"
-	"encoding/base64"
 	"errors"
 	"io"
 	"net"
@@ -11,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holon/testnet/testenv"
 )
 
 // TestAccess knocks at a node's doors without a right to come in.
@@ -83,7 +84,7 @@ func (n *network) adminCertificate() tls.Certificate {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	cert, err := tls.X509KeyPair(yamlField(n.t, string(data), "client-certificate-data"), yamlField(n.t, string(data), "client-key-data"))
+	cert, err := tls.X509KeyPair(testenv.KubeconfigField(n.t, string(data), "client-certificate-data"), testenv.KubeconfigField(n.t, string(data), "client-key-data"))
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -113,16 +114,4 @@ func (n *network) strangerAtTheMesh(ip string) {
 		}
 	}
 	n.on("n1", "get", "nodes")
-}
-
-// yamlField decodes one base64 field of a kubeconfig.
-func yamlField(t testing.TB, text, name string) []byte {
-	t.Helper()
-	_, rest, found := strings.Cut(text, name+": ")
-	line, _, _ := strings.Cut(rest, "\n")
-	b, err := base64.StdEncoding.DecodeString(strings.TrimSpace(line))
-	if !found || err != nil {
-		t.Fatalf("kubeconfig has no %s: %v", name, err)
-	}
-	return b
 }

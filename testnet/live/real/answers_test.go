@@ -4,11 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -32,7 +30,7 @@ func TestAnAnsweredWriteOutlivesItsNode(t *testing.T) {
 	}{{name: "a sound wire"}, {name: "a lossy wire", loss: 60}, {name: "a dead wire", loss: 100}, {name: "a blackout", blackout: true}}
 	for round := range rounds {
 		day, node, name := &days[round%len(days)], b.nodes[round%len(b.nodes)], fmt.Sprint("write-", round)
-		others := slices.DeleteFunc(slices.Clone(b.nodes), func(h *hosts.Host) bool { return h == node })
+		others := b.besides(node)
 		write := b.writer(node)
 		b.await(node.Name+" has a peer in step", func(ctx context.Context) error {
 			alone, err := write(ctx, `"generateName": "probe-"`)
@@ -84,13 +82,7 @@ func (s *site) writer(h *hosts.Host) func(ctx context.Context, metadata string) 
 	s.t.Helper()
 	kubeconfig, err := h.Enter(s.t.Context(), "", "cat", h.DataDir()+"/kubeconfig")
 	s.check(err)
-	field := func(name string) []byte {
-		_, rest, _ := strings.Cut(kubeconfig, name+": ")
-		line, _, _ := strings.Cut(rest, "\n")
-		value, err := base64.StdEncoding.DecodeString(line)
-		s.check(err)
-		return value
-	}
+	field := func(name string) []byte { return testenv.KubeconfigField(s.t, kubeconfig, name) }
 	pair, err := tls.X509KeyPair(field("client-certificate-data"), field("client-key-data"))
 	s.check(err)
 	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}

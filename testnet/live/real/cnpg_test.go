@@ -37,7 +37,7 @@ func TestTheOperatorCloudNativePGKeepsOnePrimary(t *testing.T) {
 	}{
 		{"a power cut", func() { b.cut(primary) }},
 		{"a split", func() {
-			b.sever(primary, slices.DeleteFunc(slices.Clone(b.nodes), func(h *hosts.Host) bool { return h == primary })...)
+			b.sever(primary, b.besides(primary)...)
 		}},
 	} {
 		b.kept()

@@ -35,7 +35,7 @@ func TestTheOperatorPatroniKeepsOnePrimary(t *testing.T) {
 	for split := 1; split <= splits; split++ {
 		b.kept()
 		began, before := time.Now(), primary
-		b.sever(primary, slices.DeleteFunc(slices.Clone(b.nodes), func(h *hosts.Host) bool { return h == primary })...)
+		b.sever(primary, b.besides(primary)...)
 		b.await("another primary", func(context.Context) error { return watch.leadsBesides(before) })
 		b.commits()
 		t.Logf("split %d cuts off %s: commits again after %.0f s", split, before.Name, time.Since(began).Seconds())

@@ -2,7 +2,6 @@ package real
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"testing"
 
@@ -43,7 +42,7 @@ func TestTheOperatorGatekeepersSidecarFailsOverWithoutIt(t *testing.T) {
 	first, err := s.fabric.Host(s.run(s.nodes[0], "get", "pods", "-l", "app=injected", "-o", "jsonpath={.items[*].spec.nodeName}"))
 	s.check(err)
 	s.check(hosts.Blackout(t.Context(), first))
-	s.nodes = slices.DeleteFunc(slices.Clone(s.nodes), func(h *hosts.Host) bool { return h == first })
+	s.nodes = s.besides(first)
 	s.until("the pod is back with its sidecar", "sidecar on ", answers(s.nodes[0]))
 	page, err := answers(s.nodes[0])(t.Context())
 	s.check(err)

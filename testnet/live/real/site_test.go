@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -159,6 +160,11 @@ func shell(h *hosts.Host, format string, args ...any) func(context.Context) (str
 	return func(ctx context.Context) (string, error) {
 		return h.Enter(ctx, "", "sh", "-c", fmt.Sprintf(format, args...))
 	}
+}
+
+// besides lists all nodes but one.
+func (s *site) besides(h *hosts.Host) []*hosts.Host {
+	return slices.DeleteFunc(slices.Clone(s.nodes), func(other *hosts.Host) bool { return other == h })
 }
 
 func (s *site) run(h *hosts.Host, args ...string) (out string) {

@@ -43,7 +43,7 @@ import (
 
 func main() {
 	ctrl.SetLogger(klog.Background())
-	pflag.CommandLine.ParseErrorsAllowlist.UnknownFlags = true // those of logging and ACME
+	pflag.CommandLine.ParseErrorsAllowlist.UnknownFlags = true // the chart also passes flags for logging and ACME, which we ignore
 	role := map[string]func(context.Context) error{"controller": control, "webhook": admit, "cainjector": inject}[os.Getenv("ROLE")]
 	if role == nil {
 		log.Fatal("set ROLE to controller, webhook or cainjector")
