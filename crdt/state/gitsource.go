@@ -65,7 +65,28 @@ type GitSourceSpec struct {
 	Sync               string `json:"sync,omitempty"`
 	Rewind             string `json:"rewind,omitempty"`
 	Prune              string `json:"prune,omitempty"`
+
+	Commit  string `json:"commit,omitempty"`
+	Release string `json:"release,omitempty"`
+	// Values is a pointer so that programs which compare specs with == still compile. Compare them with Equal.
+	Values     *GitValues `json:"values,omitempty"`
+	ValuesFrom string     `json:"valuesFrom,omitempty"`
 }
+
+// Equal reports whether two specs say the same.
+func (s *GitSourceSpec) Equal(o *GitSourceSpec) bool {
+	a, b := *s, *o
+	a.Values, b.Values = nil, nil
+	return a == b && maps.Equal(s.Values.Map(), o.Values.Map())
+}
+
+// NeedsValuesLevel reports whether nodes before ValuesLevel would misread the spec.
+func (s *GitSourceSpec) NeedsValuesLevel() bool {
+	return s.Commit != "" || s.Release != "" || s.ValuesFrom != "" || s.Values.Map() != nil
+}
+
+// AwaitsOrder reports whether the source belongs to a release, and the hub has not named a commit yet.
+func (s *GitSourceSpec) AwaitsOrder() bool { return s.Release != "" && s.Commit == "" }
 
 // Period is Interval. One that is missing or out of bounds is the default.
 func (s *GitSourceSpec) Period() time.Duration {
@@ -76,12 +97,22 @@ func (s *GitSourceSpec) Period() time.Duration {
 }
 
 // Line names a history. Only commits of one line are older or newer than each other.
-func (s *GitSourceSpec) Line() string { return gitDigest(s.URL, s.Branch, s.Rewind) }
+// A commit that the spec names is a line of its own, so it is never too old.
+func (s *GitSourceSpec) Line() string {
+	if s.Commit != "" {
+		return gitDigest(s.URL, s.Branch, s.Rewind, s.Commit)
+	}
+	return gitDigest(s.URL, s.Branch, s.Rewind)
+}
 
 // Digest changes with everything that calls for applying again. Prune is left out, as older nodes must get the same digest.
 func (s *GitSourceSpec) Digest() string {
 	secrets := strings.TrimSuffix(s.SecretName+" "+s.EnvSecretName, " ") // as it was, for a source without variables
-	return gitDigest(s.Line(), s.Path, s.ServiceAccountName, secrets, s.TargetNamespace, s.Sync, strconv.FormatBool(s.MajorityOnly))
+	parts := []string{s.Line(), s.Path, s.ServiceAccountName, secrets, s.TargetNamespace, s.Sync, strconv.FormatBool(s.MajorityOnly)}
+	if s.NeedsValuesLevel() {
+		parts = append(parts, s.Release, s.ValuesFrom, GitValuesDigest(s.Values.Map()))
+	}
+	return gitDigest(parts...)
 }
 
 var (
@@ -136,6 +167,7 @@ type GitRun struct {
 	Covers   map[string]int64 `json:"covers,omitempty"`
 	Line     string           `json:"line"`
 	Spec     string           `json:"spec"`
+	Values   string           `json:"values,omitempty"`
 	Commit   GitCommit        `json:"commit"`
 	Time     string           `json:"time,omitempty"`
 	Complete bool             `json:"complete,omitempty"`
@@ -190,6 +222,16 @@ func (s *GitSourceStatus) Newest(line string) (node string, newest GitRun) {
 	return node, newest
 }
 
+// Last is the run that began last, of whatever line, and its node; empty: there is none.
+func (s *GitSourceStatus) Last() (node string, last GitRun) {
+	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
+		if run := s.Nodes[name].Run; run.Began > last.Began {
+			node, last = name, run
+		}
+	}
+	return node, last
+}
+
 // Mixed reports whether another node has written what a node's run did not see. The objects may then be a mix of two commits.
 func (s *GitSourceStatus) Mixed(node string) bool {
 	for other, r := range s.Nodes {
@@ -230,18 +272,23 @@ type GitSummary struct {
 	State, Message, Node string
 	Waiting              string // with GitPruneWaits, the commit
 	Failed               bool
-	Run                  GitRun // the newest
+	Run                  GitRun // the newest; until a named commit has one, that of the commit before
 }
 
 // Summary merges the reports.
 func (g *GitSource) Summary() GitSummary {
 	digest := g.Spec.Digest()
 	node, run := g.Status.Newest(g.Spec.Line())
+	if node == "" && g.Spec.Commit != "" {
+		node, run = g.Status.Last()
+	}
 	reporter, report := g.Status.Latest(digest)
 	s := GitSummary{State: GitPending, Node: cmp.Or(node, reporter), Run: run}
 	switch current := run.Spec == digest; {
 	case g.Spec.Suspend:
 		s.State = GitSuspended
+	case g.Spec.AwaitsOrder():
+		s.Message = "waits for the hub's order for the release " + g.Spec.Release
 	case report.Reason != "":
 		s.State, s.Message, s.Node, s.Failed = report.Reason, report.Message, reporter, true
 		s.Waiting = report.Waiting
@@ -259,6 +306,10 @@ func (g *GitSource) Summary() GitSummary {
 func (g *GitSource) DeepCopyObject() runtime.Object {
 	out := *g
 	g.ObjectMeta.DeepCopyInto(&out.ObjectMeta)
+	if g.Spec.Values != nil {
+		values := maps.Clone(*g.Spec.Values)
+		out.Spec.Values = &values
+	}
 	out.Status.Nodes = maps.Clone(g.Status.Nodes)
 	for node, r := range out.Status.Nodes {
 		r.Run.Covers, r.Run.Warnings, r.Run.Commit.Ancestors = maps.Clone(r.Run.Covers), slices.Clone(r.Run.Warnings), slices.Clone(r.Run.Commit.Ancestors)

@@ -26,6 +26,10 @@ func (GitSourceSpec) SwaggerDoc() map[string]string {
 		"sync":               "Any new text here has the repository asked and applied at once.",
 		"rewind":             "Any new text here has the branch's head applied even if it is older than the last applied commit.",
 		"prune":              "A commit, by 7 or more digits of its hash, that may prune most of what was applied. Without this, such a commit waits.",
+		"commit":             "The full hash of the one commit to apply, instead of the branch's head. Once it is applied, the repository is not asked again.",
+		"release":            "A release of this cluster's hub, whose orders set commit, values and prune. Nothing is applied before the first.",
+		"values":             "Texts that replace ${NAME} in the strings of manifests, and are variables of the Compose files. At most 64, of 8 KiB together.",
+		"valuesFrom":         "A ConfigMap in this namespace with more values. A change in it is applied. Those of values win.",
 	}
 }
 
@@ -54,8 +58,9 @@ func (GitRun) SwaggerDoc() map[string]string {
 		"began":    "A logical time, higher than that of every run that the node had seen.",
 		"ended":    "It writes no more.",
 		"covers":   "The logical times of the other nodes' runs, as they were known at its beginning.",
-		"line":     "A digest of url, branch and rewind.",
+		"line":     "A digest of url, branch, rewind and commit.",
 		"spec":     "A digest of the spec that it went by.",
+		"values":   "A digest of the values that it went by.",
 		"commit":   "What it applies.",
 		"time":     "When it began.",
 		"complete": "Everything was applied.",

@@ -43,6 +43,8 @@ const (
 	SessionsLevel = 10
 	// AppsLevel is the first at which a node can watch applications, run their drills and look for new images.
 	AppsLevel = 10
+	// ValuesLevel is the first that knows a GitSource's values, commit and release. An older node would apply the branch's head as it stands.
+	ValuesLevel = 10
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that

@@ -7,10 +7,13 @@ import (
 	"holon/node/api/rbac"
 )
 
-// mayFollow refuses a GitSource to whoever could not act as its account, or read its Secret, without it:
+// mayFollow refuses a GitSource to whoever could not act as its account, or read its Secret or its values, without it:
 // the repository decides what the account does, and the URL where the Secret goes.
 func (a *Access) mayFollow(u User, namespace string, spec *state.GitSourceSpec) error {
 	err := a.Allows(u, rbac.Request{Verb: "impersonate", Resource: state.ServiceAccounts, Namespace: namespace, Name: spec.ServiceAccountName})
+	if err == nil && spec.ValuesFrom != "" {
+		err = a.Allows(u, rbac.Request{Verb: "get", Resource: state.ConfigMaps, Namespace: namespace, Name: spec.ValuesFrom})
+	}
 	if err != nil || spec.SecretName == "" {
 		return err
 	}
@@ -21,5 +24,5 @@ func (a *Access) mayFollow(u User, namespace string, spec *state.GitSourceSpec) 
 func changesGitSource(obj, old runtime.Object) bool {
 	next, is := obj.(*state.GitSource)
 	before, was := old.(*state.GitSource)
-	return is && (!was || next.Spec != before.Spec)
+	return is && (!was || !next.Spec.Equal(&before.Spec))
 }

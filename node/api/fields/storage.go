@@ -64,6 +64,7 @@ var Receiver = merged(typeRules.at(""), metadataRules.at("metadata"), rules{hono
 
 var GitSource = merged(typeRules.at(""), metadataRules.at("metadata"), rules{honoured: []string{
 	"url", "branch", "path", "interval", "serviceAccountName", "secretName", "envSecretName", "targetNamespace", "suspend", "majorityOnly", "sync", "rewind", "prune",
+	"commit", "release", "values", "valuesFrom",
 }}.at("spec"))
 
 var VolumeSnapshot = merged(typeRules.at(""), metadataRules.at("metadata"), rules{

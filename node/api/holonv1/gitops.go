@@ -17,6 +17,9 @@ type GitOrder struct {
 	Applied    []GitObject       // by earlier runs
 	Others     map[string]string // the other sources, as NAMESPACE/NAME by UID
 	EnvSecret  string            // NAMESPACE/NAME of the Secret with the variables; empty: none
+	Values     map[string]string // nil: the source has none
+	ValuesFrom string            // NAMESPACE/NAME of the ConfigMap that some are from, which the commit must not have
+	Release    bool              // the commit must not have what links a site to its hub
 	Beside     bool              // manifests in the directories of Compose projects are read
 }
 

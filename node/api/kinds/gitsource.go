@@ -36,6 +36,7 @@ const gitTextMax = 255 // bytes of a branch, a path or a request
 var (
 	gitBranch = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+@#=,-]*$`)
 	gitCommit = regexp.MustCompile(`^[0-9a-f]{7,64}$`)
+	gitHash   = regexp.MustCompile(`^[0-9a-f]{40}([0-9a-f]{24})?$`)
 )
 
 func validGitSource(g *state.GitSource) field.ErrorList {
@@ -52,6 +53,12 @@ func validGitSource(g *state.GitSource) field.ErrorList {
 	if spec.ServiceAccountName == "" {
 		errs = append(errs, field.Required(at.Child("serviceAccountName"), "the ServiceAccount with whose rights the objects are applied"))
 	}
+	if err := state.CheckGitValues(spec.Values.Map()); err != nil {
+		errs = append(errs, field.Invalid(at.Child("values"), field.OmitValueType{}, err.Error()))
+	}
+	if spec.Release != "" && spec.Branch != "" {
+		errs = append(errs, field.Forbidden(at.Child("branch"), "the hub chooses the commits of a release"))
+	}
 	interval, _ := time.ParseDuration(spec.Interval)
 	for _, f := range []struct {
 		name, value string
@@ -66,6 +73,9 @@ func validGitSource(g *state.GitSource) field.ErrorList {
 		{"secretName", spec.SecretName, validation.IsDNS1123Subdomain(spec.SecretName) == nil, "the name of a Secret"},
 		{"targetNamespace", spec.TargetNamespace, validation.IsDNS1123Label(spec.TargetNamespace) == nil, "the name of a namespace"},
 		{"prune", spec.Prune, gitCommit.MatchString(spec.Prune), "7 or more digits of a commit's hash"},
+		{"commit", spec.Commit, gitHash.MatchString(spec.Commit), "the full hash of a commit, as 'git rev-parse' prints it"},
+		{"release", spec.Release, validation.IsDNS1123Label(spec.Release) == nil, "the name of a release"},
+		{"valuesFrom", spec.ValuesFrom, validation.IsDNS1123Subdomain(spec.ValuesFrom) == nil, "the name of a ConfigMap"},
 		{"sync", spec.Sync, true, ""}, {"rewind", spec.Rewind, true, ""},
 	} {
 		if len(f.value) > gitTextMax {

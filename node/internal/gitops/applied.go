@@ -65,7 +65,7 @@ func (t *task) rivalSyncs() (rivals []rival) {
 			var spec state.GitSourceSpec
 			err := json.Unmarshal(loser.Value, &spec)
 			spec.Sync, spec.Prune = g.Spec.Sync, g.Spec.Prune
-			return err != nil || spec != g.Spec
+			return err != nil || !spec.Equal(&g.Spec)
 		})
 		if c.Path == "/spec" && !differs {
 			rivals = append(rivals, rival{cache.Key{Resource: state.GitSources, Namespace: g.Namespace, Name: g.Name}, c.Path})

@@ -108,6 +108,12 @@ func (lv *Levels) Await(key state.Key, live *crdt.Object, delta map[string][]byt
 			return fmt.Errorf("%w: the version of holon on %s would ignore this; update it there first, see holon status", step.ErrInvalid, strings.Join(old, ", "))
 		}
 	}
+	if key.Resource() == state.GitSources && state.NeedsValuesLevel(delta["/spec"]) {
+		if old := lv.TooOld(state.ValuesLevel); len(old) > 0 {
+			return fmt.Errorf("%w: the version of holon on %s knows no values, commit or release of a GitSource, and would apply "+
+				"the branch without them; update it there first, see holon status", step.ErrInvalid, strings.Join(old, ", "))
+		}
+	}
 	if !state.Plans(key.Resource()) {
 		return nil
 	}
