@@ -128,7 +128,8 @@ func defaultNamespace(n *corev1.Namespace) {
 // Namespace says what is wrong with a namespace.
 func Namespace(n *corev1.Namespace) field.ErrorList {
 	m := &n.ObjectMeta
-	return slices.Concat(validateMetadata(m, false, apivalidation.ValidateNamespaceName), validateClusterKeep(m), validateBalancerPorts(m), validateLeaseMode(m.Annotations))
+	return slices.Concat(validateMetadata(m, false, apivalidation.ValidateNamespaceName), validateClusterKeep(m), validateBalancerPorts(m),
+		validateClusterName(m), validateLeaseMode(m.Annotations))
 }
 
 // DrainAnnotation is holon's own, see state.DrainAnnotation; DrainOn its only value.

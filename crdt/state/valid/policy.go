@@ -201,7 +201,7 @@ func AdviseAnnotations(kind string, annotations map[string]string) (advice []str
 		known = known || name == LeaseAnnotation && slices.Contains([]string{"Lease", "ConfigMap", "Endpoints", "Namespace"}, kind)
 		known = known || name == KeepDeleted && (kind == "PersistentVolumeClaim" || kind == "Namespace")
 		known = known || kind == "PersistentVolumeClaim" && (slices.Contains(ReplicaAnnotations, name) || name == ScrubAnnotation || name == ConvertedFrom)
-		known = known || name == BalancerPorts && kind == "Namespace" || name == WarmStandbyAnnotation && kind == "Deployment"
+		known = known || (name == BalancerPorts || name == ClusterName) && kind == "Namespace" || name == WarmStandbyAnnotation && kind == "Deployment"
 		if strings.HasPrefix(name, ownPrefix) && !known {
 			advice = append(advice, fmt.Sprintf("metadata.annotations[%s]: this version of holon does not know this annotation for a %s, so it has no effect", name, kind))
 		}

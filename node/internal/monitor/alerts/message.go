@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"slices"
@@ -97,13 +98,22 @@ func Link(console string, item *state.ProblemNews) string {
 	return console + "/#problems/" + strings.ReplaceAll(url.PathEscape(item.ID), "%2F", "/")
 }
 
+// Cluster is where a message comes from. Name is empty unless it was given one.
+type Cluster struct{ ID, Name string }
+
+// String is the name, or else the beginning of the ID.
+func (c Cluster) String() string { return cmp.Or(c.Name, c.ID[:min(len(c.ID), 8)]) }
+
 // Write puts a message into words, and leaves out as many problems as it must for the text to have at most most bytes.
 // A message without problems is a test.
-func Write(n state.Notification, cluster, console string, now time.Time, most int) Letter {
+func Write(n state.Notification, cluster Cluster, console string, now time.Time, most int) Letter {
 	l := Letter{State: Test, Severity: "notice", Title: "Test message", URL: Link(console, nil)}
 	if len(n.Items) > 0 {
 		l = heading(&n)
 		l.URL = Link(console, &n.Items[0])
+	}
+	if cluster.Name != "" {
+		l.Title = "[" + cluster.Name + "] " + l.Title
 	}
 	l.Title = "holon: " + l.Title
 	for {
@@ -183,9 +193,9 @@ func body(n *state.Notification, letterState, console string) string {
 	return b.String()
 }
 
-func footer(n *state.Notification, cluster string, now time.Time) string {
+func footer(n *state.Notification, cluster Cluster, now time.Time) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Seen by %s of cluster %s", n.By.Node, cluster[:min(len(cluster), 8)])
+	fmt.Fprintf(&b, "Seen by %s of cluster %s", n.By.Node, cluster)
 	if n.Time != "" {
 		fmt.Fprintf(&b, " at %s", clock(n.Time))
 	}

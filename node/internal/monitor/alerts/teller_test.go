@@ -59,7 +59,7 @@ func TestEachSideOfASplitSpeaksAndTheHealIsOneMessage(t *testing.T) {
 	w.nodes[2].side = 1
 	for _, n := range w.expect(while, "n1: +n3", "n3: +n1 +n2") { // n1 cannot see the disk, and does not call it mended
 		want := map[string]string{"n1": "has 2 of 3 nodes; it does not reach n3.", "n3": "has 1 of 3 nodes; it does not reach n1, n2."}[n.By.Node]
-		if text := Write(n, "c", "", epoch, 4000).Text; !strings.Contains(text, "Seen by "+n.By.Node) || !strings.Contains(text, want) {
+		if text := Write(n, Cluster{ID: "c"}, "", epoch, 4000).Text; !strings.Contains(text, "Seen by "+n.By.Node) || !strings.Contains(text, want) {
 			t.Errorf("it does not say whose view it is:\n%s", text)
 		}
 	}
@@ -100,7 +100,7 @@ func TestWhatCouldNotBeSentIsSentLaterWithItsTime(t *testing.T) {
 	}
 	w.nodes[0].teller, w.down = nil, false // the queue outlives its writer
 	got := w.expect(30*time.Second, "n1: +web", "n1: -web")
-	if text := Write(got[0], "c", "", epoch.Add(w.now), 4000).Text; !strings.Contains(text, "Since: 2030-01-01 00:00:00 UTC") || !strings.Contains(text, "late") {
+	if text := Write(got[0], Cluster{ID: "c"}, "", epoch.Add(w.now), 4000).Text; !strings.Contains(text, "Since: 2030-01-01 00:00:00 UTC") || !strings.Contains(text, "late") {
 		t.Errorf("the first message is:\n%s", text)
 	}
 	if l := w.ledger(); len(l.Failing)+len(l.Queue) > 0 {

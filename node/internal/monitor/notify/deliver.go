@@ -44,7 +44,7 @@ func (d *delivery) id() string {
 // An attempt is a delivery whose Secret has been read.
 type attempt struct {
 	*delivery
-	cluster        string
+	cluster        alerts.Cluster
 	now            time.Time
 	url            *url.URL // without user and password
 	user, password string
@@ -61,7 +61,7 @@ type refusal struct {
 }
 
 // deliver makes one attempt. now is cluster time, or zero. The answer's texts are single lines without secrets.
-func (d *delivery) deliver(ctx context.Context, cluster string, now time.Time) alerts.Answer {
+func (d *delivery) deliver(ctx context.Context, cluster alerts.Cluster, now time.Time) alerts.Answer {
 	if now.IsZero() {
 		now = time.Now()
 	}

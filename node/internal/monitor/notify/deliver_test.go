@@ -45,7 +45,7 @@ func deliveryTo(kind, url string) *delivery {
 
 func (d *delivery) try(t *testing.T) error {
 	t.Helper()
-	answer := d.deliver(t.Context(), "cluster", time.Time{})
+	answer := d.deliver(t.Context(), alerts.Cluster{ID: "cluster", Name: "shop17"}, time.Time{})
 	if answer.Failure == "" {
 		return nil
 	}
@@ -75,7 +75,7 @@ func capture(t *testing.T, kind string) (*http.Request, string) {
 func checkTitle(t *testing.T, encoded string) {
 	t.Helper()
 	title, err := new(mime.WordDecoder).DecodeHeader(encoded)
-	if want := "holon: " + strings.Replace(alerts.Plain(nasty, 200), "=?", "= ?", 1) + " (and 9 more)"; err != nil || title != want {
+	if want := "holon: [shop17] " + strings.Replace(alerts.Plain(nasty, 200), "=?", "= ?", 1) + " (and 9 more)"; err != nil || title != want {
 		t.Errorf("the title is %q (%v), want %q", title, err, want)
 	}
 }
@@ -86,7 +86,7 @@ func TestNtfy(t *testing.T) {
 	if r.URL.Path != topic || r.Header.Get("Authorization") != "Bearer "+password || r.Header.Get("Priority") != "high" || r.Header.Get("Bcc") != "" {
 		t.Errorf("%s with %v", r.URL, r.Header)
 	}
-	if len(body) > 4096 || !strings.Contains(body, "Not shown") || !strings.Contains(body, "Seen by n1") {
+	if len(body) > 4096 || !strings.Contains(body, "Not shown") || !strings.Contains(body, "Seen by n1 of cluster shop17") {
 		t.Errorf("%d bytes:\n%s", len(body), body)
 	}
 }
@@ -106,11 +106,12 @@ func TestSlackGetsNoMarkup(t *testing.T) {
 func TestWebhookAndHeartbeat(t *testing.T) {
 	_, body := capture(t, state.ReceiverWebhook)
 	var got webhookBody
-	if err := json.Unmarshal([]byte(body), &got); err != nil || got.ID != "uid.n1.7" || got.State != "firing" || len(got.Problems) != 10 {
+	if err := json.Unmarshal([]byte(body), &got); err != nil || got.ID != "uid.n1.7" || got.State != "firing" || len(got.Problems) != 10 ||
+		got.Cluster != "cluster" || got.Name != "shop17" {
 		t.Errorf("%v: %s", err, body)
 	}
-	if r, body := capture(t, state.ReceiverHeartbeat); r.Method != http.MethodGet || body != "" {
-		t.Errorf("a heartbeat is %s with %q", r.Method, body)
+	if r, body := capture(t, state.ReceiverHeartbeat); r.Method != http.MethodGet || body != "" || r.UserAgent() != "holon (cluster shop17)" {
+		t.Errorf("a heartbeat is %s with %q, by %s", r.Method, body, r.UserAgent())
 	}
 }
 

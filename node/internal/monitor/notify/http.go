@@ -25,6 +25,7 @@ type webhookBody struct {
 	Text      string          `json:"text"`
 	URL       string          `json:"url,omitempty"`
 	Cluster   string          `json:"cluster"`
+	Name      string          `json:"clusterName,omitempty"`
 	Node      string          `json:"node"`
 	Time      string          `json:"time,omitempty"`
 	Unreached []string        `json:"unreached"`
@@ -65,8 +66,9 @@ func (a *attempt) content() (method string, h http.Header, body []byte) {
 			problems = append(problems, linkedProblem{item, alerts.Link(a.Console, &item)})
 		}
 		body, _ = json.Marshal(webhookBody{ // plain data
-			Version: 1, ID: a.id(), State: l.State, Severity: l.Severity, Title: l.Title, Text: l.Text, Cluster: a.cluster, Node: n.By.Node, Time: n.Time,
-			Unreached: append([]string{}, n.Unreached...), Open: n.Open, URL: l.URL, Problems: problems, More: n.MoreBegan + n.MoreEnded,
+			Version: 1, ID: a.id(), State: l.State, Severity: l.Severity, Title: l.Title, Text: l.Text, Cluster: a.cluster.ID, Name: a.cluster.Name,
+			Node: n.By.Node, Time: n.Time, Unreached: append([]string{}, n.Unreached...), Open: n.Open,
+			URL: l.URL, Problems: problems, More: n.MoreBegan + n.MoreEnded,
 		})
 	}
 	return http.MethodPost, h, body
@@ -96,7 +98,7 @@ func (a *attempt) request(ctx context.Context) error {
 		return withoutURL(err)
 	}
 	r.Header = h
-	h.Set("User-Agent", "holon")
+	h.Set("User-Agent", "holon (cluster "+a.cluster.String()+")") // all that a heartbeat can say; its service shows it
 	if a.user != "" {
 		r.SetBasicAuth(a.user, a.password)
 	} else if a.password != "" {

@@ -48,7 +48,7 @@ func TestWhatAnAnswerMeans(t *testing.T) {
 			w.WriteHeader(c.code)
 			io.WriteString(w, c.body)
 		}))
-		got := deliveryTo(c.kind, server.URL+topic).deliver(t.Context(), "cluster", time.Time{})
+		got := deliveryTo(c.kind, server.URL+topic).deliver(t.Context(), alerts.Cluster{ID: "cluster", Name: "shop17"}, time.Time{})
 		server.Close()
 		if (got.Failure == "") != (c.fails == "") || !strings.Contains(got.Failure, c.fails) || strings.Contains(got.Failure, "s3cret") ||
 			got.Wait != c.wait || got.Refused != c.refused {
@@ -121,7 +121,7 @@ func TestOneRefusalOfAMailServer(t *testing.T) {
 		})
 		d := deliveryTo(state.ReceiverEmail, "smtp://"+listener.Addr().String())
 		d.Spec.To, d.Secret[state.ReceiverPassword] = []string{"a@example.com", "b@example.com"}, nil
-		got := d.deliver(t.Context(), "cluster", time.Time{})
+		got := d.deliver(t.Context(), alerts.Cluster{ID: "cluster", Name: "shop17"}, time.Time{})
 		listener.Close()
 		serving.Wait()
 		for i := range got.Missed {

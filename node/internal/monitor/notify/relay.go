@@ -31,7 +31,7 @@ func (n *Notifier) send(ctx context.Context, via string, d *delivery) alerts.Ans
 		d.Console = n.cfg.Console()
 	}
 	if via == n.cfg.Node {
-		return d.deliver(ctx, n.cfg.Cluster, n.moment().Time)
+		return d.deliver(ctx, alerts.Cluster{ID: n.cfg.Cluster, Name: clusterName(n.cfg.Cache.Now())}, n.moment().Time)
 	}
 	answer, err := n.relay().Ask(ctx, n.cfg.Peers, via, *d)
 	if err != nil {
