@@ -45,6 +45,8 @@ const (
 	AppsLevel = 10
 	// ValuesLevel is the first that knows a GitSource's values, commit and release. An older node would apply the branch's head as it stands.
 	ValuesLevel = 10
+	// ZonesLevel is the first at which voters move for the sake of zones.
+	ZonesLevel = 10
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that

@@ -37,6 +37,7 @@ const (
 	ReadinessGates         Name = "readiness-gates"
 	WatchApplications      Name = "watch-applications"
 	LongSessions           Name = "long-sessions"
+	FollowZones            Name = "follow-zones"
 	RenewAnonymousVolumes  Name = "renew-anonymous-volumes"
 	IsolateNetworks        Name = "isolate-networks"
 	ImageHealthchecks      Name = "image-healthchecks"
@@ -90,6 +91,7 @@ var All = []Default{
 	{Name: ReadinessGates, Scope: Cluster, Effect: "a pod is ready only when the conditions of its readinessGates are true"},
 	{Name: WatchApplications, Scope: Cluster, Effect: "published ports and Ingress hosts are tried once a minute; a dead one is a problem, and so is an application that no longer survives"},
 	{Name: LongSessions, Scope: Cluster, Effect: "a session of the console that 'holon ui --link' opens lasts 30 days, and not 12 hours"},
+	{Name: FollowZones, Scope: Cluster, Effect: "voters move so that no zone has a majority of them, and spare copies of images are kept by zone"},
 	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
 	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
 	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},
