@@ -8,13 +8,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/url"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -25,8 +27,10 @@ import (
 
 // Bounds of one repository.
 const (
-	askTimeout     = 30 * time.Second
-	fetchTimeout   = 5 * time.Minute
+	// These are times without progress. A fetch also needs its patience to index a large pack on a slow machine.
+	askPatience   = 30 * time.Second
+	fetchPatience = 5 * time.Minute
+
 	depth          = 20 // commits that are fetched, to compare the head with others
 	packBytesMax   = 128 << 20
 	memoryBytesMax = 1 << 30 // of each of git's processes
@@ -40,10 +44,14 @@ const (
 // ErrMissing says that this node lacks a program.
 var ErrMissing = errors.New("is not installed")
 
+var errNoDefault = errors.New("the repository is empty, or has no default branch")
+
 // Remote is a branch of a repository.
 type Remote struct {
 	URL, Branch string
 	Secret      map[string][]byte // with the keys of state.GitUsername and its neighbours
+
+	watch func(io.Reader, time.Duration, context.CancelCauseFunc) // tests replace the function of that name
 }
 
 func (r Remote) ref() string {
@@ -57,14 +65,16 @@ var commitID = regexp.MustCompile(`^[0-9a-f]{40}([0-9a-f]{24})?$`)
 
 // Head returns the commit that the branch is at. It writes nothing.
 func (r Remote) Head(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, askTimeout, fmt.Errorf("the server did not answer within %v", askTimeout))
-	defer cancel()
-	s, err := r.open(os.DevNull)
+	s, err := r.open(os.DevNull, askPatience)
 	if err != nil {
 		return "", err
 	}
 	defer s.close()
-	out, err := s.run(ctx, "ls-remote", "--", r.URL, r.ref())
+	ask := []string{"ls-remote"}
+	if r.Branch != "" {
+		ask = append(ask, "--heads") // or the server would list every tag and pull request too
+	}
+	out, err := s.run(ctx, append(ask, "--", r.URL, r.ref())...)
 	if err != nil {
 		return "", err
 	}
@@ -74,58 +84,13 @@ func (r Remote) Head(ctx context.Context) (string, error) {
 		}
 	}
 	if r.Branch == "" {
-		return "", errors.New("the repository is empty, or has no default branch")
+		return "", errNoDefault
 	}
 	return "", fmt.Errorf("the repository has no branch %s", r.Branch)
 }
 
-// Checkout is a commit whose files were written.
-type Checkout struct {
-	Commit     state.GitCommit
-	Submodules []string // their directories are empty
-}
-
-// Fetch writes the files of the branch's head into the empty directory tree. head is what Head returned, though the branch may
-// have moved since. scratch must not exist, and is removed again.
-func (r Remote) Fetch(ctx context.Context, head, scratch, tree string) (c Checkout, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, fetchTimeout, fmt.Errorf("fetching took more than %v", fetchTimeout))
-	defer cancel()
-	s, err := r.open(scratch)
-	if err != nil {
-		return c, err
-	}
-	defer s.close()
-	defer os.RemoveAll(scratch)
-	create := []string{"init", "--quiet", "--bare", "--template="}
-	if len(head) > 40 {
-		create = append(create, "--object-format=sha256")
-	}
-	if _, err := s.run(ctx, create...); err != nil {
-		return c, err
-	}
-	// Files are written as they are stored, whatever .gitattributes says.
-	if err := errors.Join(os.MkdirAll(filepath.Join(scratch, "info"), 0o700),
-		os.WriteFile(filepath.Join(scratch, "info", "attributes"), []byte("* -text -eol -ident -filter -working-tree-encoding\n"), 0o600)); err != nil {
-		return c, err
-	}
-	if _, err := s.run(ctx, "fetch", "--quiet", "--no-tags", "--no-recurse-submodules", "--depth", strconv.Itoa(depth), "--", r.URL, r.ref()); err != nil {
-		if strings.Contains(err.Error(), "index-pack") {
-			err = fmt.Errorf("%w (the last %d commits may take %d MiB at most)", err, depth, packBytesMax>>20)
-		}
-		return c, err
-	}
-	if c.Commit, err = s.describe(ctx); err != nil {
-		return c, err
-	}
-	if c.Submodules, err = s.survey(ctx, c.Commit.ID); err != nil {
-		return c, err
-	}
-	_, err = s.run(ctx, "--work-tree", tree, "read-tree", "--reset", "-u", "--no-recurse-submodules", c.Commit.ID)
-	return c, err
-}
-
-func (s *session) describe(ctx context.Context) (c state.GitCommit, err error) {
-	out, err := s.run(ctx, "log", "--topo-order", "-n", strconv.Itoa(depth), "--format=%H %ct %s", "FETCH_HEAD", "--")
+func (s *session) describe(ctx context.Context, revision string) (c state.GitCommit, err error) {
+	out, err := s.run(ctx, "log", "--topo-order", "-n", strconv.Itoa(depth), "--format=%H %ct %s", revision, "--")
 	if err != nil {
 		return c, err
 	}
@@ -174,9 +139,10 @@ func (s *session) survey(ctx context.Context, id string) (submodules []string, e
 type session struct {
 	env, config []string
 	files       []*os.File
+	watch       func(trace io.Reader, cancel context.CancelCauseFunc)
 }
 
-func (r Remote) open(gitDir string) (*session, error) {
+func (r Remote) open(gitDir string, patience time.Duration) (*session, error) {
 	remote, err := state.ParseGitURL(r.URL)
 	if err != nil {
 		return nil, fmt.Errorf("the URL %w", err)
@@ -184,7 +150,11 @@ func (r Remote) open(gitDir string) (*session, error) {
 	if _, err := exec.LookPath("git"); err != nil {
 		return nil, fmt.Errorf("git %w", ErrMissing)
 	}
+	if r.watch == nil {
+		r.watch = watch
+	}
 	s := &session{
+		watch: func(trace io.Reader, cancel context.CancelCauseFunc) { r.watch(trace, patience, cancel) },
 		env: []string{
 			"GIT_DIR=" + gitDir, "HOME=" + os.DevNull, "GIT_CONFIG_NOSYSTEM=1", "GIT_ATTR_NOSYSTEM=1", "GIT_TERMINAL_PROMPT=0", "LC_ALL=C",
 			"GIT_ALLOW_PROTOCOL=" + remote.Scheme,
@@ -272,9 +242,21 @@ func (s *session) run(ctx context.Context, args ...string) (string, error) {
 	for _, setting := range s.config {
 		line = append(line, "-c", setting)
 	}
+	trace, traced, err := os.Pipe()
+	if err != nil {
+		return "", err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() { s.watch(trace, cancel) })
+	defer func() {
+		_, _ = traced.Close(), trace.Close()
+		cancel(nil)
+		watching.Wait()
+	}()
 	cmd := exec.CommandContext(ctx, "/bin/sh", append(line, args...)...)
 	out, complaints := &bounded{room: outputBytesMax, strict: true}, &bounded{room: errorBytesMax}
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = "/", s.env, out, complaints
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = "/", slices.Concat(s.env, traces), out, complaints, []*os.File{traced}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL} // no terminal for ssh to ask at
 	cmd.Cancel, cmd.WaitDelay = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }, time.Second
 	switch err := cmd.Run(); {

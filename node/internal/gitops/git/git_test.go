@@ -13,7 +13,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"golang.org/x/crypto/ssh"
@@ -49,11 +48,8 @@ func gitIn(t *testing.T, dir, input string, args ...string) string {
 func repository(t *testing.T) string {
 	dir := t.TempDir()
 	gitIn(t, dir, "", "init", "-q")
-	for _, text := range []string{"one", "two"} {
-		check(t, os.WriteFile(filepath.Join(dir, "file"), []byte(text), 0o644))
-		gitIn(t, dir, "", "add", "-A")
-		gitIn(t, dir, "", "commit", "-qm", text)
-	}
+	commit(t, dir, "one")
+	commit(t, dir, "two")
 	return dir
 }
 
@@ -66,6 +62,10 @@ func fetch(t *testing.T, r Remote) (Checkout, string, error) {
 	c, err := r.Fetch(t.Context(), head, filepath.Join(t.TempDir(), "git"), tree)
 	text, _ := os.ReadFile(filepath.Join(tree, "file"))
 	return c, string(text), err
+}
+
+func trusting(server *httptest.Server) map[string][]byte {
+	return map[string][]byte{state.GitCACert: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})}
 }
 
 func TestHTTPS(t *testing.T) {
@@ -85,7 +85,7 @@ func TestHTTPS(t *testing.T) {
 	r := Remote{URL: server.URL + "/.git", Secret: map[string][]byte{}}
 	_, _, err = fetch(t, r)
 	wantError(t, err, "certificate")
-	r.Secret[state.GitCACert] = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	r.Secret = trusting(server)
 	_, _, err = fetch(t, r)
 	wantError(t, err, "asks for a password")
 	r.Secret[state.GitUsername], r.Secret[state.GitPassword] = []byte("me"), []byte(`s3 $cret'%s`)
@@ -157,9 +157,8 @@ func uploadPack(t *testing.T, conn net.Conn, config *ssh.ServerConfig, dir strin
 	}
 }
 
-func TestSSH(t *testing.T) {
-	dir := repository(t)
-	host, _ := newKey(t)
+func serveSSH(t *testing.T, dir string) (address string, host ssh.Signer, userKey []byte) {
+	host, _ = newKey(t)
 	user, userKey := newKey(t)
 	config := &ssh.ServerConfig{PublicKeyCallback: func(_ ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permissions, error) {
 		if string(key.Marshal()) != string(user.PublicKey().Marshal()) {
@@ -168,23 +167,20 @@ func TestSSH(t *testing.T) {
 		return &ssh.Permissions{}, nil
 	}}
 	config.AddHostKey(host)
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	var serving sync.WaitGroup
-	defer serving.Wait()
-	defer listener.Close()
-	serving.Go(func() {
-		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			uploadPack(t, conn, config, dir)
-		}
-	})
-	pinned := func(key ssh.Signer) Remote {
-		known := fmt.Appendf(nil, "[127.0.0.1]:%d %s", listener.Addr().(*net.TCPAddr).Port, ssh.MarshalAuthorizedKey(key.PublicKey()))
-		return Remote{URL: "ssh://git@" + listener.Addr().String() + "/home", Secret: map[string][]byte{state.GitSSHKey: userKey, state.GitKnownHosts: known}}
-	}
-	if _, text, err := fetch(t, pinned(host)); err != nil || text != "two" {
+	return listen(t, func(conn net.Conn) { uploadPack(t, conn, config, dir) }), host, userKey
+}
+
+func overSSH(address string, host ssh.Signer, userKey []byte) Remote {
+	known := fmt.Appendf(nil, "[%s %s", strings.Replace(address, ":", "]:", 1), ssh.MarshalAuthorizedKey(host.PublicKey()))
+	return Remote{URL: "ssh://git@" + address + "/home", Secret: map[string][]byte{state.GitSSHKey: userKey, state.GitKnownHosts: known}}
+}
+
+func TestSSH(t *testing.T) {
+	address, host, userKey := serveSSH(t, repository(t))
+	if _, text, err := fetch(t, overSSH(address, host, userKey)); err != nil || text != "two" {
 		t.Fatalf("got %q, %v", text, err)
 	}
-	_, _, err = fetch(t, pinned(user))
+	other, _ := newKey(t)
+	_, _, err := fetch(t, overSSH(address, other, userKey))
 	wantError(t, err, "not the pinned one")
 }
