@@ -29,6 +29,19 @@ type Checkout struct {
 	Admit func(namespace, project string, live []*unstructured.Unstructured) error
 	// Variables take the place of a shell's, and of a .env that the repository lacks.
 	Variables map[string]string
+	// Values win over Variables. They make up no .env: a project whose passwords were forgotten must fail, not start without them.
+	Values map[string]string
+}
+
+// Environment is the Variables and the Values together; nil if there are neither.
+func (k *Checkout) Environment() map[string]string {
+	if len(k.Values) == 0 {
+		return k.Variables
+	}
+	all := map[string]string{}
+	maps.Copy(all, k.Variables)
+	maps.Copy(all, k.Values)
+	return all
 }
 
 // NamespaceOf is the namespace that a project in a repository gets.
@@ -39,15 +52,15 @@ func NamespaceOf(files []File, variables map[string]string, decode func(string, 
 
 // lend gives the loader the variables.
 func (k *Checkout) lend(o *source.Options) {
-	if k == nil || k.Variables == nil {
+	if k == nil || k.Environment() == nil {
 		return
 	}
-	o.Environment, o.Borrowed = k.Variables, func(string) {}
+	o.Environment, o.Borrowed = k.Environment(), func(string) {}
 	o.Instead = func(name string) (text []byte, has bool) {
 		for _, variable := range slices.Sorted(maps.Keys(k.Variables)) {
 			text = append(text, variable+"\n"...) // a name alone takes its value from the environment
 		}
-		return text, filepath.Base(name) == ".env"
+		return text, k.Variables != nil && filepath.Base(name) == ".env"
 	}
 }
 

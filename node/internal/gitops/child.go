@@ -37,12 +37,19 @@ func (t *task) order() *holonv1.GitOrder {
 			others[uid] = o.Namespace + "/" + o.Name
 		}
 	}
-	variables := ""
-	if g.Spec.EnvSecretName != "" {
-		variables = g.Namespace + "/" + g.Spec.EnvSecretName
+	inNamespace := func(name string) string {
+		if name == "" {
+			return ""
+		}
+		return g.Namespace + "/" + name
+	}
+	values := t.values.all
+	if values == nil && g.Spec.Release != "" {
+		values = map[string]string{} // so that the child warns of placeholders that the hub has left empty
 	}
 	return &holonv1.GitOrder{
-		EnvSecret: variables, Beside: adoption.Cluster(t.cfg.Cache.Now()).Has(defaults.ManifestsBesideCompose),
+		Values: values, ValuesFrom: inNamespace(g.Spec.ValuesFrom), Release: g.Spec.Release != "",
+		EnvSecret: inNamespace(g.Spec.EnvSecretName), Beside: adoption.Cluster(t.cfg.Cache.Now()).Has(defaults.ManifestsBesideCompose),
 		SourceUID: string(g.UID), User: rbac.AccountPrefix + g.Namespace + ":" + g.Spec.ServiceAccountName,
 		Namespace: g.Spec.TargetNamespace, Root: t.root(), Path: g.Spec.Path, Others: others,
 	}

@@ -65,6 +65,7 @@ type Controller struct {
 type source struct {
 	plan.Follower
 	object *state.GitSource // nil: it was deleted
+	values *values
 	shelf  shelf
 	cancel context.CancelFunc // nil: no task is under way
 	space  string
@@ -156,7 +157,7 @@ func (c *Controller) moment(s *source) *plan.Moment {
 	view := c.cfg.View()
 	m := &plan.Moment{
 		Now: c.cfg.Now(), Time: time.Now().UTC().Format(time.RFC3339), Self: c.cfg.Node, Reached: []string{c.cfg.Node},
-		Whole: true, Majority: view.Majority, Source: s.object, Held: slices.Collect(maps.Keys(s.shelf)),
+		Whole: true, Majority: view.Majority, Source: s.object, Values: s.values.digest, Held: slices.Collect(maps.Keys(s.shelf)),
 	}
 	for i := range view.Members {
 		switch member := &view.Members[i]; {
@@ -183,6 +184,7 @@ func (c *Controller) moment(s *source) *plan.Moment {
 
 // step reports whether there may be more to do at once.
 func (c *Controller) step(ctx context.Context, s *source) bool {
+	s.values = s.values.refreshed(c.cfg.Cache.Now(), s.object)
 	g, step := s.object, s.Next(c.moment(s))
 	if step.Report != nil {
 		if err := c.store(ctx, g, step.Report); err != nil {
@@ -194,7 +196,7 @@ func (c *Controller) step(ctx context.Context, s *source) bool {
 		}
 		c.announce(g, step.Report)
 	}
-	t := &task{cfg: &c.cfg, source: g, dir: filepath.Join(c.dir(), string(g.UID)), shelf: maps.Clone(s.shelf)}
+	t := &task{cfg: &c.cfg, source: g, values: s.values, dir: filepath.Join(c.dir(), string(g.UID)), shelf: maps.Clone(s.shelf)}
 	switch {
 	case step.Cancel:
 		s.cancel()

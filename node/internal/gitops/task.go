@@ -26,6 +26,7 @@ type shelf map[string]git.Checkout
 type task struct {
 	cfg    *Config
 	source *state.GitSource
+	values *values
 	dir    string
 	shelf  shelf
 }
@@ -37,6 +38,9 @@ func (t *task) root() string { return path.Join("/srv/holon", t.source.Namespace
 func (t *task) jail(commit string) string { return filepath.Join(t.dir, commit) }
 
 func (t *task) look(ctx context.Context, look *plan.Look) plan.Sight {
+	if t.values.err != nil {
+		return plan.Sight{Reason: state.GitReadFailed, Message: t.values.err.Error()}
+	}
 	checkout, err := t.find(ctx, look)
 	switch {
 	case errors.Is(err, git.ErrMissing):
@@ -45,8 +49,8 @@ func (t *task) look(ctx context.Context, look *plan.Look) plan.Sight {
 		return plan.Sight{Reason: state.GitFetchFailed, Message: err.Error()}
 	}
 	sight := plan.Sight{Head: checkout.Commit}
-	// The commit of a run with this spec has been read before.
-	if _, run := t.source.Status.Newest(t.source.Spec.Line()); sight.Head.ID == run.Commit.ID && run.Spec == t.source.Spec.Digest() {
+	// The commit of a run with this spec and these values has been read before.
+	if _, run := plan.Newest(t.source); sight.Head.ID == run.Commit.ID && run.Spec == t.source.Spec.Digest() && run.Values == t.values.digest {
 		return sight
 	}
 	waits, err := t.check(ctx, &checkout)
@@ -59,19 +63,23 @@ func (t *task) look(ctx context.Context, look *plan.Look) plan.Sight {
 	return sight
 }
 
-// find returns the branch's head, and fetches it unless it is known or on the shelf.
+// find returns the branch's head or the commit that the spec names, and fetches it unless it is known or on the shelf.
 func (t *task) find(ctx context.Context, look *plan.Look) (git.Checkout, error) {
-	secret, err := t.secret()
-	if err != nil {
-		return git.Checkout{}, err
+	spec := &t.source.Spec
+	secret, err := t.secret() // a named commit needs it only if it is not here
+	remote := git.Remote{URL: spec.URL, Branch: spec.Branch, Secret: secret}
+	head, fetch := spec.Commit, remote.FetchCommit
+	if head == "" && err == nil {
+		head, err = remote.Head(ctx)
+		fetch = remote.Fetch
 	}
-	remote := git.Remote{URL: t.source.Spec.URL, Branch: t.source.Spec.Branch, Secret: secret}
-	head, err := remote.Head(ctx)
-	if err != nil || head == look.Known.ID {
-		return git.Checkout{Commit: look.Known}, err
-	}
-	if checkout, held := t.shelf[head]; held {
+	switch checkout, held := t.shelf[head]; {
+	case head != "" && head == look.Known.ID:
+		return git.Checkout{Commit: look.Known}, nil
+	case held:
 		return checkout, nil
+	case err != nil:
+		return git.Checkout{}, err
 	}
 	for commit := range t.shelf {
 		if commit != look.Keep {
@@ -84,7 +92,7 @@ func (t *task) find(ctx context.Context, look *plan.Look) (git.Checkout, error) 
 	if err := errors.Join(err, os.MkdirAll(incoming+t.root(), 0o700)); err != nil {
 		return git.Checkout{}, err
 	}
-	checkout, err := remote.Fetch(ctx, head, t.jail("git"), incoming+t.root())
+	checkout, err := fetch(ctx, head, t.jail("git"), incoming+t.root())
 	if _, held := t.shelf[checkout.Commit.ID]; err != nil || held {
 		return checkout, err
 	}

@@ -22,10 +22,11 @@ import (
 
 const credentialBytesMax = 256 << 10
 
-// credentials are the flags for a source's Secret. What is secret comes from files, since every user can see a command line.
-type credentials struct{ username, passwordFile, caFile, keyFile, hostKey string }
+// Credentials are the flags for a source's Secret. What is secret comes from files, since every user can see a command line.
+type Credentials struct{ username, passwordFile, caFile, keyFile, hostKey string }
 
-func (k *credentials) addFlags(f *pflag.FlagSet) {
+// AddFlags adds --username, --password-file, --ca, --ssh-key and --host-key.
+func (k *Credentials) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&k.username, "username", "", "user for HTTPS (default: git)")
 	f.StringVar(&k.passwordFile, "password-file", "", "read the password or token for HTTPS from `FILE`; - is stdin")
 	f.StringVar(&k.caFile, "ca", "", "`FILE` with the CA certificate of an HTTPS server that has its own")
@@ -33,12 +34,13 @@ func (k *credentials) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&k.hostKey, "host-key", "", "the SSH server's `KEY`, or its fingerprint SHA256:... (default: the one that it presents)")
 }
 
-func (k *credentials) given() bool { return *k != credentials{} }
+// Given reports whether any of the flags was.
+func (k *Credentials) Given() bool { return *k != Credentials{} }
 
-// read returns the Secret's data, or nil to keep what is stored.
-func (k *credentials) read(ctx context.Context, a *client.App, remote state.GitRemote, stored bool) (map[string][]byte, error) {
+// Read returns the Secret's data, or nil to keep what is stored.
+func (k *Credentials) Read(ctx context.Context, a *client.App, remote state.GitRemote, stored bool) (map[string][]byte, error) {
 	switch ssh := remote.Scheme == "ssh"; {
-	case !k.given() && (stored || !ssh):
+	case !k.Given() && (stored || !ssh):
 		return nil, nil
 	case remote.Scheme != "https" && k.username+k.passwordFile+k.caFile != "":
 		return nil, term.Usagef("--username, --password-file and --ca are only for https:// URLs")
@@ -94,7 +96,7 @@ func readFile(in io.Reader, name string) ([]byte, error) {
 }
 
 // pin returns the host key as "TYPE KEY". A server whose key was not named is trusted as ssh trusts a new one.
-func (k *credentials) pin(ctx context.Context, a *client.App, remote state.GitRemote) (string, error) {
+func (k *Credentials) pin(ctx context.Context, a *client.App, remote state.GitRemote) (string, error) {
 	if words := strings.Fields(k.hostKey); len(words) >= 2 {
 		return words[0] + " " + words[1], nil
 	}

@@ -28,11 +28,12 @@ const homeNamespace = "holon-git"
 var sources = client.MustResource("gitsources")
 
 type options struct {
-	name, branch, account string
-	envFile               string
-	interval              time.Duration
-	majorityOnly, noWait  bool
-	credentials           credentials
+	name, account        string
+	envFile              string
+	interval             time.Duration
+	majorityOnly, noWait bool
+	credentials          Credentials
+	choice               choice
 }
 
 // NewCommand makes 'holon follow'.
@@ -48,10 +49,14 @@ At least one node needs git.
 
 The repository acts as a ServiceAccount. Unless you name one, holon makes one
 that may do everything in the cluster, or with -n everything in that namespace.
-Run the command again to change the settings; those that you leave out stay.`,
+Run the command again to change the settings; those that you leave out stay.
+
+Values replace ${NAME} in the strings of manifests, and are variables of the
+Compose files. Other names stay as they are.`,
 		Example: `  holon follow https://git.example/me/home.git
   holon follow https://git.example/me/home.git apps/shop -n shop --branch live
   holon follow git@git.example:me/home.git --ssh-key ./deploy-key
+  holon follow https://git.example/me/till.git --set ADDRESS=192.168.1.240
   holon follow ls`,
 		Args: term.Args(1, 2, "the URL of a git repository, and optionally a path in it"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -63,13 +68,13 @@ Run the command again to change the settings; those that you leave out stay.`,
 	}
 	f := c.Flags()
 	f.StringVar(&o.name, "name", "", "name of the source (default: that of PATH, or of the repository)")
-	f.StringVar(&o.branch, "branch", "", "branch to follow (default: the repository's own)")
+	o.choice.addFlags(f)
 	f.DurationVar(&o.interval, "interval", state.DefaultGitInterval, "how often to ask for a new commit")
 	f.StringVar(&o.account, "service-account", "", "existing ServiceAccount to act as")
 	f.BoolVar(&o.majorityOnly, "majority-only", false, "in a split, apply only on the side with a majority")
 	f.BoolVar(&o.noWait, "no-wait", false, "return before the first commit is applied")
 	f.StringVar(&o.envFile, "env-file", "", "variables for the Compose files, which go into a Secret")
-	o.credentials.addFlags(f)
+	o.credentials.AddFlags(f)
 	c.AddCommand(newListCommand(a), newSyncCommand(a), newSuspendCommand(a, true), newSuspendCommand(a, false), newRemoveCommand(a), newApplyCommand(a))
 	return c
 }
@@ -120,14 +125,16 @@ func (o *options) follow(cmd *cobra.Command, a *client.App, url, dir string) err
 		return err
 	case o.name == "" && (g.Spec.URL != url || g.Spec.Path != dir):
 		return fmt.Errorf("%s already follows %s; choose another --name, or say --name %[1]s to replace that and prune what it applied", name, describe(g))
-	case g.Spec.URL != url && g.Spec.SecretName != "" && !o.credentials.given():
+	case g.Spec.URL != url && g.Spec.SecretName != "" && !o.credentials.Given():
 		if before, _ := state.ParseGitURL(g.Spec.URL); before.Host != remote.Host || before.Scheme != remote.Scheme {
 			g.Spec.SecretName = "" // the credentials of one host are not for another
 		}
 	}
 	g.Spec.URL, g.Spec.Path, g.Spec.Sync = url, dir, request()
-	o.override(cmd, &g.Spec)
-	secret, err := o.credentials.read(ctx, a, remote, g.Spec.SecretName != "")
+	if err := o.override(cmd, &g.Spec); err != nil {
+		return err
+	}
+	secret, err := o.credentials.Read(ctx, a, remote, g.Spec.SecretName != "")
 	if err != nil {
 		return err
 	}
@@ -139,6 +146,9 @@ func (o *options) follow(cmd *cobra.Command, a *client.App, url, dir string) err
 		if err := checkKnowsVariables(ctx, c); err != nil {
 			return err
 		}
+	}
+	if err := checkKnowsValues(ctx, c, &g.Spec); err != nil {
+		return err
 	}
 	if err := setUp(ctx, a, c, g, secret, variables); err != nil {
 		return err
@@ -154,11 +164,8 @@ func (o *options) follow(cmd *cobra.Command, a *client.App, url, dir string) err
 }
 
 // override sets what the flags name.
-func (o *options) override(cmd *cobra.Command, spec *state.GitSourceSpec) {
+func (o *options) override(cmd *cobra.Command, spec *state.GitSourceSpec) error {
 	given := cmd.Flags().Changed
-	if given("branch") {
-		spec.Branch = o.branch
-	}
 	if given("interval") {
 		spec.Interval = o.interval.String()
 	}
@@ -166,12 +173,18 @@ func (o *options) override(cmd *cobra.Command, spec *state.GitSourceSpec) {
 		spec.MajorityOnly = o.majorityOnly
 	}
 	spec.ServiceAccountName = cmp.Or(o.account, spec.ServiceAccountName)
+	return o.choice.override(given, spec)
 }
 
 func describe(g *state.GitSource) string {
 	text := strings.TrimSpace(g.Spec.URL + " " + g.Spec.Path)
 	if g.Spec.Branch != "" {
 		text += " (" + g.Spec.Branch + ")"
+	}
+	if g.Spec.Release != "" {
+		text += " for the release " + g.Spec.Release
+	} else if g.Spec.Commit != "" {
+		text += " at commit " + (&state.GitCommit{ID: g.Spec.Commit}).Short()
 	}
 	return text
 }
@@ -221,6 +234,10 @@ func await(ctx context.Context, a *client.App, c *client.Client, name string) er
 		switch final := s.State == state.GitReadFailed || s.State == state.GitApplyFailed || s.State == state.GitPruneWaits; {
 		case s.State == state.GitSuspended:
 			return errors.New("it is suspended; 'holon follow resume " + name + "' lets it go on")
+		case g.Spec.AwaitsOrder():
+			progress.Stop()
+			term.Fprintf(a.Out, "%s %s\n", name, s.Message)
+			return nil
 		case s.Failed && (final || time.Since(since) > failurePatience):
 			return failure(&g, &s)
 		case s.State == state.GitApplied:

@@ -59,6 +59,9 @@ func setUp(ctx context.Context, a *client.App, c *client.Client, g *state.GitSou
 	}
 	trial := write
 	trial.Query = url.Values{"dryRun": {"All"}}
+	if g.Spec.NeedsValuesLevel() {
+		trial.Query.Set("fieldValidation", "Strict") // an older node would drop those fields, and apply the branch without them
+	}
 	if err := send(ctx, c, trial, g); err != nil { // so that a mistake leaves no account behind
 		return err
 	}

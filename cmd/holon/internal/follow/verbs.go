@@ -17,6 +17,7 @@ type row struct {
 	URL       string `json:"url"`
 	Branch    string `json:"branch,omitempty"`
 	Path      string `json:"path,omitempty"`
+	Release   string `json:"release,omitempty"`
 	State     string `json:"state"`
 	Commit    string `json:"commit,omitempty"`
 	Node      string `json:"node,omitempty"`
@@ -45,7 +46,7 @@ func newListCommand(a *client.App) *cobra.Command {
 				g := &list.Items[i]
 				s := g.Summary()
 				message := cmp.Or(s.Message, s.Run.Commit.Subject+unpruned(&s))
-				rows = append(rows, row{g.Namespace, g.Name, g.Spec.URL, g.Spec.Branch, g.Spec.Path, s.State, s.Run.Commit.ID, s.Node, message})
+				rows = append(rows, row{g.Namespace, g.Name, g.Spec.URL, g.Spec.Branch, g.Spec.Path, g.Spec.Release, s.State, s.Run.Commit.ID, s.Node, message})
 				cells = append(cells, []string{g.Namespace, g.Name, s.State, cmp.Or(s.Run.Commit.Short(), "-"), cmp.Or(s.Node, "-"), message})
 			}
 			switch {

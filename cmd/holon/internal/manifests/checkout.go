@@ -37,12 +37,14 @@ type checkoutRun struct {
 	outcome holonv1.GitOutcome
 
 	variables map[string]string // of the Compose files; nil: the source has none
+	filler    filler
 }
 
 // ApplyCheckout applies the manifests and Compose projects of a followed repository, and prunes what they no longer have.
 // Nothing is written unless all of them can be read, and nothing is pruned unless all of them were applied.
 func ApplyCheckout(ctx context.Context, a *client.App, node string, order *holonv1.GitOrder) (holonv1.GitOutcome, error) {
 	run := &checkoutRun{app: a, node: node, order: order, earlier: map[string]*holonv1.GitObject{}, present: map[string]bool{}}
+	run.filler = filler{values: order.Values, unset: map[string]bool{}}
 	for i := range order.Applied {
 		o := &order.Applied[i]
 		run.earlier[state.GitMark(order.SourceUID, o.Resource, o.Namespace, o.Name)] = o
@@ -83,6 +85,9 @@ func (run *checkoutRun) all(ctx context.Context) error {
 		return nil
 	}
 	clear(run.present) // a dry run knows no images, so it may name a project's objects differently
+	if doubt := run.filler.doubt(); doubt != "" {
+		run.app.Warn(doubt)
+	}
 	var failed error
 	o := &Options{DryRun: "none", Validate: "strict"}
 	for i, d := range docs {
@@ -129,7 +134,7 @@ func (run *checkoutRun) settle(ctx context.Context, c *client.Client, docs []doc
 	if project == nil || run.order.Namespace != "" {
 		return nil
 	}
-	namespace := compose.NamespaceOf(project, run.variables, ReadText)
+	namespace := compose.NamespaceOf(project, (&compose.Checkout{Variables: run.variables, Values: run.order.Values}).Environment(), ReadText)
 	for _, d := range docs {
 		if r, err := c.ResourceOf(ctx, d.object.GetAPIVersion(), d.object.GetKind()); err == nil && r.Namespaced && d.object.GetNamespace() == "" {
 			d.object.SetNamespace(namespace)
@@ -147,6 +152,11 @@ func (run *checkoutRun) parse(ctx context.Context, c *client.Client, files *chec
 		if err != nil {
 			return nil, nil, err
 		}
+		for _, d := range more {
+			if err := run.filler.fill(d.object); err != nil {
+				return nil, nil, fmt.Errorf("%s: %w", d.source, err)
+			}
+		}
 		docs, namespaces = append(docs, more...), append(namespaces, run.settle(ctx, c, more, files.beside[f.name])...)
 	}
 	for _, n := range namespaces {
@@ -162,7 +172,9 @@ func (run *checkoutRun) parse(ctx context.Context, c *client.Client, files *chec
 	}
 	for i, d := range docs {
 		mark := run.mark(resources[i], d.object)
-		switch {
+		switch err := run.offLimits(d.object.GetAPIVersion(), d.object.GetKind(), d.object.GetNamespace(), d.object.GetName()); {
+		case err != nil:
+			return nil, nil, fmt.Errorf("%s: %w", d.source, err)
 		case d.object.GetName() == "":
 			return nil, nil, fmt.Errorf("%s: apply needs metadata.name", d.source)
 		case run.present[mark]:
@@ -227,6 +239,9 @@ func (run *checkoutRun) projects(ctx context.Context, projects [][]compose.File,
 		return nil
 	}
 	verbs.Apply = func(ctx context.Context, c *client.Client, item client.Item) (err error) {
+		if err := run.offLimits(item.APIVersion(), item.Kind, item.Object.GetNamespace(), item.Object.GetName()); err != nil {
+			return fmt.Errorf("%s: %w", file, err)
+		}
 		// Only a project's first up writes its record, so the next commit would seem to have removed it.
 		if item.Kind != "ConfigMap" || !strings.HasPrefix(item.Object.GetName(), defaults.ProjectRecord("")) {
 			item.Object, err = run.marked(item.Resource, item.Object)
@@ -258,7 +273,7 @@ func (run *checkoutRun) projects(ctx context.Context, projects [][]compose.File,
 	}
 	for _, files := range projects {
 		file = files[0].Name
-		checkout := compose.Checkout{Files: files, Node: run.node, Prunes: prunes, Admit: admit, Variables: run.variables}
+		checkout := compose.Checkout{Files: files, Node: run.node, Prunes: prunes, Admit: admit, Variables: run.variables, Values: run.order.Values}
 		err := compose.ApplyCheckout(ctx, run.app, verbs, checkout, dryRun)
 		if err != nil && !errors.Is(err, term.ErrPrinted) {
 			run.app.PrintError(client.ErrorText(err))
@@ -273,7 +288,7 @@ func (run *checkoutRun) projects(ctx context.Context, projects [][]compose.File,
 func (run *checkoutRun) prune(ctx context.Context, c *client.Client) (failed error) {
 	for _, o := range run.order.Applied {
 		mark := state.GitMark(run.order.SourceUID, o.Resource, o.Namespace, o.Name)
-		if run.present[mark] || o.Lasts {
+		if run.present[mark] || o.Lasts || run.offLimits(o.APIVersion, o.Kind, o.Namespace, o.Name) != nil {
 			continue
 		}
 		if err := run.pruneOne(ctx, c, &o, mark); err != nil {

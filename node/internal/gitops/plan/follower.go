@@ -8,6 +8,7 @@
 //  3. Objects merge by Lamport time, which knows nothing of commits. So when runs that did not see each other meet after a split,
 //     the newest commit is applied again, from the checkout if the repository is out of reach.
 //  4. A deletion wins every merge. So only a side with a majority prunes.
+//  5. A commit that the spec names takes the place of the branch's head, and is a line of its own. So rule 2 never holds it back.
 package plan
 
 import (
@@ -40,6 +41,7 @@ type Moment struct {
 	Whole    bool     // all members are in reach
 	Majority bool
 	Source   *state.GitSource
+	Values   string   // a digest of the source's values, some of which may be outside its spec
 	Held     []string // the commits of which there is a checkout here
 	Busy     bool     // no task can be started now
 }
@@ -52,7 +54,7 @@ type Step struct {
 	Apply  *Apply
 }
 
-// Look asks for the branch's head. Unless that is Known, it is fetched and read.
+// Look asks for the branch's head, or for the commit that the spec names. Unless that is Known, it is fetched and read.
 type Look struct {
 	Known state.GitCommit
 	Keep  string // a commit whose checkout must stay
@@ -80,6 +82,8 @@ type Outcome struct {
 // Follower is one node's part in following one GitSource. The zero value is ready.
 type Follower struct {
 	spec      string // the digest that the rest is about
+	values    string // and that of the values
+	prune     string // as in the spec when the last look began
 	acting    bool
 	actsSince time.Duration
 
@@ -112,14 +116,16 @@ func (f *Follower) Applied(o Outcome) {
 func (f *Follower) Next(m *Moment) Step {
 	spec, status := &m.Source.Spec, &m.Source.Status
 	own, digest := status.Nodes[m.Self], spec.Digest()
-	author, newest := status.Newest(spec.Line())
-	acts := !spec.Suspend && hasTurn(m, author, digest)
+	author, newest := Newest(m.Source)
+	acts := !spec.Suspend && !spec.AwaitsOrder() && hasTurn(m, author, digest)
 	allowed := m.Majority || !spec.MajorityOnly
 	held, mixed := slices.Contains(m.Held, newest.Commit.ID), status.Mixed(author)
+	repairs := mixed && held && allowed && newest.Values == m.Values // other values need a look first, as they may prune
+	changed := digest != f.spec || m.Values != f.values
 	switch {
 	case f.applying || f.looking:
-		overtaken := f.applying && (author != m.Self || !allowed) || f.looking && mixed && held && allowed
-		f.cancelled = f.cancelled || !acts || digest != f.spec || overtaken
+		overtaken := f.applying && (author != m.Self || !allowed) || f.looking && repairs
+		f.cancelled = f.cancelled || !acts || changed || overtaken
 		return Step{Cancel: f.cancelled}
 	case own.Run.Began > 0 && !own.Run.Ended: // also after a crash, which has left no outcome
 		return f.end(m, own)
@@ -127,23 +133,42 @@ func (f *Follower) Next(m *Moment) Step {
 		*f = Follower{}
 		return Step{}
 	case !f.acting:
-		*f = Follower{spec: digest, acting: true, actsSince: m.Now}
-	case digest != f.spec:
-		*f = Follower{spec: digest, acting: true, actsSince: f.actsSince, echoAt: f.echoAt}
+		*f = Follower{spec: digest, values: m.Values, acting: true, actsSince: m.Now}
+	case changed:
+		*f = Follower{spec: digest, values: m.Values, acting: true, actsSince: f.actsSince, echoAt: f.echoAt}
 	}
 	if !m.Whole && m.Now < f.actsSince+takeoverWait {
 		return Step{}
 	}
-	if mixed && held && allowed {
+	if repairs {
 		return f.begin(m, own, newest.Commit)
 	}
+	return f.pursue(m, own, &newest, mixed)
+}
+
+// Newest is the run that stands for what a source has applied, and its node; empty: there is none.
+func Newest(g *state.GitSource) (string, state.GitRun) {
+	author, newest := g.Status.Newest(g.Spec.Line())
+	for _, other := range g.Status.Nodes {
+		if g.Spec.Commit != "" && other.Run.Covers[author] >= newest.Began {
+			return "", state.GitRun{} // the spec has come back to this commit from another
+		}
+	}
+	return author, newest
+}
+
+// pursue is the step of a node whose turn it is, and which has no task under way.
+func (f *Follower) pursue(m *Moment, own state.GitReport, newest *state.GitRun, mixed bool) Step {
+	spec, status, digest := &m.Source.Spec, &m.Source.Status, f.spec
+	allowed, held := m.Majority || !spec.MajorityOnly, slices.Contains(m.Held, newest.Commit.ID)
+	current := newest.Spec == digest && newest.Values == m.Values
 	if f.sight != nil && f.against != newest.Commit.ID && f.sight.Head.ID != newest.Commit.ID {
 		f.sight = nil // another node has applied something since, so the branch may have moved
 	}
 	echoes := f.echoAt > 0 && m.Now >= f.echoAt
-	settled := newest.Complete && newest.Spec == digest && !mixed && !echoes && (newest.Unpruned == 0 || !m.Majority)
+	settled := newest.Complete && current && !mixed && !echoes && (newest.Unpruned == 0 || !m.Majority)
 	lacks := !settled && !held && allowed && f.sight != nil && f.sight.Reason == "" && f.sight.Head.ID == newest.Commit.ID
-	if f.sight == nil || m.Now >= f.lookedAt+spec.Period() || lacks {
+	if f.sight == nil || m.Now >= f.lookedAt+spec.Period() || lacks || f.prune != spec.Prune {
 		return f.look(m, &newest.Commit, settled)
 	}
 	f.against = newest.Commit.ID
@@ -160,7 +185,7 @@ func (f *Follower) Next(m *Moment) Step {
 	case sight.Reason == "" && sight.Head.ID != newest.Commit.ID:
 		f.failures = 0
 		return f.begin(m, own, sight.Head)
-	case !settled && held && m.Now >= f.retryAt && (sight.Reason == "" || newest.Spec == digest):
+	case !settled && held && m.Now >= f.retryAt && (sight.Reason == "" || current):
 		return f.begin(m, own, newest.Commit)
 	}
 	return Step{}
@@ -173,6 +198,9 @@ func unable(reason string) bool {
 
 // hasTurn is rule 1. If none of the triers can fetch, it is the turn of them all, until one can.
 func hasTurn(m *Moment, author, digest string) bool {
+	if author == "" && m.Source.Spec.Commit != "" {
+		author, _ = m.Source.Status.Last() // it has the commit before, so it need fetch only what has changed
+	}
 	line := m.Reached
 	if i := slices.Index(line, author); i > 0 {
 		line = slices.Concat(line[i:i+1], line[:i], line[i+1:])
@@ -197,7 +225,7 @@ func (f *Follower) look(m *Moment, newest *state.GitCommit, settled bool) Step {
 	if m.Busy {
 		return Step{}
 	}
-	f.looking, f.against = true, newest.ID
+	f.looking, f.against, f.prune = true, newest.ID, m.Source.Spec.Prune
 	look := &Look{Keep: newest.ID}
 	if settled {
 		look.Known = *newest
@@ -235,7 +263,7 @@ func (f *Follower) begin(m *Moment, own state.GitReport, commit state.GitCommit)
 		return Step{}
 	}
 	spec, status := &m.Source.Spec, &m.Source.Status
-	run := state.GitRun{Covers: map[string]int64{}, Line: spec.Line(), Spec: f.spec, Commit: commit, Time: m.Time}
+	run := state.GitRun{Covers: map[string]int64{}, Line: spec.Line(), Spec: f.spec, Values: f.values, Commit: commit, Time: m.Time}
 	for _, node := range slices.Sorted(maps.Keys(status.Nodes)) {
 		other := status.Nodes[node].Run
 		if run.Began = max(run.Began, other.Clock()); node != m.Self && other.Began > 0 {

@@ -21,7 +21,8 @@ type world struct {
 	commits []state.GitCommit // in the order of their pushes, which is what newer means
 	files   map[string][fields]int
 
-	looks, reports int
+	values, refusal string // the digest, and the reason with which a fetched commit is refused
+	looks, reports  int
 }
 
 const fields = 3
@@ -106,7 +107,7 @@ func (w *world) source(n *node) *state.GitSource {
 }
 
 func (w *world) step(n *node) {
-	m := &Moment{Now: w.now, Self: n.name, Source: w.source(n), Held: n.held}
+	m := &Moment{Now: w.now, Self: n.name, Source: w.source(n), Values: w.values, Held: n.held}
 	for _, other := range w.nodes {
 		if other.side == n.side {
 			m.Reached = append(m.Reached, other.name)
@@ -155,7 +156,11 @@ func (w *world) checkApply(m *Moment, a *Apply) {
 
 func (w *world) sight(n *node) Sight {
 	head := w.commits[len(w.commits)-1]
+	if w.spec.Commit != "" {
+		head = w.commits[slices.IndexFunc(w.commits, func(c state.GitCommit) bool { return c.ID == w.spec.Commit })]
+	}
 	switch {
+	case w.spec.Commit != "" && head.ID == n.look.Known.ID:
 	case n.noGit:
 		return Sight{Reason: state.GitMissing}
 	case n.sees == offline:
@@ -166,7 +171,7 @@ func (w *world) sight(n *node) Sight {
 	if head.ID != n.look.Known.ID {
 		n.held = append(slices.DeleteFunc(n.held, func(id string) bool { return id != n.look.Keep }), head.ID)
 	}
-	return Sight{Head: head}
+	return Sight{Head: head, Reason: w.refusal}
 }
 
 func (w *world) wantEverywhere(commit string) {
@@ -253,5 +258,75 @@ func TestABranchThatGoesBackWaitsForARewind(t *testing.T) {
 	w.all(func(n *node) { n.sees = live })
 	if w.run(20); w.looks > 0 {
 		t.Fatal("a suspended source is looked at")
+	}
+}
+
+func (w *world) wantState(want, commit string) {
+	w.t.Helper()
+	if s := w.source(w.nodes[0]).Summary(); s.State != want || s.Run.Commit.ID != commit {
+		w.t.Fatalf("want %s at %q, got %+v", want, commit, s)
+	}
+}
+
+func TestANamedCommitIsAppliedOldOrNew(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	w.push(false)
+	w.files["c0"], w.files["c1"] = [fields]int{1, 1, 1}, [fields]int{2, 2, 2}
+	w.spec.Release = "till"
+	if w.run(20); w.looks+w.reports > 0 {
+		t.Fatal("a source without an order is looked at")
+	}
+	w.wantState(state.GitPending, "")
+	w.nodes[0].sees = offline
+	for _, commit := range []string{"c1", "c0"} {
+		w.spec.Commit = commit
+		w.run(20)
+		w.wantEverywhere(commit)
+		w.nodes[0].sees = live
+	}
+	if node, _ := Newest(w.source(w.nodes[0])); node != "n1" {
+		t.Fatalf("%s has fetched all again, where n1 had the commit before", node)
+	}
+	w.all(func(n *node) { n.Follower, n.held, n.sees, n.look = Follower{}, nil, offline, nil })
+	w.reports = 0
+	if w.run(60); w.reports > 0 {
+		t.Fatalf("%d writes after a reboot without the repository", w.reports)
+	}
+	w.wantState(state.GitApplied, "c0")
+	w.spec.Commit = "c1"
+	w.run(20)
+	w.wantState(state.GitFetchFailed, "c0")
+}
+
+// n0 still has its run and its checkout of c0, but c0 may prune most of what c1 has brought since.
+func TestGoingBackToACommitReadsItAgain(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	w.push(false)
+	w.files["c0"], w.files["c1"] = [fields]int{1, 1, 1}, [fields]int{2, 2, 2}
+	w.spec.Commit = "c0"
+	w.run(20)
+	w.spec.Commit, w.nodes[0].sees = "c1", offline
+	w.run(20)
+	w.spec.Commit, w.nodes[0].sees, w.refusal = "c0", live, state.GitPruneWaits
+	w.run(20)
+	w.wantEverywhere("c1")
+	w.spec.Interval, w.spec.Prune, w.refusal = "24h", "c0", ""
+	w.run(20)
+	w.wantEverywhere("c0")
+}
+
+func TestNewValuesAreReadAndApplied(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	w.spec.Interval = "24h"
+	for _, c := range []struct{ values, refusal, state, applied string }{
+		{"a", "", state.GitApplied, "a"}, {"b", "", state.GitApplied, "b"},
+		{"bad", state.GitReadFailed, state.GitReadFailed, "b"}, {"b", "", state.GitApplied, "b"},
+	} {
+		w.values, w.refusal = c.values, c.refusal
+		w.run(20)
+		w.wantState(c.state, "c0")
+		if _, run := Newest(w.source(w.nodes[0])); run.Values != c.applied {
+			t.Fatalf("%+v: the run is %+v", c, run)
+		}
 	}
 }

@@ -11,7 +11,7 @@ var gitSteps = map[string]string{
 	state.GitMissing:     "Install git, and for SSH its client, on at least one node.",
 	state.GitFetchFailed: "Check the URL, the branch and the credentials. What was applied goes on running.",
 	state.GitOlderCommit: "If the branch was reset on purpose, rewind to it. Otherwise the nodes see a stale mirror.",
-	state.GitReadFailed:  "Push a commit that mends it. Nothing of this one was applied.",
+	state.GitReadFailed:  "Push a commit that mends it, or give the source the values that it lacks. Nothing of this one was applied.",
 	state.GitApplyFailed: "Push a commit that mends it, or give the ServiceAccount the right that it lacks. Nothing is pruned meanwhile.",
 	state.GitNoMajority:  "Bring the missing nodes back, or evict those that are gone for good.",
 	state.GitPruneWaits:  "If that is meant, let the commit through. Otherwise push one that brings them back. Nothing of this one was applied.",
