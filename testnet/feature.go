@@ -62,7 +62,7 @@ var weathers = []*feature{
 // large has enough members for the pace of a large cluster. It costs as much as ten other histories, and is played only when asked for.
 var large = &feature{name: "large", tune: func(h *history) { h.Nodes, h.Busy = h.Nodes+9, 10*time.Millisecond }}
 
-var allFeatures = slices.Concat(always, features, weathers, []*feature{large})
+var allFeatures = slices.Concat(always, features, weathers, []*feature{large, &zonesFeature})
 
 // keepers are the features that a replicated volume is to meet often, since they handle its data or lead to it.
 var keepers = []*feature{&backupsFeature, &restoresFeature, &trashFeature, &servicesFeature}

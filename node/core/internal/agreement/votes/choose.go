@@ -42,6 +42,8 @@ func (v *Votes) look() {
 	}
 	v.era, v.looked, v.due = c.Era, v.env.Now, false
 	next := View{Voters: v.describe(c.Voters), Next: v.describe(c.Next), Recoveries: c.Era.Generation, Calm: v.machine.Calm(), InReach: v.QuorumWithout()}
+	wanted := v.wanted
+	v.wanted = wish{} // it lasts only if every look renews it
 	switch {
 	case v.roster.Evicted() || !v.roster.Settled():
 		v.lookAgainSoon()
@@ -51,7 +53,11 @@ func (v *Votes) look() {
 		for _, name := range v.roster.LiveNodes() { // word of the last change may have been lost
 			v.tell(name)
 		}
-		if seats := v.choose(&c); c.Joint() || !sameSeats(seats, c.Voters) {
+		seats := v.choose(&c)
+		if !c.Joint() && sameSeats(seats, c.Voters) {
+			seats = v.followZones(seats, wanted)
+		}
+		if c.Joint() || !sameSeats(seats, c.Voters) {
 			v.machine.Steer(v.env.Now, seats)
 			v.lookAgainSoon()
 		}
@@ -155,8 +161,8 @@ func (v *Votes) able() (list []candidate) {
 // sizeFor is how many of some members vote. An even number would survive no more failures than one less, and need more to be there.
 func sizeFor(members int) int { return min(max(members-1, 0)/2*2+1, quorum.VotersMax) }
 
-// choose says who should vote. Voters stay unless they are lost, resign or have long been silent, and the silent ones
-// stay until somebody can take their place.
+// choose says who should vote, but for followZones. Voters stay unless they are lost, resign or have long been silent,
+// and the silent ones stay until somebody can take their place.
 func (v *Votes) choose(c *quorum.Config) []quorum.Seat {
 	var present []quorum.Seat
 	var reached, away, silent []candidate
@@ -190,15 +196,9 @@ func (v *Votes) choose(c *quorum.Config) []quorum.Seat {
 
 // addSpread fills up with spare members: first those from zones with the fewest voters, and of them witnesses.
 func addSpread(chosen, spare []candidate, size int) []candidate {
-	crowd := func(c *candidate) (n int) {
-		for i := range chosen {
-			n += step.Count(chosen[i].zone == c.zone)
-		}
-		return n
-	}
 	for len(chosen) < size && len(spare) > 0 {
 		slices.SortStableFunc(spare, func(a, b candidate) int {
-			return cmp.Or(crowd(&a)-crowd(&b), step.Count(b.witness)-step.Count(a.witness))
+			return cmp.Or(countIn(chosen, a.zone)-countIn(chosen, b.zone), step.Count(b.witness)-step.Count(a.witness))
 		})
 		chosen, spare = append(chosen, spare[0]), spare[1:]
 	}

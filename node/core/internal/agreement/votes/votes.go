@@ -53,6 +53,7 @@ type Votes struct {
 	due     bool
 	view    View
 	resigns bool
+	wanted  wish
 	// restartUntil is until when a voter without which there is no majority may be restarting.
 	restartUntil step.Instant
 }
@@ -104,7 +105,7 @@ func (v *Votes) checkDisk() {
 // Follow reads the journal.
 func (v *Votes) Follow() {
 	for ch := range v.env.Journal.Read(&v.changes) {
-		v.due = v.due || ch.Is(step.MemberChanged|step.ReachChanged|step.NameReassigned|step.StatusHeard)
+		v.due = v.due || ch.Is(step.MemberChanged|step.ReachChanged|step.NameReassigned|step.StatusHeard|step.ZoneChanged)
 		if ch.Is(step.StatusHeard) && v.cfg.Votes && ch.Node != v.env.Node {
 			v.tell(ch.Node)
 		}
