@@ -7,10 +7,16 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	apiruntime "k8s.io/apimachinery/pkg/runtime"
+
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/node/api/cache"
 	"holon/node/image"
 	"holon/node/internal/images/unused"
+	adoption "holon/node/internal/kube/defaults"
 	"holon/node/internal/shell/object"
 	"holon/scheduler"
 )
@@ -25,7 +31,7 @@ const (
 	keepRetry = time.Minute // after a failure
 )
 
-// keepImages makes sure that no image which pods run from is on one live node only,
+// keepImages makes sure that no image which pods run from is on one live node only, or in one zone,
 // so that a stand-in finds it when that node dies, though no registry may have it or
 // answer. Nobody is in charge: the nodes that could keep an image have an order, as
 // the schedulers of a workload have. The first one fetches it, in the background
@@ -55,7 +61,7 @@ func (f *Fetcher) keepImages(ctx context.Context) {
 				continue
 			}
 			again := keepAgain
-			if !f.keepImage(ctx, l.ref) {
+			if !f.keepImage(ctx, l) {
 				again = keepRetry
 			}
 			due[l] = time.Now().Add(again)
@@ -63,16 +69,18 @@ func (f *Fetcher) keepImages(ctx context.Context) {
 	}
 }
 
-// lonelyImage is an image that pods of one live node run from. Where that is, or
-// this node's place among those who could keep it, makes it another one.
+// lonelyImage is a spare that this node could keep. Any change to it, or to this node's place among those who could, makes it another one.
 type lonelyImage struct {
-	ref, node string
-	rank      int
+	ref, node    string
+	among        string // with spaces between them
+	copies, rank int
 }
 
-// keepImage fetches an image unless two other nodes have it, it is here, or a user has removed it from here.
-func (f *Fetcher) keepImage(ctx context.Context, ref string) (kept bool) {
-	if f.store.Here(ctx, ref) || len(f.store.Holders(ctx, ref)) > 1 || f.refused(ctx, ref) {
+// keepImage fetches an image unless enough other nodes have it, it is here, or a user has removed it from here.
+func (f *Fetcher) keepImage(ctx context.Context, l lonelyImage) (kept bool) {
+	ref, among := l.ref, strings.Fields(l.among)
+	elsewhere := func(node string) bool { return !slices.Contains(among, node) }
+	if f.store.Here(ctx, ref) || len(slices.DeleteFunc(f.store.Holders(ctx, ref), elsewhere)) >= l.copies || f.refused(ctx, ref) {
 		return true
 	}
 	t := f.store.Bring(ref, image.Wanted{Keep: true})
@@ -97,48 +105,70 @@ func (f *Fetcher) refused(ctx context.Context, ref string) (refused bool) {
 	return refused
 }
 
-// lonelyImages are the images that pods of exactly one live node run from, and that
-// this node could keep. Nodes of other architectures neither have them nor could.
+// lonelyImages are the spare copies that this node could keep. Nodes of other architectures neither have the images nor could.
 func (f *Fetcher) lonelyImages() (lonely []lonelyImage) {
-	var able []string // nodes that may keep an image
-	live := map[string]bool{}
+	now := f.cfg.Cache.Now()
+	byZone := adoption.Cluster(now).Has(defaults.FollowZones)
+	var nodes []keeper
 	for _, m := range f.cfg.View().Members {
 		if m.State == "alive" && hasImages(&m) && m.Status.Arch == f.cfg.Arch {
-			live[m.Name] = true
-			if !m.Status.Draining {
-				able = append(able, m.Name)
+			k := keeper{Node: scheduler.Node{Name: m.Name}, draining: m.Status.Draining}
+			if o := now.Find(cache.Key{Resource: state.Nodes, Name: m.Name}); o != nil && byZone {
+				k.Labels = labelsOf(o.Value())
 			}
+			nodes = append(nodes, k)
 		}
 	}
-	on := map[string]string{}      // full name of an image -> the one node that runs it, or several
-	written := map[string]string{} // full name -> as pods have it, which more nodes understand
-	const several = "*"
-	pods, _ := f.cfg.Cache.List(state.Pods, "")
-	for _, pod := range pods {
-		node, images := runsFrom(pod.Value())
-		if !live[node] {
+	uses := map[string]*imageUse{} // by full name
+	for _, pod := range now.List(state.Pods, "") {
+		value := pod.Value()
+		node, images := runsFrom(value)
+		at := slices.IndexFunc(nodes, func(k keeper) bool { return k.Name == node })
+		if at < 0 {
 			continue
 		}
 		for _, ref := range images {
 			full := unused.FullName(ref)
-			if before, ok := on[full]; ok && before != node {
-				on[full] = several
-			} else {
-				on[full] = node
+			u := uses[full]
+			if u == nil {
+				u = &imageUse{ref: ref, on: map[string]bool{}}
+				uses[full] = u
 			}
-			if before, ok := written[full]; !ok || len(ref) < len(before) {
-				written[full] = ref
+			if len(ref) < len(u.ref) {
+				u.ref = ref
+			}
+			if u.on[node] = true; byZone {
+				u.ties = append(u.ties, tiesOf(value))
 			}
 		}
 	}
-	for full, node := range on {
-		others := slices.DeleteFunc(slices.Clone(able), func(name string) bool { return name == node })
-		rank := scheduler.Rank(orderOf(full), others, f.cfg.Node)
-		if node != several && rank >= 0 {
-			lonely = append(lonely, lonelyImage{written[full], node, rank})
+	for full, u := range uses {
+		for _, s := range u.spares(nodes) {
+			if rank := scheduler.Rank(orderOf(full), s.keepers, f.cfg.Node); rank >= 0 {
+				lonely = append(lonely, lonelyImage{u.ref, s.node, strings.Join(s.among, " "), s.copies, rank})
+			}
 		}
 	}
 	return lonely
+}
+
+func labelsOf(node map[string]any) map[string]string {
+	labels := map[string]string{}
+	for key, value := range cache.MetaMap(node, "labels") {
+		labels[key], _ = value.(string)
+	}
+	return labels
+}
+
+// tiesOf has what a pod asks of a node's labels. It is decoded only if needed, which is seldom.
+func tiesOf(pod map[string]any) func() *corev1.PodSpec {
+	spec, _ := pod["spec"].(map[string]any)
+	return func() *corev1.PodSpec {
+		var ties corev1.PodSpec
+		asked := map[string]any{"nodeSelector": spec["nodeSelector"], "affinity": spec["affinity"]}
+		_ = apiruntime.DefaultUnstructuredConverter.FromUnstructured(asked, &ties) // unreadable: it could run anywhere
+		return &ties
+	}
 }
 
 // orderOf names an image for the rendezvous order.

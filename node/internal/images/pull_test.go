@@ -55,7 +55,7 @@ func TestOnlyAnImageOfOneLiveNodeIsKept(t *testing.T) {
 		}
 	}
 	f := New(Config{Node: "n1", View: func() *core.View { return view }, Cache: objects})
-	if got := f.lonelyImages(); !slices.Equal(got, []lonelyImage{{ref: "lonely", node: "n2"}}) {
+	if got := f.lonelyImages(); !slices.Equal(got, []lonelyImage{{ref: "lonely", node: "n2", among: "n1 n2", copies: 2}}) {
 		t.Errorf("n1 would keep %+v", got)
 	}
 }
