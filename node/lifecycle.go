@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -24,7 +25,7 @@ const (
 )
 
 // Introduce makes the first member of a new cluster and what every cluster has.
-// On a node that is a member already it only makes sure of its Node object.
+// On a node that is a member already it only makes sure of its Node object. See relabel for the labels.
 func (n *Node) Introduce(ctx context.Context, founder bool, labels map[string]string) error {
 	if founder {
 		first := core.FirstMember{
@@ -46,9 +47,14 @@ func (n *Node) Introduce(ctx context.Context, founder bool, labels map[string]st
 	if err != nil {
 		return err
 	}
-	_, err = n.ask(ctx, core.Mutate{Key: state.MakeKey(state.Nodes, "", n.cfg.Identity.Name), Create: true, NewUID: uid, New: object.Created(labels)})
+	registers, err := labelRegisters(labels, labels)
+	if err != nil {
+		return err
+	}
+	maps.Copy(registers, object.Created())
+	_, err = n.ask(ctx, core.Mutate{Key: state.MakeKey(state.Nodes, "", n.cfg.Identity.Name), Create: true, NewUID: uid, New: registers})
 	if errors.Is(err, core.ErrExists) {
-		return nil
+		return n.relabel(ctx, labels)
 	}
 	return err
 }

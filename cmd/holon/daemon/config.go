@@ -139,6 +139,7 @@ var sampleValues = map[string]string{
 	"ingress-ports":   "[80, 443]",
 	"trusted-proxies": "[192.0.2.1, 10.0.0.0/8]",
 	"join":            "holon1.AAAA...",
+	"label":           "[topology.kubernetes.io/zone=shop1, disk=ssd]",
 	"listen":          "[/ip4/0.0.0.0/udp/7946/quic-v1, /ip4/0.0.0.0/tcp/7946]",
 	"name":            "shop1",
 	"pod-range":       state.PodRange.String(),

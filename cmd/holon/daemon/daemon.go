@@ -262,7 +262,7 @@ func (d *daemon) serve(ctx context.Context, restart func()) error {
 	all.Go(func() error {
 		// Without a bound: nobody may be in reach for as long as a partition lasts.
 		err := d.withProgress("waiting to hear from a member of the cluster; this node is not Ready until then",
-			func() error { return d.node.Introduce(life, d.founder, nil) })
+			func() error { return d.node.Introduce(life, d.founder, d.options.labels) })
 		if err != nil {
 			return err
 		}

@@ -56,6 +56,9 @@ type options struct {
 	ingressPorts, trustedProxies []string
 
 	devices []string
+	// labels is what labelFlags say.
+	labels     map[string]string
+	labelFlags []string
 
 	// For the test network.
 	deviceRoot string
@@ -93,6 +96,10 @@ HTTP_PROXY, HTTPS_PROXY and NO_PROXY, which sudo drops unless you use 'sudo -E'.
 majority when one of them fails. It runs no pods, and needs neither a container
 runtime nor root.
 
+--label gives the node a label from its first moment, such as its zone. A later
+start applies only the labels that are new or have another value than before,
+so it never undoes 'holon label node'. Leaving a label out does not remove it.
+
 --profile sets how quickly an unresponsive node counts as unreachable: within
 3 s with lan, within 30 s with edge, which is for slow or lossy links between
 nodes. Use the same profile on all nodes; 'holon status' lists nodes that have
@@ -101,6 +108,7 @@ another one.`,
   holon up --join holon1.AAAA...         # another node, with a token from 'holon token create'
   holon up --name shop3 --no-introduce   # a less trusted node that cannot admit others
   holon up --witness --join holon1.A...  # a third member that only votes
+  holon up --label disk=ssd              # with a label, for nodeSelector
   holon up --profile edge                # for nodes far apart; use it on all of them
   holon up --advertise shop.example.org  # behind a router that forwards ports 6473-6475 to it
   holon up --install                     # as a systemd service that starts at boot`,
@@ -131,6 +139,7 @@ func newOptions(version string) *options {
 	f.StringVar(&o.runtime, "runtime", "auto", "container runtime: podman, process (plain host processes) or auto, which keeps the "+
 		"runtime that has this node's pods and volumes, and starts with podman if a test container runs")
 	f.StringVar(&o.profile, "profile", "lan", "how quickly a node counts as unreachable: lan, or edge for slow or lossy links")
+	f.StringArrayVar(&o.labelFlags, "label", nil, "label of the node as KEY=VALUE, such as topology.kubernetes.io/zone=shop1; can be repeated")
 	f.StringVar(&o.join, "join", "", "join the cluster that this token is for")
 	f.BoolVar(&o.noIntroduce, "no-introduce", false, "never admit other nodes to the cluster through this one")
 	f.BoolVar(&o.witness, "witness", false, "only vote: run no pods, and need no container runtime")
@@ -224,6 +233,9 @@ func (o *options) complete() error {
 	}
 	if _, err := node.DeviceFinder("", o.devices, nil); err != nil {
 		return term.Usagef("--device %v", err)
+	}
+	if o.labels, err = parseLabels(o.labelFlags); err != nil {
+		return err
 	}
 	if o.web, err = parseWeb(o.ingressPorts, o.trustedProxies); err != nil {
 		return err

@@ -78,7 +78,7 @@ var FoundedNamespaces = []string{"default", "kube-public", defaults.ClusterRecor
 func Foundation(cluster string) []core.Mutate {
 	var objects []core.Mutate
 	for _, name := range FoundedNamespaces {
-		registers := Created(nil)
+		registers := Created()
 		if name == defaults.ClusterRecord {
 			maps.Copy(registers, adoption.Founding())
 		}
@@ -91,19 +91,10 @@ func Foundation(cluster string) []core.Mutate {
 }
 
 // Created is the metadata of an object that holon makes by itself.
-func Created(labels map[string]string) map[string][]byte {
+func Created() map[string][]byte {
 	text, err := json.Marshal(time.Now().UTC().Format(time.RFC3339))
 	if err != nil {
 		panic(fmt.Sprintf("node: a time does not encode: %v", err))
 	}
-	registers := map[string][]byte{"/metadata/creationTimestamp": text}
-	for key, value := range labels {
-		flat, err := state.Builtin().Look(state.Nodes).Flatten(map[string]any{"metadata": map[string]any{"labels": map[string]any{key: value}}})
-		if err == nil {
-			for path, v := range flat {
-				registers[path] = v
-			}
-		}
-	}
-	return registers
+	return map[string][]byte{"/metadata/creationTimestamp": text}
 }

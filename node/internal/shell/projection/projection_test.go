@@ -64,7 +64,7 @@ func TestNewest(t *testing.T) {
 
 func TestANamespaceThatIsShownAndDeletedInOneBatchIsGone(t *testing.T) {
 	b, key := newBare(t), state.MakeKey(state.Namespaces, "", "shop")
-	made := b.core.Step(0, core.Asked{Op: core.Mutate{Key: key, Create: true, NewUID: crdt.UID{1}, New: object.Created(nil)}})
+	made := b.core.Step(0, core.Asked{Op: core.Mutate{Key: key, Create: true, NewUID: crdt.UID{1}, New: object.Created()}})
 	deleted := b.core.Step(0, core.Asked{Op: core.Mutate{Key: key, UID: crdt.UID{1}, Delete: true}})
 	b.Apply(slices.Concat(made.Changed, deleted.Changed), []core.Derived{{Key: key, Value: map[string]any{}, Token: 1}})
 	if _, shown := b.cache.Get(object.APIKey(key)); shown || len(deleted.Changed) == 0 {
