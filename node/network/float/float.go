@@ -61,6 +61,8 @@ type Machine struct {
 	Stubborn bool
 
 	cards  []Card
+	own    []network.MAC
+	echoes map[network.MAC]netip.Addr // those of own that are no cards and have answered on a LAN, and for which address
 	claims map[netip.Addr]*claim
 	out    []Action
 }
@@ -90,6 +92,12 @@ func (m *Machine) SetCards(now time.Duration, cards []Card) {
 	for _, c := range sorted(m.claims) {
 		m.place(now, c)
 	}
+}
+
+// SetOwn replaces the MACs of all the host's interfaces, also of those without an address.
+func (m *Machine) SetOwn(macs []network.MAC) {
+	m.own = macs
+	maps.DeleteFunc(m.echoes, func(mac network.MAC, _ netip.Addr) bool { return !slices.Contains(macs, mac) })
 }
 
 // place chooses the card for an address. One that is on a card already was held before this process began, and stays.
@@ -130,7 +138,23 @@ func (m *Machine) Hear(now time.Duration, p Packet) bool {
 	if c == nil || c.card.Index != p.Card || slices.ContainsFunc(m.cards, func(own Card) bool { return own.MAC == p.From }) {
 		return false
 	}
+	if slices.Contains(m.own, p.From) {
+		return m.noteEcho(p)
+	}
 	c.hear(now, p)
+	return true
+}
+
+// noteEcho reports whether an interface was not yet known to be on a LAN. Linux answers ARP for any address of the host on every
+// interface that gets the question, so other nodes hear that one too, and must know whose it is.
+func (m *Machine) noteEcho(p Packet) (news bool) {
+	if _, known := m.echoes[p.From]; known {
+		return false
+	}
+	if m.echoes == nil {
+		m.echoes = map[network.MAC]netip.Addr{}
+	}
+	m.echoes[p.From] = p.Address
 	return true
 }
 
@@ -179,6 +203,12 @@ func (m *Machine) Report() (r state.Floating) {
 			if len(r.Links) < state.LinksMax {
 				r.Links = append(r.Links, state.Link{Subnet: subnet, MAC: string(card.MAC), Down: card.Down})
 			}
+		}
+	}
+	for _, mac := range slices.Sorted(maps.Keys(m.echoes)) {
+		at := slices.IndexFunc(r.Links, func(l state.Link) bool { return l.Subnet.Contains(m.echoes[mac]) })
+		if at >= 0 && len(r.Links) < state.LinksMax {
+			r.Links = append(r.Links, state.Link{Subnet: r.Links[at].Subnet, MAC: string(mac), Down: r.Links[at].Down})
 		}
 	}
 	for _, c := range sorted(m.claims) {

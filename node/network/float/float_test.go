@@ -131,6 +131,26 @@ func TestTheHostsOtherCardIsNoRival(t *testing.T) {
 	b.holds(true)
 }
 
+// It may be a second card, a bridge, a macvlan or the port of a bond.
+func TestAnInterfaceWithoutAnAddressIsNoRival(t *testing.T) {
+	for _, second := range []network.MAC{lower, higher} {
+		b := holder(t)
+		b.SetOwn([]network.MAC{own, second})
+		b.answers = second
+		if did := b.run(time.Minute); slices.Contains(did, Drop) || slices.Contains(did, Announce) {
+			t.Fatalf("against %s it did %v", second, did)
+		}
+		if r := b.Report(); len(r.Links) != 2 || r.Links[1].MAC != string(second) || len(r.Seen) > 0 {
+			t.Fatalf("other nodes are not told whose card that is: %+v", r)
+		}
+		b.SetOwn([]network.MAC{own}) // it has gone to a container
+		b.run(time.Minute)
+		if b.holds(false); len(b.Report().Links) != 1 {
+			t.Fatalf("it still reports %+v", b.Report().Links)
+		}
+	}
+}
+
 func TestAnAddressOnTheCardIsAdopted(t *testing.T) {
 	b := newBench(t, card(address))
 	b.advise(network.Float{Turn: 2, Vouched: true})

@@ -30,7 +30,7 @@ func (*ethernet) cards() (cards []float.Card, err error) {
 	}
 	for _, address := range own {
 		at := slices.IndexFunc(all, func(a netlink.Addr) bool { return prefixOf(a.IPNet).Addr() == address.Addr })
-		if address.Inner || at < 0 {
+		if address.Inner || address.IsLinkLocalUnicast() || at < 0 { // no floating address is link-local
 			continue
 		}
 		i := slices.IndexFunc(cards, func(c float.Card) bool { return c.Index == all[at].LinkIndex })
@@ -44,6 +44,20 @@ func (*ethernet) cards() (cards []float.Card, err error) {
 		cards[i].Subnets = append(cards[i].Subnets, prefixOf(all[at].IPNet))
 	}
 	return cards, nil
+}
+
+// macs leaves out macvtaps, which have the MAC of their virtual machine: that is another device.
+func (*ethernet) macs() (macs []network.MAC, err error) {
+	links, err := netlink.LinkList()
+	if err != nil {
+		return nil, fmt.Errorf("list the network interfaces: %w", err)
+	}
+	for _, link := range links {
+		if mac := link.Attrs().HardwareAddr; len(mac) == macBytes && link.Type() != "macvtap" {
+			macs = append(macs, network.MAC(mac.String()))
+		}
+	}
+	return macs, nil
 }
 
 func cardOf(index int, all []netlink.Addr) (card float.Card, ok bool) {

@@ -3,6 +3,7 @@
 package lan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -25,6 +26,8 @@ const (
 type wire interface {
 	// cards lists them as they are now.
 	cards() ([]float.Card, error)
+	// macs lists those of all interfaces, which may answer for the host.
+	macs() ([]network.MAC, error)
 	// watch calls changed when they may be different, until ctx ends.
 	watch(ctx context.Context, changed func())
 	// tune listens on those cards that could hold one of the addresses, and on no others.
@@ -171,12 +174,15 @@ func (h *Holder) Run(ctx context.Context) {
 
 func (h *Holder) look(now time.Duration) {
 	cards, err := h.wire.cards()
+	macs, unlisted := h.wire.macs()
+	err = cmp.Or(err, unlisted)
 	if h.note(netip.Addr{}, err); err != nil {
 		poke(h.stale) // most likely they changed while they were listed
 		return
 	}
 	h.cards = cards
 	h.wire.tune(cards, h.floats())
+	h.machine.SetOwn(macs)
 	h.machine.SetCards(now, cards)
 }
 

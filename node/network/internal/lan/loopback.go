@@ -45,6 +45,8 @@ func (l *loopback) cards() ([]float.Card, error) {
 	return []float.Card{l.card}, nil
 }
 
+func (*loopback) macs() ([]network.MAC, error) { return nil, nil }
+
 func (*loopback) watch(context.Context, func()) {}
 
 func (l *loopback) tune(_ []float.Card, floats []network.Float) {
