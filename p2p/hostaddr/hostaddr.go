@@ -43,13 +43,16 @@ func (c *Card) inner() bool {
 	return !c.Gateway && (c.Island || slices.ContainsFunc(bridges, func(b string) bool { return strings.HasPrefix(c.Name, b) }))
 }
 
-// Order lists the addresses of cards, the best known one first. Loopback and link-local
+// Order lists the addresses of cards, the best known one first. Loopback and IPv6 link-local
 // ones are left out: they mean nothing elsewhere. So are those of the pod network.
 func Order(cards []Card) []Address {
 	cards = slices.DeleteFunc(slices.Clone(cards), func(c Card) bool { return slices.Contains(overlay, c.Name) })
 	slices.SortStableFunc(cards, func(a, b Card) int { return slices.Compare(a.rank(), b.rank()) })
-	var out []Address
+	var out, linkLocal []Address
 	for _, c := range cards {
+		if a, ok := c.selfAssigned(); ok {
+			linkLocal = append(linkLocal, Address{Addr: a})
+		}
 		addrs := slices.DeleteFunc(slices.Clone(c.Addrs), func(a netip.Addr) bool { return !a.IsGlobalUnicast() })
 		slices.SortStableFunc(addrs, func(a, b netip.Addr) int {
 			return cmp.Or(number(a.Is6())-number(b.Is6()), number(slices.Contains(c.Passing, a))-number(slices.Contains(c.Passing, b)))
@@ -58,7 +61,23 @@ func Order(cards []Card) []Address {
 			out = append(out, Address{a, c.inner()})
 		}
 	}
-	return out
+	// They reach one LAN only, so they come after all that may reach further.
+	inner := slices.IndexFunc(out, func(a Address) bool { return a.Inner })
+	if inner < 0 {
+		inner = len(out)
+	}
+	return slices.Insert(out, inner, linkLocal...)
+}
+
+// selfAssigned is the IPv4 link-local address of a card on a LAN without DHCP. Beside another IPv4 address it is not to be
+// used (RFC 3927, 1.9). DHCP clients also give them to the veths of containers, and local services put them on lo.
+func (c *Card) selfAssigned() (a netip.Addr, ok bool) {
+	at := slices.IndexFunc(c.Addrs, func(a netip.Addr) bool { return a.Is4() && a.IsLinkLocalUnicast() })
+	other := slices.ContainsFunc(c.Addrs, func(a netip.Addr) bool { return a.Is4() && !a.IsLinkLocalUnicast() })
+	if at < 0 || other || c.inner() {
+		return a, false
+	}
+	return c.Addrs[at], true
 }
 
 // rank is lower for a card that others are more likely to reach. Cards of one rank stay

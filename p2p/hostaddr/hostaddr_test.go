@@ -41,6 +41,11 @@ func TestOrder(t *testing.T) {
 		"both families":        {[]Card{{Name: "eth0", Gateway: true, Addrs: addrs("2001:db8::1 192.0.2.7")}}, "192.0.2.7 2001:db8::1"},
 		"IPv6 only":            {[]Card{lo, dockers[0], {Name: "eth0", Gateway: true, Addrs: addrs("fe80::1 2001:db8::1")}}, "2001:db8::1 (172.17.0.1)"},
 		"a temporary one":      {[]Card{{Name: "eth0", Addrs: addrs("2001:db8::abcd 2001:db8::1"), Passing: addrs("2001:db8::abcd")}}, "2001:db8::1 2001:db8::abcd"},
+		"no DHCP":              {[]Card{lo, dockers[0], {Name: "eth0", Addrs: addrs("169.254.7.1 fe80::1")}}, "169.254.7.1 (172.17.0.1)"},
+		"no DHCP, and a VPN":   {[]Card{{Name: "eth0", Gateway: true, Addrs: addrs("169.254.7.1")}, {Name: "wg0", Addrs: addrs("10.0.0.1")}}, "10.0.0.1 169.254.7.1"},
+		"a lease at last":      {[]Card{{Name: "eth0", Addrs: addrs("169.254.7.1 192.0.2.7")}}, "192.0.2.7"},
+		"link-local, inside":   {[]Card{{Name: "lo", Addrs: addrs("127.0.0.1 169.254.20.10")}, {Name: "veth1", Addrs: addrs("169.254.9.9")}}, ""},
+		"IPv6 link-local only": {[]Card{{Name: "eth0", Addrs: addrs("fe80::1")}}, ""},
 		"as old as they are":   {[]Card{{Name: "eth1", Addrs: addrs("192.0.2.2 192.0.2.1")}, {Name: "eth0", Addrs: addrs("192.0.2.0")}}, "192.0.2.2 192.0.2.1 192.0.2.0"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -151,8 +151,9 @@ func Pair(ctx context.Context, code pairing.Code) (*Paired, error) {
 	defer stop()
 	s := &pairSearch{code: code, stop: stop}
 	err := browseLAN(ctx, pairService, func(e *zeroconf.ServiceEntry) {
+		own, _ := net.InterfaceAddrs() // without them nothing is tried
 		for _, ip := range slices.Concat(e.AddrIPv4, e.AddrIPv6) {
-			if addr, ok := netip.AddrFromSlice(ip); ok && onLink(ip) {
+			if addr, ok := netip.AddrFromSlice(ip); ok && onLink(ip, own) {
 				s.try(ctx, netip.AddrPortFrom(addr.Unmap(), uint16(e.Port)))
 			}
 		}
@@ -164,10 +165,13 @@ func Pair(ctx context.Context, code pairing.Code) (*Paired, error) {
 	return paired, notFound
 }
 
+// cloudMetadata is link-local, and never a machine.
+var cloudMetadata = net.IPv4(169, 254, 169, 254)
+
 // onLink keeps an announcement, which anybody can forge, from sending this host to its own loopback or to other networks.
-func onLink(ip net.IP) bool {
-	own, _ := net.InterfaceAddrs()
-	return ip.IsGlobalUnicast() && slices.ContainsFunc(own, func(a net.Addr) bool {
+func onLink(ip net.IP, own []net.Addr) bool {
+	linkLocal := ip.To4() != nil && ip.IsLinkLocalUnicast() && !ip.Equal(cloudMetadata)
+	return (ip.IsGlobalUnicast() || linkLocal) && slices.ContainsFunc(own, func(a net.Addr) bool {
 		subnet, ok := a.(*net.IPNet)
 		return ok && subnet.Contains(ip)
 	})

@@ -81,11 +81,17 @@ func TestPairingBoundsGuessesOnBothSides(t *testing.T) {
 }
 
 func TestPairingStaysOnTheLink(t *testing.T) {
-	inOwnNamespace(t, func() {
-		for _, ip := range []string{"127.0.0.1", "::1", "203.0.113.9"} {
-			if onLink(net.ParseIP(ip)) {
-				t.Errorf("%s would be dialled", ip)
-			}
+	var own []net.Addr
+	for _, text := range []string{"127.0.0.1/8", "::1/128", "192.0.2.7/24", "169.254.7.1/16", "fe80::1/64"} {
+		_, subnet, _ := net.ParseCIDR(text)
+		own = append(own, subnet)
+	}
+	for ip, want := range map[string]bool{
+		"127.0.0.1": false, "::1": false, "203.0.113.9": false, "fe80::2": false, cloudMetadata.String(): false,
+		"192.0.2.8": true, "169.254.7.2": true,
+	} {
+		if onLink(net.ParseIP(ip), own) != want {
+			t.Errorf("%s is on the link: %v", ip, !want)
 		}
-	})
+	}
 }
