@@ -19,6 +19,7 @@ type Images interface {
 
 	// PullImage asks a registry for an image, whatever is here. It fails with ImageMissing
 	// if that does not bring it; the credential is in no word and no file of the runtime.
+	// It gives up by itself when it makes no progress, so a caller needs no deadline.
 	PullImage(ctx context.Context, ref string, auth Auth) (Image, error)
 
 	// SaveImage writes an image as a docker-archive that names no names. The bytes are a function of the
@@ -37,6 +38,15 @@ type Images interface {
 	// RemoveImage removes an image with all its names, and fails if a container uses it.
 	// One that is not here is no error.
 	RemoveImage(ctx context.Context, id string) error
+}
+
+// ImageLayers is what Images has beyond its contract if its images share layers, so that only those that a node lacks
+// must travel. In the archives of SaveImage, the file of a layer or of the configuration is then named by its digest in
+// hex and an extension. LoadImages does not look at the content of a layer that an image here has, and accepts it
+// compressed with zstd.
+type ImageLayers interface {
+	// ImageLayers lists the SHA-256 digests of an image's uncompressed layers in hex, the lowest first.
+	ImageLayers(ctx context.Context, id string) ([]string, error)
 }
 
 // Image is an image that is here.

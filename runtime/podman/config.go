@@ -28,7 +28,7 @@ type Config struct {
 	// LogBytesMax is the size in bytes at which the log of an attempt is rotated;
 	// the piece before is kept. 0: DefaultLogBytesMax.
 	LogBytesMax int64
-	// PullTimeout bounds the download of one image; 0: 30 minutes.
+	// PullTimeout is how long the download of an image may make no progress; 0: 10 minutes.
 	PullTimeout time.Duration
 	// GuardProgram is the init of each container of a pod with a Guard. Any user must be able to run it.
 	// Nil: such pods are refused.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/containers/podman/v5/pkg/bindings/images"
 	"holon/runtime"
 )
 
@@ -60,15 +59,7 @@ func (r *Runtime) PullImage(ctx context.Context, ref string, auth runtime.Auth) 
 	if name.Full == name.Digest() {
 		return found, imageMissing(op, ref, errors.New("a registry needs the name of the image as well as its digest"))
 	}
-	// The node tries again by itself, and has other nodes to ask meanwhile.
-	options := &images.PullOptions{Quiet: ptr(true), Retry: ptr(uint(0))}
-	if auth != (runtime.Auth{}) {
-		options.Username, options.Password = &auth.User, &auth.Password
-	}
-	err = r.link.call(ctx, r.cfg.PullTimeout, op, func(ctx context.Context) error {
-		_, err := images.Pull(ctx, name.Full, options)
-		return err
-	})
+	err = r.pull(ctx, op, name.Full, auth)
 	var e *runtime.Error
 	if errors.As(err, &e) && e.Kind != runtime.Unavailable && ctx.Err() == nil {
 		// Whatever the registry's reason was, the image cannot be had now.
@@ -84,7 +75,7 @@ func (r *Runtime) PullImage(ctx context.Context, ref string, auth runtime.Auth) 
 // serve. That none is known for a short name is an answer, and the same one each time.
 var (
 	silence = regexp.MustCompile(`dial (tcp|udp|unix)|no such host|i/o timeout|TLS handshake timeout|context deadline exceeded|` +
-		`pinging container registry|server gave HTTP response to HTTPS client|read: connection reset`)
+		`pinging container registry|server gave HTTP response to HTTPS client|read: connection reset|made no progress`)
 	trouble = regexp.MustCompile(`(?i)toomanyrequests|too many requests|status(?: code)?:? (429|5\d\d)|\bEOF\b`)
 )
 

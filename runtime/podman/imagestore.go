@@ -19,9 +19,13 @@ import (
 	"holon/runtime"
 )
 
-var _ runtime.Images = (*Runtime)(nil)
+var (
+	_ runtime.Images      = (*Runtime)(nil)
+	_ runtime.ImageLayers = (*Runtime)(nil)
+)
 
-// archiveLimit bounds the saving or loading of one image.
+// archiveLimit is how long Podman may be silent while it saves or loads an image, which it does in one go. The time that the
+// other end of the archive takes does not count.
 const archiveLimit = 30 * time.Minute
 
 // archiveFormat is what images are saved as. An oci-archive compresses its layers
@@ -74,6 +78,20 @@ func (r *Runtime) FindImage(ctx context.Context, ref string) (found runtime.Imag
 	return found, err
 }
 
+// ImageLayers implements runtime.ImageLayers.
+func (r *Runtime) ImageLayers(ctx context.Context, id string) (layers []string, err error) {
+	err = r.look(ctx, "list the layers of image "+id, func(ctx context.Context) error {
+		report, err := images.GetImage(ctx, id, nil)
+		if err == nil && report.RootFS != nil {
+			for _, l := range report.RootFS.Layers {
+				layers = append(layers, bareID(l.String()))
+			}
+		}
+		return err
+	})
+	return layers, err
+}
+
 func configOf(report *entities.ImageInspectReport) *runtime.ImageConfig {
 	config := &runtime.ImageConfig{}
 	if report.Created != nil {
@@ -97,7 +115,8 @@ func isMissing(err error) bool {
 // SaveImage implements runtime.Images.
 func (r *Runtime) SaveImage(ctx context.Context, id string, w io.Writer) error {
 	out := &rememberingWriter{w: w}
-	err := r.link.call(ctx, archiveLimit, "save image "+id, func(ctx context.Context) error {
+	err := r.link.follow(ctx, archiveLimit, "save image "+id, func(ctx context.Context, idle *time.Timer) error {
+		out.idle = idle
 		return images.Export(ctx, []string{id}, out, &images.ExportOptions{Format: ptr(archiveFormat)})
 	})
 	if out.err != nil { // the reader's failure, and no word about Podman
@@ -107,11 +126,14 @@ func (r *Runtime) SaveImage(ctx context.Context, id string, w io.Writer) error {
 }
 
 type rememberingWriter struct {
-	w   io.Writer
-	err error
+	w    io.Writer
+	idle *time.Timer
+	err  error
 }
 
 func (r *rememberingWriter) Write(p []byte) (int, error) {
+	r.idle.Stop()
+	defer r.idle.Reset(archiveLimit)
 	n, err := r.w.Write(p)
 	if r.err == nil {
 		r.err = err
@@ -124,7 +146,8 @@ func (r *rememberingWriter) Write(p []byte) (int, error) {
 func (r *Runtime) LoadImages(ctx context.Context, from io.Reader) (loaded []runtime.Image, err error) {
 	var names []string
 	in := &rememberingReader{r: from}
-	err = r.link.call(ctx, archiveLimit, "load an image", func(ctx context.Context) error {
+	err = r.link.follow(ctx, archiveLimit, "load an image", func(ctx context.Context, idle *time.Timer) error {
+		in.idle = idle
 		report, err := images.Load(ctx, in)
 		if err == nil {
 			names = report.Names
@@ -150,11 +173,14 @@ func (r *Runtime) LoadImages(ctx context.Context, from io.Reader) (loaded []runt
 }
 
 type rememberingReader struct {
-	r   io.Reader
-	err error
+	r    io.Reader
+	idle *time.Timer
+	err  error
 }
 
 func (r *rememberingReader) Read(p []byte) (int, error) {
+	r.idle.Stop()
+	defer r.idle.Reset(archiveLimit)
 	n, err := r.r.Read(p)
 	if r.err == nil && !errors.Is(err, io.EOF) {
 		r.err = err

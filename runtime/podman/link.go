@@ -141,13 +141,37 @@ func (l *link) call(ctx context.Context, limit time.Duration, op string, f func(
 	}
 	bounded, cancel := context.WithTimeout(s, limit)
 	defer cancel()
-	err = f(bounded)
+	return l.explain(ctx, s, limit, op, f(bounded), bounded.Err() != nil)
+}
+
+// errIdle is the cause with which follow ends a context.
+var errIdle = errors.New("no progress")
+
+// follow is call for what may take any time: f resets idle whenever it gets further. A typed error of f is returned as it is.
+func (l *link) follow(ctx context.Context, limit time.Duration, op string, f func(ctx context.Context, idle *time.Timer) error) error {
+	s, err := l.open(ctx)
+	if err != nil {
+		return err
+	}
+	bounded, cancel := context.WithCancelCause(s)
+	defer cancel(nil)
+	idle := time.AfterFunc(limit, func() { cancel(errIdle) })
+	defer idle.Stop()
+	err = f(bounded, idle)
+	if _, is := errors.AsType[*runtime.Error](err); is {
+		return err
+	}
+	return l.explain(ctx, s, limit, op, err, bounded.Err() != nil)
+}
+
+// explain turns the failure of a call into a typed error.
+func (l *link) explain(ctx context.Context, s session, limit time.Duration, op string, err error, late bool) error {
 	switch {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
 		return &runtime.Error{Kind: runtime.Failed, Op: op, Err: ctx.Err()}
-	case bounded.Err() != nil:
+	case late:
 		return l.drop(s, fmt.Errorf("%s: no answer within %v", op, limit))
 	case isTransport(err):
 		return l.drop(s, err)

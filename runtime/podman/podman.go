@@ -21,7 +21,7 @@ const (
 	lookLimit = 30 * time.Second
 	// changeLimit bounds a request that creates, starts or removes.
 	changeLimit        = 2 * time.Minute
-	defaultPullTimeout = 30 * time.Minute
+	defaultPullTimeout = 10 * time.Minute
 )
 
 // Runtime is a runtime.Runtime on one Podman service.

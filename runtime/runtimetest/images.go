@@ -91,6 +91,18 @@ func ImageConformance(t *testing.T, f ImageFixture) {
 	if !bytes.Equal(first.Bytes(), far.Bytes()) {
 		t.Error("the same image, saved on another host, is other bytes")
 	}
+	if lister, ok := f.A.(runtime.ImageLayers); ok {
+		layers, err := lister.ImageLayers(ctx, i.ID)
+		have("list the layers", err)
+		for _, digest := range append(layers, i.ID) {
+			if idOf(files[digest+".tar"]) != digest && idOf(files[digest+".json"]) != digest {
+				t.Errorf("the archive has no file named after %s", digest)
+			}
+		}
+		if len(layers) != len(manifest[0].Layers) {
+			t.Errorf("the layers are %q, and those of the archive %q", layers, manifest[0].Layers)
+		}
+	}
 }
 
 // names: an image is found by what people call it, and by nothing else.

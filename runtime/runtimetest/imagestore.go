@@ -37,6 +37,7 @@ type ImageStore struct {
 
 	mu       sync.Mutex
 	content  map[string][]byte // by ID
+	layers   map[string][]byte // by digest; only those of an image count as here
 	names    map[string]string // as it was given -> ID
 	used     map[string]int
 	registry map[string][]byte // by whole name; nil: it does not answer
@@ -49,7 +50,7 @@ var _ runtime.Images = (*ImageStore)(nil)
 
 // NewImageStore makes an empty store whose registry does not answer.
 func NewImageStore() *ImageStore {
-	return &ImageStore{content: map[string][]byte{}, names: map[string]string{}, used: map[string]int{}}
+	return &ImageStore{content: map[string][]byte{}, layers: map[string][]byte{}, names: map[string]string{}, used: map[string]int{}}
 }
 
 // Add puts an image in and returns its ID.
@@ -131,6 +132,9 @@ func (s *ImageStore) Images(context.Context) (list []runtime.Image, err error) {
 
 func (s *ImageStore) image(id string) runtime.Image {
 	i := runtime.Image{ID: id, Size: int64(len(s.content[id])), Used: s.used[id]}
+	for _, l := range layersIn(s.content[id]) {
+		i.Size += int64(len(s.layers[l]))
+	}
 	for name, of := range s.names {
 		if _, digest, ok := strings.Cut(name, "@"); ok && of == id {
 			i.Digests = append(i.Digests, digest)
@@ -184,14 +188,25 @@ func missing(ref string, noRegistry bool, why string) error {
 // what a real one would have as its configuration, whose digest is the ID. version is
 // a file that means nothing.
 func ImageArchive(version string, content []byte, names ...string) []byte {
-	config := idOf(content) + ".json"
-	manifest, _ := json.Marshal([]archiveManifest{{Config: config, RepoTags: names}}) // strings always can be
-	var b bytes.Buffer
-	w := tar.NewWriter(&b)
-	for _, f := range []struct {
+	return layeredArchive(version, content, nil, names)
+}
+
+func layeredArchive(version string, content []byte, layers map[string][]byte, names []string) []byte {
+	type file struct {
 		name string
 		text []byte
-	}{{"version", []byte(version)}, {config, content}, {"manifest.json", manifest}} {
+	}
+	image, files := archiveManifest{Config: idOf(content) + ".json", RepoTags: names}, []file{{"version", []byte(version)}}
+	for _, l := range layersIn(content) {
+		if !slices.Contains(image.Layers, l+".tar") {
+			files = append(files, file{l + ".tar", layers[l]})
+		}
+		image.Layers = append(image.Layers, l+".tar")
+	}
+	manifest, _ := json.Marshal([]archiveManifest{image}) // strings always can be
+	var b bytes.Buffer
+	w := tar.NewWriter(&b)
+	for _, f := range append(files, file{image.Config, content}, file{"manifest.json", manifest}) {
 		_ = w.WriteHeader(&tar.Header{Name: f.name, Mode: 0o444, Size: int64(len(f.text))}) // into memory
 		_, _ = w.Write(f.text)
 	}
@@ -203,6 +218,7 @@ func ImageArchive(version string, content []byte, names ...string) []byte {
 type archiveManifest struct {
 	Config   string
 	RepoTags []string
+	Layers   []string `json:",omitempty"`
 }
 
 // readArchive reads the files of an archive.
@@ -231,11 +247,12 @@ func idOf(content []byte) string {
 func (s *ImageStore) SaveImage(_ context.Context, id string, w io.Writer) error {
 	s.mu.Lock()
 	content, here := s.content[id]
+	layers := maps.Clone(s.layers)
 	s.mu.Unlock()
 	if !here {
 		return missing(id, false, "it is not on this node")
 	}
-	r := bytes.NewReader(ImageArchive(s.Version, content))
+	r := bytes.NewReader(layeredArchive(s.Version, content, layers, nil))
 	part := make([]byte, 32<<10)
 	for {
 		n, err := r.Read(part)
@@ -257,7 +274,10 @@ func (s *ImageStore) LoadImages(_ context.Context, r io.Reader) (loaded []runtim
 	if err == nil {
 		err = json.Unmarshal(files["manifest.json"], &manifest)
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, m := range manifest {
+		err = errors.Join(err, s.takeLayers(m, files))
 		id := strings.TrimSuffix(path.Base(m.Config), ".json")
 		if content, here := files[m.Config]; !here || runtime.IsImageID(id) && id != idOf(content) {
 			err = errors.Join(err, errors.New("this is not an image archive"))
@@ -266,8 +286,6 @@ func (s *ImageStore) LoadImages(_ context.Context, r io.Reader) (loaded []runtim
 	if err != nil {
 		return nil, &runtime.Error{Kind: runtime.Failed, Op: "load an image", Err: err}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.loads++
 	for _, m := range manifest {
 		id := s.add("", files[m.Config])
