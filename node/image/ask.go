@@ -23,7 +23,7 @@ func (s *Store) dial(ctx context.Context, peer p2p.PeerID, req request) (io.Read
 	if err != nil {
 		return nil, err
 	}
-	opening, opened := context.WithTimeout(ctx, askTimeout)
+	opening, opened := context.WithTimeout(ctx, transfer.StallTimeout)
 	st, err := s.cfg.Open(opening, peer, Protocol)
 	opened()
 	if err != nil {
@@ -51,9 +51,35 @@ func (a answerStream) Close() error {
 	return a.Stream.Close()
 }
 
+// reply is the answer to a question.
+type reply struct {
+	stream   io.Reader
+	asked    time.Time
+	progress func()
+}
+
+func (r *reply) Read(p []byte) (int, error) {
+	defer r.progress()
+	return r.stream.Read(p)
+}
+
+// question asks one peer, and gives up when nothing has come for as long as patience.
+func (s *Store) question(ctx context.Context, patience time.Duration, p Peer, req request, take func(*reply) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	asked, idle := time.Now(), time.AfterFunc(patience, cancel)
+	defer idle.Stop()
+	st, err := s.dial(ctx, p.ID, req)
+	if err != nil {
+		return err
+	}
+	defer st.Close()
+	return take(&reply{st, asked, func() { idle.Reset(patience) }})
+}
+
 // each asks every peer a question, at most asksMax at once, and returns the names of
 // those that did not answer.
-func (s *Store) each(ctx context.Context, peers []Peer, req request, take func(Peer, io.Reader) error) (silent []string) {
+func (s *Store) each(ctx context.Context, peers []Peer, req request, take func(Peer, *reply) error) (silent []string) {
 	var mu sync.Mutex
 	var group sync.WaitGroup
 	turns := make(chan struct{}, asksMax)
@@ -61,14 +87,7 @@ func (s *Store) each(ctx context.Context, peers []Peer, req request, take func(P
 		turns <- struct{}{}
 		group.Go(func() {
 			defer func() { <-turns }()
-			ctx, cancel := context.WithTimeout(ctx, askTimeout)
-			defer cancel()
-			st, err := s.dial(ctx, p.ID, req)
-			if err == nil {
-				err = take(p, st)
-				st.Close()
-			}
-			if err != nil {
+			if err := s.question(ctx, askTimeout, p, req, func(r *reply) error { return take(p, r) }); err != nil {
 				mu.Lock()
 				silent = append(silent, p.Name)
 				mu.Unlock()
@@ -84,11 +103,18 @@ func (s *Store) each(ctx context.Context, peers []Peer, req request, take func(P
 type holder struct {
 	peer Peer
 	offer
+	trip     time.Duration // of the question, without the time that the peer took
+	distance int           // see nearestFirst
 }
 
-// askSettle is how long the first offer waits for others: one node that does not
-// answer shall not keep a pod waiting.
-const askSettle = 300 * time.Millisecond
+const (
+	// askSettle is how long the first offer waits for others: one node that does not
+	// answer shall not keep a pod waiting.
+	askSettle = 300 * time.Millisecond
+	// zoneSettle takes its place for an offer from another zone while nodes of this one have yet to answer. A slow
+	// machine next door is still the better source.
+	zoneSettle = 2 * time.Second
+)
 
 // ask finds out which peers have an image of that name. A name stands for another
 // image on each architecture, so only those of this node's own are asked.
@@ -97,23 +123,56 @@ func (s *Store) ask(ctx context.Context, ref string) (found []holder) {
 	defer settled()
 	var mu sync.Mutex
 	alike := slices.DeleteFunc(slices.Clone(s.cfg.Peers()), func(p Peer) bool { return p.Arch != s.cfg.Arch })
-	s.each(ctx, alike, request{Op: opAsk, Ref: ref}, func(p Peer, r io.Reader) error {
+	zone := s.zone()
+	near, far := partition(alike, func(p Peer) bool { return p.in(zone) })
+	awaited := len(near)
+	s.each(ctx, append(near, far...), request{Op: opAsk, Ref: ref}, func(p Peer, r *reply) error {
 		var o offer
-		if err := json.NewDecoder(io.LimitReader(r, requestMax)).Decode(&o); err != nil || o.ID == "" {
+		if err := json.NewDecoder(io.LimitReader(r, requestMax)).Decode(&o); err != nil {
 			return err
 		}
-		if !validOffer(o) {
+		if o.ID != "" && !validOffer(o) {
 			return errors.New("invalid answer")
 		}
+		trip := max(time.Since(r.asked)-time.Duration(o.Micros)*time.Microsecond, 0)
 		mu.Lock()
 		defer mu.Unlock()
-		if found = append(found, holder{peer: p, offer: o}); len(found) == 1 {
+		if p.in(zone) {
+			awaited--
+		}
+		if o.ID != "" {
+			found = append(found, holder{peer: p, offer: o, trip: trip})
+		}
+		switch {
+		case len(found) == 0:
+		case awaited == 0 || o.ID != "" && p.in(zone):
 			time.AfterFunc(askSettle, settled)
+		default:
+			time.AfterFunc(zoneSettle, settled)
 		}
 		return nil
 	})
 	slices.SortFunc(found, func(a, b holder) int { return strings.Compare(a.peer.Name, b.peer.Name) })
 	return byName(ref, found)
+}
+
+func (s *Store) zone() string {
+	if s.cfg.Zone == nil {
+		return ""
+	}
+	return s.cfg.Zone()
+}
+
+// partition keeps the order within each part.
+func partition[T any](list []T, is func(T) bool) (yes, no []T) {
+	for _, e := range list {
+		if is(e) {
+			yes = append(yes, e)
+		} else {
+			no = append(no, e)
+		}
+	}
+	return yes, no
 }
 
 // Here reports whether an image is here.
@@ -183,7 +242,7 @@ func (s *Store) List(ctx context.Context, want func(node string) bool) (Listing,
 	}
 	var mu sync.Mutex
 	peers := slices.DeleteFunc(slices.Clone(s.cfg.Peers()), func(p Peer) bool { return !want(p.Name) })
-	l.Silent = s.each(ctx, peers, request{Op: opList}, func(p Peer, r io.Reader) error {
+	l.Silent = s.each(ctx, peers, request{Op: opList}, func(p Peer, r *reply) error {
 		list, err := decodeImages(r)
 		mu.Lock()
 		defer mu.Unlock()

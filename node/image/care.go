@@ -60,7 +60,7 @@ func decodeCare(r io.Reader) (a careAnswer, err error) {
 func (s *Store) Vouchers(ctx context.Context, id string) (all []Voucher) {
 	var mu sync.Mutex
 	alike := slices.DeleteFunc(slices.Clone(s.cfg.Peers()), func(p Peer) bool { return p.Arch != s.cfg.Arch })
-	s.each(ctx, alike, request{Op: opVouch, ID: id}, func(_ Peer, r io.Reader) error {
+	s.each(ctx, alike, request{Op: opVouch, ID: id}, func(_ Peer, r *reply) error {
 		a, err := decodeCare(r)
 		mu.Lock()
 		defer mu.Unlock()

@@ -407,14 +407,14 @@ func TestCrash(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 			used := strings.TrimSuffix(filepath.Base(forgotten), partialSuffix)
-			if err := b.lockFile(t.Context(), used); err != nil {
+			if _, err := b.lockFiles(t.Context(), used); err != nil {
 				t.Fatal(err)
 			}
 			b.Sweep()
 			if _, err := os.Stat(forgotten); err != nil {
 				t.Errorf("it is gone while it is written: %v", err)
 			}
-			b.unlockFile(used)
+			b.unlockFiles(used)
 			b.Sweep()
 			time.Sleep(partialKeep + time.Second)
 			b.Sweep()

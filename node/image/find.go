@@ -9,16 +9,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"holon/node/image/internal/transfer"
 	"holon/runtime"
 )
 
-const (
-	offerMax    = 64 << 10 // with a configuration
-	pullTimeout = 30 * time.Minute
-)
+const offerMax = 64 << 10 // with a configuration
 
 // Holding is the image that one node has under a name.
 type Holding struct {
@@ -32,12 +28,12 @@ func (s *Store) Find(ctx context.Context, ref string) (all []Holding, silent []s
 	var found []holder
 	switch i, err := s.cfg.Images.FindImage(ctx, ref); {
 	case err == nil:
-		found = append(found, holder{Peer{Name: s.cfg.Self, Arch: s.cfg.Arch}, offerOf(i)})
+		found = append(found, holder{peer: Peer{Name: s.cfg.Self, Arch: s.cfg.Arch}, offer: offerOf(i)})
 	case runtime.KindOf(err) != runtime.ImageMissing:
 		return nil, nil, err
 	}
 	var mu sync.Mutex
-	silent = s.each(ctx, s.cfg.Peers(), request{Op: opAsk, Ref: ref, Config: true}, func(p Peer, r io.Reader) error {
+	silent = s.each(ctx, s.cfg.Peers(), request{Op: opAsk, Ref: ref, Config: true}, func(p Peer, r *reply) error {
 		var o offer
 		if err := json.NewDecoder(io.LimitReader(r, offerMax)).Decode(&o); err != nil || o.ID == "" {
 			return err
@@ -47,7 +43,7 @@ func (s *Store) Find(ctx context.Context, ref string) (all []Holding, silent []s
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		found = append(found, holder{p, o})
+		found = append(found, holder{peer: p, offer: o})
 		return nil
 	})
 	for _, h := range byName(ref, found) {
@@ -76,8 +72,6 @@ func (s *Store) pull(ctx context.Context, ref string, auths []runtime.Auth, say 
 		return fmt.Errorf("%s is already getting as many images as it can", s.cfg.Self)
 	}
 	defer release()
-	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
-	defer cancel()
 	defer every(ctx, transfer.WaitEvery, func() { say("pulling " + ref) })()
 	for _, auth := range append(slices.Clone(auths), runtime.Auth{}) {
 		_, err = s.cfg.Images.PullImage(ctx, ref, auth)

@@ -64,7 +64,11 @@ func (s *Store) Load(ctx context.Context, r io.Reader, sum func() string, say fu
 	words := fmt.Sprintf("%s is unpacking %s", s.cfg.Self, Bytes(n))
 	say(words)
 	defer every(ctx, sayEvery, func() { say(words) })()
-	if err := s.take(ctx, archive, images); err != nil {
+	var ids []string
+	for _, i := range images {
+		ids = append(ids, i.ID)
+	}
+	if err := s.load(ctx, func(w io.Writer) error { return archive.nameless(images, w) }, ids...); err != nil {
 		return nil, err
 	}
 	var loaded []runtime.Image
@@ -78,23 +82,16 @@ func (s *Store) Load(ctx context.Context, r io.Reader, sum func() string, say fu
 	return loaded, nil
 }
 
-// take hands an archive to the runtime, and makes sure that it has the images then.
-func (s *Store) take(ctx context.Context, a *userArchive, images []*saved) error {
-	r, w := io.Pipe()
-	wrote := make(chan error, 1)
-	go func() {
-		err := a.nameless(images, w)
-		_ = w.CloseWithError(err)
-		wrote <- err
-	}()
-	loaded, err := s.cfg.Images.LoadImages(ctx, r)
-	_ = r.Close() // ends the writer, should the runtime have had enough
-	if werr := <-wrote; werr != nil && !errors.Is(werr, io.ErrClosedPipe) {
-		err = errors.Join(err, werr)
-	}
-	for _, i := range images {
-		if err == nil && !slices.ContainsFunc(loaded, func(l runtime.Image) bool { return l.ID == i.ID }) {
-			err = fmt.Errorf("%w: it did not contain image %s", ErrNoArchive, Short(i.ID))
+// load hands an archive to the runtime, and makes sure that it has the images of these IDs then.
+func (s *Store) load(ctx context.Context, write func(io.Writer) error, ids ...string) error {
+	var loaded []runtime.Image
+	err := pipe(write, func(r io.Reader) (err error) {
+		loaded, err = s.cfg.Images.LoadImages(ctx, r)
+		return err
+	})
+	for _, id := range ids {
+		if err == nil && !slices.ContainsFunc(loaded, func(l runtime.Image) bool { return l.ID == id }) {
+			err = fmt.Errorf("%w: it did not contain image %s", ErrNoArchive, Short(id))
 		}
 	}
 	return err

@@ -33,12 +33,14 @@ func (s *Store) Serve(ctx context.Context, _ p2p.PeerID, st p2p.Stream) {
 		return
 	}
 	switch req.Op {
-	case opAsk, opList:
+	case opAsk, opList, opLayers:
 		err = s.answer(ctx, st, req)
 	case opVouch, opRemove:
 		err = s.care(ctx, st, req)
 	case opRead:
-		err = s.send(ctx, transfer.NewWriter(st), req)
+		err = s.send(ctx, transfer.NewWriter(impatient{st}), req)
+	case opBlobs:
+		err = s.send(ctx, transfer.NewCompressingWriter(impatient{st}), req)
 	case opGet:
 		err = s.obey(ctx, transfer.NewWriter(st), req)
 	case opPull:
@@ -51,8 +53,21 @@ func (s *Store) Serve(ctx context.Context, _ p2p.PeerID, st p2p.Stream) {
 	}
 }
 
-// answer answers ask and list.
+// sendStall is how long a client may take no data, while it holds one of the few permits. It is long because a transport
+// takes data in large steps.
+const sendStall = 10 * time.Minute
+
+// impatient resets its stream when a write has waited for sendStall.
+type impatient struct{ st p2p.Stream }
+
+func (i impatient) Write(p []byte) (int, error) {
+	defer time.AfterFunc(sendStall, i.st.Reset).Stop()
+	return i.st.Write(p)
+}
+
+// answer answers ask, list and layers.
 func (s *Store) answer(ctx context.Context, w io.Writer, req request) error {
+	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	release, err := take(ctx, s.answers)
@@ -67,6 +82,13 @@ func (s *Store) answer(ctx context.Context, w io.Writer, req request) error {
 		}
 		return json.NewEncoder(w).Encode(list)
 	}
+	if req.Op == opLayers {
+		layers, err := s.layersOf(ctx, req.ID)
+		if err != nil {
+			return err
+		}
+		return json.NewEncoder(w).Encode(layers)
+	}
 	i, err := s.cfg.Images.FindImage(ctx, req.Ref)
 	if err != nil && runtime.KindOf(err) != runtime.ImageMissing {
 		return err
@@ -74,7 +96,12 @@ func (s *Store) answer(ctx context.Context, w io.Writer, req request) error {
 	if !req.Config {
 		i.Config = nil
 	}
-	return json.NewEncoder(w).Encode(offerOf(i))
+	o := offerOf(i)
+	if o.ID != "" {
+		layers, _ := s.layersOf(ctx, o.ID) // without them, the whole archive is on offer
+		o.Layered, o.Micros = len(layers) > 0, time.Since(began).Microseconds()
+	}
+	return json.NewEncoder(w).Encode(o)
 }
 
 func offerOf(i runtime.Image) offer {
@@ -85,7 +112,7 @@ func offerOf(i runtime.Image) offer {
 	return o
 }
 
-// send sends the archive of an image from the client's offset on.
+// send sends what the client lacks of an image's archive, or of its blobs.
 func (s *Store) send(ctx context.Context, out *transfer.Writer, req request) error {
 	release, ok := tryTake(s.served)
 	if !ok {
@@ -95,6 +122,9 @@ func (s *Store) send(ctx context.Context, out *transfer.Writer, req request) err
 	// A runtime saves all of an image before it hands out the first byte. A client that
 	// is gone ends ctx.
 	defer every(ctx, transfer.WaitEvery, func() { out.Wait("saving the image") })()
+	if req.Op == opBlobs {
+		return s.sendLayers(ctx, out, req)
+	}
 	from := transfer.Position{Offset: req.Offset, SHA256: req.Prefix}
 	return transfer.Send(out, from, func(w io.Writer) error { return s.cfg.Images.SaveImage(ctx, req.ID, w) })
 }

@@ -1,9 +1,11 @@
 // Package image brings images from node to node, so that a pod whose image is
 // missing here needs no registry if a live node has it.
 //
-// An image is one archive, saved by the runtime of the node that has it and received
-// into a file here by node/image/internal/transfer, which resumes after a broken stream. In
-// the end the ID of what was loaded is compared with the one that was wanted.
+// The nearest holder has its runtime save the image, and sends the layers that this node lacks. Each is received into a
+// file by node/image/internal/transfer, which compresses, resumes after a broken stream and checks digests. The runtime gets
+// them as an archive. From and to older nodes the whole archive travels, as one file.
+//
+// In the end the ID of what was loaded is compared with the one that was wanted.
 package image
 
 import (
@@ -47,9 +49,10 @@ const (
 	Reserve     = 1 << 30
 	KeepReserve = 4 << 30
 
-	// partialKeep is how long a part of an archive lies here before it is taken for
-	// forgotten.
-	partialKeep = time.Hour
+	// partialKeep is how long a part of an image lies here before it is taken for forgotten: an uplink may be down
+	// for a night. tightKeep takes its place while less than KeepReserve is free.
+	partialKeep = 24 * time.Hour
+	tightKeep   = time.Hour
 )
 
 // Peer is another node that can be asked.
@@ -57,6 +60,7 @@ type Peer struct {
 	Name string
 	ID   p2p.PeerID
 	Arch string
+	Zone string // empty: it has none
 }
 
 // Config is what a Store is made of. All fields are required unless said.
@@ -72,6 +76,10 @@ type Config struct {
 	Free func(dir string) (uint64, error)
 	// Steward is nil on a node that removes no images.
 	Steward Steward
+	// Layers is nil if images can only travel whole.
+	Layers runtime.ImageLayers
+	// Zone returns that of this node; nil: it has none.
+	Zone func() string
 }
 
 // Store fetches images for one node and serves those that it has.
@@ -84,8 +92,10 @@ type Store struct {
 
 	mu        sync.Mutex
 	transfers map[string]*Transfer // by name
-	files     map[string]bool      // IDs whose file somebody writes
+	files     map[string]bool      // partial files that somebody writes, by name
 	touched   map[string]time.Time // partial files, by name
+
+	lists layerLists
 
 	promising sync.Mutex
 	promised  map[*Transfer]uint64 // the room that each fetch still needs
@@ -192,7 +202,7 @@ const partialSuffix = ".partial"
 
 func (s *Store) partialPath(id string) string { return filepath.Join(s.cfg.Dir, id+partialSuffix) }
 
-// Sweep removes parts of archives that nobody went on with for partialKeep. A part
+// Sweep removes parts of images that nobody went on with for partialKeep. A part
 // that a former daemon left gets that time anew.
 func (s *Store) Sweep() {
 	files, err := os.ReadDir(s.cfg.Dir)
@@ -212,13 +222,18 @@ func (s *Store) Sweep() {
 		}
 		if at, seen := s.touched[id]; !seen {
 			s.touched[id] = time.Now()
-		} else if time.Since(at) > partialKeep {
+		} else if idle := time.Since(at); idle > partialKeep || idle > tightKeep && s.tight() {
 			delete(s.touched, id)
 			if err := os.Remove(filepath.Join(s.cfg.Dir, f.Name())); err != nil {
 				s.cfg.Log.Warn("cannot remove the remains of an image transfer", "file", f.Name(), "error", err)
 			}
 		}
 	}
+}
+
+func (s *Store) tight() bool {
+	free, err := s.cfg.Free(s.cfg.Dir)
+	return err != nil || free < KeepReserve
 }
 
 // Bytes spells a size for people, in powers of ten as Podman does.

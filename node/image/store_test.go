@@ -37,6 +37,7 @@ type node struct {
 	mesh   *p2ptest.Mesh
 	dir    string
 	arch   string
+	zone   string
 	free   uint64 // bytes; guarded by mu
 	mu     sync.Mutex
 	dialed []request
@@ -76,12 +77,12 @@ func (w *world) start(ctx context.Context, i int) {
 		Peers: func() (peers []Peer) {
 			for j, other := range w.nodes {
 				if j != i {
-					peers = append(peers, Peer{fmt.Sprintf("n%d", j+1), other.mesh.Self(), other.arch})
+					peers = append(peers, Peer{fmt.Sprintf("n%d", j+1), other.mesh.Self(), other.arch, other.zone})
 				}
 			}
 			return peers
 		},
-		Open: o.open,
+		Open: o.open, Layers: o.images, Zone: func() string { return o.zone },
 		Free: func(string) (uint64, error) {
 			o.mu.Lock()
 			defer o.mu.Unlock()
@@ -114,7 +115,7 @@ func (s *spy) Write(p []byte) (int, error) {
 	}
 	s.o.mu.Lock()
 	s.o.dialed = append(s.o.dialed, req)
-	if req.Op == opRead {
+	if req.Op == opRead || req.Op == opBlobs {
 		s.o.last = s.to
 	}
 	wrap := s.o.wrap
@@ -139,7 +140,7 @@ func (o *node) reads() (reads []request) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, r := range o.dialed {
-		if r.Op == opRead {
+		if r.Op == opRead || r.Op == opBlobs {
 			reads = append(reads, r)
 		}
 	}

@@ -28,9 +28,11 @@ type Result struct {
 	Image runtime.Image
 	From  []string // the nodes that sent something, in order
 	Bytes int64    // that went over the network
-	Took  time.Duration
-	Note  string // what the operator should know
-	Err   error
+	// Layers is how many the image has if it came by layer, and LayersHere how many of them did not have to come.
+	Layers, LayersHere int
+	Took               time.Duration
+	Note               string // what the operator should know
+	Err                error
 }
 
 // Transfer is an image on its way here, under one name.
@@ -179,13 +181,13 @@ func (s *Store) bring(ctx context.Context, t *Transfer) (r Result) {
 		return r
 	}
 	defer release()
-	if err := s.lockFile(ctx, id); err != nil {
+	if _, err := s.lockFiles(ctx, id); err != nil {
 		r.Err = err
 		return r
 	}
-	defer s.unlockFile(id)
+	defer s.unlockFiles(id)
 	if r.Image, err = s.cfg.Images.FindImage(ctx, id); err != nil { // it may be here under another name
-		if r.Err = s.fetchAny(ctx, t, holders, &r); r.Err != nil {
+		if r.Err = s.fetch(ctx, t, holders, &r); r.Err != nil {
 			return r
 		}
 	}
@@ -204,33 +206,38 @@ func (s *Store) bring(ctx context.Context, t *Transfer) (r Result) {
 	return r
 }
 
-// lockFile makes the caller the only one who fetches an image, whatever its names.
-func (s *Store) lockFile(ctx context.Context, id string) error {
+// lockFiles makes the caller the only one who writes some files. That of an ID stands for the image, whatever its names.
+// It takes all or none, so two callers never wait for each other.
+func (s *Store) lockFiles(ctx context.Context, names ...string) (waited bool, err error) {
 	tick := time.NewTicker(lockEvery)
 	defer tick.Stop()
-	for {
+	for ; ; waited = true {
 		s.mu.Lock()
-		free := !s.files[id]
+		free := !slices.ContainsFunc(names, func(name string) bool { return s.files[name] })
 		if free {
-			s.files[id] = true
+			for _, name := range names {
+				s.files[name] = true
+			}
 		}
 		s.mu.Unlock()
 		if free {
-			return nil
+			return waited, nil
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return ctx.Err()
+			return waited, ctx.Err()
 		}
 	}
 }
 
 const lockEvery = 100 * time.Millisecond
 
-func (s *Store) unlockFile(id string) {
+func (s *Store) unlockFiles(names ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.files, id)
-	s.touched[id] = time.Now()
+	for _, name := range names {
+		delete(s.files, name)
+		s.touched[name] = time.Now()
+	}
 }

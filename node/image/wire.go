@@ -7,13 +7,14 @@ import (
 	"slices"
 	"strings"
 
+	"holon/node/image/internal/transfer"
 	"holon/runtime"
 )
 
 // Protocol of the streams between nodes:
 //
 //	client -> server   request, one JSON line
-//	server -> client   ask, list, vouch, remove: JSON. read, get, pull: the frames of node/image/internal/transfer
+//	server -> client   ask, list, layers, vouch, remove: JSON. read, blobs, get, pull: the frames of node/image/internal/transfer
 const Protocol = "/holon/image/1"
 
 const (
@@ -33,6 +34,9 @@ const (
 	// Both are answered with a careAnswer. Nodes before level 7 reset the stream.
 	opVouch  = "vouch"  // do you have ID, and are not removing it?
 	opRemove = "remove" // carry out Removal for ID
+	// Both go only to a node whose offer has Layered.
+	opLayers = "layers" // which has ID? answered with a list of digests in hex, the lowest first
+	opBlobs  = "blobs"  // the layers and the configuration of ID, each from its offset on; see blobsOf
 )
 
 type request struct {
@@ -42,6 +46,8 @@ type request struct {
 	// Offset is how much the client has, and Prefix the SHA-256 of that, in hex.
 	Offset int64  `json:"offset,omitempty"`
 	Prefix string `json:"prefix,omitempty"`
+	// Offsets has an element for each blob.
+	Offsets []int64 `json:"offsets,omitempty"`
 	// Config asks for the image's configuration in the offer, which may then be larger than requestMax.
 	Config bool `json:"config,omitempty"`
 	// Auths are the credentials to try for a pull.
@@ -63,6 +69,10 @@ type offer struct {
 	Sources []string `json:"sources,omitempty"`
 	// Config is sent on request, from level 6 on.
 	Config *runtime.ImageConfig `json:"config,omitempty"`
+	// Layered says that the node can send this image by layer.
+	Layered bool `json:"layered,omitempty"`
+	// Micros is how many microseconds the node took to answer, which are no part of the round trip.
+	Micros int64 `json:"micros,omitempty"`
 }
 
 func decodeRequest(line []byte) (request, error) {
@@ -70,7 +80,7 @@ func decodeRequest(line []byte) (request, error) {
 	if err := json.Unmarshal(line, &r); err != nil {
 		return r, err
 	}
-	if len(r.Ref) > refMax || r.Offset < 0 || r.ID != "" && !isID(r.ID) {
+	if len(r.Ref) > refMax || r.Offset < 0 || slices.ContainsFunc(r.Offsets, func(o int64) bool { return o < transfer.NotWanted }) || r.ID != "" && !isID(r.ID) {
 		return r, fmt.Errorf("request %s of image %.80q %.80q from %d on", r.Op, r.Ref, r.ID, r.Offset)
 	}
 	return r, nil

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
@@ -69,7 +71,9 @@ func (f *Fetcher) Run(ctx context.Context) {
 	cfg := image.Config{
 		Images: f.books, Dir: filepath.Join(f.cfg.DataDir, transferDir), Self: f.cfg.Node, Arch: f.cfg.Arch,
 		Peers: f.imagePeers, Open: f.cfg.Peers.Open, Log: f.cfg.Log, Free: f.cfg.DiskFree,
+		Zone: func() string { return f.zoneOf(f.cfg.Node) },
 	}
+	cfg.Layers, _ = f.cfg.Images.(runtime.ImageLayers)
 	if cleaner, ok := f.cfg.Images.(runtime.ImageCleaner); ok {
 		f.steward = &steward{
 			books: f.books, cleaner: cleaner, wanted: make(chan int64, 1), leaving: map[string]time.Time{}, logins: map[string][]core.SealedUse{},
@@ -109,10 +113,18 @@ func (f *Fetcher) imageStore(ctx context.Context) (*image.Store, error) {
 func (f *Fetcher) imagePeers() (peers []image.Peer) {
 	for _, m := range f.cfg.View().Members {
 		if m.Name != f.cfg.Node && hasImages(&m) {
-			peers = append(peers, image.Peer{Name: m.Name, ID: m.Peer, Arch: m.Status.Arch})
+			peers = append(peers, image.Peer{Name: m.Name, ID: m.Peer, Arch: m.Status.Arch, Zone: f.zoneOf(m.Name)})
 		}
 	}
 	return peers
+}
+
+// zoneOf is empty for a node without that label.
+func (f *Fetcher) zoneOf(node string) (zone string) {
+	if o, there := f.cfg.Cache.Get(cache.Key{Resource: state.Nodes, Name: node}); there {
+		zone, _ = cache.MetaMap(o.Value(), "labels")[corev1.LabelTopologyZone].(string)
+	}
+	return zone
 }
 
 // hasImages leaves out nodes that are out of reach, run plain processes or run nothing.

@@ -200,8 +200,12 @@ func (f *Fetcher) tellTransfer(spec runtime.Spec, ref string, t *image.Transfer)
 	case len(r.From) == 0:
 		f.podFact(spec, false, "Pulled", "image %s was already here under another name (%s)", ref, image.Short(r.Image.ID))
 	default:
-		f.podFact(spec, false, "Pulled", "got image %s (%s) from %s in %v, %s over the network",
-			ref, image.Short(r.Image.ID), strings.Join(r.From, ", "), r.Took.Round(time.Millisecond), image.Bytes(r.Bytes))
+		spared := ""
+		if r.LayersHere > 0 {
+			spared = fmt.Sprintf("; %d of its %d layers were here", r.LayersHere, r.Layers)
+		}
+		f.podFact(spec, false, "Pulled", "got image %s (%s) from %s in %v, %s over the network%s",
+			ref, image.Short(r.Image.ID), strings.Join(r.From, ", "), r.Took.Round(time.Millisecond), image.Bytes(r.Bytes), spared)
 	}
 }
 

@@ -24,8 +24,6 @@ const (
 	pullBackoffMax   = 5 * time.Minute
 	pullForgotten    = 2 * pullBackoffMax
 	pullsMax         = 1024 // names
-	// pullTimeout bounds one pull: an image of gigabytes over a slow line.
-	pullTimeout = 30 * time.Minute
 )
 
 // pulls are the images on their way from registries. Orders wait for one a moment and
@@ -125,8 +123,6 @@ func (p *pull) over() bool {
 // bring pulls an image with each credential that may be for it, in turn, and without if
 // there is none or all are refused.
 func (p *pull) bring(ctx context.Context, images runtime.Images, permits chan struct{}) {
-	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
-	defer cancel()
 	select {
 	case permits <- struct{}{}:
 	case <-ctx.Done():

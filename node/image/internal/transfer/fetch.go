@@ -20,13 +20,17 @@ const (
 	SpaceEvery = 16 << 20
 
 	retryPause = 300 * time.Millisecond // times the number of such attempts
+
+	// A busy source is asked again this often, with pauses, before one that is farther away gets its turn.
+	nearTriesMax = 30
+	nearPause    = 2 * time.Second
 )
 
 // These errors say what Fetch does after an attempt. The Partial keeps its bytes in any case,
 // since the next source compares them with its own.
 var (
 	errBusy  = errors.New("it is busy")
-	errLied  = errors.New("the data that it sent does not match its own description") // the source is dropped
+	ErrLied  = errors.New("the data that it sent does not match its own description") // the source is dropped
 	errLocal = errors.New("this node cannot continue")                                // no other source can help
 )
 
@@ -72,6 +76,8 @@ func (p *Partial) Close() { p.file.Close() }
 // A Source is a node that can send the stream.
 type Source struct {
 	Name string
+	// Distance is equal for sources that are as near as each other.
+	Distance int
 	// Open asks for the stream from a position on. Reads from the answer must fail once ctx ends.
 	Open func(ctx context.Context, from Position) (io.ReadCloser, error)
 }
@@ -79,16 +85,15 @@ type Source struct {
 // Download describes what Fetch gets. All fields are required, and the functions
 // are called on the goroutine of Fetch.
 type Download struct {
+	// Sources are asked in their order, the nearest first.
 	Sources []*Source
-	// First, modulo their number, picks the source to start with.
-	First int
-	// Size is the size that was announced, for messages. A source that sends more than MaxSize is dropped.
-	Size, MaxSize int64
+	// A source that sends more than MaxSize is dropped.
+	MaxSize int64
 	// CheckSpace is called every SpaceEvery bytes. An error ends the download.
 	CheckSpace func() error
 	// Progress is called at the start of an attempt and after each Data frame.
 	Progress func(source string)
-	// Waiting is called for each Wait frame.
+	// Waiting is called for each Wait frame before the data.
 	Waiting func(source, reason string)
 	// Interrupted is called for an attempt that failed while there are sources left.
 	Interrupted func(source string, err error, willRetry bool)
@@ -103,12 +108,21 @@ type Result struct {
 
 // Fetch receives the rest of the stream. It stays with a source while that makes progress, and
 // otherwise asks the next. It returns nil when the file has the size and hash that the last source gave.
-func (p *Partial) Fetch(ctx context.Context, d Download) (r Result, err error) {
-	sources, turn, furthest := d.Sources, d.First, p.size
+func (p *Partial) Fetch(ctx context.Context, d Download) (Result, error) { return retry(ctx, &d, p) }
+
+// target is what a download is received into.
+type target interface {
+	Size() int64
+	// receive is one attempt with one source.
+	receive(ctx context.Context, d *Download, from *Source) (received int64, err error)
+}
+
+func retry(ctx context.Context, d *Download, p target) (r Result, err error) {
+	sources, turn, furthest, nearTries := d.Sources, 0, p.Size(), 0
 	for fruitless := 1; ; fruitless++ {
 		r.Last = sources[turn%len(sources)]
 		name := r.Last.Name
-		received, err := p.receive(ctx, &d, r.Last)
+		received, err := p.receive(ctx, d, r.Last)
 		if r.Bytes += received; received > 0 && !slices.Contains(r.Senders, name) {
 			r.Senders = append(r.Senders, name)
 		}
@@ -119,24 +133,35 @@ func (p *Partial) Fetch(ctx context.Context, d Download) (r Result, err error) {
 			return r, ctx.Err()
 		case errors.Is(err, errLocal):
 			return r, err
-		case errors.Is(err, errLied):
+		case errors.Is(err, errBusy) && nearTries < nearTriesMax && sources[(turn+1)%len(sources)].Distance > r.Last.Distance:
+			d.Waiting(name, "busy")
+			turn = slices.IndexFunc(sources, func(s *Source) bool { return s.Distance == r.Last.Distance })
+			nearTries, fruitless = nearTries+1, 0
+			pause(ctx, nearPause)
+			continue
+		case errors.Is(err, ErrLied):
+			turn = slices.Index(sources, r.Last) // where the next nearest will be
 			if sources = Without(sources, r.Last); len(sources) == 0 {
 				return r, fmt.Errorf("%s: %w", name, err)
 			}
 		}
-		if p.size > furthest {
-			furthest, fruitless = p.size, 0
-		} else {
+		if p.Size() > furthest {
+			furthest, fruitless = p.Size(), 0
+		} else if !errors.Is(err, ErrLied) {
 			turn++
 		}
 		d.Interrupted(name, err, fruitless < TriesMax)
 		if fruitless == TriesMax {
-			return r, fmt.Errorf("received only %d of %d bytes; the last attempt was with %s: %w", p.size, d.Size, name, err)
+			return r, fmt.Errorf("received only %d bytes; the last attempt was with %s: %w", p.Size(), name, err)
 		}
-		select {
-		case <-time.After(time.Duration(fruitless) * retryPause):
-		case <-ctx.Done():
-		}
+		pause(ctx, time.Duration(fruitless)*retryPause)
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
 	}
 }
 
@@ -145,7 +170,6 @@ func Without(sources []*Source, one *Source) []*Source {
 	return slices.DeleteFunc(slices.Clone(sources), func(s *Source) bool { return s == one })
 }
 
-// receive is one attempt with one source.
 func (p *Partial) receive(ctx context.Context, d *Download, from *Source) (received int64, err error) {
 	d.Progress(from.Name)
 	in, err := openReader(ctx, func(ctx context.Context) (io.ReadCloser, error) {
@@ -167,8 +191,8 @@ func (p *Partial) receive(ctx context.Context, d *Download, from *Source) (recei
 			received += p.size - before
 			d.Progress(from.Name)
 		case kind == FrameHead || kind == FrameData:
-			err = errLied
-		case kind == FrameWait:
+			err = ErrLied
+		case kind == FrameWait && received == 0:
 			d.Waiting(from.Name, string(payload))
 		case kind == FrameEnd:
 			return received, p.finish(payload)
@@ -183,7 +207,7 @@ func (p *Partial) receive(ctx context.Context, d *Download, from *Source) (recei
 func (p *Partial) begin(payload []byte) error {
 	var h Head
 	if err := json.Unmarshal(payload, &h); err != nil {
-		return errors.Join(errLied, err)
+		return errors.Join(ErrLied, err)
 	}
 	switch h.Offset {
 	case p.size:
@@ -191,13 +215,13 @@ func (p *Partial) begin(payload []byte) error {
 	case 0:
 		return p.Reset()
 	}
-	return fmt.Errorf("%w: it continued at byte %d instead of %d", errLied, h.Offset, p.size)
+	return fmt.Errorf("%w: it continued at byte %d instead of %d", ErrLied, h.Offset, p.size)
 }
 
 // write handles a Data frame.
 func (p *Partial) write(d *Download, data []byte) error {
 	if p.size+int64(len(data)) > d.MaxSize {
-		return fmt.Errorf("%w: it sent more than the %d bytes that it announced", errLied, d.Size)
+		return fmt.Errorf("%w: it sent more than it announced", ErrLied)
 	}
 	if p.untilCheck -= int64(len(data)); p.untilCheck < 0 {
 		p.untilCheck = SpaceEvery
@@ -209,24 +233,29 @@ func (p *Partial) write(d *Download, data []byte) error {
 	p.sum.Write(data[:n])
 	p.size += int64(n)
 	if err != nil {
-		return errors.Join(errLocal, err)
+		return errors.Join(errLocal, d.CheckSpace(), err) // if something else has filled the disk, that has the figures
 	}
 	return nil
 }
 
 // finish handles an End frame.
 func (p *Partial) finish(payload []byte) error {
-	var e End
-	if err := json.Unmarshal(payload, &e); err != nil {
-		return errors.Join(errLied, err)
+	e, err := decodeEnd(payload)
+	if err == nil && (e.Size != p.size || e.SHA256 != hexSum(p.sum)) {
+		err = fmt.Errorf("%w: the %d bytes that arrived have another digest than the %d that it sent", ErrLied, p.size, e.Size)
 	}
-	switch {
+	return err
+}
+
+// decodeEnd returns the error of an End, if it has one.
+func decodeEnd(payload []byte) (e End, err error) {
+	switch err := json.Unmarshal(payload, &e); {
+	case err != nil:
+		return e, errors.Join(ErrLied, err)
 	case e.Busy:
-		return errBusy
+		return e, errBusy
 	case e.Error != "":
-		return errors.New(e.Error)
-	case e.Size != p.size || e.SHA256 != hexSum(p.sum):
-		return fmt.Errorf("%w: the %d bytes that arrived have another digest than the %d that it sent", errLied, p.size, e.Size)
+		return e, errors.New(e.Error)
 	}
-	return nil
+	return e, nil
 }

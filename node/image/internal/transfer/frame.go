@@ -12,6 +12,10 @@
 //
 //	Head Data... End
 //
+// Several files whose hashes the receiver knows, Blobs, come in one answer. That is a zstd stream of frames, flushed after each:
+//
+//	(Blob Data...)... End
+//
 // Wait frames may come at any point before End, and an End with an error may come
 // without a Head. A reader skips frames of a type that it does not know.
 package transfer
@@ -23,8 +27,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 	"time"
+
+	"github.com/klauspost/compress/zstd"
 
 	"holon/p2p"
 )
@@ -35,24 +40,28 @@ const (
 	FrameData                 // the next bytes
 	FrameWait                 // a text that says why no data has come yet
 	FrameEnd                  // an End, as JSON
+	FrameBlob                 // a BlobHead, as JSON
 )
 
 const (
 	// FrameMax bounds the payload of a frame, in bytes.
 	FrameMax = 64 << 10
-	// StallTimeout is how long a reader waits for the next frame.
+	// StallTimeout is how long a reader waits for the next byte.
 	StallTimeout = 30 * time.Second
 	// WaitEvery is how often a sender that has no data yet should send a Wait frame.
 	WaitEvery = 5 * time.Second
+	// window is how far back compression looks, which each side keeps in memory.
+	window = 4 << 20
 )
 
-// ErrStalled means that no frame came for StallTimeout.
+// ErrStalled means that nothing came for StallTimeout.
 var ErrStalled = fmt.Errorf("no data received for %v", StallTimeout)
 
 // Position is how much of the stream a receiver has.
 type Position struct {
-	Offset int64
-	SHA256 string // of the first Offset bytes, in hex
+	Offset  int64
+	SHA256  string  // of the first Offset bytes, in hex
+	Offsets []int64 // for Blobs, in place of the other fields
 }
 
 // Head says where the data starts: at the receiver's offset, or at 0 if it has other bytes.
@@ -71,12 +80,19 @@ type End struct {
 
 // Writer writes frames. It is safe for concurrent use.
 type Writer struct {
-	mu sync.Mutex
-	w  io.Writer
+	turn  chan struct{} // a lock that may be held for long
+	w     io.Writer
+	flush func() error // nil: w needs none
 }
 
 // NewWriter returns a Writer that writes to w.
-func NewWriter(w io.Writer) *Writer { return &Writer{w: w} }
+func NewWriter(w io.Writer) *Writer { return &Writer{turn: make(chan struct{}, 1), w: w} }
+
+// NewCompressingWriter returns the Writer for an answer with Blobs.
+func NewCompressingWriter(w io.Writer) *Writer {
+	z, _ := zstd.NewWriter(w, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(window), zstd.WithEncoderCRC(false)) // the options are valid
+	return &Writer{turn: make(chan struct{}, 1), w: z, flush: z.Flush}
+}
 
 // Head writes a Head frame.
 func (w *Writer) Head(h Head) error { return w.writeJSON(FrameHead, h) }
@@ -100,9 +116,12 @@ func (w *Writer) Wait(reason string) { _ = w.write(FrameWait, []byte(reason)) }
 func (w *Writer) End(e End) error { return w.writeJSON(FrameEnd, e) }
 
 func (w *Writer) write(kind byte, payload []byte) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return p2p.WritePart(w.w, kind, payload)
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
+	if err := p2p.WritePart(w.w, kind, payload); err != nil || w.flush == nil {
+		return err
+	}
+	return w.flush()
 }
 
 func (w *Writer) writeJSON(kind byte, v any) error {
@@ -113,13 +132,14 @@ func (w *Writer) writeJSON(kind byte, v any) error {
 	return w.write(kind, text)
 }
 
-// reader reads the frames of one answer, and gives up after StallTimeout without one.
+// reader reads the frames of one answer, and gives up after StallTimeout without a byte.
 type reader struct {
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 	stalled *time.Timer
-	stream  io.Closer
-	in      *bufio.Reader
+	stream  io.ReadCloser
+	count   int64 // bytes read from stream
+	in      io.Reader
 	buf     []byte
 }
 
@@ -133,8 +153,23 @@ func openReader(ctx context.Context, open func(context.Context) (io.ReadCloser, 
 		r.close()
 		return nil, err
 	}
-	r.stream, r.in, r.buf = stream, bufio.NewReaderSize(stream, FrameMax), make([]byte, FrameMax)
+	r.stream, r.in, r.buf = stream, bufio.NewReaderSize(r, FrameMax), make([]byte, FrameMax)
 	return r, nil
+}
+
+// Read reads from the stream. Any byte is progress, since a whole frame can take longer than StallTimeout on a thin link.
+func (r *reader) Read(p []byte) (int, error) {
+	n, err := r.stream.Read(p)
+	r.count += int64(n)
+	r.stalled.Reset(StallTimeout)
+	return n, err
+}
+
+// decompress is for the answer of a compressing Writer.
+func (r *reader) decompress() (err error) {
+	// With more concurrency it would start goroutines.
+	r.in, err = zstd.NewReader(r.in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window))
+	return err
 }
 
 // next returns the next frame. Its payload is valid until the next call.

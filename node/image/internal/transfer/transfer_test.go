@@ -171,7 +171,7 @@ func TestASourceThatLiesIsDropped(t *testing.T) {
 		"an end, not JSON": func(w *Writer) { w.Head(Head{}); w.write(FrameEnd, []byte("x")) },
 	} {
 		liar := scripted("liar", func(out *Writer, _ Position) { answer(out) })
-		if d := fetch(t, nil, nil, liar); !errors.Is(d.err, errLied) || d.interrupted > 0 || len(d.file) > maxSize {
+		if d := fetch(t, nil, nil, liar); !errors.Is(d.err, ErrLied) || d.interrupted > 0 || len(d.file) > maxSize {
 			t.Errorf("%s: %v after %d interruptions, with %d bytes", name, d.err, d.interrupted, len(d.file))
 		}
 		if d := fetch(t, nil, nil, liar, honest("b", data)); d.err != nil || !bytes.Equal(d.file, data) {

@@ -27,7 +27,6 @@ const (
 
 	holdsTimeout    = time.Minute
 	registryTimeout = 30 * time.Second
-	pinTimeout      = 45 * time.Minute // longer than a pull may take
 )
 
 // holdsQuestion asks what names stand for on a node, and which images containers were made from.
@@ -83,8 +82,9 @@ type mesh struct {
 func serve(n *feature.Node, needs Needs) *mesh {
 	m := &mesh{node: n, needs: needs}
 	m.holdsCall = peers.Call[holdsQuestion, holdsAnswer]{Protocol: holdsProtocol, Here: m.holdsHere, Timeout: holdsTimeout}
-	m.registryCall = imageCall(registryProtocol, registryTimeout, m.registryHere)
-	m.pinCall = imageCall(pinProtocol, pinTimeout, m.pinHere)
+	m.registryCall = imageCall(registryProtocol, m.registryHere)
+	m.registryCall.Timeout = registryTimeout + peers.AnswerTimeout
+	m.pinCall = imageCall(pinProtocol, m.pinHere) // no timeout: transfers and pulls end by themselves when they make no progress
 	m.holdsCall.Serve(n.Peers)
 	m.registryCall.Serve(n.Peers)
 	m.pinCall.Serve(n.Peers)
@@ -92,12 +92,10 @@ func serve(n *feature.Node, needs Needs) *mesh {
 }
 
 // imageCall carries an error in words, since a stream only tells that there is no answer.
-func imageCall(protocol string, limit time.Duration, here func(context.Context, imageQuestion) (runtime.Image, error)) peers.Call[imageQuestion, imageAnswer] {
+func imageCall(protocol string, here func(context.Context, imageQuestion) (runtime.Image, error)) peers.Call[imageQuestion, imageAnswer] {
 	return peers.Call[imageQuestion, imageAnswer]{
-		Protocol: protocol, Timeout: limit + peers.AnswerTimeout,
+		Protocol: protocol,
 		Here: func(ctx context.Context, q imageQuestion) (a imageAnswer, err error) {
-			ctx, cancel := context.WithTimeout(ctx, limit)
-			defer cancel()
 			if a.Image, err = here(ctx, q); err != nil {
 				a.Error = err.Error()
 			}
@@ -159,6 +157,8 @@ func (m *mesh) holdsHere(ctx context.Context, q holdsQuestion) (holdsAnswer, err
 
 // registryHere tries each credential and then none, as a pull does. The first failure says the most.
 func (m *mesh) registryHere(ctx context.Context, q imageQuestion) (found runtime.Image, first error) {
+	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
+	defer cancel()
 	rt, can := m.node.Runtime.(inspector)
 	if !can {
 		return found, fmt.Errorf("the runtime of %s cannot ask a registry", m.node.Name)
