@@ -1,6 +1,7 @@
 package testnet
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -69,6 +70,25 @@ func TestWhatAnOlderMemberWouldMisreadWaits(t *testing.T) {
 			t.Errorf("%s still waits for %v", n.name, waits)
 		}
 	}
+}
+
+// An older member would apply the branch's head with ${NAME} as it stands, also if it is out of reach now.
+func TestValuesAreRefusedWhileAMemberIsOlder(t *testing.T) {
+	s, key := newStage(t, 2), state.MakeKey(state.GitSources, "default", "till")
+	s.downgrade(2, state.ValuesLevel-1)
+	s.put(s.node(1), key, map[string]any{"spec": map[string]any{"url": "git://git.example/till"}})
+	s.crash(s.node(2), true)
+	spec := map[string]any{"url": "git://git.example/till", "values": map[string]any{"A": "1"}}
+	var ack *core.Ack
+	s.node(1).ask(core.Mutate{Key: key, UID: s.uid(key), New: map[string][]byte{"/spec": state.EncodeRegister(spec)}}, func(a core.Ack) { ack = &a })
+	s.within(time.Second, "an answer", func() bool { return ack != nil })
+	if !errors.Is(ack.Err, core.ErrInvalid) || !strings.Contains(ack.Err.Error(), "on n2") {
+		t.Fatalf("the answer is %v", ack.Err)
+	}
+	s.node(2).level = 0
+	s.node(2).start()
+	s.Run(10 * time.Second)
+	s.put(s.node(1), key, map[string]any{"spec": spec})
 }
 
 // A ReplicationController rolls nothing out: a new template is for new pods.
