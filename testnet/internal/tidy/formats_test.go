@@ -50,6 +50,7 @@ var decoders = map[string]string{
 	"crdt/state Volume.Part":                         "- an annotation, which users may write as well",
 	"crdt/state BindingOf":                           "registers",
 	"crdt/state ShowClass":                           "registers",
+	"crdt/state NeedsValuesLevel":                    "registers",
 	"crdt/state needsDevicesLevel":                   "registers",
 	"crdt/state checker.checkBinding":                "registers",
 	"crdt/state checker.checkTemplate":               "registers",
