@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	goruntime "runtime"
 	"slices"
@@ -20,9 +21,8 @@ import (
 	"holon/testnet/testenv"
 )
 
-// TestPull asks a registry that stands in for Docker Hub, and for others.
-func TestPull(t *testing.T) {
-	testenv.Need(t, realPodman)
+// withRegistry starts a registry, and a Podman that knows it.
+func withRegistry(t *testing.T) (*Runtime, *registry.Registry) {
 	hub := registry.Start(t)
 	dir, err := os.MkdirTemp("/tmp", "hp")
 	if err != nil {
@@ -48,6 +48,13 @@ func TestPull(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = r.Close() })
+	return r, hub
+}
+
+// TestPull asks a registry that stands in for Docker Hub, and for others.
+func TestPull(t *testing.T) {
+	testenv.Need(t, realPodman)
+	r, hub := withRegistry(t)
 	files := func(text string) map[string][]byte { return map[string][]byte{"/hello": []byte(text)} }
 	pull := func(t *testing.T, ref string, auth runtime.Auth) runtime.Image {
 		t.Helper()
@@ -169,4 +176,51 @@ func TestPull(t *testing.T) {
 		pull(t, hub.Host+"/broken:1", runtime.Auth{})
 	})
 	t.Run("asked without a pull", func(t *testing.T) { testAskRegistry(t, r, hub) })
+}
+
+// thinLink is a registry's answer at 256 kbit/s. It hangs after cut bytes, unless that is 0.
+func thinLink(w http.ResponseWriter, req *http.Request, body []byte, cut int) {
+	const rate = 32_000
+	w.Header().Set("Content-Length", fmt.Sprint(len(body)))
+	for sent := 0; sent < len(body) && req.Context().Err() == nil; sent += rate / 10 {
+		if cut > 0 && sent >= cut {
+			<-req.Context().Done()
+			return
+		}
+		w.Write(body[sent:min(sent+rate/10, len(body))])
+		w.(http.Flusher).Flush()
+		time.Sleep(time.Second / 10)
+	}
+}
+
+// TestAPullOverAThinLink takes longer than PullTimeout, is cut in its second layer, and does not fetch the first one again.
+func TestAPullOverAThinLink(t *testing.T) {
+	testenv.Need(t, testenv.Hours, realPodman)
+	r, hub := withRegistry(t)
+	r.cfg.PullTimeout = 10 * time.Second
+	const small, large = 400_000, 800_000
+	hub.PushLayers(t, "thin", "1", goruntime.GOARCH, nil, map[string][]byte{"/a": make([]byte, small)}, map[string][]byte{"/b": make([]byte, large)})
+	var cut, firsts atomic.Int64
+	cut.Store(large * 3 / 4)
+	hub.Before(func(w http.ResponseWriter, req *http.Request) bool {
+		if req.Method != http.MethodGet || !strings.Contains(req.URL.Path, "/blobs/") || req.Header.Get("Inner") != "" {
+			return false
+		}
+		whole, inner := httptest.NewRecorder(), req.Clone(req.Context())
+		inner.Header.Set("Inner", "yes")
+		hub.ServeHTTP(whole, inner)
+		if n := whole.Body.Len(); n > small && n < large {
+			firsts.Add(1)
+		}
+		thinLink(w, req, whole.Body.Bytes(), int(cut.Load()))
+		return true
+	})
+	_, err := r.PullImage(t.Context(), hub.Host+"/thin:1", runtime.Auth{})
+	if e, ok := errors.AsType[*runtime.ImageError](err); !ok || !e.NoRegistry || !strings.Contains(err.Error(), "no progress") {
+		t.Fatalf("with the cut: %v", err)
+	}
+	cut.Store(0)
+	if _, err := r.PullImage(t.Context(), hub.Host+"/thin:1", runtime.Auth{}); err != nil || firsts.Load() != 1 {
+		t.Errorf("the first layer was fetched %d times: %v", firsts.Load(), err)
+	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/zstd"
+
 	"holon/runtime"
 )
 
@@ -102,6 +104,33 @@ func ImageConformance(t *testing.T, f ImageFixture) {
 		if len(layers) != len(manifest[0].Layers) {
 			t.Errorf("the layers are %q, and those of the archive %q", layers, manifest[0].Layers)
 		}
+		if len(layers) > 0 {
+			reuseLayers(ctx, t, f.B, files[manifest[0].Config], layers)
+		}
+	}
+}
+
+// reuseLayers: another image of layers that are here needs only something in their place.
+func reuseLayers(ctx context.Context, t *testing.T, at runtime.Images, config []byte, layers []string) {
+	t.Helper()
+	z, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
+	config = append(slices.Clone(config), ' ')
+	zeros := map[string][]byte{}
+	for _, l := range layers {
+		zeros[l] = z.EncodeAll(make([]byte, 1024), nil)
+	}
+	loaded, err := at.LoadImages(ctx, bytes.NewReader(layeredArchive("", config, layers, zeros, nil)))
+	if err != nil || len(loaded) != 1 || loaded[0].ID != idOf(config) {
+		t.Fatalf("an archive with zeros for layers that are here became %+v, %v", loaded, err)
+	}
+	var saved bytes.Buffer
+	err = at.SaveImage(ctx, loaded[0].ID, &saved)
+	files, _ := readArchive(&saved)
+	if err != nil || slices.ContainsFunc(layers, func(l string) bool { return idOf(files[l+".tar"]) != l }) {
+		t.Errorf("its layers are not those that were here: %v", err)
+	}
+	if err := at.RemoveImage(ctx, loaded[0].ID); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -188,16 +188,16 @@ func missing(ref string, noRegistry bool, why string) error {
 // what a real one would have as its configuration, whose digest is the ID. version is
 // a file that means nothing.
 func ImageArchive(version string, content []byte, names ...string) []byte {
-	return layeredArchive(version, content, nil, names)
+	return layeredArchive(version, content, nil, nil, names)
 }
 
-func layeredArchive(version string, content []byte, layers map[string][]byte, names []string) []byte {
+func layeredArchive(version string, content []byte, digests []string, layers map[string][]byte, names []string) []byte {
 	type file struct {
 		name string
 		text []byte
 	}
 	image, files := archiveManifest{Config: idOf(content) + ".json", RepoTags: names}, []file{{"version", []byte(version)}}
-	for _, l := range layersIn(content) {
+	for _, l := range digests {
 		if !slices.Contains(image.Layers, l+".tar") {
 			files = append(files, file{l + ".tar", layers[l]})
 		}
@@ -252,7 +252,7 @@ func (s *ImageStore) SaveImage(_ context.Context, id string, w io.Writer) error 
 	if !here {
 		return missing(id, false, "it is not on this node")
 	}
-	r := bytes.NewReader(layeredArchive(s.Version, content, layers, nil))
+	r := bytes.NewReader(layeredArchive(s.Version, content, layersIn(content), layers, nil))
 	part := make([]byte, 32<<10)
 	for {
 		n, err := r.Read(part)

@@ -122,16 +122,28 @@ func (r *Registry) Push(t testing.TB, repo, tag, arch string, files map[string][
 // PushConfigured is Push with what the instructions of a Dockerfile leave in an image, such as Volumes.
 func (r *Registry) PushConfigured(t testing.TB, repo, tag, arch string, files map[string][]byte, settings map[string]any) string {
 	t.Helper()
-	layer := layerOf(t, files)
+	return r.PushLayers(t, repo, tag, arch, settings, files)
+}
+
+// PushLayers is PushConfigured with a layer for each set of files.
+func (r *Registry) PushLayers(t testing.TB, repo, tag, arch string, settings map[string]any, files ...map[string][]byte) string {
+	t.Helper()
+	var blobs [][]byte
+	var digests []string
+	var layers []descriptor
+	for _, f := range files {
+		layer := layerOf(t, f)
+		blobs, digests, layers = append(blobs, layer), append(digests, digestOf(layer)), append(layers, describe(typeLayer, layer))
+	}
 	config := marshal(t, map[string]any{
 		"architecture": arch, "os": "linux", "config": settings,
-		"rootfs": map[string]any{"type": "layers", "diff_ids": []string{digestOf(layer)}},
+		"rootfs": map[string]any{"type": "layers", "diff_ids": digests},
 	})
-	for _, blob := range [][]byte{layer, config} {
+	for _, blob := range append(blobs, config) {
 		r.put(t, http.MethodPost, fmt.Sprintf("/v2/%s/blobs/uploads/?digest=%s", repo, digestOf(blob)), "application/octet-stream", blob)
 	}
 	manifest := marshal(t, map[string]any{
-		"schemaVersion": 2, "mediaType": typeManifest, "config": describe(typeConfig, config), "layers": []descriptor{describe(typeLayer, layer)},
+		"schemaVersion": 2, "mediaType": typeManifest, "config": describe(typeConfig, config), "layers": layers,
 	})
 	r.put(t, http.MethodPut, "/v2/"+repo+"/manifests/"+tag, typeManifest, manifest)
 	return digestOf(manifest)
