@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
@@ -98,6 +100,32 @@ func TestImageComesFromAPeer(t *testing.T) {
 			}
 			if words := c.told("RegistryUnreachable"); (len(words) == 3) != (policy == "Always") {
 				t.Errorf("%s: Events RegistryUnreachable: %q", policy, words)
+			}
+		})
+	}
+}
+
+// TestMissingLayersComeFromTheSameZone, whichever node that is.
+func TestMissingLayersComeFromTheSameZone(t *testing.T) {
+	for near := 1; near < 3; near++ {
+		imageCluster(t, 3, func(t *testing.T, c *cluster) {
+			c.nodes[0].image.AddLayered("app:1", []byte("base"), []byte("old"))
+			for _, m := range c.nodes[1:] {
+				m.image.AddLayered("app:2", []byte("base"), []byte("new"))
+			}
+			c.nodes[0].setLabel(corev1.LabelTopologyZone, "shop")
+			c.nodes[near].setLabel(corev1.LabelTopologyZone, "shop")
+			c.await("the label has spread", func() bool {
+				o, there := c.nodes[0].cfg.Cache.Get(cache.Key{Resource: state.Nodes, Name: c.nodes[near].id.Name})
+				return there && cache.MetaMap(o.Value(), "labels")[corev1.LabelTopologyZone] == "shop"
+			})
+			if err := c.nodes[0].create(state.Deployments, "web", policyOf("app:2", "Never", 3)); err != nil {
+				t.Fatal(err)
+			}
+			c.await("three are ready", func() bool { return len(c.nodes[0].readyPods()) == 3 })
+			pulled := c.told("Pulled")
+			if len(pulled) != 1 || !strings.Contains(pulled[0], " from "+c.nodes[near].id.Name) || !strings.Contains(pulled[0], "1 of its 2 layers were here") {
+				t.Errorf("with %s in the zone: %q", c.nodes[near].id.Name, pulled)
 			}
 		})
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/zstd"
+
 	"holon/node/image/internal/transfer"
 	"holon/p2p"
 	"holon/testnet/golden"
@@ -67,6 +69,26 @@ func TestGoldenFormats(t *testing.T) {
 			return words, err
 		},
 	})
+}
+
+// TestTheFormatOfLayers compares an answer after decompression, since another zstd may write other bytes.
+func TestTheFormatOfLayers(t *testing.T) {
+	var got, answer bytes.Buffer
+	json.NewEncoder(&got).Encode([]any{offer{Layered: true, Micros: 7}, opLayers, request{Op: opBlobs, Offsets: []int64{transfer.NotWanted, 3}}})
+	blobs, _ := blobsOf("config", []string{"b", "a", "b"}, nil)
+	for _, b := range blobs {
+		fmt.Fprintln(&got, b.SHA256)
+	}
+	if err := transfer.SendBlob(transfer.NewCompressingWriter(&answer), transfer.BlobHead{Index: 1, Size: 5}, 3, strings.NewReader("hello")); err != nil {
+		t.Fatal(err)
+	}
+	frames, _ := zstd.NewReader(&answer, zstd.WithDecoderConcurrency(1))
+	got.ReadFrom(frames) // the stream has no end of its own
+	const want = `[{"layered":true,"micros":7},"layers",{"op":"blobs","offsets":[-1,3]}]` + "\nb\na\nconfig\n" +
+		"\x05\x00\x00\x00\x14" + `{"index":1,"size":5}` + "\x02\x00\x00\x00\x02lo"
+	if got.String() != want {
+		t.Errorf("%q, want %q", got.String(), want)
+	}
 }
 
 // FuzzRequest: what a peer asks for is no path and no negative offset.

@@ -211,7 +211,7 @@ func (a *blobAnswer) verify() error {
 		return nil
 	}
 	if err := b.part.Reset(); err != nil {
-		return errors.Join(errLocal, err)
+		return fmt.Errorf("%w: %w", errLocal, err)
 	}
 	if a.resumed { // a power cut may have damaged the first bytes, so this source is not to blame
 		return fmt.Errorf("part %.12s was damaged, and is fetched again", b.SHA256)

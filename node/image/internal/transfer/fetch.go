@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -226,14 +227,14 @@ func (p *Partial) write(d *Download, data []byte) error {
 	if p.untilCheck -= int64(len(data)); p.untilCheck < 0 {
 		p.untilCheck = SpaceEvery
 		if err := d.CheckSpace(); err != nil {
-			return errors.Join(errLocal, err)
+			return fmt.Errorf("%w: %w", errLocal, err)
 		}
 	}
 	n, err := p.file.WriteAt(data, p.size)
 	p.sum.Write(data[:n])
 	p.size += int64(n)
 	if err != nil {
-		return errors.Join(errLocal, d.CheckSpace(), err) // if something else has filled the disk, that has the figures
+		return fmt.Errorf("%w: %w", errLocal, cmp.Or(d.CheckSpace(), err)) // if something else has filled the disk, that has the figures
 	}
 	return nil
 }
