@@ -15,6 +15,9 @@ type Options struct {
 	Seed uint64
 	// TermMax is the longest term that anybody asks for.
 	TermMax time.Duration
+	// Answers reports whether another node is known to be alive and able to vote. While a majority is, a round outlasts
+	// its patience as long as it gets further. nil: nothing is known.
+	Answers func(ID) bool
 	// Ablate switches one rule off, for tests that show that it is needed.
 	Ablate Rule
 }

@@ -31,6 +31,8 @@ const (
 	resendMax   = time.Second
 	outbidPause = 10 * time.Millisecond // up to this, doubling, before a round that was outbid begins again
 	gravePause  = 5 * time.Second       // for the last voter to accept that a register is empty
+	// phaseMax is how long voters that are alive may take over one phase. On a busy disk that is two syncs at each end.
+	phaseMax = 10 * time.Second
 )
 
 // round is one change of one register, over as many ballots as it takes.
@@ -49,7 +51,9 @@ type round struct {
 	sent    *Value  // see Change
 	outbid  bool
 	full    bool
-	losses  int // how often it was outbid
+	losses  int     // how often it was outbid
+	reached int     // how many of the three phases it has ever begun
+	moved   Instant // when that rose, or the round was made
 	pause   time.Duration
 	again   Instant
 }
@@ -75,6 +79,7 @@ func (m *Machine) Update(now Instant, name string, patience time.Duration, chang
 }
 
 func (m *Machine) enqueue(r *round) {
+	r.moved = m.now
 	if m.rounds[r.name] = append(m.rounds[r.name], r); r.deadline != 0 {
 		m.wake(r.deadline)
 	}
@@ -112,7 +117,24 @@ func (m *Machine) begin(r *round) { m.enter(r, peek, m.nextBallot()) }
 
 func (m *Machine) enter(r *round, phase kind, b ballot) {
 	r.phase, r.ballot, r.answers, r.outbid, r.pause = phase, b, map[Seat]entry{}, false, resendFirst
+	if n := 1 + slices.Index([]kind{peek, prepare, accept}, phase); n > r.reached {
+		r.reached, r.moved = n, m.now
+	}
 	m.resend(r)
+}
+
+// expired reports whether a round is to be given up. Slow disks and links must not look like a lost majority.
+func (m *Machine) expired(r *round) bool {
+	if r.deadline == 0 || !m.due(r.deadline) {
+		return false
+	}
+	answers := func(s Seat) bool { return s.Node == m.opts.Self.Node || m.opts.Answers(s.Node) }
+	if m.opts.Answers == nil || r.full || m.now >= r.moved+phaseMax || !m.config.Quorum(answers) {
+		return true
+	}
+	r.deadline = m.now + resendMax
+	m.wake(r.deadline)
+	return false
 }
 
 func (m *Machine) resend(r *round) {
@@ -132,7 +154,7 @@ func (m *Machine) tickRounds() {
 	for _, name := range slices.Sorted(maps.Keys(m.rounds)) {
 		for _, r := range slices.Clone(m.rounds[name]) {
 			switch {
-			case r.deadline != 0 && m.due(r.deadline):
+			case m.expired(r):
 				m.finish(r, Value{}, r.failure())
 			case r != m.rounds[name][0] || !m.due(r.again):
 			case r.outbid:

@@ -30,6 +30,7 @@ type line struct {
 	pulled    step.Instant // when all were asked; 0: never
 	since     step.Instant // that they are awaited
 	again     step.Instant
+	arrives   step.Instant // when the last grant has crossed even a thin link
 }
 
 type turn struct {
@@ -49,7 +50,7 @@ func (rf *Referee) asked(from p2p.PeerID, n *note) {
 		rf.lines[n.Key] = l
 	}
 	switch at := slices.IndexFunc(l.turns, func(t turn) bool { return t.peer == from && t.id == n.ID }); {
-	case at == 0 && l.granted:
+	case at == 0 && l.granted && rf.env.Now >= l.arrives:
 		rf.grant(n.Key, l)
 	case at >= 0:
 		rf.send(from, note{Kind: waiting, Key: n.Key, ID: n.ID})
@@ -79,7 +80,7 @@ func (rf *Referee) advance(key state.Key, l *line) {
 		}
 		l.turns, l.granted = l.turns[1:], false
 	}
-	l.since, l.again = rf.env.Now, rf.soon()
+	l.since, l.again = rf.env.Now, rf.soon()+rf.travel(key)
 	switch {
 	case len(l.turns) == 0:
 		delete(rf.lines, key)
@@ -96,8 +97,20 @@ func (rf *Referee) advance(key state.Key, l *line) {
 	}
 }
 
+// travel is how long the record of a key may need on a thin link. A grant and the answer to a pull carry it, so they are not
+// repeated sooner. It is 0 for a small record, and leaves time for a repetition within the patience.
+func (rf *Referee) travel(key state.Key) time.Duration {
+	const bytesPerPause = 2 << 10 // 64 kbit/s
+	stored := rf.env.Records.Stored(key)
+	if stored == nil {
+		return 0
+	}
+	return min(time.Duration(len(stored.Encoded())/bytesPerPause)*resendPause, rf.patience()/2)
+}
+
 func (rf *Referee) grant(key state.Key, l *line) {
 	t := &l.turns[0]
+	l.arrives = rf.env.Now + rf.travel(key)
 	rf.send(t.peer, rf.withRecord(t.peer, note{Kind: granted, Key: key, ID: t.id, Print: rf.print(key)}, t.print))
 }
 
@@ -116,7 +129,7 @@ func (rf *Referee) tickLine(key state.Key, l *line) {
 	case len(l.awaited) == 0:
 		rf.advance(key, l)
 	case rf.env.Now >= l.again:
-		l.again = rf.soon()
+		l.again = rf.soon() + rf.travel(key)
 		rf.pull(key, l)
 	default:
 		rf.next = step.Sooner(rf.next, l.again)

@@ -16,6 +16,7 @@ import (
 	"holon/node/core/replica"
 	"holon/p2p"
 	"holon/p2p/quorum"
+	"holon/p2p/swim"
 )
 
 // Config is what the part needs of core.Config, which explains the fields.
@@ -69,7 +70,12 @@ func New(env *step.Env, ro *roster.Roster, cat *catalog.Catalog, cfg Config, loa
 		return nil, err
 	}
 	self := quorum.Seat{Node: quorum.ID(cfg.Peer), Disk: cfg.Replica.String()}
-	m, err := quorum.New(quorum.Options{Self: self, Seed: cfg.Seed, TermMax: valid.TermMax, Ablate: quorum.Rule(env.Ablate)}, env.Now, stored)
+	answers := func(id quorum.ID) bool {
+		name := ro.NameOf(p2p.PeerID(id))
+		m, _ := ro.Member(name)
+		return m.Peer == p2p.PeerID(id) && m.State == swim.Alive && !ro.Statuses.Of(name).DiskFails()
+	}
+	m, err := quorum.New(quorum.Options{Self: self, Seed: cfg.Seed, TermMax: valid.TermMax, Answers: answers, Ablate: quorum.Rule(env.Ablate)}, env.Now, stored)
 	return &Votes{env: env, roster: ro, catalog: cat, cfg: cfg, machine: m, waiting: map[uint64]func(quorum.Value, error){}, due: true}, err
 }
 
