@@ -91,12 +91,18 @@ type conn struct{ *tls.Conn }
 func (c conn) Close() error { return c.NetConn().Close() }
 
 func (s *streams) dial(ctx context.Context, address string, key [32]byte) (net.Conn, error) {
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: s.config(func(shown [32]byte) bool { return shown == key })}
-	c, err := dialer.DialContext(ctx, "tcp", address)
+	raw, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
-	return conn{c.(*tls.Conn)}, nil
+	ctx, cancel := context.WithTimeout(ctx, pinned.HandshakeTimeout) // a second round trip, which a distant node needs time for
+	defer cancel()
+	c := conn{tls.Client(raw, s.config(func(shown [32]byte) bool { return shown == key }))}
+	if err := c.HandshakeContext(ctx); err != nil {
+		raw.Close()
+		return nil, err
+	}
+	return c, nil
 }
 
 func (s *server) serveStream(raw net.Conn, shaken func()) {

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"sync"
 	"time"
+
+	"holon/node/internal/lib/progress"
 )
 
 const (
@@ -21,7 +24,8 @@ const (
 	maxPause   = 30 * time.Second
 
 	connectTimeout = 15 * time.Second
-	// A request may take requestTimeout, plus the time of its bytes at minRate.
+	// A request may take requestTimeout, plus the time of its bytes at minRate, and as long again whenever its
+	// connection has moved meanwhile.
 	requestTimeout = 30 * time.Second
 	minRate        = 32 << 10 // bytes a second
 )
@@ -123,9 +127,23 @@ func (r *retrying) reconnect(ctx context.Context) error {
 }
 
 func (r *retrying) send(ctx context.Context, timeout time.Duration, request func(context.Context, Target) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errTimeout)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
 	conn, interrupted := r.conn, make(chan struct{})
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel(nil)
+	watch := progress.Of(conn)
+	watching.Go(func() {
+		for ctx.Err() == nil {
+			select {
+			case <-ctx.Done():
+			case <-time.After(timeout):
+				if !watch.Advanced() {
+					cancel(errTimeout)
+				}
+			}
+		}
+	})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(interrupted)
 		_ = conn.Close()

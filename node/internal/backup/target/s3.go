@@ -17,11 +17,14 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/lifecycle"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"holon/node/internal/lib/progress"
 )
 
 // maxXML bounds an answer of an S3 server that is not a file's content.
@@ -32,6 +35,24 @@ type bucket struct {
 	transport    *http.Transport
 	name, prefix string
 	region       string
+	conn         atomic.Pointer[net.Conn] // the newest, which carries the one request at a time
+}
+
+func (b *bucket) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, address)
+	if err == nil {
+		b.conn.Store(&conn)
+	}
+	return conn, err
+}
+
+// Moved implements progress.Counter.
+func (b *bucket) Moved() uint64 {
+	conn := b.conn.Load()
+	if conn == nil {
+		return 0
+	}
+	return progress.Moved(*conn)
 }
 
 func s3Connector(u URL, c Credentials) (connector, error) {
@@ -48,9 +69,10 @@ func s3Connector(u URL, c Credentials) (connector, error) {
 		}
 	}
 	return func(context.Context) (Target, error) {
-		transport := &http.Transport{
+		b := &bucket{name: u.Bucket, prefix: u.Path, region: c.Region}
+		b.transport = &http.Transport{
 			Proxy:               http.ProxyFromEnvironment,
-			DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+			DialContext:         b.dial,
 			TLSClientConfig:     &tls.Config{RootCAs: authorities},
 			TLSHandshakeTimeout: connectTimeout,
 			IdleConnTimeout:     requestTimeout,
@@ -58,12 +80,13 @@ func s3Connector(u URL, c Credentials) (connector, error) {
 		}
 		core, err := minio.NewCore(u.Host, &minio.Options{
 			Creds:  credentials.NewStaticV4(c.AccessKeyID, c.SecretAccessKey, ""),
-			Secure: !u.HTTP, Region: c.Region, Transport: boundedAnswers{transport}, MaxRetries: 1,
+			Secure: !u.HTTP, Region: c.Region, Transport: boundedAnswers{b.transport}, MaxRetries: 1,
 		})
 		if err != nil {
 			return nil, fmt.Errorf("%w: %v", ErrRefused, err)
 		}
-		return &bucket{core, transport, u.Bucket, u.Path, c.Region}, nil
+		b.core = core
+		return b, nil
 	}, nil
 }
 

@@ -15,6 +15,8 @@ import (
 
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
+
+	"holon/node/internal/lib/progress"
 )
 
 // maxListing bounds the bytes of a listing, over SFTP or a stream.
@@ -127,6 +129,9 @@ type sftpServer struct {
 	client *sftp.Client
 	root   string
 }
+
+// Moved implements progress.Counter.
+func (s *sftpServer) Moved() uint64 { return progress.Moved(s.conn.Conn) }
 
 func (s *sftpServer) logIn(address string, config *ssh.ClientConfig) error {
 	s.conn.left.Store(maxListing)

@@ -8,7 +8,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
+	"sync/atomic"
 	"time"
+
+	"holon/node/internal/lib/progress"
 )
 
 // A stream carries requests to a Target on another node, and their answers, in
@@ -143,11 +147,41 @@ func writeFrame(w io.Writer, header any, name string, body []byte) error {
 func streamConnector(u URL, dial Dial) connector {
 	return func(ctx context.Context) (Target, error) {
 		stream, err := dial(ctx, u.Node, u.Path)
-		return streamClient{stream}, err
+		return streamClient{&countedStream{ReadWriteCloser: stream}}, err
 	}
 }
 
 type streamClient struct{ stream io.ReadWriteCloser }
+
+// Moved implements progress.Counter.
+func (c streamClient) Moved() uint64 { return progress.Moved(c.stream) }
+
+// countedStream writes in pieces, so that it can tell how far a large file has come.
+type countedStream struct {
+	io.ReadWriteCloser
+	moved atomic.Uint64
+}
+
+const pieceBytes = 128 << 10
+
+func (c *countedStream) Moved() uint64 { return c.moved.Load() }
+
+func (c *countedStream) Read(p []byte) (int, error) {
+	n, err := c.ReadWriteCloser.Read(p)
+	c.moved.Add(uint64(n))
+	return n, err
+}
+
+func (c *countedStream) Write(p []byte) (done int, err error) {
+	for piece := range slices.Chunk(p, pieceBytes) {
+		n, err := c.ReadWriteCloser.Write(piece)
+		c.moved.Add(uint64(n))
+		if done += n; err != nil {
+			return done, err
+		}
+	}
+	return done, nil
+}
 
 // ask sends a request, and returns the length of the answer, which is next on the stream.
 func (c streamClient) ask(h requestHeader, name string, data []byte, maxAnswer int) (int, error) {

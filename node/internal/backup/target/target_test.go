@@ -287,6 +287,14 @@ func (c slowConn) Read(p []byte) (int, error) {
 	return c.Conn.Read(p[:min(len(p), 4096)])
 }
 
+// thinConn reads 64 kbit/s.
+type thinConn struct{ net.Conn }
+
+func (c thinConn) Read(p []byte) (int, error) {
+	time.Sleep(time.Second)
+	return c.Conn.Read(p[:min(len(p), 8000)])
+}
+
 func TestBadDaysOfANode(t *testing.T) {
 	serve := func(t *testing.T, stream net.Conn) { target.Serve(t.Context(), stream, target.Dir(t.TempDir())) }
 	for name, c := range map[string]struct {
@@ -294,6 +302,7 @@ func TestBadDaysOfANode(t *testing.T) {
 		text string
 	}{
 		"slow":   {func(t *testing.T, _ int, stream net.Conn) { serve(t, slowConn{stream, 100 * time.Millisecond}) }, ""},
+		"thin":   {func(t *testing.T, _ int, stream net.Conn) { serve(t, thinConn{stream}) }, ""},
 		"silent": {func(_ *testing.T, _ int, stream net.Conn) { io.Copy(io.Discard, stream) }, "failed 3 times: no answer in time"},
 		"gone":   {func(*testing.T, int, net.Conn) {}, "check that the target is up"},
 		"restarts": {func(t *testing.T, connection int, stream net.Conn) {

@@ -22,18 +22,46 @@ const (
 
 // Ask puts a question to another node.
 func Ask[A any](ctx context.Context, p *Peers, peer p2p.PeerID, protocol string, question any) (answer A, err error) {
-	s, err := p.Open(ctx, peer, protocol)
+	return askWithin[A](ctx, p, peer, protocol, question, 0)
+}
+
+// askWithin gives up when the node has been silent for a time, unless that is 0. An answer may take longer while it keeps coming.
+func askWithin[A any](ctx context.Context, p *Peers, peer p2p.PeerID, protocol string, question any, silence time.Duration) (answer A, err error) {
+	opening := ctx
+	if silence > 0 {
+		var opened context.CancelFunc
+		opening, opened = context.WithTimeout(ctx, silence)
+		defer opened()
+	}
+	s, err := p.Open(opening, peer, protocol)
 	if err != nil {
 		return answer, err
 	}
 	defer s.Close()
 	defer context.AfterFunc(ctx, s.Reset)()
+	var in io.Reader = s
+	if silence > 0 {
+		silent := time.AfterFunc(silence, s.Reset)
+		defer silent.Stop()
+		in = watched{s, func() { silent.Reset(silence) }}
+	}
 	if err := json.NewEncoder(s).Encode(question); err != nil {
 		return answer, err
 	}
 	_ = s.CloseWrite() // the other side reads no further than the question
-	err = json.NewDecoder(io.LimitReader(s, answerBytesMax)).Decode(&answer)
+	err = json.NewDecoder(io.LimitReader(in, answerBytesMax)).Decode(&answer)
 	return answer, err
+}
+
+// watched tells of each read.
+type watched struct {
+	io.Reader
+	moved func()
+}
+
+func (w watched) Read(p []byte) (int, error) {
+	defer w.moved()
+	return w.Reader.Read(p)
 }
 
 // Answer registers the function that answers the questions of a protocol.

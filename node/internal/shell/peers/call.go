@@ -17,7 +17,7 @@ type Call[Q, A any] struct {
 	Protocol string
 	// Here answers on this node.
 	Here func(context.Context, Q) (A, error)
-	// Timeout bounds the wait for another node; 0: only the context does.
+	// Timeout is how long another node may be silent, before its answer or within it; 0: only the context bounds that.
 	Timeout time.Duration
 	// Level is what the node must understand, see state.Level. An older one is refused with ErrStays and the words
 	// "SUBJECT not supported by the version of holon on NODE".
@@ -65,12 +65,7 @@ func (c Call[Q, A]) askMember(ctx context.Context, p *Peers, node string, q Q) (
 
 // AskPeer puts the question to another node by its peer ID, with no checks, and returns the stream's own error.
 func (c Call[Q, A]) AskPeer(ctx context.Context, p *Peers, peer p2p.PeerID, q Q) (A, error) {
-	if c.Timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.Timeout)
-		defer cancel()
-	}
-	return Ask[A](ctx, p, peer, c.Protocol, q)
+	return askWithin[A](ctx, p, peer, c.Protocol, q, c.Timeout)
 }
 
 // AskOthers puts the question to all other members, as Gather does.

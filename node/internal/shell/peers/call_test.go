@@ -74,6 +74,35 @@ func TestACallSaysWhyThereIsNoAnswer(t *testing.T) {
 	})
 }
 
+func TestACallTimesOutOnSilenceOnly(t *testing.T) {
+	for pause, want := range map[time.Duration]string{AnswerTimeout / 2: "a long answer", 2 * AnswerTimeout: ""} {
+		synctest.Test(t, func(t *testing.T) {
+			call := Call[string, string]{Protocol: "/holon/test/1", Timeout: AnswerTimeout}
+			net, asker := p2ptest.NewNet(1), New(Config{})
+			for _, id := range []p2p.PeerID{"near", "far"} {
+				mesh := net.Join(id, quiet{})
+				defer mesh.Close()
+				if mesh.SetMembers([]p2p.Member{{ID: "near"}, {ID: "far"}}); id == "near" {
+					asker.Connect(mesh)
+					continue
+				}
+				mesh.Handle(call.Protocol, func(_ context.Context, _ p2p.PeerID, s p2p.Stream) {
+					defer s.Close()
+					io.ReadAll(s)
+					for _, b := range []byte(`"a long answer"`) {
+						time.Sleep(pause)
+						s.Write([]byte{b})
+					}
+				})
+			}
+			synctest.Wait()
+			if got, err := call.AskPeer(t.Context(), asker, "far", "?"); got != want || (err == nil) != (want != "") {
+				t.Errorf("with %v between its bytes: %q, %v", pause, got, err)
+			}
+		})
+	}
+}
+
 func TestARefusalKeepsItsBytes(t *testing.T) {
 	got, err := json.Marshal([]said{{Text: "a"}, {Refusal: Absent()}, {Refusal: Stays("why")}})
 	if want := `[{"text":"a"},{"text":"","absent":true},{"text":"","stays":"why"}]`; err != nil || string(got) != want {

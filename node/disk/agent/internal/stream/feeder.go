@@ -97,6 +97,7 @@ func (f *feeder) use(ctx context.Context, conn net.Conn) error {
 	} else if refusal != "" {
 		return errors.New(refusal)
 	}
+	_ = conn.SetWriteDeadline(time.Time{}) // hear ends the connection when nothing moves
 	s := f.s
 	s.mu.Lock()
 	if ctx.Err() != nil { // it must not displace the link of its successor

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"holon/node/disk"
 	"holon/node/disk/mirror"
@@ -93,6 +94,7 @@ func (r *Receiver) Serve(conn net.Conn, key [32]byte) {
 	end, answer := r.greet(self, first)
 	for {
 		if len(answer) > 0 {
+			_ = conn.SetWriteDeadline(time.Now().Add(patience))
 			if _, err := conn.Write(answer); err != nil {
 				return
 			}

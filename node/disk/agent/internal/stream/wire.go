@@ -6,13 +6,16 @@ package stream
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 	"net"
+	"os"
 	"time"
 
 	"holon/node/disk/mirror"
+	"holon/node/internal/lib/progress"
 )
 
 // Protocol names this in TLS.
@@ -62,24 +65,40 @@ func Refuse(conn net.Conn) {
 	_ = writeText(conn, "it has not been told to keep a copy for this node") // the connection ends anyway
 }
 
-// records reads those of a connection, and puts its deadline off while they come.
+// records reads those of a connection, and puts its deadline off while anything moves in either direction. On a thin link
+// one record can take longer than patience, and a copy that is being filled answers only after many.
 type records struct {
 	conn   net.Conn
 	in     *bufio.Reader
 	putOff mirror.Instant
+	watch  progress.Watch
 }
 
 func newRecords(conn net.Conn, longest int) *records {
 	return &records{conn: conn, in: bufio.NewReaderSize(conn, longest)}
 }
 
+func (r *records) wait() {
+	r.putOff, r.watch = Now(), progress.Of(r.conn)
+	_ = r.conn.SetReadDeadline(time.Now().Add(patience))
+}
+
+func (r *records) peek(n int) ([]byte, error) {
+	for {
+		text, err := r.in.Peek(n)
+		if !errors.Is(err, os.ErrDeadlineExceeded) || !r.watch.Advanced() {
+			return text, err
+		}
+		r.wait()
+	}
+}
+
 // next returns a record that is valid until the next call.
 func (r *records) next() ([]byte, error) {
-	if now := Now(); r.putOff == 0 || now > r.putOff+time.Second {
-		r.putOff = now
-		_ = r.conn.SetDeadline(time.Now().Add(patience))
+	if r.putOff == 0 || Now() > r.putOff+time.Second {
+		r.wait()
 	}
-	header, err := r.in.Peek(mirror.HeaderBytes)
+	header, err := r.peek(mirror.HeaderBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +106,7 @@ func (r *records) next() ([]byte, error) {
 	if length > r.in.Size() {
 		return nil, fmt.Errorf("%w: it has %d bytes", mirror.ErrGarbled, length)
 	}
-	text, err := r.in.Peek(length)
+	text, err := r.peek(length)
 	if err == nil {
 		_, err = r.in.Discard(length)
 	}
