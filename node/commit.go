@@ -147,7 +147,7 @@ func (n *Node) persist(ctx context.Context, b batch) bool {
 	reshow := func() {}
 	for {
 		began := n.now()
-		err := datadir.CommitParts(n.cfg.Store, &b.persist)
+		err := n.host.TimeSync(n.now, func() error { return datadir.CommitParts(n.cfg.Store, &b.persist) })
 		n.monitor.Metrics.CountCommit(len(b.changed), n.now()-began, err)
 		if err == nil {
 			reshow()

@@ -43,6 +43,7 @@ type MonitorConfig struct {
 type Monitor struct {
 	cfg   MonitorConfig
 	again chan struct{}
+	syncs syncs // owned by the caller of TimeSync
 
 	mu       sync.Mutex
 	current  core.Host
