@@ -282,6 +282,13 @@ func (m *meshEvents) Frame(from p2p.PeerID, frame []byte) {
 func (m *meshEvents) Up(peer p2p.PeerID)   { m.offer(core.PeerUp{Peer: peer}) }
 func (m *meshEvents) Down(peer p2p.PeerID) { m.offer(core.PeerDown{Peer: peer}) }
 
+// Receiving implements p2p.ProgressEvents.
+func (m *meshEvents) Receiving(from p2p.PeerID) {
+	if len(m.heard) < framesMax {
+		m.offer(core.Receiving{From: from})
+	}
+}
+
 // Cloned implements p2p.CloneEvents.
 func (m *meshEvents) Cloned(at string) { m.offer(core.Cloned{At: at}) }
 
@@ -392,9 +399,11 @@ func (n *Node) step(ctx context.Context, ev core.Event) {
 }
 
 func (n *Node) send(e core.Envelope) {
-	switch {
+	switch latest, replaces := n.mesh.(p2p.LatestSender); {
 	case e.To == "":
 		n.mesh.Broadcast(e.Frame)
+	case replaces && core.IsStatus(e.Frame):
+		latest.SendLatest(e.To, e.Frame)
 	case e.Early:
 		n.mesh.SendFirst(e.To, e.Frame)
 	default:

@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 )
 
 // Bounds that every Mesh enforces.
@@ -75,6 +76,22 @@ type CloneEvents interface {
 	// Cloned reports that another machine runs with this node's key, and its IP address as
 	// a member sees it. It is said again while that is so.
 	Cloned(at string)
+}
+
+// ProgressEvents is what Events may have besides.
+type ProgressEvents interface {
+	// Receiving reports that more bytes of a frame have come, which began to arrive ReceivingEvery ago or earlier.
+	// On a thin link one frame can take minutes, and all others of that peer wait behind it.
+	Receiving(from PeerID)
+}
+
+// ReceivingEvery is the least time between two calls of Receiving for one peer.
+const ReceivingEvery = 250 * time.Millisecond
+
+// LatestSender is what a Mesh may have besides.
+type LatestSender interface {
+	// SendLatest is SendFirst for a frame that makes the one before it worthless: if that still waits, this takes its place.
+	SendLatest(to PeerID, frame []byte)
 }
 
 // Mesh connects the members of one cluster.

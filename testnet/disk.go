@@ -16,11 +16,20 @@ type disk struct {
 	pairs  map[string][]byte
 	ever   map[state.Key]crdt.Vector // of every record that it held, purged or not
 	freeAt time.Duration             // when the sync under way ends
+	slow   time.Duration             // what each sync takes, if a test says so
 	files  map[crdt.UID]state.SnapshotCopy
 }
 
 func newDisk() *disk {
 	return &disk{pairs: map[string][]byte{}, ever: map[state.Key]crdt.Vector{}, files: map[crdt.UID]state.SnapshotCopy{}}
+}
+
+// slowSync is when a write of now is durable on a slow disk. As in the shell, those that come during one sync share the next.
+func (d *disk) slowSync(now time.Duration) time.Duration {
+	if d.freeAt > now+d.slow {
+		return d.freeAt
+	}
+	return max(d.freeAt, now) + d.slow
 }
 
 func (d *disk) load(prefix string, f func(key string, value []byte) error) error {

@@ -19,6 +19,7 @@ type network struct {
 	side  []int // nodes on different sides do not hear each other
 	mute  map[[2]int]bool
 	conns map[[2]int]bool // pairs that think they are connected
+	thin  map[*Node]*link // the nodes that a test has put behind one
 
 	// If they are set, tap sees every frame that is sent, and filter says which get through.
 	tap    func(from, to *Node, frame []byte)
@@ -26,7 +27,7 @@ type network struct {
 }
 
 func newNetwork(p part) network {
-	return network{part: p, side: make([]int, p.w.cfg.Nodes), mute: map[[2]int]bool{}, conns: map[[2]int]bool{}}
+	return network{part: p, side: make([]int, p.w.cfg.Nodes), mute: map[[2]int]bool{}, conns: map[[2]int]bool{}, thin: map[*Node]*link{}}
 }
 
 // open reports whether frames pass from a to b now.
@@ -49,6 +50,13 @@ func (n *network) send(from, to *Node, frame []byte) {
 	}
 	if n.rng.Float64() < w.cfg.Loss || n.filter != nil && !n.filter(to, frame) {
 		w.Counts.Lost++
+		return
+	}
+	if l := n.thin[to]; l != nil {
+		l.down.add(from, to, frame)
+		return
+	} else if l := n.thin[from]; l != nil {
+		l.up.add(from, to, frame)
 		return
 	}
 	copies := 1

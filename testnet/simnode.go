@@ -178,6 +178,9 @@ func (n *Node) start() {
 		ClusterKey: n.w.keys.public(), Known: n.known, Seed: n.w.rng.Uint64(), Swim: swim.LAN(),
 		FloorEvery: n.w.cfg.FloorEvery, BrakeCalm: 3 * time.Second, AbsentAfter: n.absent, Level: n.level, FormerNames: n.names,
 	}
+	if n.w.cfg.Edge {
+		cfg.Swim = swim.Edge()
+	}
 	cfg.Ablate = n.w.cfg.Bug.ablates()
 	n.identify(&cfg)
 	n.w.guards.configure(n, &cfg)
@@ -314,7 +317,9 @@ func (n *Node) step(ev core.Event) {
 		return
 	}
 	synced := max(n.disk.freeAt, w.now)
-	if len(ready.Persist) > 0 {
+	if len(ready.Persist) > 0 && n.disk.slow > 0 {
+		synced = n.disk.slowSync(w.now)
+	} else if len(ready.Persist) > 0 {
 		synced += 100*time.Microsecond + time.Duration(w.rng.Int64N(int64(w.cfg.SyncMax)+1))
 	}
 	n.disk.freeAt = synced

@@ -36,6 +36,8 @@ type Config struct {
 	Votes bool
 	// Disks: and they serve replicated volumes.
 	Disks bool
+	// Edge: nodes have the profile for slow links.
+	Edge bool
 	// Bug plants a known bug, to show that a checker catches it.
 	Bug Bug
 }

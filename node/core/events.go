@@ -21,6 +21,8 @@ type (
 		From  p2p.PeerID
 		Frame []byte
 	}
+	// Receiving says that a long frame of a member is still coming in; see p2p.ProgressEvents.
+	Receiving struct{ From p2p.PeerID }
 	// PeerUp and PeerDown report a connection gained and lost: hints.
 	PeerUp   struct{ Peer p2p.PeerID }
 	PeerDown struct{ Peer p2p.PeerID }
@@ -101,6 +103,7 @@ type (
 )
 
 func (Received) event()      {}
+func (Receiving) event()     {}
 func (PeerUp) event()        {}
 func (PeerDown) event()      {}
 func (Backlog) event()       {}
@@ -131,6 +134,8 @@ func (c *Core) handle(ev Event) {
 		}
 	case Received:
 		c.receive(ev.From, ev.Frame)
+	case Receiving:
+		c.receiving(ev.From)
 	case PeerUp:
 		c.roster.PeerUp(ev.Peer)
 	case PeerDown:

@@ -41,6 +41,13 @@ func (c *Core) receive(from p2p.PeerID, data []byte) {
 	}
 }
 
+func (c *Core) receiving(from p2p.PeerID) {
+	if c.roster.Known(from) {
+		c.roster.Receiving(from)
+		c.replica.Receiving(c.env.Now, from)
+	}
+}
+
 func (c *Core) replicate(from p2p.PeerID, data []byte) {
 	for out := range c.replica.Receive(c.env.Now, from, data) {
 		for _, err := range out.Refused {
@@ -65,9 +72,12 @@ func ConfirmFrames(first uint64, writes []crdt.Dot) [][]byte {
 // ReceiptIn reads the ID of a receipt, and reports false for any other frame. A shell sends a receipt only once its readers see the batch.
 func ReceiptIn(data []byte) (id uint64, is bool) { return replica.ReceiptIn(data) }
 
+// IsStatus reports whether a frame is a node's whole status, which makes its earlier ones worthless.
+func IsStatus(data []byte) bool { return len(data) > 0 && data[0] == frame.Status }
+
 // StatusIn is the status that a frame carries, for checkers; nil if it carries none.
 func StatusIn(data []byte) *state.NodeStatus {
-	if len(data) == 0 || data[0] != frame.Status {
+	if !IsStatus(data) {
 		return nil
 	}
 	s, err := state.DecodeStatus(data[1:])

@@ -138,9 +138,9 @@ func newEndpoint(cfg endpointConfig) (_ *endpoint, err error) {
 func (e *endpoint) addTCP(cfg endpointConfig, key crypto.PrivKey) error {
 	mux := *yamux.DefaultTransport.Config()
 	mux.KeepAliveInterval = keepAlive(idleTimeout)
-	mux.ConnectionWriteTimeout = idleTimeout
+	mux.ConnectionWriteTimeout, mux.MaxMessageSize = backlogTimeout, tcpMessageMax
 	mux.MaxStreamWindowSize = streamWindow
-	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: (*yamux.Transport)(&mux)}}
+	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: watchedMuxer{(*yamux.Transport)(&mux)}}}
 	secure, err := noise.New(noise.ID, key, muxers)
 	if err != nil {
 		return err
@@ -175,6 +175,9 @@ func (e *endpoint) addQUIC(cfg endpointConfig, key crypto.PrivKey) error {
 		quicreuse.ConnContext(e.admitQUIC),
 		quicreuse.VerifySourceAddress(func(addr net.Addr) bool { return e.rcmgr.VerifySourceAddress(addr) }))
 	if err != nil {
+		return err
+	}
+	if err := fixPacketSize(e.quic); err != nil {
 		return err
 	}
 	client := e.quic.ClientConfig()

@@ -2,6 +2,7 @@ package libp2p
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -32,13 +33,22 @@ type lane struct {
 }
 
 type queued struct {
-	frame []byte
-	at    time.Time
+	frame  []byte
+	at     time.Time
+	latest bool // see p2p.LatestSender
 }
 
-func (l *lane) push(frame []byte) {
-	l.frames = append(l.frames, queued{frame, time.Now()})
-	l.bytes += len(frame)
+func (l *lane) push(frame []byte, latest bool) {
+	next, place := queued{frame, time.Now(), latest}, -1
+	if latest {
+		place = slices.IndexFunc(l.frames, func(q queued) bool { return q.latest })
+	}
+	if l.bytes += len(frame); place < 0 {
+		l.frames = append(l.frames, next)
+	} else {
+		l.bytes -= len(l.frames[place].frame)
+		l.frames[place] = next
+	}
 	for len(l.frames) > p2p.SendQueueMax || l.bytes > p2p.SendQueueBytesMax {
 		l.shift()
 	}
@@ -68,13 +78,15 @@ func (l *lane) pop() ([]byte, bool) {
 
 func newOutbox() *outbox { return &outbox{note: &relayNote{}, news: make(chan struct{}, 1)} }
 
-func (o *outbox) push(frame []byte) { o.pushTo(&o.rest, frame) }
+func (o *outbox) push(frame []byte) { o.pushTo(&o.rest, frame, false) }
 
-func (o *outbox) pushFirst(frame []byte) { o.pushTo(&o.first, frame) }
+func (o *outbox) pushFirst(frame []byte) { o.pushTo(&o.first, frame, false) }
 
-func (o *outbox) pushTo(l *lane, frame []byte) {
+func (o *outbox) pushLatest(frame []byte) { o.pushTo(&o.first, frame, true) }
+
+func (o *outbox) pushTo(l *lane, frame []byte, latest bool) {
 	o.mu.Lock()
-	l.push(frame)
+	l.push(frame, latest)
 	o.mu.Unlock()
 	o.poke()
 }

@@ -21,10 +21,9 @@ import (
 const (
 	frameProtocol = protocol.ID("/holon/frame/1")
 
-	openTimeout  = 15 * time.Second // for a stream on a connection that stands
-	writeTimeout = 15 * time.Second // a peer that takes nothing for so long gets a new stream
-	reopenMin    = 50 * time.Millisecond
-	reopenMax    = time.Second
+	openTimeout = 15 * time.Second // for a stream on a connection that stands
+	reopenMin   = 50 * time.Millisecond
+	reopenMax   = time.Second
 )
 
 // remote is another member.
@@ -171,11 +170,23 @@ func (r *remote) heard(frame []byte, isFrame bool) bool {
 	return true
 }
 
+// receiving reports that a frame is still on its way.
+func (r *remote) receiving() {
+	r.events.Lock()
+	defer r.events.Unlock()
+	if events, listens := r.m.events.(p2p.ProgressEvents); listens && r.up && r.isConnected() {
+		events.Receiving(r.name)
+	}
+}
+
 // Send queues a frame for one member.
 func (m *Mesh) Send(to p2p.PeerID, frame []byte) { m.queue(to, frame, (*outbox).push) }
 
 // SendFirst queues a frame before all that Send has queued.
 func (m *Mesh) SendFirst(to p2p.PeerID, frame []byte) { m.queue(to, frame, (*outbox).pushFirst) }
+
+// SendLatest implements p2p.LatestSender.
+func (m *Mesh) SendLatest(to p2p.PeerID, frame []byte) { m.queue(to, frame, (*outbox).pushLatest) }
 
 func (m *Mesh) queue(to p2p.PeerID, frame []byte, push func(*outbox, []byte)) {
 	r := m.remoteNamed(to)
@@ -247,12 +258,12 @@ func (r *remote) writeStream() error {
 	}) {
 		return context.Canceled
 	}
-	w := bufio.NewWriterSize(s, 16<<10)
+	w := bufio.NewWriterSize(patientWriter{s}, 16<<10)
 	var about map[peer.ID]struct{} // everybody
 	if !r.m.pace().chatty {
 		about = map[peer.ID]struct{}{r.m.self: {}}
 	}
-	if err := r.writeRecords(s, w, about); err != nil {
+	if err := r.writeRecords(w, about); err != nil {
 		return err
 	}
 	if r.m.gossipsWith(r.id) {
@@ -264,12 +275,12 @@ func (r *remote) writeStream() error {
 			return errors.New("there is a direct connection now")
 		}
 		if note := r.out.lastNote(); note != sent {
-			if err := writeNote(s, w, note); err != nil {
+			if err := writeNote(w, note); err != nil {
 				return err
 			}
 			sent = note
 		}
-		if err := r.writeQueued(s, w); err != nil {
+		if err := r.writeQueued(w); err != nil {
 			return err
 		}
 		if err := r.out.wait(ctx); err != nil {
@@ -278,20 +289,17 @@ func (r *remote) writeStream() error {
 	}
 }
 
-func writeNote(s network.Stream, w *bufio.Writer, note *relayNote) error {
+func writeNote(w *bufio.Writer, note *relayNote) error {
 	body, err := recordEnc.Marshal(note)
 	if err != nil {
-		return err
-	}
-	if err := s.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}
 	return writeMessage(w, kindRelay, body)
 }
 
-func (r *remote) writeQueued(s network.Stream, w *bufio.Writer) error {
+func (r *remote) writeQueued(w *bufio.Writer) error {
 	if about := r.out.told(); about != nil {
-		if err := r.writeRecords(s, w, about); err != nil {
+		if err := r.writeRecords(w, about); err != nil {
 			return err
 		}
 	}
@@ -303,9 +311,6 @@ func (r *remote) writeQueued(s network.Stream, w *bufio.Writer) error {
 		if !r.m.gate.admits(r.id) {
 			return p2p.ErrNotMember
 		}
-		if err := s.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-			return err
-		}
 		if err := r.m.codec.writeFrame(w, frame); err != nil {
 			return err
 		}
@@ -314,7 +319,7 @@ func (r *remote) writeQueued(s network.Stream, w *bufio.Writer) error {
 
 // writeRecords sends address records, as many messages as they need. The first
 // message of a stream is never left out, even if it is empty.
-func (r *remote) writeRecords(s network.Stream, w *bufio.Writer, about map[peer.ID]struct{}) error {
+func (r *remote) writeRecords(w *bufio.Writer, about map[peer.ID]struct{}) error {
 	const perMessage = 128 // 128 records of the largest size fit in one message
 	records := r.m.book.about(about, r.m.gate.isMember)
 	for first := true; first || len(records) > 0; first = false {
@@ -324,9 +329,6 @@ func (r *remote) writeRecords(s network.Stream, w *bufio.Writer, about map[peer.
 			return err
 		}
 		records = records[n:]
-		if err := s.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-			return err
-		}
 		if err := writeMessage(w, kindRecords, body); err != nil {
 			return err
 		}
@@ -378,13 +380,13 @@ func (m *Mesh) enter() bool {
 }
 
 func (r *remote) readFrames(s network.Stream) error {
-	if err := s.SetReadDeadline(time.Now().Add(openTimeout)); err != nil {
+	if err := s.SetReadDeadline(time.Now().Add(stallTimeout)); err != nil {
 		return err
 	}
-	in := bufio.NewReaderSize(s, 16<<10)
+	in := newArrivals(s, r.receiving)
 	informed := false // a peer that can ask for addresses sends a note before its first frame
 	for first := true; ; first = false {
-		kind, body, err := r.m.codec.readMessage(in)
+		kind, body, err := in.next(r.m.codec)
 		if err != nil {
 			return err
 		}

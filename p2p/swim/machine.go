@@ -71,6 +71,7 @@ type member struct {
 	directAt   Instant // last sign of life: packet, ack through a helper, other traffic
 	trafficAt  Instant // last other traffic
 	probedAt   Instant
+	assuredAt  Instant // last packet because its traffic holds up its probes
 	backAt     Instant // last return from being unreachable, by a new incarnation
 	expectedAt Instant // last probe because another member came back
 	hold       Instant // end of an announced restart, or longAgo
@@ -127,7 +128,7 @@ func compareID(x *member, id ID) int { return strings.Compare(string(x.id), stri
 func (m *Machine) add(id ID) {
 	mem := &member{
 		id: id, state: Unreachable, unheard: true, since: m.now,
-		directAt: longAgo, trafficAt: longAgo, probedAt: longAgo, expectedAt: longAgo, backAt: longAgo, hold: longAgo, owesBy: Never,
+		directAt: longAgo, trafficAt: longAgo, probedAt: longAgo, assuredAt: longAgo, expectedAt: longAgo, backAt: longAgo, hold: longAgo, owesBy: Never,
 	}
 	m.members[id] = mem
 	i, _ := slices.BinarySearchFunc(m.sorted, id, compareID)
@@ -227,6 +228,17 @@ func (m *Machine) Heard(now Instant, from ID) Output {
 	} else if !m.left {
 		mem.trafficAt = m.now
 		m.evidence(mem, "it sent other traffic")
+	}
+	return m.end()
+}
+
+// Reassure sends a member a sign of life, at most one per ProbeInterval. It is for one whose pings wait
+// behind other traffic: that it gets no acks must not count against this machine.
+func (m *Machine) Reassure(now Instant, id ID) Output {
+	m.begin(now)
+	if mem := m.members[id]; mem != nil && !m.left && m.now-mem.assuredAt >= m.cfg.ProbeInterval {
+		mem.assuredAt = m.now
+		m.send(mem, &message{kind: kindGossip})
 	}
 	return m.end()
 }

@@ -14,7 +14,8 @@
 // A write goes to all peers at once (Spread), and may get lost. Each second one peer is sent a
 // digest of what is here. Whose digest differs is pulled from, until all that it had is here and
 // its context can be claimed (sync.go). Equal contexts with different records are a fault of
-// somebody's accounting, and mended (tree.go).
+// somebody's accounting, and mended (tree.go). On a thin link a pull takes as long as it must, and
+// nothing crosses twice (pace.go); a node that stays behind says so (behind.go).
 //
 // A writer that wants to know when a peer has a batch asks it for a receipt (receipts.go).
 //

@@ -63,6 +63,9 @@ type pullBody struct {
 	Context []byte         `cbor:"2,keyasint"`
 	By      crdt.ReplicaID `cbor:"3,keyasint"` // By and At: go on after this dot
 	At      uint64         `cbor:"4,keyasint"`
+	// Bytes bounds the records of the answer; 0: chunkBytesMax. One that is larger comes alone, unless Strict is set.
+	Bytes  int  `cbor:"5,keyasint,omitempty" json:",omitempty"`
+	Strict bool `cbor:"6,keyasint,omitempty" json:",omitempty"`
 }
 
 type chunkBody struct {

@@ -74,7 +74,9 @@ func (r *Replica) receiveHave(from p2p.PeerID, body haveBody) {
 	var fetch fetchBody
 	for _, h := range body.Records {
 		if !r.store.context.Has(crdt.Dot{Replica: h.By, Counter: h.At}) && len(fetch.Keys) < fetchMax {
-			fetch.Keys = append(fetch.Keys, h.Key)
+			if fetch.Keys = append(fetch.Keys, h.Key); !r.fetching() {
+				r.sync.fetch.from, r.sync.fetch.dot, r.sync.fetch.moved = from, crdt.Dot{Replica: h.By, Counter: h.At}, r.now
+			}
 		}
 	}
 	if len(fetch.Keys) > 0 {

@@ -9,8 +9,9 @@ import (
 	"holon/p2p"
 )
 
-// checkObjectsMax bounds the objects that one check asks about.
-const checkObjectsMax = 2000
+// checkObjectsMax bounds the objects that one check asks about. Nothing tells its sender how far it has come, so it has
+// to cross a thin link within pullTries timeouts.
+const checkObjectsMax = 256
 
 // check is the stale path, the last part of a pull from a peer whose floor this
 // node's context did not cover: objects may live here whose deletion the peer has
@@ -55,11 +56,12 @@ func (r *Replica) askCheck(from p2p.PeerID, p *pull) {
 		return
 	}
 	k.round++
+	p.tries = 0
 	r.resendCheck(from, p)
 }
 
 func (r *Replica) resendCheck(from p2p.PeerID, p *pull) {
-	p.heard = r.now
+	p.pose(r.now, p.id)
 	r.send(from, kindCheck, checkBody{ID: p.id, Round: p.check.round, Items: p.check.asked})
 }
 

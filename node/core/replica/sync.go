@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -13,8 +14,6 @@ import (
 // Pace of anti-entropy.
 const (
 	digestEvery = time.Second            // to one live peer, in turn; give or take a quarter
-	pullTimeout = 3 * time.Second        // without an answer: ask again, at last give the pull up
-	pullTries   = 3                      // for one answer
 	pullsMax    = 2                      // at once, so that a heal does not flood a small node
 	gapPatience = 300 * time.Millisecond // how long gossip may be out of order
 	poisonPause = 30 * time.Second       // before a peer that sent a bad record is pulled from again
@@ -31,7 +30,9 @@ const (
 // records that change on the sender meanwhile carry dots outside of it.
 type syncer struct {
 	pulls   map[p2p.PeerID]*pull
-	waiting []p2p.PeerID           // peers that have something, in order of arrival
+	waiting []p2p.PeerID // peers that have something, in order of arrival
+	fetch   fetch
+	debts   debts
 	pause   map[p2p.PeerID]Instant // peers not to be pulled from before
 	caught  map[p2p.PeerID]Instant // when the last pull began that was completed
 	nextID  uint64
@@ -52,20 +53,20 @@ type syncer struct {
 }
 
 type pull struct {
-	id       uint64
+	question
+	size     int           // of the next chunk
+	took     time.Duration // the last answer
 	after    crdt.Dot
 	cover    crdt.Context
 	began    bool
 	floor    crdt.Floor // the sender's
 	poisoned bool       // a record could not be taken: nothing is claimed
 	check    *check     // not nil: the records are here, the stale path is under way
-	tries    int        // for the answer that is awaited
-	heard    Instant
 	since    Instant
 }
 
 func newSyncer(seed uint64) syncer {
-	return syncer{noise: seed, caught: map[p2p.PeerID]Instant{}, pulls: map[p2p.PeerID]*pull{}, pause: map[p2p.PeerID]Instant{}, differs: map[p2p.PeerID]Instant{}}
+	return syncer{noise: seed, debts: debts{owed: map[p2p.PeerID]*debt{}}, caught: map[p2p.PeerID]Instant{}, pulls: map[p2p.PeerID]*pull{}, pause: map[p2p.PeerID]Instant{}, differs: map[p2p.PeerID]Instant{}}
 }
 
 // apart is d, give or take a quarter: nodes that were started or healed at one moment
@@ -105,6 +106,7 @@ func (r *Replica) receiveDigest(from p2p.PeerID, d digestBody) {
 	}
 	if d.Context == r.store.context.Hash() {
 		r.heardFrom(from, &r.store.context)
+		delete(r.sync.debts.owed, from)
 		if d.Floor != r.floors.id && !d.Answer {
 			r.send(from, kindDigest, r.digestFor(true)) // so that it says its floor
 		}
@@ -139,16 +141,17 @@ func (r *Replica) startPull(from p2p.PeerID) {
 		s.waiting = append(s.waiting, from)
 		return
 	}
-	s.pulls[from] = &pull{since: r.now}
+	s.pulls[from] = &pull{since: r.now, size: chunkBytesFirst}
 	r.askChunk(from)
 }
 
 func (r *Replica) askChunk(from p2p.PeerID) {
 	p := r.sync.pulls[from]
-	p.heard = r.now
 	r.sync.nextID++ // an answer to an earlier question may be older than what is claimed
-	p.id = r.sync.nextID
-	r.send(from, kindPull, pullBody{ID: p.id, Context: r.store.context.Encode(), By: p.after.Replica, At: p.after.Counter})
+	p.pose(r.now, r.sync.nextID)
+	r.send(from, kindPull, pullBody{
+		ID: p.id, Context: r.store.context.Encode(), By: p.after.Replica, At: p.after.Counter, Bytes: p.size, Strict: !p.began,
+	})
 }
 
 // receivePull answers with the next records that the peer lacks, in the order of
@@ -160,18 +163,19 @@ func (r *Replica) receivePull(from p2p.PeerID, body pullBody) error {
 	}
 	r.suspectContext(from, &theirs)
 	r.heardFrom(from, &theirs)
+	r.owe(from, &theirs)
 	after := crdt.Dot{Replica: body.By, Counter: body.At}
 	chunk := chunkBody{ID: body.ID, Done: true}
 	if after == (crdt.Dot{}) {
 		chunk.Context = r.store.context.Encode()
 	}
-	size, packed := 0, map[string]bool{}
+	size, packed, most := 0, map[string]bool{}, min(cmp.Or(body.Bytes, chunkBytesMax), chunkBytesMax)
 	r.store.dots.Outside(&theirs, after, func(d crdt.Dot, key string) bool {
 		if packed[key] {
 			return true
 		}
 		e := r.store.entries[state.Key(key)]
-		if size+len(e.encoded) > chunkBytesMax && size > 0 || len(chunk.Records) >= chunkRecordsMax {
+		if size+len(e.encoded) > most && (size > 0 || body.Strict) || len(chunk.Records) >= chunkRecordsMax {
 			chunk.Done = false
 			return false
 		}
@@ -189,19 +193,27 @@ func (r *Replica) receivePull(from p2p.PeerID, body pullBody) error {
 
 func (r *Replica) receiveChunk(from p2p.PeerID, body chunkBody, joined func()) error {
 	p := r.sync.pulls[from]
-	if p == nil || p.id != body.ID || p.check != nil {
+	if p != nil && p.open && p.probe != 0 && p.probe == body.ID {
+		r.askAgain(from, p)
+		return nil
+	}
+	if p == nil || !p.open || p.id != body.ID || p.check != nil {
 		return nil // of a pull that was given up, or again
 	}
-	if !p.began {
+	first := !p.began
+	if first {
 		cover, err := crdt.DecodeContext(body.Context)
 		if err != nil {
 			return err
 		}
 		r.suspectContext(from, &cover)
 		r.heardFrom(from, &cover)
+		r.owe(from, &cover)
 		p.cover, p.began = cover, true
 	}
+	size := 0
 	for _, rec := range body.Records {
+		size += len(rec.Key) + len(rec.Record)
 		if err := r.join(rec); err != nil {
 			p.poisoned = true
 			r.poison(from, rec, err)
@@ -215,9 +227,10 @@ func (r *Replica) receiveChunk(from p2p.PeerID, body chunkBody, joined func()) e
 	switch {
 	case body.Done:
 		return r.endChunks(from, p, body.Floor)
-	case next.Compare(p.after) > 0: // else it is one that came before, again
-		p.after, p.tries = next, 0
-		r.askChunk(from)
+	case first || next.Compare(p.after) > 0: // the first is empty if it would begin with a large record
+		p.after, p.size, p.took = next, nextSize(size, p.onTheWire(r.now)), r.now-p.posed
+		p.question = question{}
+		r.goOn()
 	}
 	return nil
 }
@@ -248,6 +261,7 @@ func (r *Replica) completePull(from p2p.PeerID, p *pull) {
 	r.store.context.Union(p.cover)
 	r.store.dirty = true
 	r.sync.caught[from] = p.since
+	r.repay(from)
 	r.meet(from)
 	r.takeFloor(p.floor)
 	r.out.Claimed = true
@@ -278,6 +292,7 @@ func (r *Replica) receivePut(from p2p.PeerID, body putBody, joined func()) {
 	if r.sync.gapAt == 0 && r.store.context.HasGaps() {
 		r.sync.gapAt = r.now
 	}
+	r.goOn()
 }
 
 // tickSync offers digests in turn, asks again for answers that did not come and
@@ -285,8 +300,10 @@ func (r *Replica) receivePut(from p2p.PeerID, body putBody, joined func()) {
 func (r *Replica) tickSync() {
 	s := &r.sync
 	for _, peer := range slices.Sorted(maps.Keys(s.pulls)) {
-		r.retryPull(peer, s.pulls[peer])
+		r.tickPull(peer, s.pulls[peer])
 	}
+	r.goOn()
+	r.tickDebts()
 	if s.gapAt != 0 && r.now >= s.gapAt+gapPatience {
 		s.gapAt = 0
 		if r.store.context.HasGaps() {
@@ -316,22 +333,4 @@ func (r *Replica) tickSync() {
 		r.wake(s.gapAt + gapPatience)
 	}
 	r.wake(s.digest)
-}
-
-func (r *Replica) retryPull(peer p2p.PeerID, p *pull) {
-	due := p.heard + pullTimeout
-	switch {
-	case r.now < due:
-		r.wake(due)
-	case p.tries >= pullTries || !r.peers.Speaks(peer):
-		r.endPull(peer)
-	case p.check != nil:
-		p.tries++
-		r.resendCheck(peer, p)
-		r.wake(r.now + pullTimeout)
-	default:
-		p.tries++
-		r.askChunk(peer)
-		r.wake(r.now + pullTimeout)
-	}
 }

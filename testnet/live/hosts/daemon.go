@@ -49,6 +49,9 @@ func (h *Host) Start(ctx context.Context, token string) error {
 	} else {
 		args = append(args, "--runtime", "podman", "--podman-url", podmanURL)
 	}
+	if h.Profile != "" {
+		args = append(args, "--profile", h.Profile)
+	}
 	if h.Advertise != "" {
 		args = append(args, "--advertise", h.Advertise)
 	}

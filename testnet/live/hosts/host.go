@@ -16,7 +16,8 @@ type Host struct {
 	Advertise string // for `holon up --advertise`
 	// Program is the holon that Start runs, if it is not that of the fabric.
 	Program string
-	Witness bool // for `holon up --witness`
+	Witness bool   // for `holon up --witness`
+	Profile string // for `holon up --profile`
 
 	fabric *Fabric
 	number int

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"reflect"
 
+	"holon/crdt/state"
 	"holon/node/core/internal/agreement/votes"
 	"holon/node/core/internal/plan"
 	"holon/node/core/internal/roster"
@@ -42,8 +43,9 @@ type Reporter struct {
 	changes   step.Cursor
 
 	statusDue bool
-	sent      step.Instant // when the status went out last
-	repeat    step.Instant // when it goes out again although nothing has changed
+	sent      step.Instant    // when the status went out last
+	repeat    step.Instant    // when it goes out again although nothing has changed
+	behind    []state.Trouble // one or none
 
 	view       *View // published last
 	viewDue    bool
@@ -81,6 +83,7 @@ func (rp *Reporter) Step() {
 	if rp.Follow(); rp.viewDue {
 		rp.publishView()
 	}
+	rp.noteBehind()
 	rp.publishStatus()
 }
 

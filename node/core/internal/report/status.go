@@ -82,9 +82,21 @@ func (rp *Reporter) describe() *state.NodeStatus {
 	return s
 }
 
+// noteBehind has the status tell while this node does not catch up. The text stays as it began, so that the status does too.
+func (rp *Reporter) noteBehind() {
+	switch peer := rp.env.Records.Behind(); {
+	case (peer != "") == (rp.behind != nil):
+	case peer == "":
+		rp.behind, rp.statusDue = nil, true
+	default:
+		text := "For over a minute it has lacked changes that " + rp.roster.NameOf(peer) + " has, so it shows and runs an older state"
+		rp.behind, rp.statusDue = []state.Trouble{{Reason: "NodeBehind", Text: text, Since: rp.env.Clocks.Own(rp.env.Now) / 1000}}, true
+	}
+}
+
 // troubles are those of the shell and of the core. Each has half of the room at least.
 func (rp *Reporter) troubles() []state.Trouble {
-	host, own := rp.env.Host.Troubles, append(rp.env.Troubles(), rp.storage.Unused()...)
+	host, own := rp.env.Host.Troubles, slices.Concat(rp.behind, rp.env.Troubles(), rp.storage.Unused())
 	all := slices.Concat(host[:min(len(host), max(state.TroublesMax/2, state.TroublesMax-len(own)))], own)
 	return all[:min(len(all), state.TroublesMax)]
 }

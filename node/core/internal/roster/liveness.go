@@ -63,6 +63,12 @@ func (ro *Roster) Heard(from p2p.PeerID) {
 	ro.swimOutput(ro.swim.Heard(ro.env.Now, swim.ID(from)))
 }
 
+// Receiving takes the news that a long frame of a peer is coming in. Its pings and acks wait behind that.
+func (ro *Roster) Receiving(from p2p.PeerID) {
+	ro.Heard(from)
+	ro.swimOutput(ro.swim.Reassure(ro.env.Now, swim.ID(from)))
+}
+
 // note keeps when a peer spoke itself.
 func (ro *Roster) note(from p2p.PeerID) {
 	if b := ro.byPeer[from]; b != nil {

@@ -54,6 +54,7 @@ type Records interface {
 	Met() bool
 	Pulling() bool
 	Overtaken() bool
+	Behind() p2p.PeerID
 	Greeting() []byte
 	Aside() []replica.QuarantineView
 	Held() *replica.HeldView

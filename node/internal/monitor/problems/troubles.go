@@ -65,6 +65,13 @@ var troubleKinds = map[string]troubleKind{
 	"SyncHeld": {
 		"", view.Warning, "Node NODE waits for you before it catches up", "If those objects were deleted on purpose, run this on NODE.", "holon sync confirm",
 	},
+	"NodeBehind": {
+		"", view.Warning, "Node NODE answers, but is behind the others",
+		"On a thin link this ends by itself. If it lasts, see whether the link to NODE loses large packets, and read 'journalctl -u holon' there.", "",
+	},
+	"DiskSlow": {
+		"", view.Warning, "Node NODE has a slow disk", "See what else writes to the disk with its data directory, read 'dmesg' on NODE, or replace the disk.", "",
+	},
 	// The core reports these once they have failed for a minute.
 	"FailedMount": {
 		"", view.Warning, "The files of OBJECT are not updated, and it could not start again", "Bring back what it mounts, or take that out of its manifest.", warnings,
