@@ -59,7 +59,7 @@ func (r *remote) soon() {
 	r.punching.pause, r.punching.next = 0, time.Time{}
 	r.next = time.Now()
 	if r.m.self > r.id {
-		r.next = r.next.Add(headStart)
+		r.next = r.next.Add(r.m.dialling().headStart)
 	}
 }
 
@@ -183,9 +183,9 @@ func (m *Mesh) dialDue() time.Duration {
 func (r *remote) dialOnce() {
 	m := r.m
 	m.mu.Lock()
-	tries, usual := r.tries, dialQuick
+	tries, usual := r.tries, m.dialling().timeout
 	if !m.pace().chatty {
-		usual = m.throttle.timeout()
+		usual = max(usual, m.throttle.timeout())
 	}
 	m.mu.Unlock()
 	timeout := usual
@@ -229,7 +229,7 @@ func (r *remote) backoffMax() time.Duration {
 	if r.m.gate.size() > p2p.PeersDialledMax || r.isConnected() && !r.isDirect() {
 		return backoffLong
 	}
-	return r.m.pace().backoff
+	return max(r.m.pace().backoff, r.m.dialling().backoff)
 }
 
 // backoff doubles from backoffMin, with a jitter of a quarter either way.

@@ -77,6 +77,8 @@ type Config struct {
 	Blocked func(p2p.PeerID) bool
 	// MDNS announces this node on the LAN and finds others.
 	MDNS bool
+	// SlowLinks has dials wait for a long round trip, and come less often.
+	SlowLinks bool
 	// Logger gets what an operator may want to know; nil discards it.
 	Logger *slog.Logger
 

@@ -42,7 +42,8 @@ type codec struct {
 
 func newCodec() (*codec, error) {
 	enc, err1 := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
-		zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(256<<10))
+		zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(256<<10),
+		zstd.WithAllLitEntropyCompression(true)) // base64 has no repetitions, and yet shrinks by a quarter
 	dec, err2 := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
 		zstd.WithDecoderMaxMemory(p2p.FrameBytesMax))
 	if err := errors.Join(err1, err2); err != nil {

@@ -150,7 +150,7 @@ func (d *daemon) newMesh(ctx context.Context, members []p2p.Member, blocked func
 	}
 	m, err := libp2p.New(ctx, libp2p.Config{
 		Key: d.identity.Key, Cluster: d.identity.Cluster, Listen: d.options.listen, Dir: dir,
-		Advertise: d.options.advertise, DoorPort: d.options.doorPort,
+		Advertise: d.options.advertise, DoorPort: d.options.doorPort, SlowLinks: d.options.profile == "edge",
 		Members: members, ClusterKey: d.identity.ClusterKey, Chain: chain, Blocked: blocked, MDNS: !d.options.local(), Logger: d.log,
 	}, events)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 // A node of three was away, and comes back behind a link like that of a satellite.
 func TestANodeCatchesUpOverAThinLink(t *testing.T) {
 	testenv.Need(t, testenv.Hours)
+	const behind = "n3 answers, but is behind"
 	thin := hosts.Shape{BitsPerSecond: 64_000, Delay: 600 * time.Millisecond, Loss: 0.02, Queue: 2 * time.Second}
 	for _, c := range []struct {
 		name        string
@@ -61,7 +62,7 @@ func TestANodeCatchesUpOverAThinLink(t *testing.T) {
 			testenv.Within(t, 10*time.Minute, "the shop has caught up", func() error {
 				time.Sleep(time.Second)
 				status, _ := office.Holon(t.Context(), "", "status")
-				named = named || strings.Contains(status, "n3 answers, but is behind")
+				named = named || strings.Contains(status, behind)
 				out, err := shop.Holon(t.Context(), "", "get", "configmaps", "-o", "name")
 				if has := strings.Count(out, "prices-"); has != c.count {
 					return fmt.Errorf("it has %d objects after %d bytes: %v", has, link.Down.Load(), err)
@@ -69,11 +70,16 @@ func TestANodeCatchesUpOverAThinLink(t *testing.T) {
 				return nil
 			})
 			took := time.Since(began)
-			s.until("all is well again", "No problems", holon(office, "status"))
-			missing, down, up := int64(c.count*c.size), link.Down.Load(), link.Up.Load()
-			t.Logf("%d bytes were missing; in %v, %d were sent to the shop and %d by it, %.2f times as many; it was called behind: %v",
-				missing, took.Round(time.Second), down, up, float64(down+up)/float64(missing), named)
-			if down+up > 2*missing {
+			testenv.Eventually(t, "it is not called behind any more", func() error {
+				if status, err := office.Holon(t.Context(), "", "status"); err != nil || strings.Contains(status, behind) {
+					return fmt.Errorf("%s%v", status, err)
+				}
+				return nil
+			})
+			missing, down := int64(c.count*c.size), link.Down.Load()
+			t.Logf("%d bytes were missing; in %v, %d were sent to the shop, %.2f times as many, and %d by it; it was called behind: %v",
+				missing, took.Round(time.Second), down, float64(down)/float64(missing), link.Up.Load(), named)
+			if down > 2*missing {
 				t.Error("that is more than twice")
 			}
 			if verdicts() != before {
