@@ -85,7 +85,7 @@ var decoders = map[string]string{
 	"node/internal/volume/archive readRequest":       "archive",
 	"node/internal/volume/archive readAnswer":        "archive",
 	"node/internal/shell/peers AnswerPeer":           "session",
-	"node/internal/shell/peers askWithin":                  "session",
+	"node/internal/shell/peers askWithin":            "session",
 	"node/image decodeRequest":                       "image",
 	"node/image decodeImages":                        "image",
 	"node/image decodeCare":                          "image",
