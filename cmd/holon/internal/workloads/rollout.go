@@ -16,6 +16,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
+	"holon/internal/rollout"
 )
 
 func NewRolloutCommand(a *client.App) *cobra.Command {
@@ -37,7 +38,7 @@ func rolledOut(ctx context.Context, a *client.App, args []string) (*client.Clien
 		return nil, nil, err
 	}
 	for _, p := range found {
-		if progresses[p.Kind] == nil {
+		if !rollout.Has(p.Kind) {
 			return nil, nil, term.Usagef("%s have no rollouts; only deployments, statefulsets and daemonsets do", p.Plural)
 		}
 	}
@@ -86,8 +87,7 @@ func rolloutStatus(ctx context.Context, a *client.App, args []string, watch bool
 	if err != nil {
 		return err
 	}
-	progress := progresses[r.Kind]
-	if progress == nil {
+	if !rollout.Has(r.Kind) {
 		return term.Usagef("%s have no rollouts; only deployments, statefulsets and daemonsets do", r.Plural)
 	}
 	waiting, cancel := client.WithTimeout(ctx, timeout)
@@ -99,7 +99,7 @@ func rolloutStatus(ctx context.Context, a *client.App, args []string, watch bool
 		if o == nil || event == "DELETED" {
 			return false, fmt.Errorf("%s %q not found", r.GroupResource(), name)
 		}
-		text, done, err := progress(*o)
+		text, done, err := rollout.Progress(o.Object)
 		if err != nil {
 			return false, err
 		}

@@ -16,7 +16,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/apps"
 	"holon/cmd/holon/internal/cli"
-	"holon/cmd/holon/internal/workloads"
+	"holon/internal/rollout"
 	"holon/node/api/holonv1"
 )
 
@@ -43,7 +43,7 @@ func (s *session) look(ctx context.Context, changed []holonv1.AppWorkload) (h he
 		if err != nil {
 			return health{why: client.ErrorText(err)}
 		}
-		if !workloads.RolledOut(o) {
+		if _, done, _ := rollout.Progress(o.Object); !done {
 			return health{why: "the new pods of " + refOf(w) + " are not ready", blame: &w}
 		}
 		for i := range pods {

@@ -1,43 +1,61 @@
-package workloads
+// Package rollout says how far the rollout of a Deployment, StatefulSet or DaemonSet is, in kubectl's words.
+package rollout
 
 import (
+	"errors"
 	"fmt"
 
 	appsv1 "k8s.io/api/apps/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
-	"holon/cmd/holon/internal/cli"
+	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// progresses say how far a rollout is, by kind.
-var progresses = map[string]func(cli.Object) (text string, done bool, err error){
-	"Deployment": deploymentProgress, "StatefulSet": setProgress, "DaemonSet": daemonProgress,
+// ErrByHand is for a workload whose pods are replaced only when somebody deletes them.
+var ErrByHand = errors.New("rollout status is only available for RollingUpdate strategy type")
+
+var progresses = map[string]func(object map[string]any) (text string, done bool, err error){
+	"Deployment": typed(deploymentProgress), "StatefulSet": typed(setProgress), "DaemonSet": typed(daemonProgress),
 }
 
-// RolledOut reports whether all pods of a Deployment, StatefulSet or DaemonSet are of its present template, and ready.
-func RolledOut(o cli.Object) bool {
-	progress := progresses[o.GetKind()]
-	if progress == nil {
-		return false
+// Has reports whether the objects of a kind are rolled out.
+func Has(kind string) bool { return progresses[kind] != nil }
+
+// Progress is done when all pods of a workload are of its present template, and ready. It fails if the rollout has.
+func Progress(object map[string]any) (text string, done bool, err error) {
+	kind, _ := object["kind"].(string)
+	if !Has(kind) {
+		return "", false, fmt.Errorf("a %s has no rollouts", kind)
 	}
-	_, done, _ := progress(o)
-	return done
+	return progresses[kind](object)
 }
 
-// deploymentProgress says how far a rollout is, in kubectl's words.
-func deploymentProgress(d cli.Object) (text string, done bool, err error) {
-	name := d.GetName()
-	if d.GetGeneration() > d.Number("status", "observedGeneration") {
+func typed[T any](progress func(*T) (string, bool, error)) func(map[string]any) (string, bool, error) {
+	return func(object map[string]any) (string, bool, error) {
+		var o T
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &o); err != nil {
+			return "", false, err
+		}
+		return progress(&o)
+	}
+}
+
+func wantedOf(replicas *int32) int32 {
+	if replicas == nil {
+		return 1
+	}
+	return *replicas
+}
+
+func deploymentProgress(d *appsv1.Deployment) (text string, done bool, err error) {
+	name, n := d.Name, &d.Status
+	if d.Generation > n.ObservedGeneration {
 		return "Waiting for deployment spec update to be observed...", false, nil
 	}
-	conditions, _, _ := unstructured.NestedSlice(d.Object, "status", "conditions")
-	for _, c := range conditions {
-		if f, _ := c.(map[string]any); f["type"] == "Progressing" && f["reason"] == "ProgressDeadlineExceeded" {
+	for _, c := range n.Conditions {
+		if c.Type == appsv1.DeploymentProgressing && c.Reason == "ProgressDeadlineExceeded" {
 			return "", false, fmt.Errorf("deployment %q exceeded its progress deadline; see 'holon why deploy/%s'", name, name)
 		}
 	}
-	wanted := d.NumberOr(1, "spec", "replicas")
-	updated, all, available := d.Number("status", "updatedReplicas"), d.Number("status", "replicas"), d.Number("status", "availableReplicas")
+	wanted, updated, all, available := wantedOf(d.Spec.Replicas), n.UpdatedReplicas, n.Replicas, n.AvailableReplicas
 	waiting := fmt.Sprintf("Waiting for deployment %q rollout to finish: ", name)
 	switch {
 	case updated < wanted:
@@ -50,16 +68,11 @@ func deploymentProgress(d cli.Object) (text string, done bool, err error) {
 	return fmt.Sprintf("deployment %q successfully rolled out", name), true, nil
 }
 
-// setProgress says how far the rollout of a StatefulSet is, in kubectl's words.
-func setProgress(o cli.Object) (text string, done bool, err error) {
-	var s appsv1.StatefulSet
-	if err := o.Into(&s); err != nil {
-		return "", false, err
-	}
-	wanted, n := cli.WantedReplicas(s.Spec.Replicas), &s.Status
+func setProgress(s *appsv1.StatefulSet) (text string, done bool, err error) {
+	wanted, n := wantedOf(s.Spec.Replicas), &s.Status
 	switch r := s.Spec.UpdateStrategy.RollingUpdate; {
 	case s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType:
-		return "", false, fmt.Errorf("rollout status is only available for %s strategy type", appsv1.RollingUpdateStatefulSetStrategyType)
+		return "", false, ErrByHand
 	case s.Generation > n.ObservedGeneration:
 		return "Waiting for statefulset spec update to be observed...", false, nil
 	case n.ReadyReplicas < wanted:
@@ -77,17 +90,12 @@ func setProgress(o cli.Object) (text string, done bool, err error) {
 	return fmt.Sprintf("statefulset rolling update complete %d pods at revision %s...", n.CurrentReplicas, n.CurrentRevision), true, nil
 }
 
-// daemonProgress says how far the rollout of a DaemonSet is, in kubectl's words.
-func daemonProgress(o cli.Object) (text string, done bool, err error) {
-	var d appsv1.DaemonSet
-	if err := o.Into(&d); err != nil {
-		return "", false, err
-	}
+func daemonProgress(d *appsv1.DaemonSet) (text string, done bool, err error) {
 	n := &d.Status
 	waiting := fmt.Sprintf("Waiting for daemon set %q rollout to finish: ", d.Name)
 	switch {
 	case d.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType:
-		return "", false, fmt.Errorf("rollout status is only available for %s strategy type", appsv1.RollingUpdateDaemonSetStrategyType)
+		return "", false, ErrByHand
 	case d.Generation > n.ObservedGeneration:
 		return "Waiting for daemon set spec update to be observed...", false, nil
 	case n.UpdatedNumberScheduled < n.DesiredNumberScheduled:
