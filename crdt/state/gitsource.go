@@ -90,10 +90,7 @@ func (s *GitSourceSpec) AwaitsOrder() bool { return s.Release != "" && s.Commit 
 
 // Period is Interval. One that is missing or out of bounds is the default.
 func (s *GitSourceSpec) Period() time.Duration {
-	if d, err := time.ParseDuration(s.Interval); err == nil && d >= GitIntervalMin && d <= GitIntervalMax {
-		return d
-	}
-	return DefaultGitInterval
+	return periodWithin(s.Interval, GitIntervalMin, GitIntervalMax, DefaultGitInterval)
 }
 
 // Line names a history. Only commits of one line are older or newer than each other.

@@ -62,6 +62,9 @@ const (
 	Revocations         = "revocations.holon.dev" // of credentials, never deleted
 	IssuedCredentials   = "issuedcredentials.holon.dev"
 	GitSources          = "gitsources.holon.dev"
+	Sites               = "sites.holon.dev"
+	Releases            = "releases.holon.dev"
+	Uplinks             = "uplinks.holon.dev"
 	Receivers           = "receivers.holon.dev"
 	Snapshots           = "snapshots.holon.dev" // that nodes keep copies for
 	AddressPools        = "addresspools.holon.dev"
@@ -245,6 +248,12 @@ var kinds = []Kind{
 	{Resource: IssuedCredentials, APIVersion: "holon.dev/v1", Kind: "IssuedCredential", Cluster: true, Source: Stored, Reader: Anybody},
 	{Resource: Receivers, APIVersion: "holon.dev/v1", Kind: "Receiver", Cluster: true, Source: Stored, Reader: Anybody, StatusMap: "ledgers"},
 	{Resource: GitSources, APIVersion: "holon.dev/v1", Kind: "GitSource", Source: Stored, Reader: Anybody, StatusMap: "nodes"},
+	{
+		Resource: Sites, APIVersion: "holon.dev/v1", Kind: "Site", Cluster: true,
+		Source: Stored, Reader: Anybody, StatusFields: []string{"last", "soaked"}, StatusMap: "orders",
+	},
+	{Resource: Releases, APIVersion: "holon.dev/v1", Kind: "Release", Cluster: true, Source: Stored, Reader: Anybody, StatusFields: []string{"head"}},
+	{Resource: Uplinks, APIVersion: "holon.dev/v1", Kind: "Uplink", Cluster: true, Source: Stored, Reader: Anybody, StatusMap: "orders"},
 	{Resource: Snapshots, APIVersion: "holon.dev/v1", Kind: "Snapshot", Short: "snap", Cluster: true, Source: Stored, Reader: Planners},
 	{Resource: AddressPools, APIVersion: "holon.dev/v1", Kind: "AddressPool", Cluster: true, Source: Stored, Reader: Planners},
 	{Resource: BackupTargets, APIVersion: "holon.dev/v1", Kind: "BackupTarget", Cluster: true, Source: Stored, Reader: Planners},

@@ -47,6 +47,8 @@ const (
 	ValuesLevel = 10
 	// ZonesLevel is the first at which voters move for the sake of zones.
 	ZonesLevel = 10
+	// SitesLevel is the first that knows Sites, Releases and Uplinks.
+	SitesLevel = 10
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that

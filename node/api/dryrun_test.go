@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/runtime"
@@ -45,6 +46,9 @@ var samples = map[string]string{
 	state.BackupTargets:    `"spec":{"url":"dir:n1:/srv/backups","secretRef":{"namespace":"default","name":"s"}}`,
 	state.Receivers:        `"spec":{"type":"ntfy","secretRef":{"namespace":"default","name":"s"}}`,
 	state.GitSources:       `"spec":{"url":"https://git.example/site","serviceAccountName":"default"}`,
+	state.Sites:            `"spec":{"hold":true}`,
+	state.Releases:         `"spec":{"url":"https://git.example/till","waves":[{}]}`,
+	state.Uplinks:          `"spec":{"site":"shop","addresses":["hub.example:6445"],"hubKey":"` + strings.Repeat("A", 43) + `="}`,
 	state.VolumeSnapshots:  `"spec":{"source":{"persistentVolumeClaimName":"data"}}`,
 	state.MutatingWebhooks: `"webhooks":[]`, state.ValidatingWebhooks: `"webhooks":[]`,
 	state.AdmissionBindings: `"spec":{"policyName":"p","validationActions":["Deny"]}`,
@@ -74,16 +78,20 @@ func TestADryRunIsAnsweredAsTheWriteIs(t *testing.T) {
 				path += "/namespaces/default"
 			}
 			path += "/" + k.Plural
+			name := "x"
+			if k.Key() == state.Uplinks {
+				name = state.UplinkName
+			}
 			object := func(label string) string {
-				return fmt.Sprintf(`{"apiVersion":%q,"kind":%q,"metadata":{"name":"x","labels":{"l":%q}},%s}`, k.GroupVersion(), k.Kind, label, sample)
+				return fmt.Sprintf(`{"apiVersion":%q,"kind":%q,"metadata":{"name":%q,"labels":{"l":%q}},%s}`, k.GroupVersion(), k.Kind, name, label, sample)
 			}
 			const apply, merge = "Content-Type: application/apply-patch+yaml", "Content-Type: application/merge-patch+json"
 			writes := []struct{ verb, method, path, body, media string }{
 				{"create", "POST", path + "?", object("1"), ""},
-				{"update", "PUT", path + "/x?", object("2"), ""},
-				{"patch", "PATCH", path + "/x?", `{"metadata":{"labels":{"l":"3"}}}`, merge},
-				{"patch", "PATCH", path + "/x?fieldManager=me&force=true&", object("4"), apply},
-				{"delete", "DELETE", path + "/x?", "", ""},
+				{"update", "PUT", path + "/" + name + "?", object("2"), ""},
+				{"patch", "PATCH", path + "/" + name + "?", `{"metadata":{"labels":{"l":"3"}}}`, merge},
+				{"patch", "PATCH", path + "/" + name + "?fieldManager=me&force=true&", object("4"), apply},
+				{"delete", "DELETE", path + "/" + name + "?", "", ""},
 				{"deletecollection", "DELETE", path + "?labelSelector=l&", "", ""},
 			}
 			for _, w := range writes {

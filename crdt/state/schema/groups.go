@@ -2,7 +2,10 @@ package schema
 
 // Own are the kinds of holon's own that can be changed: their metadata is that of all kinds,
 // and their spec changes as a whole.
-var Own = []string{"snapshots.holon.dev", "backuptargets.holon.dev", "volumesnapshots.snapshot.storage.k8s.io", "addresspools.holon.dev", "receivers.holon.dev", "gitsources.holon.dev"}
+var Own = []string{
+	"snapshots.holon.dev", "backuptargets.holon.dev", "volumesnapshots.snapshot.storage.k8s.io", "addresspools.holon.dev", "receivers.holon.dev",
+	"gitsources.holon.dev", "sites.holon.dev", "releases.holon.dev", "uplinks.holon.dev",
+}
 
 // Groups are the types that holon keeps together although Kubernetes would merge
 // their fields: half of one change and half of another is nonsense there. The

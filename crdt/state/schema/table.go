@@ -393,6 +393,12 @@ var (
 	t205 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 	// gitsources.holon.dev
 	t206 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	// sites.holon.dev
+	t207 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	// releases.holon.dev
+	t208 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
+	// uplinks.holon.dev
+	t209 = &Type{Kind: Struct, named: []field{{"apiVersion", t0}, {"kind", t0}, {"metadata", t3}, {"spec", t1}}}
 )
 
 var roots = [...]root{
@@ -425,6 +431,7 @@ var roots = [...]root{
 	{"podtemplates", t166},
 	{"priorityclasses.scheduling.k8s.io", t167},
 	{"receivers.holon.dev", t205},
+	{"releases.holon.dev", t208},
 	{"replicasets.apps", t168},
 	{"replicationcontrollers", t170},
 	{"resourcequotas", t172},
@@ -434,9 +441,11 @@ var roots = [...]root{
 	{"secrets", t179},
 	{"serviceaccounts", t180},
 	{"services", t181},
+	{"sites.holon.dev", t207},
 	{"snapshots.holon.dev", t201},
 	{"statefulsets.apps", t187},
 	{"storageclasses.storage.k8s.io", t193},
+	{"uplinks.holon.dev", t209},
 	{"validatingadmissionpolicies.admissionregistration.k8s.io", t194},
 	{"validatingadmissionpolicybindings.admissionregistration.k8s.io", t196},
 	{"validatingwebhookconfigurations.admissionregistration.k8s.io", t198},

@@ -1,6 +1,7 @@
 package access
 
 import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
@@ -20,8 +21,20 @@ func (a *Access) mayFollow(u User, namespace string, spec *state.GitSourceSpec) 
 	return a.Allows(u, rbac.Request{Verb: "get", Resource: state.Secrets, Namespace: namespace, Name: spec.SecretName})
 }
 
-// changesGitSource reports whether an update gives a GitSource another spec.
+// mayRelease refuses a Release to whoever could not read its Secret, which the URL could send anywhere.
+func (a *Access) mayRelease(u User, spec *state.ReleaseSpec) error {
+	if spec.SecretName == "" {
+		return nil
+	}
+	return a.Allows(u, rbac.Request{Verb: "get", Resource: state.Secrets, Namespace: metav1.NamespaceSystem, Name: spec.SecretName})
+}
+
+// changesGitSource reports whether an update gives a GitSource another spec, or a Release another repository or Secret.
 func changesGitSource(obj, old runtime.Object) bool {
+	if next, is := obj.(*state.Release); is {
+		before, was := old.(*state.Release)
+		return !was || next.Spec.Digest() != before.Spec.Digest()
+	}
 	next, is := obj.(*state.GitSource)
 	before, was := old.(*state.GitSource)
 	return is && (!was || !next.Spec.Equal(&before.Spec))

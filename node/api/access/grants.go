@@ -63,6 +63,9 @@ func (a *Access) MayGrant(u User, of schema.GroupResource, key cache.Key, obj ru
 	if source, is := obj.(*state.GitSource); is {
 		return a.mayFollow(u, key.Namespace, &source.Spec)
 	}
+	if release, is := obj.(*state.Release); is {
+		return a.mayRelease(u, &release.Spec)
+	}
 	if of.Group != rbacv1.GroupName {
 		return nil
 	}

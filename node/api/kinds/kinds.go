@@ -159,7 +159,7 @@ var static = slices.Concat(ordinaryKinds, grantKinds, reviewKinds, []*Kind{
 	eventsKind, serviceAccountKind, claimKind, volumeKind, storageClassKind,
 	autoscalerKind, oldAutoscalerKind, revocationKind, issuedKind, snapshotKind, backupTargetKind, volumeSnapshotKind,
 	addressPoolKind, receiverKind, gitSourceKind, ConflictKind, nodeMetricsKind, podMetricsKind, definitionKind, signingRequestKind,
-}, admissionKinds, podRuleKinds)
+}, siteKinds, admissionKinds, podRuleKinds)
 
 var ordinaryKinds = []*Kind{
 	served(state.Namespaces, Kind{

@@ -56,7 +56,7 @@ func newScheme() *runtime.Scheme {
 	utilruntime.Must(apiextensionsv1.AddToScheme(s))
 	utilruntime.Must(metricsv1beta1.AddToScheme(s))
 	s.AddKnownTypes(schema.GroupVersion{Group: HolonGroup, Version: HolonVersion}, &access.Revocation{}, &access.IssuedCredential{}, &Conflict{}, &Snapshot{}, &state.BackupTarget{}, &state.AddressPool{})
-	s.AddKnownTypes(schema.GroupVersion{Group: HolonGroup, Version: HolonVersion}, &state.Receiver{}, &state.GitSource{})
+	s.AddKnownTypes(schema.GroupVersion{Group: HolonGroup, Version: HolonVersion}, &state.Receiver{}, &state.GitSource{}, &state.Site{}, &state.Release{}, &state.Uplink{})
 	s.AddKnownTypes(schema.GroupVersion{Group: "snapshot.storage.k8s.io", Version: "v1"}, &state.VolumeSnapshot{})
 	return s
 }

@@ -90,6 +90,16 @@ func (m *MemberView) Speaks(level int) bool {
 	return m.InReach() && m.Status != nil && m.Status.Level >= level
 }
 
+// Speaking names the members of which Speaks is true, sorted. The first one does what only one node should.
+func (v *View) Speaking(level int) (names []string) {
+	for i := range v.Members {
+		if m := &v.Members[i]; m.Speaks(level) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
 // TooOld names the members that have not left and are known to be below a level.
 func (v *View) TooOld(level int) (names []string) {
 	for i := range v.Members {

@@ -114,6 +114,12 @@ func (lv *Levels) Await(key state.Key, live *crdt.Object, delta map[string][]byt
 				"the branch without them; update it there first, see holon status", step.ErrInvalid, strings.Join(old, ", "))
 		}
 	}
+	if r := key.Resource(); live == nil && (r == state.Sites || r == state.Releases || r == state.Uplinks) {
+		if old := lv.TooOld(state.SitesLevel); len(old) > 0 {
+			return fmt.Errorf("%w: sites are not supported by the version of holon on %s; update it there first, see holon status",
+				step.ErrInvalid, strings.Join(old, ", "))
+		}
+	}
 	if !state.Plans(key.Resource()) {
 		return nil
 	}
