@@ -92,8 +92,10 @@ type Config struct {
 	// DiskFree tells how many bytes are free where a directory is; nil: the file
 	// system says.
 	DiskFree func(dir string) (uint64, error)
-	// Dial opens the connections with which the links of applications are tried; nil: they are not tried.
+	// Dial opens the connections with which the links of applications are tried and the hub is called; nil: neither is done.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Listen opens a TCP port at the addresses of the API, for the sites of a hub; nil: this node takes no calls of sites.
+	Listen func(port string) (net.Listener, error)
 	// HostUsage tells what is used of the machine; nil: ThisHostUsage.
 	HostUsage func() (HostUsage, error)
 	// HostSpare tells what the machine has left, and the disks of directories; nil: ThisHostSpare.

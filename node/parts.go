@@ -10,6 +10,7 @@ import (
 	"holon/node/internal/agreement"
 	"holon/node/internal/apps"
 	"holon/node/internal/apps/drill"
+	"holon/node/internal/apps/members"
 	"holon/node/internal/apps/updates"
 	"holon/node/internal/audit"
 	"holon/node/internal/backup"
@@ -26,6 +27,7 @@ import (
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/peers"
 	"holon/node/internal/shell/projection"
+	"holon/node/internal/sites"
 	"holon/node/internal/snapshot"
 	"holon/node/internal/traffic"
 	"holon/node/internal/volume"
@@ -56,6 +58,7 @@ type parts struct {
 	audit    *audit.Parts
 	sessions *sessions.Book
 	apps     *apps.Parts
+	sites    *sites.Parts
 
 	features []feature.Feature // of all, for their routes and loops
 }
@@ -95,7 +98,7 @@ func (n *Node) makeParts() (err error) {
 	})
 	n.monitor = monitor.Build(shell, monitor.Needs{
 		Peer: id.Peer(), PodRange: cfg.Core.PodRange, Machine: cfg.HostUsage, Host: n.host, Meter: n.meter, Keys: keys, Traffic: n.traffic,
-		Volumes: n.volume.Gauges.Volumes,
+		Volumes: n.volume.Gauges.Volumes, Fleet: func() *state.Fleet { return n.sites.Hub.LastFleet() },
 	})
 	n.audit = audit.Build(shell)
 	n.sessions, err = sessions.Build(shell, sessions.Needs{
@@ -109,8 +112,14 @@ func (n *Node) makeParts() (err error) {
 		Updates: updater.Updates, Rollback: updater.Rollback,
 		Dial: cfg.Dial, FindImage: n.images.FindImage, Troubles: func(list []state.Trouble) { n.host.SetTroubles("apps", list) },
 	})
+	n.sites = sites.Build(shell, sites.Needs{
+		Listen: cfg.Listen, Dial: cfg.Dial, Open: keys.Open, Problems: n.monitor.Explainer.Problems, Troubles: n.host.SetTroubles,
+		Verdicts: func(ctx context.Context) []holonv1.App {
+			return n.apps.Verdicts(ctx, members.Of(cfg.Cache.Now()), false)
+		},
+	})
 	n.features = []feature.Feature{
-		updater.Feature,
+		updater.Feature, n.sites.Feature,
 		n.sessions.Feature,
 		n.security.Feature, n.volume.Feature, n.snapshot.Feature, n.backup.Feature, n.images.Feature, n.traffic.Feature, n.pods.Feature, n.monitor.Feature,
 		n.audit.Feature, n.apps.Feature, gitops.Build(shell, gitops.Needs{Socket: cfg.Socket, Keys: keys, Conflicts: n.monitor.Explainer.ConflictsOf, Settle: n.Settle}),

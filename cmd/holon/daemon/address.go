@@ -125,6 +125,15 @@ func (d *daemon) apiHere() netip.AddrPort {
 	return at
 }
 
+// listenBesideAPI opens another port at the addresses that the owner has chosen for the API.
+func (d *daemon) listenBesideAPI(port string) (net.Listener, error) {
+	host, _, err := net.SplitHostPort(d.options.apiListen)
+	if err != nil {
+		return nil, err
+	}
+	return net.Listen("tcp", net.JoinHostPort(host, port))
+}
+
 // printServer tells the person at the terminal where the API is.
 func (d *daemon) printServer(how string) {
 	if server := d.server(); d.loopbackOnly(server) {

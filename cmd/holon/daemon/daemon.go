@@ -194,7 +194,7 @@ func (d *daemon) run(ctx context.Context) error {
 		LeaseDir: local.LeaseDir(d.options.dataDir), Network: carrier, NewMesh: d.newMesh, Cache: cache, Logger: d.log,
 		Core: core.Config{Swim: swimProfiles[d.options.profile](), ServiceRange: d.serviceRange, PodRange: d.place.Pods, Tunnel: tunnel, Carried: carried},
 		Host: d.hostFacts(), NetworkProblems: d.networkProblems, Devices: devices, Socket: filepath.Join(d.options.dataDir, local.SocketName),
-		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked, Disks: disks, Dial: new(net.Dialer).DialContext,
+		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked, Disks: disks, Dial: new(net.Dialer).DialContext, Listen: d.listenBesideAPI,
 		SaveDataKeys: stored.saveDataKeys, SaveClusterKey: stored.saveClusterKey,
 		Left: func() { d.left.Store(true); stop(nil) }, Restart: restart,
 	})

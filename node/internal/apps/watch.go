@@ -49,7 +49,7 @@ type watcher struct {
 func (w *watcher) run(ctx context.Context) {
 	for round := 0; host.Sleep(ctx, watchEvery); round++ {
 		now, v := w.node.Cache.Now(), w.node.View()
-		if !adoption.Cluster(now).Has(defaults.WatchApplications) || watcherOf(v) != w.node.Name {
+		if !adoption.Cluster(now).Has(defaults.WatchApplications) || slices.Index(v.Speaking(state.AppsLevel), w.node.Name) != 0 {
 			w.streaks = nil
 			w.troubles(nil)
 			continue
@@ -65,15 +65,6 @@ func (w *watcher) run(ctx context.Context) {
 		w.streaks, lasting = w.streaks.next(found)
 		w.troubles(lasting)
 	}
-}
-
-func watcherOf(v *core.View) string {
-	for i := range v.Members {
-		if m := &v.Members[i]; m.Speaks(state.AppsLevel) {
-			return m.Name
-		}
-	}
-	return ""
 }
 
 func isAway(m core.MemberView) bool { return m.State != "left" && !m.InReach() }

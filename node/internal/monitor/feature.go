@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"holon/crdt/state"
 	"holon/node/core"
 	"holon/node/internal/kube/route/released"
 	"holon/node/internal/monitor/explain"
@@ -31,6 +32,7 @@ type Needs struct {
 	Keys     *keys.Keeper // opens the Secrets of Receivers
 	Traffic  *traffic.Parts
 	Volumes  func() []gauge.Volume
+	Fleet    func() *state.Fleet // nil from a cluster that is no hub
 }
 
 // Parts explain the cluster, measure it, and tell people of its problems.
@@ -47,6 +49,7 @@ func Build(n *feature.Node, needs Needs) *Parts {
 	p := &Parts{Explainer: explain.New(explain.Config{
 		Node: n.Name, Cluster: n.Cluster, Peer: needs.Peer, PodRange: needs.PodRange, Now: n.Now, View: n.View, Cache: n.Cache,
 		DiskError: n.DiskError, Peers: n.Peers, Host: needs.Host, Traffic: needs.Traffic.Carrier, Ingresses: needs.Traffic.Ingresses,
+		Fleet: needs.Fleet,
 	})}
 	p.Usage = usage.New(usage.Config{
 		Node: n.Name, Cluster: n.Cluster, DataDir: n.DataDir, Log: n.Log, Now: n.Now, ClusterTime: n.ClusterTime, Machine: needs.Machine,
@@ -54,7 +57,7 @@ func Build(n *feature.Node, needs Needs) *Parts {
 	})
 	p.Metrics = metrics.New(metrics.Config{
 		Node: n.Name, Log: n.Log, View: n.View, Host: needs.Host.Current, Pods: needs.Meter.Observed, Problems: p.Explainer.Problems,
-		DiskError: n.DiskError, Cache: n.Cache, Peers: n.Peers, Usage: p.Usage, Volumes: needs.Volumes,
+		DiskError: n.DiskError, Cache: n.Cache, Peers: n.Peers, Usage: p.Usage, Volumes: needs.Volumes, Fleet: needs.Fleet,
 	})
 	p.Notifier = notify.New(notify.Config{
 		Node: n.Name, Cluster: n.Cluster, Log: n.Log, Now: n.Now, View: n.View, Cache: n.Cache, Peers: n.Peers, DiskError: n.DiskError,

@@ -56,6 +56,10 @@ var decoders = map[string]string{
 	"crdt/state checker.checkTemplate":               "registers",
 	"crdt/state checker.checkOwners":                 "registers",
 	"crdt/state scheduledFor":                        "registers",
+	"crdt/state copyOf":                              "- between forms of one value, in memory",
+	"node/internal/sites/link readCall":              "sitecall",
+	"node/internal/sites/link openOrder":             "siteorder",
+	"node/internal/sites/hub decodeLedger":           "hubledger",
 	"crdt/state Convert":                             "- between forms of one value, in memory",
 	"node/core/internal/roster Roster.loadMarks":     "marks",
 	"node/core/internal/volume/trash decodeNote":     "volumenote",
@@ -173,6 +177,9 @@ var fuzzed = map[string]string{
 	"node/disk/agent FuzzRequest":                      "diskcontrol",
 	"node/disk/mirror FuzzReceive":                     "mirror",
 	"node/core/internal/volume/replicated FuzzDecode":  "custodynote custodyregister",
+	"node/internal/sites/link FuzzCall":                "sitecall",
+	"node/internal/sites/link FuzzOrderAndToken":       "siteorder sitetoken",
+	"node/internal/sites/hub FuzzLedger":               "hubledger",
 	"p2p/quorum FuzzReceive":                           "quorum",
 	"node/core/internal/agreement/referee FuzzReceive": "turns",
 	"p2p/quorum FuzzLoad":                              "quorummarks quorumregister",
@@ -254,7 +261,7 @@ var decodes = regexp.MustCompile(`^(Unmarshal|NewDecoder|Consume\w+|Uvarint|Read
 
 // decoderDirs hold what reads peers and disks. node/api and cmd/holon speak
 // Kubernetes' formats, and their own only to themselves.
-var decoderDirs = []string{"node/internal/audit", "node/disk/agent", "node/disk/agent/internal/image", "crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/volume/trash", "node/core/internal/agreement/referee", "node/core/internal/agreement/leases", "node/core/internal/agreement/fences", "node/core/internal/volume/replicated", "node/disk/mirror", "p2p/quorum", "node/core/replica", "node/internal/shell/datadir", "node/internal/shell/peers", "node/internal/monitor/usage", "node/internal/security/keys", "node/internal/pods/session", "node/internal/volume/archive", "node/internal/volume/move", "node/internal/backup/vault", "node/image", "node/image/auth", "node/internal/images/unused", "node/image/internal/transfer", "node/internal/volume/tree", "node/internal/backup/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/guard", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
+var decoderDirs = []string{"node/internal/sites/link", "node/internal/sites/hub", "node/internal/audit", "node/disk/agent", "node/disk/agent/internal/image", "crdt", "crdt/seal", "crdt/snapshot", "crdt/state", "crdt/badger", "scheduler", "node", "node/core", "node/core/internal/roster", "node/core/internal/volume/trash", "node/core/internal/agreement/referee", "node/core/internal/agreement/leases", "node/core/internal/agreement/fences", "node/core/internal/volume/replicated", "node/disk/mirror", "p2p/quorum", "node/core/replica", "node/internal/shell/datadir", "node/internal/shell/peers", "node/internal/monitor/usage", "node/internal/security/keys", "node/internal/pods/session", "node/internal/volume/archive", "node/internal/volume/move", "node/internal/backup/vault", "node/image", "node/image/auth", "node/internal/images/unused", "node/image/internal/transfer", "node/internal/volume/tree", "node/internal/backup/restic", "p2p", "p2p/cert", "p2p/swim", "p2p/libp2p", "runtime", "runtime/guard", "runtime/process", "runtime/process/crilog", "runtime/process/shim", "runtime/process/statefile", "runtime/podman"}
 
 // findDecoders lists the functions of a directory that call one of decodes.
 func findDecoders(fsys fs.FS, dir string) (found []string, err error) {

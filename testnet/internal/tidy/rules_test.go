@@ -12,7 +12,7 @@ var orders = map[string][]string{
 		"acme ingress names network internal/lib", "disk", "image", "api internal/kube", "web", "core", "internal", "problemstest", ".",
 	},
 	"node/internal": {
-		"lib", "kube", "shell", "agreement", "audit", "security", "volume", "snapshot", "backup", "images", "traffic", "gitops", "pods", "monitor", "apps",
+		"lib", "kube", "shell", "agreement", "audit", "security", "volume", "snapshot", "backup", "images", "traffic", "gitops", "pods", "monitor", "apps", "sites",
 	},
 	// The parts of the core are named one by one, since this is also the order in which settle runs them.
 	"node/core/internal": {
@@ -66,7 +66,7 @@ var pure = []string{
 	"node/core/...", "node/api/fields", "node/api/rbac", "node/disk", "node/disk/mirror",
 	"node/names", "node/network/float", "node/network/policy",
 	"node/internal/lib/localnames", "node/internal/lib/quota", "node/internal/lib/reserve",
-	"node/internal/gitops/plan", "node/internal/images/unused", "node/internal/monitor/alerts",
+	"node/internal/gitops/plan", "node/internal/images/unused", "node/internal/monitor/alerts", "node/internal/sites/waves",
 	"cmd/holon/compose/convert", "cmd/holon/compose/internal/routes", "node/api/holonv1/onhost",
 }
 

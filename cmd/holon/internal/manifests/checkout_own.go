@@ -4,10 +4,12 @@ import (
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"holon/crdt/state"
 )
 
 // uplinkSecret has the key with which a site speaks to its hub.
-const uplinkSecret = "holon-git/uplink"
+const uplinkSecret = "kube-system/" + state.UplinkSecret
 
 // offLimits fails for an object that decides what the source applies next, and which it therefore must neither write nor prune.
 func (run *checkoutRun) offLimits(apiVersion, kind, namespace, name string) error {

@@ -32,6 +32,7 @@ type Config struct {
 	Host          *host.Monitor
 	Traffic       *traffic.Carrier
 	Ingresses     *ingresses.Controller
+	Fleet         func() *state.Fleet
 }
 
 // Explainer answers questions about the cluster as this node sees it. The committer keeps it up to date through the

@@ -41,6 +41,7 @@ type problemBasis struct {
 	cache              *cache.State
 	reasons, conflicts uint64
 	diskError          string
+	fleet              *state.Fleet
 }
 
 // Problems lists all that is wrong, the worst first. Do not change the slice.
@@ -56,7 +57,7 @@ func (x *Explainer) currentProblems() (list *[]view.Problem, again time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
-	basis := problemBasis{x.cfg.View(), x.cfg.Cache.Now(), x.reasonChanges.Load(), x.conflictChanges.Load(), x.cfg.DiskError()}
+	basis := problemBasis{x.cfg.View(), x.cfg.Cache.Now(), x.reasonChanges.Load(), x.conflictChanges.Load(), x.cfg.DiskError(), x.cfg.Fleet()}
 	if m.list != nil && basis == m.basis && (m.again.IsZero() || now.Before(m.again)) {
 		return m.list, m.again
 	}
@@ -70,7 +71,7 @@ func (x *Explainer) currentProblems() (list *[]view.Problem, again time.Time) {
 func (x *Explainer) problemInput(now time.Time, basis *problemBasis) problems.Input {
 	in := problems.Input{
 		Now: now, Node: x.cfg.Node, View: basis.view, Cache: basis.cache, DiskError: basis.diskError, Unabridged: x.cfg.Traffic.ForStatus(),
-		Conflicts: map[string]int{}, Healths: &x.problems.healths,
+		Conflicts: map[string]int{}, Healths: &x.problems.healths, Fleet: basis.fleet,
 		Why: func(workload state.Key) []core.SlotExplanation {
 			said, _ := x.reasons.Load(workload)
 			e, _ := said.(core.Explanation)

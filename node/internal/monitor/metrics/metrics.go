@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/common/expfmt"
 
+	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
 	"holon/node/api/view"
@@ -40,6 +41,7 @@ type Config struct {
 	Pods      func() []runtime.Status
 	Volumes   func() []gauge.Volume
 	Problems  func() []view.Problem
+	Fleet     func() *state.Fleet
 	DiskError func() string
 	Cache     *cache.Cache
 	Peers     *peers.Peers

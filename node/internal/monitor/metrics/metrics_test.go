@@ -74,6 +74,9 @@ func exporter(t *testing.T) *Exporter {
 	spare := core.Spare{Memory: core.Gauge{Free: 1000, Total: 3000}, Disks: []core.Gauge{{Free: 5, Total: 50}}}
 	return New(Config{
 		Node: "n1", Log: log, View: members, Host: func() core.Host { return core.Host{Spare: spare} }, Pods: pods, Cache: c, Peers: mesh,
+		Fleet: func() *state.Fleet {
+			return &state.Fleet{Sites: []state.FleetSite{{Name: "shop17", State: state.SiteSilent}}}
+		},
 		Problems: func() []view.Problem { return []view.Problem{{Severity: view.Warning, Reason: "NodeUnreachable"}} },
 		Volumes: func() []gauge.Volume {
 			return []gauge.Volume{{Namespace: "shop", Claim: "db", Reading: gauge.Reading{Capacity: 90, Used: 80, Inodes: 7, InodesFree: 2}, Flaw: disk.Flaw{Kind: disk.Full}}}
@@ -124,6 +127,7 @@ func TestThePages(t *testing.T) {
 			`holon_volume_copy_state{member="n2",` + db + `,state="Behind"} 1`, `holon_volume_copy_lag_bytes{member="n2",` + db + `} 4096`,
 			`kubelet_volume_stats_capacity_bytes{` + db + `} 90`, `kubelet_volume_stats_available_bytes{` + db + `} 0`,
 			`kubelet_volume_stats_inodes_used{` + db + `} 5`, `kubelet_volume_stats_health_status_abnormal{` + db + `} 1`,
+			`holon_sites{state="silent"} 1`, `holon_sites{state="failed"} 0`, `holon_site_state{site="shop17",state="silent"} 1`,
 			`holon_record_changes_total 2`, `holon_disk_commit_failures_total 1`, `holon_disk_commit_duration_seconds_count 1`,
 			`apiserver_request_total{code="200",group="",resource="pods",subresource="",verb="WATCH",version="v1"} 1`,
 			`# TYPE go_goroutines gauge`, `# TYPE process_resident_memory_bytes gauge`,

@@ -23,6 +23,7 @@ func (e *Exporter) own(s *sheet) {
 	replicated(s, v.Replicated)
 	volumeStats(s, e.cfg.Volumes())
 	addresses(s, now)
+	fleet(s, e.cfg.Fleet())
 	s.gauge("holon_records", "Records in this node's store. Nodes that are in sync have about the same number.", float64(v.Records))
 	s.gauge("holon_records_quarantined", "Records that this node has put aside.", float64(len(v.Aside)))
 	s.gauge("holon_sync_held", "1 while a sync waits for 'holon sync confirm'.", oneIf(v.Held != nil))

@@ -5,6 +5,7 @@ import (
 	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
 	"holon/node/api/cache"
+	"holon/node/internal/shell/object"
 )
 
 // clusterName is what messages call the cluster; empty: it has no name.
@@ -14,6 +15,9 @@ func clusterName(s *cache.State) string {
 		if name, _ := cache.MetaMap(record.Value(), "annotations")[valid.ClusterName].(string); valid.IsClusterName(name) {
 			return name
 		}
+	}
+	if uplink, err := object.Find[state.Uplink](s, cache.Key{Resource: state.Uplinks, Name: state.UplinkName}); err == nil && uplink != nil {
+		return uplink.Spec.Site
 	}
 	return ""
 }

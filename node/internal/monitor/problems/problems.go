@@ -46,6 +46,7 @@ var sources = []func(*Input) []view.Problem{
 	sharedNodePorts,
 	receivers,
 	gitSources,
+	fleet,
 }
 
 // Input is what problems are derived from.
@@ -68,6 +69,7 @@ type Input struct {
 	// Ingresses are those that holon serves, and IngressFaults what their compiler has found.
 	Ingresses     []network.Ingress
 	IngressFaults []ingress.Problem
+	Fleet         *state.Fleet // nil: the cluster is no hub
 
 	finder *Finder
 	again  time.Time

@@ -59,6 +59,10 @@ var troubleKinds = map[string]troubleKind{
 	"NoLongerSurvives": {
 		"", view.Warning, "The application of OBJECT would no longer survive the loss of a machine", "If that is meant, say so with 'holon apps accept APP'.", "holon apps",
 	},
+	"HubNotServed": {"", view.Warning, "NODE takes no calls of sites", "", "holon site ls"},
+	"HubUnreachable": {
+		"", view.Warning, "OBJECT does not get through to the hub", "The applications here go on as they are, and get no new releases meanwhile.", "holon site call",
+	},
 	"ClockWrong": {
 		"", view.Warning, "The clock of NODE is wrong", "Set the clock on NODE, or run 'timedatectl set-ntp true' there.", "",
 	},

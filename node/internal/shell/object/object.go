@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	apiruntime "k8s.io/apimachinery/pkg/runtime"
 
@@ -85,4 +86,35 @@ func Copy(m map[string]any) map[string]any {
 	out := make(map[string]any, len(m))
 	maps.Copy(out, m)
 	return out
+}
+
+// Find is Typed for one object. It returns nil if there is none.
+func Find[T any, P interface {
+	*T
+	apiruntime.Object
+}](now *cache.State, key cache.Key) (P, error) {
+	o := now.Find(key)
+	if o == nil {
+		return nil, nil
+	}
+	typed, err := Typed[T, P]([]cache.Object{*o})
+	if err != nil {
+		return nil, err
+	}
+	return typed[0], nil
+}
+
+// SecretData returns what a Secret holds. open unseals it.
+func SecretData(now *cache.State, open func(cache.Object) (cache.Object, error), namespace, name string) (map[string][]byte, error) {
+	sealed := now.Find(cache.Key{Resource: state.Secrets, Namespace: namespace, Name: name})
+	if sealed == nil {
+		return nil, fmt.Errorf("there is no Secret %s in namespace %s", name, namespace)
+	}
+	opened, err := open(*sealed)
+	if err != nil {
+		return nil, err
+	}
+	var secret corev1.Secret
+	err = kinds.IntoGo(opened.Value(), &secret)
+	return secret.Data, err
 }

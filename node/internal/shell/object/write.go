@@ -7,9 +7,14 @@ import (
 	"maps"
 	"time"
 
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
+	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/core"
 	adoption "holon/node/internal/kube/defaults"
 )
@@ -97,4 +102,16 @@ func Created() map[string][]byte {
 		panic(fmt.Sprintf("node: a time does not encode: %v", err))
 	}
 	return map[string][]byte{"/metadata/creationTimestamp": text}
+}
+
+// StatusChange is the write that changes some parts of a stored status. A part that neither before nor after has stays as it is.
+func StatusChange[S any](key cache.Key, uid types.UID, before, after *S) holonv1.Mutation {
+	object := func(status *S) map[string]any {
+		value, err := runtime.DefaultUnstructuredConverter.ToUnstructured(status)
+		if err != nil {
+			panic(fmt.Sprintf("node: a %T does not encode: %v", status, err))
+		}
+		return map[string]any{"status": value}
+	}
+	return holonv1.Mutation{Key: key, UID: string(uid), Old: object(before), New: object(after), Status: true}
 }
