@@ -28,6 +28,7 @@ import (
 	"holon/cmd/holon/internal/nodes"
 	"holon/cmd/holon/internal/pods"
 	"holon/cmd/holon/internal/receivers"
+	"holon/cmd/holon/internal/sites"
 	"holon/cmd/holon/internal/volume"
 	"holon/cmd/holon/internal/workloads"
 	"holon/cmd/holon/snapshot"
@@ -130,7 +131,7 @@ func newRootCommand(a *app) *cobra.Command {
 	addGrouped(root, groupCluster,
 		cluster.NewStatusCommand(c),
 		apps.NewCommand(c, power.NewStartCommand(c), power.NewStopCommand(c), appupdate.NewUpdateCommand(c), appupdate.NewRollbackCommand(c)),
-		ui.NewCommand(c), ui.NewSessionCommand(c), receivers.NewCommand(c), cluster.NewWhyCommand(c), inspect.NewEventsCommand(c), audit.NewCommand(c),
+		sites.NewSiteCommand(c), sites.NewReleaseCommand(c), ui.NewCommand(c), ui.NewSessionCommand(c), receivers.NewCommand(c), cluster.NewWhyCommand(c), inspect.NewEventsCommand(c), audit.NewCommand(c),
 		inspect.NewTopCommand(c),
 		nodes.NewCordonCommand(c), nodes.NewDrainCommand(c), nodes.NewUncordonCommand(c), cluster.NewRebalanceCommand(c),
 		cluster.NewWhatIfCommand(c), drill.NewCommand(c),

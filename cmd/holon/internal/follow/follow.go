@@ -90,7 +90,8 @@ func connect(a *client.App) (*client.Client, error) {
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
-func defaultName(remote state.GitRemote, dir string) string {
+// DefaultName is that of the path, or else of the repository.
+func DefaultName(remote state.GitRemote, dir string) string {
 	if dir == "" || strings.Contains(path.Base(dir), "compose.y") {
 		dir = path.Join(strings.TrimSuffix(strings.TrimSuffix(remote.Path, "/"), ".git"), path.Dir(dir))
 	}
@@ -111,7 +112,7 @@ func (o *options) follow(cmd *cobra.Command, a *client.App, url, dir string) err
 	if err != nil {
 		return err
 	}
-	name := cmp.Or(o.name, defaultName(remote, dir))
+	name := cmp.Or(o.name, DefaultName(remote, dir))
 	g := &state.GitSource{
 		TypeMeta:   metav1.TypeMeta{APIVersion: sources.APIVersion(), Kind: sources.Kind},
 		ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: name},
@@ -130,7 +131,7 @@ func (o *options) follow(cmd *cobra.Command, a *client.App, url, dir string) err
 			g.Spec.SecretName = "" // the credentials of one host are not for another
 		}
 	}
-	g.Spec.URL, g.Spec.Path, g.Spec.Sync = url, dir, request()
+	g.Spec.URL, g.Spec.Path, g.Spec.Sync = url, dir, Request()
 	if err := o.override(cmd, &g.Spec); err != nil {
 		return err
 	}
@@ -189,8 +190,8 @@ func describe(g *state.GitSource) string {
 	return text
 }
 
-// request is a text that no earlier sync or rewind had.
-func request() string { return time.Now().UTC().Format(time.RFC3339Nano) }
+// Request is a text that no earlier sync or rewind had.
+func Request() string { return time.Now().UTC().Format(time.RFC3339Nano) }
 
 func send(ctx context.Context, c *client.Client, r client.Request, body any) (err error) {
 	if r.Body, err = json.Marshal(body); err == nil {

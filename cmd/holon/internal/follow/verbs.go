@@ -83,9 +83,9 @@ func newSyncCommand(a *client.App) *cobra.Command {
 	var rewind, noWait bool
 	var prune string
 	c := verb(a, "sync", "Fetch and apply now, which also undoes edits by hand", func(cmd *cobra.Command, c *client.Client, name string) error {
-		spec := map[string]any{"sync": request()}
+		spec := map[string]any{"sync": Request()}
 		if rewind {
-			spec["rewind"] = request()
+			spec["rewind"] = Request()
 		}
 		if prune != "" {
 			spec["prune"] = prune
@@ -107,7 +107,7 @@ func newSuspendCommand(a *client.App, suspend bool) *cobra.Command {
 		word, short, done = "suspend", "Apply no commits for a while", "suspended"
 	}
 	return verb(a, word, short, func(cmd *cobra.Command, c *client.Client, name string) error {
-		if err := patchSpec(cmd.Context(), c, name, map[string]any{"suspend": suspend, "sync": request()}); err != nil {
+		if err := patchSpec(cmd.Context(), c, name, map[string]any{"suspend": suspend, "sync": Request()}); err != nil {
 			return err
 		}
 		term.Fprintf(a.Out, "%s %s\n", name, done)
