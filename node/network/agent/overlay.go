@@ -17,6 +17,7 @@ import (
 	"holon/node/network/nft"
 	"holon/node/network/route"
 	"holon/node/network/wireguard"
+	"holon/p2p/hostaddr"
 )
 
 const (
@@ -39,9 +40,10 @@ type overlay struct {
 	running sync.WaitGroup
 
 	// The goroutine's own.
-	serve    func(context.Context, net.Conn)
-	tunnel   *wireguard.Tunnel
-	failures int // in a row
+	serve     func(context.Context, net.Conn)
+	tunnel    *wireguard.Tunnel
+	failures  int // in a row
+	linkLocal linkLocal
 }
 
 // overlayState is what has come of it.
@@ -88,6 +90,8 @@ func (o *overlay) run(ctx context.Context) {
 	beats := time.NewTicker(wireguard.BeatEvery)
 	defer beats.Stop()
 	defer o.closeTunnel()
+	o.linkLocal.changes = hostaddr.Watch()
+	defer o.linkLocal.changes.Close()
 	for beat := false; ; {
 		told := o.told.Load()
 		var again <-chan time.Time
@@ -123,8 +127,8 @@ func (o *overlay) keepHost(told *network.Overlay) error {
 }
 
 func (o *overlay) keepTunnel(told *network.Overlay, beat bool) (err error) {
-	if o.tunnel == nil || beat && !nft.PodsRouted() {
-		if err := nft.RoutePods(o.place.Pods, told.Subnet); err != nil {
+	if o.linkLocal.look() || o.tunnel == nil || beat && !nft.PodsRouted() {
+		if err := nft.RoutePodsBy(o.place.Pods, told.Subnet, o.linkLocal.cards); err != nil {
 			return err
 		}
 	}

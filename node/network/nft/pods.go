@@ -15,8 +15,14 @@ import (
 
 var podsTable = &nftables.Table{Family: nftables.TableFamilyIPv4, Name: "holon-pods"}
 
-// RoutePods has pods see each other's own addresses, and keeps those out of all other networks.
-func RoutePods(within, subnet netip.Prefix) error {
+// RoutePods is RoutePodsBy for a host without link-local addresses.
+//
+// Deprecated: use RoutePodsBy.
+func RoutePods(within, subnet netip.Prefix) error { return RoutePodsBy(within, subnet, nil) }
+
+// RoutePodsBy has pods see each other's own addresses, and keeps those out of all other networks. linkLocal has the cards
+// that have only such an IPv4 address, by their names.
+func RoutePodsBy(within, subnet netip.Prefix, linkLocal map[string]netip.Addr) error {
 	var c nftables.Conn
 	resetTable(&c, podsTable)
 
@@ -31,6 +37,10 @@ func RoutePods(within, subnet netip.Prefix) error {
 	addRule(&c, nat, leaves, saddr.in(within), clause{saddr.load(1), snat})
 	// Peers accept no other sources, such as pods that were made before this node had a subnet.
 	addRule(&c, nat, leaves, clause{&expr.Immediate{Register: 1, Data: network.Gateway(subnet).AsSlice()}, snat})
+	// Masquerading passes over addresses of link scope. It would take the bridge's, which nobody on the LAN can answer.
+	for card, own := range linkLocal {
+		addRule(&c, nat, device(expr.MetaKeyOIFNAME, expr.CmpOpEq, card), saddr.in(subnet), clause{&expr.Immediate{Register: 1, Data: own.AsSlice()}, snat})
+	}
 
 	// Nobody outside passes for a pod, and while the tunnel is down nothing takes the default route unencrypted.
 	forward := c.AddChain(&nftables.Chain{
@@ -48,7 +58,7 @@ func RoutePods(within, subnet netip.Prefix) error {
 	return nil
 }
 
-// PodsRouted reports whether what RoutePods wrote is still there.
+// PodsRouted reports whether what RoutePodsBy wrote is still there.
 func PodsRouted() bool { return hasTable(podsTable) }
 
 // UnroutePods takes it away.
