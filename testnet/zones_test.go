@@ -78,11 +78,11 @@ func TestAVoteMovesOnlyWhenAllIsWell(t *testing.T) {
 	}
 }
 
-// The voters that are in reach would do by themselves here: three zones, and two spare members.
+// There are zones enough for a move even among the four voters that are left.
 func TestNoVoteMovesWhileAVoterIsAway(t *testing.T) {
 	s := newVotingStage(t, 7)
 	s.node(1).followZones()
-	s.label("aaabbcc")
+	s.label("aaabbcd")
 	s.crash(s.node(5), true)
 	s.always(time.Minute, "the voters stay", s.votersAre("n1 n2 n3 n4 n5"))
 }
@@ -117,7 +117,7 @@ func TestACopyFollowsTheZones(t *testing.T) {
 }
 
 func TestHistoriesWithZones(t *testing.T) {
-	testenv.Need(t, testenv.Hours)
+	testenv.Need(t, testenv.Hours, testenv.FullSpeed)
 	for s := range uint64(12) {
 		playOrFail(t, historyOf(t, 1+s, "zones,agreement"))
 	}
