@@ -122,7 +122,8 @@ func (n *Node) makeParts() (err error) {
 		updater.Feature, n.sites.Feature,
 		n.sessions.Feature,
 		n.security.Feature, n.volume.Feature, n.snapshot.Feature, n.backup.Feature, n.images.Feature, n.traffic.Feature, n.pods.Feature, n.monitor.Feature,
-		n.audit.Feature, n.apps.Feature, gitops.Build(shell, gitops.Needs{Socket: cfg.Socket, Keys: keys, Conflicts: n.monitor.Explainer.ConflictsOf, Settle: n.Settle}),
+		n.audit.Feature, n.apps.Feature,
+		gitops.Build(shell, gitops.Needs{Socket: cfg.Socket, Keys: keys, Conflicts: n.monitor.Explainer.ConflictsOf, Settle: n.Settle, Gather: updater.Gather}),
 		drill.Build(shell, drill.Needs{Volumes: volumes, Open: keys.Open, Logs: n.pods.Sessions.Logs}),
 	}
 	return nil

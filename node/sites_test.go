@@ -49,7 +49,7 @@ func withFleet(t *testing.T, play func(fleet)) {
 			s.cluster = newClusterOf(t, 3, func(m *member) {
 				m.configure = func(cfg *Config) {
 					cfg.Dial = f.wire.Dial
-					cfg.Listen = func(port string) (net.Listener, error) { return f.wire.Listen(m.id.Name + ":" + port), nil }
+					cfg.Listen = func(port string) (net.Listener, error) { return f.wire.Listen("127.0.0." + m.id.Name[1:] + ":" + port), nil }
 				}
 			})
 			defer s.close()
@@ -68,7 +68,7 @@ func withFleet(t *testing.T, play func(fleet)) {
 		hub.want(http.StatusCreated, "POST "+holonv1.Path+"/releases", `{"metadata": {"name": "till"}, "spec": {"commit": "`+hash("1")+`", "waves": [{}]}}`)
 		shop.want(http.StatusCreated, "POST "+systemSecret, secret(state.UplinkSecret, shopSeed))
 		shop.want(http.StatusCreated, "POST "+holonv1.Path+"/uplinks", fmt.Sprintf(
-			`{"metadata": {"name": "hub"}, "spec": {"site": "shop", "addresses": ["n1:6445", "n2:6445", "n3:6445"], "hubKey": %q}}`, state.LinkKeyText(linkKey(hubSeed))))
+			`{"metadata": {"name": "hub"}, "spec": {"site": "shop", "addresses": ["127.0.0.1:6445", "127.0.0.2:6445", "127.0.0.3:6445"], "hubKey": %q}}`, state.LinkKeyText(linkKey(hubSeed))))
 		f.follow()
 		time.Sleep(150 * time.Second)
 		f.shop.api[2].shows(tillSource, hash("1"), `"values":{"NAME":"shop"}`)
@@ -89,7 +89,7 @@ func (f fleet) follow() {
 // call is that of anybody with a key. It returns the hub's refusal as a code.
 func (f fleet) call(site string, seed [32]byte, cluster, report string) (*state.SiteOrder, int) {
 	client := link.Client{Site: site, Seed: seed, Hub: linkKey(hubSeed), Dial: f.wire.Dial}
-	order, err := client.Call(f.hub.t.Context(), "n2:6445", cluster, []byte(report), true)
+	order, err := client.Call(f.hub.t.Context(), "127.0.0.2:6445", cluster, []byte(report), true)
 	if refusal, is := errors.AsType[*link.Refusal](err); is {
 		return nil, refusal.Code
 	}

@@ -83,10 +83,13 @@ func (s *Store) pull(ctx context.Context, ref string, auths []runtime.Auth, say 
 		if lack.NoRegistry || lack.Busy {
 			return fmt.Errorf("%s: %w", runtime.NoRegistryWords, lack.Err)
 		}
-		return lack.Err // without the advice, which is for pods
+		return Refused{lack.Err} // without the advice, which is for pods
 	}
 	return err
 }
+
+// Refused is a pull on this node to which the registry has said no.
+type Refused struct{ error }
 
 // pullFor pulls an image because another node's user wants that.
 func (s *Store) pullFor(ctx context.Context, out *transfer.Writer, req request) error {

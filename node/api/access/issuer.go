@@ -201,6 +201,11 @@ func (u *User) bind(c *Bound) error {
 
 func accountName(namespace, name string) string { return rbac.AccountPrefix + namespace + ":" + name }
 
+// Account is the user that a ServiceAccount is when somebody acts as it.
+func Account(namespace, name string) User {
+	return User{User: rbac.User{Name: accountName(namespace, name), Groups: accountGroups(namespace)}}.authenticated()
+}
+
 func accountGroups(namespace string) []string {
 	return []string{"system:serviceaccounts", "system:serviceaccounts:" + namespace}
 }

@@ -37,5 +37,14 @@ type GitObject struct {
 type GitOutcome struct {
 	Objects, Unpruned int32
 	Pruned            []string
-	Marks             []string // after a check: of the objects that the commit has
+	Marks             []string      // after a check: of the objects that the commit has
+	Workloads         []GitWorkload // after a check of a release
+}
+
+// GitWorkload is a workload of a commit, with what it takes to get its images.
+type GitWorkload struct {
+	Resource, Namespace, Name string
+	Images, NeverPulled       []string
+	Account                   string   // empty: the default
+	Secrets                   []string // its own imagePullSecrets
 }

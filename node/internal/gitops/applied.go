@@ -65,6 +65,9 @@ func (t *task) rivalSyncs() (rivals []rival) {
 			var spec state.GitSourceSpec
 			err := json.Unmarshal(loser.Value, &spec)
 			spec.Sync, spec.Prune = g.Spec.Sync, g.Spec.Prune
+			if spec.Release != "" { // each side has passed on an order, and the newest one is in force
+				spec.Commit, spec.Values = g.Spec.Commit, g.Spec.Values
+			}
 			return err != nil || !spec.Equal(&g.Spec)
 		})
 		if c.Path == "/spec" && !differs {

@@ -5,6 +5,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/api/cache"
+	"holon/node/api/holonv1"
 	"holon/node/internal/security/keys"
 	"holon/node/internal/shell/feature"
 )
@@ -21,6 +22,7 @@ type Needs struct {
 	Keys      *keys.Keeper
 	Conflicts func(state.Key) []state.Conflict
 	Settle    func(ctx context.Context, k cache.Key, field string, loser int) error
+	Gather    func(context.Context, []holonv1.GitWorkload) error // gets their images
 }
 
 // Build returns no parts, since nothing else in a node calls them.
@@ -28,6 +30,7 @@ func Build(n *feature.Node, needs Needs) feature.Feature {
 	c := New(Config{
 		Node: n.Name, DataDir: n.DataDir, Socket: needs.Socket, Log: n.Log, Now: n.Now, View: n.View, Cache: n.Cache,
 		Open: needs.Keys.Open, Mutate: n.Mutate, Conflicts: needs.Conflicts, Settle: needs.Settle, Record: n.Record,
+		Allows: n.NewAccess().Allows, Gather: needs.Gather,
 	})
 	return feature.Feature{Loops: []feature.Loop{c.Run}}
 }

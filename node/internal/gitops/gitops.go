@@ -17,8 +17,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"holon/crdt/state"
+	"holon/node/api/access"
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
+	"holon/node/api/rbac"
 	"holon/node/core"
 	"holon/node/internal/gitops/plan"
 	"holon/node/internal/shell/host"
@@ -50,6 +52,8 @@ type Config struct {
 	Conflicts     func(state.Key) []state.Conflict
 	Settle        func(ctx context.Context, k cache.Key, field string, loser int) error
 	Record        func(core.Fact)
+	Allows        func(access.User, rbac.Request) error
+	Gather        func(context.Context, []holonv1.GitWorkload) error
 }
 
 // Controller follows all GitSources. Only Run's goroutine touches its fields.

@@ -7,15 +7,17 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"holon/crdt/state"
-	"holon/node/api/cache"
+	"holon/node/api/access"
+	"holon/node/api/holonv1"
+	"holon/node/api/rbac"
 	"holon/node/core"
 	"holon/node/internal/gitops/git"
 	"holon/node/internal/gitops/plan"
+	"holon/node/internal/images"
 	"holon/node/internal/shell/object"
 )
 
@@ -53,12 +55,14 @@ func (t *task) look(ctx context.Context, look *plan.Look) plan.Sight {
 	if _, run := plan.Newest(t.source); sight.Head.ID == run.Commit.ID && run.Spec == t.source.Spec.Digest() && run.Values == t.values.digest {
 		return sight
 	}
-	waits, err := t.check(ctx, &checkout)
+	waits, workloads, err := t.check(ctx, &checkout)
 	switch allowed := t.source.Spec.Prune; {
 	case err != nil:
 		sight.Reason, sight.Message = state.GitReadFailed, "commit "+sight.Head.Short()+": "+err.Error()
 	case waits != "" && (allowed == "" || !strings.HasPrefix(sight.Head.ID, allowed)):
 		sight.Reason, sight.Message = state.GitPruneWaits, "commit "+sight.Head.Short()+" "+waits
+	default:
+		sight.Reason, sight.Message = t.gather(ctx, &sight.Head, workloads)
 	}
 	return sight
 }
@@ -107,31 +111,18 @@ func (t *task) find(ctx context.Context, look *plan.Look) (git.Checkout, error) 
 }
 
 func (t *task) secret() (map[string][]byte, error) {
-	name := t.source.Spec.SecretName
-	if name == "" {
+	if t.source.Spec.SecretName == "" {
 		return nil, nil
 	}
-	sealed, there := t.cfg.Cache.Get(cache.Key{Resource: state.Secrets, Namespace: t.source.Namespace, Name: name})
-	if !there {
-		return nil, fmt.Errorf("there is no Secret %s in namespace %s", name, t.source.Namespace)
-	}
-	opened, err := t.cfg.Open(sealed)
-	if err != nil {
-		return nil, err
-	}
-	secrets, err := object.Typed[corev1.Secret]([]cache.Object{opened})
-	if err != nil {
-		return nil, err
-	}
-	return secrets[0].Data, nil
+	return object.SecretData(t.cfg.Cache.Now(), t.cfg.Open, t.source.Namespace, t.source.Spec.SecretName)
 }
 
 // check reads a checkout without changing anything. waits is set if it would prune too much to go unasked.
-func (t *task) check(ctx context.Context, checkout *git.Checkout) (waits string, err error) {
+func (t *task) check(ctx context.Context, checkout *git.Checkout) (waits string, workloads []holonv1.GitWorkload, err error) {
 	followed := strings.TrimSuffix(path.Join("/", t.source.Spec.Path), "/") + "/"
 	for _, name := range checkout.Submodules { // its files would count as removed
 		if dir := "/" + name + "/"; strings.HasPrefix(dir, followed) || strings.HasPrefix(followed, dir) {
-			return "", fmt.Errorf("%s is a submodule, which is not fetched; follow its repository too, and a path without it here", name)
+			return "", nil, fmt.Errorf("%s is a submodule, which is not fetched; follow its repository too, and a path without it here", name)
 		}
 	}
 	order := t.order()
@@ -139,9 +130,27 @@ func (t *task) check(ctx context.Context, checkout *git.Checkout) (waits string,
 	order.Applied, _ = t.applied()
 	done, _, err := t.child(ctx, checkout.Commit.ID, order)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
-	return prunesMost(t.cfg.Cache.Now(), order.Applied, done.Marks), nil
+	return prunesMost(t.cfg.Cache.Now(), order.Applied, done.Marks), done.Workloads, nil
+}
+
+// gather gets the images of a release's commit, and says why that must wait if it cannot. It leaves out the workloads that the
+// account could not write, whose pull secrets are not its to use.
+func (t *task) gather(ctx context.Context, commit *state.GitCommit, workloads []holonv1.GitWorkload) (reason, message string) {
+	account := access.Account(t.source.Namespace, t.source.Spec.ServiceAccountName)
+	workloads = slices.DeleteFunc(workloads, func(w holonv1.GitWorkload) bool {
+		resource, group, _ := strings.Cut(w.Resource, ".")
+		return t.cfg.Allows(account, rbac.Request{Verb: "patch", Group: group, Resource: resource, Namespace: w.Namespace, Name: w.Name}) != nil
+	})
+	err := t.cfg.Gather(ctx, workloads)
+	if err == nil {
+		return "", ""
+	}
+	if _, lasts := errors.AsType[images.Unavailable](err); lasts {
+		return state.GitReadFailed, "commit " + commit.Short() + ": " + err.Error()
+	}
+	return state.GitFetchFailed, "commit " + commit.Short() + " waits for an image: " + err.Error()
 }
 
 func (t *task) apply(ctx context.Context, a *plan.Apply) plan.Outcome {

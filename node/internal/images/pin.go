@@ -18,22 +18,47 @@ func (f *Fetcher) Local(ctx context.Context, ref string) (runtime.Image, error) 
 	return f.books.FindImage(ctx, ref)
 }
 
+// Unavailable is a failure to get an image that a better link would not mend: its registry has said no, or the disk is full.
+type Unavailable struct{ Err error }
+
+func (u Unavailable) Error() string { return u.Err.Error() }
+func (u Unavailable) Unwrap() error { return u.Err }
+
+// Get returns an image from this node, another one, or if pulls is set from its registry.
+func (f *Fetcher) Get(ctx context.Context, ref string, auths []runtime.Auth, pulls bool) (runtime.Image, error) {
+	found, err := f.Local(ctx, ref)
+	if runtime.KindOf(err) == runtime.BadImageName {
+		return found, Unavailable{err}
+	}
+	if runtime.KindOf(err) != runtime.ImageMissing {
+		return found, err
+	}
+	_, err = f.store.Bring(ref, image.Wanted{}).Await(ctx)
+	switch _, full := errors.AsType[*image.SpaceError](err); {
+	case full:
+		return found, Unavailable{err}
+	case err != nil && (!pulls || strings.HasPrefix(ref, "localhost/")):
+		return found, err
+	case err != nil:
+		if failure := f.store.Pull(ctx, f.cfg.Node, ref, auths, func(string) {}); failure != nil {
+			if err = fmt.Errorf("%w; and other nodes: %w", failure, err); isRefusal(failure) {
+				err = Unavailable{err}
+			}
+			return found, err
+		}
+	}
+	return f.books.FindImage(ctx, ref)
+}
+
+func isRefusal(err error) bool {
+	_, refused := errors.AsType[image.Refused](err)
+	return refused || runtime.KindOf(err) == runtime.NoDiskSpace
+}
+
 // Pin gets the image of a digest from another node or else its registry, and moves no tag. The image keeps the digest as a name:
 // Podman forgets a registry's digests when an image loses its last tag, and `podman image prune` would remove it.
 func (f *Fetcher) Pin(ctx context.Context, ref string, auths []runtime.Auth) (runtime.Image, error) {
-	found, err := f.Local(ctx, ref)
-	if runtime.KindOf(err) == runtime.ImageMissing {
-		_, err = f.store.Bring(ref, image.Wanted{}).Await(ctx)
-		if _, full := errors.AsType[*image.SpaceError](err); err != nil && !full && !strings.HasPrefix(ref, "localhost/") {
-			if failure := f.store.Pull(ctx, f.cfg.Node, ref, auths, func(string) {}); failure != nil {
-				return found, fmt.Errorf("%w; and other nodes: %w", failure, err)
-			}
-			err = nil
-		}
-		if err == nil {
-			found, err = f.books.FindImage(ctx, ref)
-		}
-	}
+	found, err := f.Get(ctx, ref, auths, true)
 	if err != nil {
 		return found, err
 	}

@@ -12,9 +12,11 @@
 //     (TestAStolenSiteReachesNoOtherAndCanBeShutOut in node, TestBadReportsAreRefused).
 //  4. A site's serial never falls, until a person joins it again. A rollback is a greater serial (TestASerialNeverFalls).
 //  5. Only a verified order changes a source, and only one that it names (TestOnlyTheHubsOrderForThisSiteOpens, TestWhatAnOrderDoesNotNameStays).
-//  6. Serials and waves advance by the hub's voters. Without a majority, a hub serves what was approved
+//  6. Nothing of a commit is applied until its files and images are in the site (TestImagesAreGatheredBeforeTheyAreNeeded,
+//     TestAReleaseWaitsForItsImages in testnet/live).
+//  7. Serials and waves advance by the hub's voters. Without a majority, a hub serves what was approved
 //     (TestAHubWithoutAMajorityServesOnlyWhatWasApproved in node).
-//  7. A hub takes no serial from a report, and gives no order to a site that is ahead of it (TestARestoredHubWaitsForAPerson).
-//  8. A calm fleet writes to no disk (TestACalmOrSilentSiteCostsNoWrite in node).
-//  9. A call ends for lack of progress, never for its whole time (TestACallEndsOnlyWhenNothingMoves).
+//  8. A hub takes no serial from a report, and gives no order to a site that is ahead of it (TestARestoredHubWaitsForAPerson).
+//  9. A calm fleet writes to no disk (TestACalmOrSilentSiteCostsNoWrite in node).
+//  10. A call ends for lack of progress, never for its whole time (TestACallEndsOnlyWhenNothingMoves).
 package sites

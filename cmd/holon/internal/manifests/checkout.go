@@ -181,6 +181,7 @@ func (run *checkoutRun) parse(ctx context.Context, c *client.Client, files *chec
 			return nil, nil, fmt.Errorf("%s: %s is in the repository twice", d.source, resources[i].Name(d.object.GetName()))
 		}
 		run.present[mark] = true
+		run.noteImages(resources[i], d.object)
 	}
 	return docs, resources, validateStrict(docs, resources)
 }
@@ -249,8 +250,12 @@ func (run *checkoutRun) projects(ctx context.Context, projects [][]compose.File,
 		if err == nil && item.Kind != "Namespace" {
 			err = once(run.mark(item.Resource, item.Object), item.Name(item.Object.GetName()))
 		}
-		if err != nil || dryRun {
+		if err != nil {
 			return err
+		}
+		if dryRun {
+			run.noteImages(item.Resource, item.Object)
+			return nil
 		}
 		return apply(ctx, c, item)
 	}

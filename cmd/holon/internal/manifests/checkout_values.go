@@ -31,7 +31,7 @@ func (f *filler) fill(o *unstructured.Unstructured) error {
 	}
 	names := strings.FieldsFunc(needed, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 	if missing := slices.DeleteFunc(names, func(name string) bool { _, set := f.values[name]; return set }); len(missing) > 0 {
-		return fmt.Errorf("this cluster has no value for %s; set it with --set NAME=VALUE", strings.Join(missing, ", "))
+		return fmt.Errorf("this cluster has no value for %s; set it with --set NAME=VALUE, or for a release with 'holon site set' on the hub", strings.Join(missing, ", "))
 	}
 	if declared { // it has done its work, and the API would warn that it has no effect
 		unstructured.RemoveNestedField(o.Object, "metadata", "annotations", state.GitValuesAnnotation)

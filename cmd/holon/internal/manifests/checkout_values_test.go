@@ -40,8 +40,8 @@ func TestValuesFillOnlyStrings(t *testing.T) {
 
 func TestASourceCannotChangeWhatSteersIt(t *testing.T) {
 	for object, want := range map[string][2]bool{ // refused to a plain source, and to a release
-		"holon.dev/v1 Uplink - hub": {false, true}, "holon.dev/v1 GitSource any a": {false, true}, "v1 Secret holon-git uplink": {false, true},
-		"v1 ConfigMap holon-git site": {true, true}, "v1 Secret shop uplink": {}, "v1 ConfigMap holon-git uplink": {}, "example.com/v1 Uplink - a": {},
+		"holon.dev/v1 Uplink - hub": {false, true}, "holon.dev/v1 GitSource any a": {false, true}, "v1 Secret kube-system holon-uplink": {false, true},
+		"v1 ConfigMap holon-git site": {true, true}, "v1 Secret shop holon-uplink": {}, "v1 ConfigMap kube-system holon-uplink": {}, "example.com/v1 Uplink - a": {},
 	} {
 		for i, release := range []bool{false, true} {
 			run, w := checkoutRun{order: &holonv1.GitOrder{Release: release, ValuesFrom: "holon-git/site"}}, strings.Fields(object)

@@ -167,7 +167,7 @@ func awaitHead(ctx context.Context, a *client.App, c *client.Client, name string
 			return nil
 		case head.Commit != "":
 			progress.Stop()
-			term.Fprintf(a.Out, "commit %s goes to wave %s first; see 'holon release ls'\n", short(head.Commit), r.Spec.Waves[0].Name())
+			term.Fprintf(a.Out, "commit %s goes to the wave %q first; see 'holon release ls'\n", short(head.Commit), r.Spec.Waves[0].Name())
 			return nil
 		}
 		select {

@@ -15,9 +15,9 @@ import (
 	"holon/crdt/state/defaults"
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
-	"holon/node/api/kinds"
 	"holon/node/internal/apps/members"
 	"holon/node/internal/kube/updaterecord"
+	"holon/node/internal/shell/object"
 	"holon/runtime"
 )
 
@@ -74,13 +74,20 @@ func instancesOf(w *members.Workload, c *corev1.Container) (all []instance) {
 }
 
 // secretsOf names the pull secrets of a workload's pods: their own, or else their ServiceAccount's.
-func secretsOf(s *cache.State, w *members.Workload) (names []string) {
-	var account corev1.ServiceAccount
-	refs, name := w.Template.Spec.ImagePullSecrets, cmp.Or(w.Template.Spec.ServiceAccountName, "default")
-	if o := s.Find(cache.Key{Resource: state.ServiceAccounts, Namespace: w.Namespace, Name: name}); len(refs) == 0 && o != nil &&
-		kinds.IntoGo(o.Value(), &account) == nil {
-		refs = account.ImagePullSecrets
+func secretsOf(s *cache.State, w *members.Workload) []string {
+	return pullSecrets(s, w.Namespace, w.Template.Spec.ServiceAccountName, namesOf(w.Template.Spec.ImagePullSecrets))
+}
+
+// pullSecrets are a pod's own, or else those of its ServiceAccount.
+func pullSecrets(s *cache.State, namespace, account string, own []string) []string {
+	typed, err := object.Find[corev1.ServiceAccount](s, cache.Key{Resource: state.ServiceAccounts, Namespace: namespace, Name: cmp.Or(account, "default")})
+	if len(own) > 0 || err != nil || typed == nil {
+		return own
 	}
+	return namesOf(typed.ImagePullSecrets)
+}
+
+func namesOf(refs []corev1.LocalObjectReference) (names []string) {
 	for _, ref := range refs {
 		names = append(names, ref.Name)
 	}

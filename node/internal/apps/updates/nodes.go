@@ -14,6 +14,7 @@ import (
 	"holon/node/api/cache"
 	"holon/node/api/kinds"
 	"holon/node/image/auth"
+	"holon/node/internal/images"
 	"holon/node/internal/shell/feature"
 	"holon/node/internal/shell/peers"
 	"holon/runtime"
@@ -49,11 +50,15 @@ type imageQuestion struct {
 	Known     []string `json:"known,omitempty"`   // digests that need no second look
 	MoveTag   bool     `json:"moveTag,omitempty"` // see holonv1.ImageFetch
 	Trusted   bool     `json:"trusted,omitempty"`
+	// AsNamed gets the image as a pod would, and does not pin it. NoRegistry is for a pod whose policy is Never.
+	AsNamed    bool `json:"asNamed,omitempty"`
+	NoRegistry bool `json:"noRegistry,omitempty"`
 }
 
 type imageAnswer struct {
 	Image runtime.Image `json:"image"`
 	Error string        `json:"error,omitempty"`
+	Lasts bool          `json:"lasts,omitempty"` // the error is an images.Unavailable
 }
 
 // nodes is how the nodes of the cluster are asked, this one included.
@@ -98,6 +103,7 @@ func imageCall(protocol string, here func(context.Context, imageQuestion) (runti
 		Here: func(ctx context.Context, q imageQuestion) (a imageAnswer, err error) {
 			if a.Image, err = here(ctx, q); err != nil {
 				a.Error = err.Error()
+				_, a.Lasts = errors.AsType[images.Unavailable](err)
 			}
 			return a, nil
 		},
@@ -127,7 +133,9 @@ func (m *mesh) pin(ctx context.Context, node string, q imageQuestion) (runtime.I
 
 func opened(a imageAnswer, err error) (runtime.Image, error) {
 	if err == nil && a.Error != "" {
-		err = errors.New(a.Error)
+		if err = errors.New(a.Error); a.Lasts {
+			err = images.Unavailable{Err: err}
+		}
 	}
 	return a.Image, err
 }
@@ -175,6 +183,9 @@ func (m *mesh) registryHere(ctx context.Context, q imageQuestion) (found runtime
 
 func (m *mesh) pinHere(ctx context.Context, q imageQuestion) (runtime.Image, error) {
 	auths := m.auths(q)
+	if q.AsNamed {
+		return m.needs.Images.Get(ctx, q.Image, auths, !q.NoRegistry)
+	}
 	found, err := m.needs.Images.Pin(ctx, q.Image, auths)
 	if tag := tagOf(q.Image); err == nil && q.MoveTag && tag != "" {
 		err = m.needs.Images.MoveTag(ctx, tag, found.ID, q.Trusted, auths)

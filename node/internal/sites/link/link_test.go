@@ -16,6 +16,8 @@ import (
 	"holon/node/internal/sites/link/linktest"
 )
 
+const hubAddress = "127.0.0.1:1" // for which no proxy of the environment counts
+
 var hubSeed, siteSeed = [32]byte{1}, [32]byte{2}
 
 func keyOf(seed [32]byte) ed25519.PrivateKey { return ed25519.NewKeyFromSeed(seed[:]) }
@@ -45,14 +47,14 @@ func (h *oneSite) Answer(_ context.Context, _ string, _ ed25519.PublicKey, _ *Ca
 func withHub(t *testing.T, play func(*testing.T, *oneSite, *Client)) {
 	synctest.Test(t, func(t *testing.T) {
 		wire, hub := linktest.NewWire(), &oneSite{order: state.SiteOrder{Site: "shop", Serial: 7}}
-		go Serve(t.Context(), wire.Listen("hub:1"), hubSeed, hub)
+		go Serve(t.Context(), wire.Listen(hubAddress), hubSeed, hub)
 		play(t, hub, &Client{Site: "shop", Seed: siteSeed, Hub: publicOf(hubSeed), Dial: wire.Dial})
 	})
 }
 
 func TestAReportIsSentOnlyWhenItIsLacking(t *testing.T) {
 	withHub(t, func(t *testing.T, hub *oneSite, c *Client) {
-		order, err := c.Call(t.Context(), "hub:1", "c1", []byte(`{"nodes":3,"fromANewerSite":1}`), false)
+		order, err := c.Call(t.Context(), hubAddress, "c1", []byte(`{"nodes":3,"fromANewerSite":1}`), false)
 		if err != nil || order.Serial != 7 || len(hub.reports) != 2 || hub.reports[0] != nil || hub.reports[1].Nodes != 3 {
 			t.Errorf("%+v, %v; the hub got %+v", order, err, hub.reports)
 		}
@@ -83,7 +85,7 @@ func TestBadReportsAreRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withHub(t, func(t *testing.T, hub *oneSite, client *Client) {
-				_, err := client.Call(t.Context(), "hub:1", "c1", []byte(c.report), true)
+				_, err := client.Call(t.Context(), hubAddress, "c1", []byte(c.report), true)
 				if refusal, is := errors.AsType[*Refusal](err); !is || refusal.Code != c.code || len(hub.reports) > 0 {
 					t.Errorf("%v, want %d; the hub got %d reports", err, c.code, len(hub.reports))
 				}
@@ -96,10 +98,10 @@ func TestBothSidesProveTheirKeys(t *testing.T) {
 	withHub(t, func(t *testing.T, hub *oneSite, c *Client) {
 		stranger, misled := *c, *c
 		stranger.Seed, misled.Hub = [32]byte{3}, publicOf([32]byte{3})
-		if _, err := stranger.Call(t.Context(), "hub:1", "c1", []byte("{}"), true); err == nil || err.Error() != "who [2J are you" {
+		if _, err := stranger.Call(t.Context(), hubAddress, "c1", []byte("{}"), true); err == nil || err.Error() != "who [2J are you" {
 			t.Errorf("a stranger: %q", err)
 		}
-		if _, err := misled.Call(t.Context(), "hub:1", "c1", []byte("{}"), true); !errors.Is(err, errNotTheHub) {
+		if _, err := misled.Call(t.Context(), hubAddress, "c1", []byte("{}"), true); !errors.Is(err, errNotTheHub) {
 			t.Errorf("another hub: %v", err)
 		}
 		if len(hub.reports) > 0 {
@@ -154,7 +156,7 @@ func TestACallEndsOnlyWhenNothingMoves(t *testing.T) {
 				conn, err := dial(ctx, network, address)
 				return &slow{Conn: conn, stopAt: stopAt}, err
 			}
-			order, err := c.Call(t.Context(), "hub:1", "c1", []byte(`{"x":"`+strings.Repeat("a", 8000)+`"}`), true)
+			order, err := c.Call(t.Context(), hubAddress, "c1", []byte(`{"x":"`+strings.Repeat("a", 8000)+`"}`), true)
 			if (order != nil) != arrives {
 				t.Errorf("a link that stops after %d bytes: %v", stopAt, err)
 			}

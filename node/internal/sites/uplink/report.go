@@ -3,6 +3,7 @@ package uplink
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"holon/crdt/state"
@@ -35,7 +36,7 @@ func (f *facts) report(apps []holonv1.App) *state.SiteReport {
 			r.NodesInReach++
 		}
 		if m.InReach() && m.Status != nil {
-			r.Versions = append(r.Versions, state.SiteText(m.Status.HolonVersion))
+			r.Versions = append(r.Versions, state.SiteText(strings.TrimPrefix(m.Status.HolonVersion, "holon-")))
 		}
 	}
 	slices.Sort(r.Versions)

@@ -44,8 +44,10 @@ func (f *facts) stateOf(g *state.GitSource, s *state.GitSummary, hasOrder bool) 
 		return state.SiteHeld, "its source " + g.Name + " is suspended"
 	case g.Spec.Release != "" && !hasOrder:
 		return state.SiteWaiting, ""
-	case behind || s.State == state.GitPending || s.State == state.GitApplying:
-		return state.SiteUpdating, ""
+	case behind || s.State == state.GitPending:
+		return state.SiteUpdating, "it is fetching"
+	case s.State == state.GitApplying:
+		return state.SiteUpdating, "it is applying"
 	case notFetched && hasOrder: // which says nothing about the commit
 		return state.SiteUpdating, s.Message
 	case s.Failed:

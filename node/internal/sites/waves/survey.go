@@ -102,7 +102,7 @@ func surveyRelease(r *state.Release, waves []wave, approved Waves) state.FleetRe
 		case a.Halted:
 			halt = cmp.Or(halt, w.failures(a.ReleaseCommit))
 		case left > 0:
-			progress = cmp.Or(progress, fmt.Sprintf("wave %s has %d of %d sites to go", w.Name(), left, t.counted))
+			progress = cmp.Or(progress, fmt.Sprintf("the wave %q has %d of %d sites to go", w.Name(), left, t.counted))
 		}
 		before = t
 	}
@@ -125,11 +125,11 @@ func surveyRelease(r *state.Release, waves []wave, approved Waves) state.FleetRe
 func (w *wave) awaited(t *tally) string {
 	switch {
 	case t.counted == 0:
-		return "wave " + w.Name() + " has no site that follows the release, is heard and is not held"
+		return fmt.Sprintf("the wave %q has no site that follows the release, is heard and is not held", w.Name())
 	case t.mayFail():
-		return "a site of wave " + w.Name() + " has not called when it should have"
+		return fmt.Sprintf("a site of the wave %q has not called when it should have", w.Name())
 	}
-	return fmt.Sprintf("wave %s has %d of the %d sites that must be current for %v", w.Name(), t.proved(), t.minCurrent, w.SoakTime())
+	return fmt.Sprintf("the wave %q has %d of the %d sites that must be current for %v", w.Name(), t.proved(), t.minCurrent, w.SoakTime())
 }
 
 // failures says why a wave is halted.
@@ -144,5 +144,5 @@ func (w *wave) failures(c state.ReleaseCommit) string {
 			named = append(named, s.Name+" has not been heard since soon after it took the commit")
 		}
 	}
-	return strings.TrimSuffix(fmt.Sprintf("commit %s has failed in wave %s: %s", (&state.GitCommit{ID: c.Commit}).Short(), w.Name(), strings.Join(named, "; ")), ": ")
+	return strings.TrimSuffix(fmt.Sprintf("commit %s has failed in the wave %q: %s", (&state.GitCommit{ID: c.Commit}).Short(), w.Name(), strings.Join(named, "; ")), ": ")
 }

@@ -14,7 +14,7 @@ func TestACommitSoaksInTheCanaryFirst(t *testing.T) {
 	w.push("v2", 9*time.Minute)
 	w.want(0, 2, "v1", "v2")
 	w.want(2, 22, "v1")
-	w.wantRelease(state.SiteUpdating, "wave wave=canary has 0 of the 1 sites that must be current for 10m0s")
+	w.wantRelease(state.SiteUpdating, `the wave "wave=canary" has 0 of the 1 sites that must be current for 10m0s`)
 	w.run(8 * time.Minute)
 	w.want(0, 22, "v1", "v2")
 	w.wantRelease(state.SiteCurrent, "")
@@ -47,7 +47,7 @@ func TestABadCommitStopsAtTheCanary(t *testing.T) {
 				w.restart()
 				w.run(time.Hour)
 				w.want(1, 21, "v1")
-				w.wantRelease(state.ReleaseHalted, "commit "+commit+" has failed in wave wave=canary: "+why)
+				w.wantRelease(state.ReleaseHalted, "commit "+commit+` has failed in the wave "wave=canary": `+why)
 			})
 		}
 	}
@@ -174,7 +174,7 @@ func TestAnEmptyCanaryOpensNothing(t *testing.T) {
 	w.release.Spec.Waves[0].Selector = "wave=canray"
 	w.push("v2", time.Hour)
 	w.want(0, 3, "v1")
-	w.wantRelease(state.SiteUpdating, "wave wave=canray has no site that follows the release, is heard and is not held")
+	w.wantRelease(state.SiteUpdating, `the wave "wave=canray" has no site that follows the release, is heard and is not held`)
 }
 
 func TestARestoredHubWaitsForAPerson(t *testing.T) {
