@@ -172,15 +172,13 @@ func (e *endpoint) addQUIC(cfg endpointConfig, key crypto.PrivKey) error {
 	}
 	var err error
 	e.quic, err = quicreuse.NewConnManager(quic.StatelessResetKey(reset), quic.TokenGeneratorKey(token),
-		quicreuse.ConnContext(e.admitQUIC),
+		quicreuse.ConnContext(e.admitQUIC), quicreuse.OverrideListenUDP(listenNarrow),
 		quicreuse.VerifySourceAddress(func(addr net.Addr) bool { return e.rcmgr.VerifySourceAddress(addr) }))
 	if err != nil {
 		return err
 	}
-	if err := fixPacketSize(e.quic); err != nil {
-		return err
-	}
 	client := e.quic.ClientConfig()
+	client.DisablePathMTUDiscovery, client.InitialPacketSize = true, dialPacketBytes
 	client.MaxIdleTimeout = idleTimeout
 	client.KeepAlivePeriod = keepAlive(idleTimeout)
 	client.MaxStreamReceiveWindow = streamWindow

@@ -99,7 +99,7 @@ func TestNoEndSendsAPacketThatASmallMTUWouldDrop(t *testing.T) {
 				t.Fatalf("%v is not over QUIC", c)
 			}
 			tooLarge, is := errors.AsType[*quic.DatagramTooLargeError](conn.SendDatagram(noise[:2000]))
-			if !is || tooLarge.MaxDatagramPayloadSize > packetBytes {
+			if !is || tooLarge.MaxDatagramPayloadSize > acceptPacketBytes {
 				t.Errorf("%v has room for %+v", c.Stat().Direction, tooLarge)
 			}
 		}
