@@ -1,6 +1,6 @@
 // Package testnet is the deterministic world: many cores in one goroutine, with a seeded network (loss, delay, reordering,
-// duplicates, partitions), disks that lose what was not synced, and simulated container hosts. One seed and one commit are one
-// run: a history that breaks a rule is printed with its seed, and happens again with
+// duplicates, partitions, and thin links in staged tests), disks that lose what was not synced, and simulated container hosts. One seed and
+// one commit are one run: a history that breaks a rule is printed with its seed, and happens again with
 //
 //	go test ./testnet -run TestHistories -v -seed=N
 //

@@ -13,9 +13,8 @@ import (
 )
 
 const (
-	thinRate   = 64_000 // bits a second
-	thinDelay  = 300 * time.Millisecond
-	digestKind = 3 // the first byte of such a frame
+	thinRate  = 64_000 // bits a second
+	thinDelay = 300 * time.Millisecond
 )
 
 // prices writes ConfigMaps of a size at n1, and returns their keys.
@@ -88,11 +87,13 @@ func TestANodeCatchesUpOverAThinLink(t *testing.T) {
 func TestALongFrameKillsNobody(t *testing.T) {
 	s := newStage(t, 2)
 	s.net.narrow(s.node(2), thinRate, time.Millisecond)
-	s.net.filter = func(to *Node, frame []byte) bool { // as in a larger cluster, where the turn of n1 comes seldom
-		return to != s.node(1) || frame[0] != digestKind
-	}
 	began, keys := s.now, s.prices(1, 200_000)
-	s.within(40*time.Second, "the record has arrived", func() bool { return s.node(2).hasAll(keys) })
+	s.within(40*time.Second, "the record has arrived", func() bool {
+		if m := s.node(1).core.View().Members[1]; m.State != "alive" {
+			t.Fatalf("n1 takes %s for %s", m.Name, m.State)
+		}
+		return s.node(2).hasAll(keys)
+	})
 	s.noneWasLost(began)
 }
 
@@ -128,15 +129,15 @@ func TestARecordCrossesAThinLinkOnceForATurn(t *testing.T) {
 	keys := s.prices(4, size)
 	s.Run(10 * time.Second)
 	link := s.net.narrow(s.node(2), thinRate, thinDelay)
-	for _, key := range keys { // n1 is the referee of some, and has to get each result back
+	for _, key := range keys { // n1 is the referee of two, and has to get their results back
 		answered := false
 		s.rivals.forget() // none of them has a holder yet
 		s.rivals.take(s.node(2), key, false, func(bool) { answered = true })
 		s.within(time.Minute, "the write is answered", func() bool { return answered })
 		s.Run(15 * time.Second)
 	}
-	// Once with the turn, and once as any write spreads.
-	if most := len(keys) * size * 9 / 4; link.up.carried > most {
+	// Those two with their turns, all four as any write spreads, and less than one for all else.
+	if most := 7 * size; link.up.carried > most {
 		t.Errorf("%d bytes were sent, want at most %d", link.up.carried, most)
 	}
 }
