@@ -113,7 +113,7 @@ func (n *Node) makeParts() (err error) {
 		Dial: cfg.Dial, FindImage: n.images.FindImage, Troubles: func(list []state.Trouble) { n.host.SetTroubles("apps", list) },
 	})
 	n.sites = sites.Build(shell, sites.Needs{
-		Listen: cfg.Listen, Dial: cfg.Dial, Open: keys.Open, Problems: n.monitor.Explainer.Problems, Troubles: n.host.SetTroubles,
+		Listen: cfg.Listen, Expose: n.traffic.Carrier.ExposeHub, Dial: cfg.Dial, Open: keys.Open, Problems: n.monitor.Explainer.Problems, Troubles: n.host.SetTroubles,
 		Verdicts: func(ctx context.Context) []holonv1.App {
 			return n.apps.Verdicts(ctx, members.Of(cfg.Cache.Now()), false)
 		},

@@ -20,6 +20,7 @@ import (
 // Needs is what the feature needs beyond feature.Node.
 type Needs struct {
 	Listen   func(port string) (net.Listener, error)
+	Expose   func(port uint16)
 	Dial     link.Dialer
 	Open     func(cache.Object) (cache.Object, error)
 	Problems func() []view.Problem
@@ -35,7 +36,9 @@ type Parts struct {
 
 // Build makes the parts.
 func Build(n *feature.Node, needs Needs) *Parts {
-	h := hub.New(n, hub.Config{Listen: needs.Listen, Open: needs.Open, Troubles: func(list []state.Trouble) { needs.Troubles("hub", list) }})
+	h := hub.New(n, hub.Config{
+		Listen: needs.Listen, Expose: needs.Expose, Open: needs.Open, Troubles: func(list []state.Trouble) { needs.Troubles("hub", list) },
+	})
 	u := uplink.New(n, uplink.Config{
 		Dial: needs.Dial, Open: needs.Open, Problems: needs.Problems, Verdicts: needs.Verdicts,
 		Troubles: func(list []state.Trouble) { needs.Troubles("uplink", list) },

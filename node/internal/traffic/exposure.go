@@ -145,11 +145,21 @@ func portsIn(addrs []string, use network.PortUse) (ports []network.OpenPort) {
 	return ports
 }
 
+// ExposeHub notes the port at which sites call this node, or 0 for none, so that a firewall that blocks it is a problem.
+func (c *Carrier) ExposeHub(port uint16) {
+	if c.hubPort.Swap(uint32(port)) != uint32(port) && c.HasDataPath() {
+		c.Tell(&network.Update{})
+	}
+}
+
 // exposed adds the node's own ports to those of its workloads.
 func (c *Carrier) exposed() network.Exposure {
 	ports, _ := c.exposure.read(c.cfg.Cache, c.cfg.Node)
 	address, _ := netip.ParseAddr(c.cfg.Host.Current().HostIP)
 	nodes, joins := c.cfg.MeshAddrs()
+	if port := c.hubPort.Load(); port != 0 {
+		ports = append(slices.Clip(ports), network.OpenPort{Use: network.Listening, Protocol: "TCP", Port: uint16(port)})
+	}
 	return network.Exposure{
 		Address: address,
 		Ports:   slices.Concat(portsIn(nodes, network.ForNodes), portsIn(joins, network.ForJoins), ports),

@@ -38,6 +38,7 @@ type Carrier struct {
 	cfg      Config
 	policies policies
 	exposure exposure
+	hubPort  atomic.Uint32
 	news     chan struct{} // wakes carryServices
 	begun    chan struct{} // closed once the first Services are known
 	start    sync.Once

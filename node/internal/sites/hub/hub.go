@@ -6,6 +6,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,7 @@ const (
 type Config struct {
 	// Listen opens the port for sites; nil: this node takes no calls.
 	Listen   func(port string) (net.Listener, error)
+	Expose   func(port uint16) // 0: none is open
 	Open     func(cache.Object) (cache.Object, error)
 	Troubles func([]state.Trouble)
 }
@@ -84,6 +86,8 @@ func (h *Hub) round(ctx context.Context, tasks *sync.WaitGroup) bool {
 	now := h.node.Cache.Now()
 	hasSites := len(now.List(state.Sites, "")) > 0
 	h.cfg.Troubles(h.keepPort(ctx, now, hasSites))
+	number, _ := strconv.ParseUint(h.port.number, 10, 16)
+	h.cfg.Expose(uint16(number))
 	if !hasSites && len(now.List(state.Releases, "")) == 0 {
 		h.fleet.Store(nil)
 		return false
