@@ -82,6 +82,7 @@ func (x *Explainer) sections() []view.Section {
 		view.Objects("claims", c, state.Claims, view.Fields("status")),
 		view.Objects("snapshots", c, state.Snapshots, view.Fields("status")),
 		view.Objects("backupTargets", c, state.BackupTargets, view.BackupTargetOf),
+		hubSection(c),
 		x.history.Section(),
 		x.edits.Section(x.writers),
 	}
