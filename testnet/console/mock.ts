@@ -14,6 +14,7 @@ const types: Record<string, string> = {
   ".woff2": "font/woff2",
 };
 const replicas = 50;
+const heartbeatMillis = 10_000;
 const range = (length: number) => Array.from({ length }, (_, i) => i);
 
 export class Mock {
@@ -27,6 +28,9 @@ export class Mock {
         .end(readFileSync(`../../node/web/dist/${file}.gz`));
     } else if (url.includes("/nodes/-/") && file === "view?watch=1") {
       this.streams.add(response);
+      // Without it the page connects again after 25 s, and loses what a test has sent.
+      const heartbeat = setInterval(() => response.write("\n"), heartbeatMillis);
+      response.on("close", () => clearInterval(heartbeat));
       this.cut(0);
     } else {
       response.writeHead(file === "session" ? 200 : 502).end("{}");
