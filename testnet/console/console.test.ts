@@ -1,6 +1,8 @@
 // The console in Chromium. The tests share one testnet and tell one story, so they run in order.
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Page } from "playwright-core";
@@ -251,6 +253,40 @@ step("a node serves the console itself, and so does its socket", async () => {
   await other.close();
 });
 
+step("a hub shows its sites, whose words stay text", async () => {
+  const tab = page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: "Sites" });
+  assert.equal(await tab.count(), 0);
+  const [token = ""] = /holon-site-1\.\S+/.exec(await net.holon("site add shop17")) ?? [];
+  // The hub's nodes open their port a moment after the first site is added.
+  const { a: addresses } = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString()) as { a: string[] };
+  for (const [host, port] of addresses.map((address) => address.split(":")))
+    await eventually(async () => {
+      const socket = connect(Number(port), host);
+      await once(socket, "connect");
+      socket.destroy();
+    });
+  await net.holon("site join --interval 5s", token);
+  await tab.click();
+  await page.getByRole("link", { name: "shop17" }).click();
+  await sees(page, "5 of 5 in reach");
+
+  const report = { nodes: 3, nodesInReach: 3, versions: [markup], problems: [{ severity: "critical", summary: markup }] };
+  const sites = Array.from({ length: 3000 }, (_, i) => ({ name: `shop${i}`, state: i === 17 ? "silent" : "current", report }));
+  await page.route("**/fleet", (route) => route.fulfill({ json: { sites, releases: [] } }));
+  await press(page, "Hold");
+  await press(page, /continue/i);
+  await page.getByRole("button", { name: "Resume" }).waitFor();
+  await sees(page, "Problems, before it fell silent");
+  await sees(page, markup);
+  await tab.click();
+  await sees(page, "2,999 current");
+  await page.getByRole("searchbox", { name: "Filter" }).fill("silent");
+  await sees(page, "Nothing is known of its applications");
+  assert.doesNotMatch(await page.getByRole("group", { name: "Sites" }).innerText(), /3\/3/);
+  await inspect(page, "sites");
+  await turnTo(page, "Overview");
+});
+
 step("a session has its user's rights and no more, and no view has the values of Secrets", async () => {
   await net.holon("patch secret shop --patch", '{"stringData":{"password":"second"}}');
   await prints("status --full", /"field": "data.password",\s+"write"/);
@@ -258,7 +294,7 @@ step("a session has its user's rights and no more, and no view has the values of
   writeFileSync(config, await net.holon("kubeconfig --user viewer"));
   const viewer = await visit(browser, await net.holon("ui --link --kubeconfig", config));
   await sees(viewer, "Signed in as viewer");
-  assert.doesNotMatch(await (await request(viewer, "GET", view)).text(), /"Secret"|"members"|nightly/);
+  assert.doesNotMatch(await (await request(viewer, "GET", view)).text(), /"Secret"|"members"|"hub"|nightly/);
   await find(viewer, "deployment web");
   await press(viewer, "Scale");
   await press(viewer, "Allow changes and continue");

@@ -19,6 +19,7 @@ import { Overview } from "./views/overview";
 import { Rehearsal } from "./views/rehearsal";
 import { Services } from "./views/services";
 import { Setup } from "./views/setup";
+import { Sites } from "./views/sites";
 import { Storage } from "./views/storage";
 import { Timeline } from "./views/timeline";
 import { WorkloadsPage } from "./views/workloads";
@@ -30,6 +31,7 @@ const components: Record<Page, FunctionComponent<PageProps>> = {
   nodes: Nodes,
   services: Services,
   storage: Storage,
+  sites: Sites,
   deploy: Deploy,
   timeline: Timeline,
   conflicts: Conflicts,
@@ -41,7 +43,7 @@ const components: Record<Page, FunctionComponent<PageProps>> = {
 };
 
 /** On these, each thing has a page of its own. */
-const detailed: Page[] = ["workloads", "nodes", "storage", "app", "yaml"];
+const detailed: Page[] = ["workloads", "nodes", "storage", "sites", "app", "yaml"];
 
 export function App({ writable }: { writable: boolean }) {
   const [route, setRoute] = useState(() => parseRoute(location.hash));

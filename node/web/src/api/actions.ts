@@ -83,6 +83,9 @@ export const remove = (node: string, ref: Omit<Ref, "kind">) =>
 
 export const suspend = (node: string, ref: Ref, on: boolean) => patch(node, pathOf(ref), "merge", { spec: { suspend: on } });
 
+export const hold = (node: string, ref: Omit<Ref, "kind">, on: boolean) =>
+  patch(node, pathOf(ref), "merge", { spec: { hold: on } });
+
 /** Makes a Job of a CronJob, as `kubectl create job --from` does. */
 export async function runNow(node: string, ref: Ref) {
   const cron = await call<{ metadata: { uid: string }; spec: { jobTemplate: { metadata?: object } } }>(node, pathOf(ref));

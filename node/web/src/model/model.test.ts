@@ -9,10 +9,12 @@ import { locate } from "./field";
 import { brokenLinks, chooseWitnesses, doubledOn, islandsOf, namesOf } from "./islands";
 import { merge, parseLine, splitAt } from "./log";
 import { waysOfPods } from "./ports";
-import { storiesOf } from "./problems";
-import { formatRoute, parseRoute } from "./route";
+import { routeOf, storiesOf } from "./problems";
+import { formatRoute, menuOf, parseRoute } from "./route";
 import { indexOf, indexOfAsked, search } from "./search";
 import { entrancesOf, leftOut } from "./services";
+import { backupTime, commitsOf, countStates, matching, nodesOf, noteOf, shareOf, toneOf, worstSites } from "./sites";
+import type { Report, Site } from "./sites";
 import { happenings, lanesOf } from "./timeline";
 import { runsOf } from "./use";
 import { applyFrame, keyOf, localTime } from "./view";
@@ -385,4 +387,80 @@ void test("a notification's link names its problem, also when it is cut short", 
   assert.deepEqual([page, problem], ["overview", "PodsCrashing/deployments.apps/shop/web? x"]);
   assert.equal(parseRoute(formatRoute({ page, problem, as: "n2" })).problem, problem);
   assert.equal(parseRoute("#problems/a%3").problem, "a%3");
+});
+
+function site(name: string, state: string, report?: Partial<Report>, labels?: Site["labels"]): Site {
+  return { name, state, labels, report: report && { nodes: 3, nodesInReach: 3, ...report } };
+}
+const answering = (...all: string[]) => ({
+  apps: all.map((answers) => ({ name: "till", answers, survives: "yes", backedUp: "-" })),
+});
+const saying = (severity: string) => ({ problems: [{ severity, summary: "the disk is full" }] });
+const namesIn = (sites: Site[]) => sites.map(({ name }) => name).join(" ");
+
+void test("the worst sites come first, also if they are current", () => {
+  const sites = [
+    site("s10", "current", saying("notice")),
+    site("s2", "current", {}),
+    site("new", "new"),
+    site("updating", "updating", {}),
+    site("short", "current", { nodesInReach: 2 }),
+    { ...site("copied", "current", {}), rival: "c2" },
+    site("warns", "current", saying("warning")),
+    site("silent", "silent", { ...saying("critical"), ...answering("no") }),
+    site("down", "current", answering("yes", "no")),
+    site("critical", "current", saying("critical")),
+    site("failed", "failed", {}),
+  ];
+  assert.equal(namesIn(worstSites(sites)), "failed critical down silent copied short warns updating new s2 s10");
+  assert.equal(countStates(sites).join(" "), "failed,1 silent,1 updating,1 new,1 current,7");
+});
+
+void test("a silent site has its last commit, and no verdicts", () => {
+  const sources = [{ name: "till", state: "current", commit: "0123456789abcdef" }];
+  const told = (state: string) => {
+    const s = site("shop", state, { ...saying("critical"), ...answering("yes", "no", "-"), sources });
+    return [commitsOf(s).join(), nodesOf(s)?.text, shareOf(s, "answers")?.text, shareOf(s, "backedUp")?.text, noteOf(s)];
+  };
+  assert.deepEqual(told("current"), ["0123456789ab", "3/3", "1/2", undefined, "the disk is full"]);
+  assert.deepEqual(told("silent"), ["0123456789ab", undefined, undefined, undefined, undefined]);
+});
+
+void test("a report's strange words are no yes, no colour and no time", () => {
+  assert.deepEqual(shareOf(site("shop", "current", answering("yes", "later")), "answers"), { text: "1/2", tone: "warn" });
+  assert.equal(toneOf("constructor"), undefined);
+  const backup = (lastBackup?: string) => backupTime({ nodes: 1, nodesInReach: 1, lastBackup });
+  assert.deepEqual([at(5), "2026-01-01T1:00:00,5Z", undefined].map(backup), [5000, undefined, undefined]);
+});
+
+void test("sites are found by name, label and state", () => {
+  const sites = [
+    site("shop1", "failed", {}, { floor: "1", region: "North" }),
+    site("shop10", "silent", {}, { floor: "10", region: "North" }),
+    site("depot", "current", saying("warning")),
+  ];
+  for (const [query, want] of Object.entries({
+    "": "shop1 shop10 depot",
+    shop1: "shop1 shop10",
+    "floor=1": "shop1",
+    "region=no": "shop1 shop10",
+    " NORTH silent ": "shop10",
+    disk: "",
+  }))
+    assert.equal(namesIn(matching(sites, query)), want, query);
+});
+
+void test("only a hub has the page of sites, and its problems lead there", () => {
+  const plain = viewOf("n1");
+  const hub = changed(plain, { hub: { cluster: { sites: 1, releases: 1 } } });
+  const offered = (view: View) => [menuOf(view).some(([page]) => page === "sites"), search(indexOf(view), "sites").length];
+  assert.deepEqual([...offered(plain), ...offered(hub)], [false, 0, true, 1]);
+  const link = (view: View, kind: string, name: string) => {
+    const object = { kind, resource: `${kind.toLowerCase()}s.holon.dev`, name };
+    return formatRoute(routeOf(view, { id: "", severity: "warning", reason: "", summary: "", object }) ?? { page: "overview" });
+  };
+  assert.deepEqual(
+    [link(hub, "Site", "shop"), link(hub, "Site", ""), link(hub, "Release", "till"), link(plain, "Release", "till")],
+    ["#sites?of=shop", "#sites", "#sites", "#yaml?of=releases.holon.dev//till"],
+  );
 });

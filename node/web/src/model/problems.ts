@@ -1,6 +1,6 @@
 // The list of problems, as `holon status` groups it.
 import type { Route } from "./route";
-import { all, groupBy, keyOf, naturally } from "./view";
+import { all, groupBy, hubOf, keyOf, naturally } from "./view";
 import type { Problem, View } from "./view";
 
 export interface Story {
@@ -36,6 +36,7 @@ export function routeOf(view: View, { object, reason }: Problem): Route | undefi
     AddressPool: { page: "services" },
     PersistentVolumeClaim: { page: "storage", of: named },
     BackupTarget: { page: "storage" },
+    ...(hubOf(view) && { Site: { page: "sites", of: object.name }, Release: { page: "sites" } }),
   };
   return routes[object.kind] ?? { page: "yaml", of: key };
 }

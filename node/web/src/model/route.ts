@@ -1,12 +1,15 @@
 // The address of a page: #PAGE?as=NODE&..., or #problems/ID as notifications have it.
 
-/** The pages of the menu. */
-export const pages = {
+import { hubOf } from "./view";
+import type { View } from "./view";
+
+const pages = {
   overview: "Overview",
   workloads: "Workloads",
   nodes: "Nodes",
   services: "Services",
   storage: "Storage",
+  sites: "Sites",
   deploy: "Deploy",
   timeline: "Timeline",
   conflicts: "Conflicts",
@@ -15,6 +18,10 @@ export const pages = {
 };
 export const titles = { ...pages, app: "Application", setup: "Backups and notifications", yaml: "YAML" };
 export type Page = keyof typeof titles;
+
+/** The pages of the menu, with their titles. */
+export const menuOf = (view?: View) =>
+  (Object.entries(pages) as [Page, string][]).filter(([page]) => page !== "sites" || (view && hubOf(view)));
 
 /** Earlier names, which people have in their bookmarks. */
 const renamed = new Map<string, Page>([
@@ -27,7 +34,7 @@ export interface Route {
   page: Page;
   /** The node whose view is shown; without it, the one that the session began with. */
   as?: string;
-  /** What the page is about: a workload, a Service, a claim, any object, one node or several. */
+  /** What the page is about: a workload, a Service, a claim, a site, any object, one node or several. */
   of?: string;
   pod?: string;
   /** The ID of the problem that the first page marks. */

@@ -1,7 +1,7 @@
 // Finds anything in a view by parts of its name, kind, labels or state.
 import type { Image } from "./data";
-import { pages, titles } from "./route";
-import type { Page, Route } from "./route";
+import { menuOf, titles } from "./route";
+import type { Route } from "./route";
 import { entrancesOf } from "./services";
 import type { ClusterEvent } from "./timeline";
 import { all, keyOf } from "./view";
@@ -26,7 +26,7 @@ function hit(kind: string, name: string, detail: string, route: Route, labels?: 
 
 export function indexOf(view: View): Hit[] {
   return [
-    ...Object.entries(pages).map(([page, title]) => hit("Page", title, "", { page: page as Page })),
+    ...menuOf(view).map(([page, title]) => hit("Page", title, "", { page })),
     hit("Page", titles.setup, "targets, receivers", { page: "setup" }),
     ...all(rowsOf(view)).map(({ ref, state }) => hit(ref.kind, nameOf(ref), state, { page: "workloads", of: keyOf(ref) })),
     ...all(view.members).map((m) => hit("Node", m.name, m.state, { page: "nodes", of: m.name })),

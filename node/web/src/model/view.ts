@@ -203,6 +203,7 @@ interface Entries {
   replicated: Replicated;
   snapshots: Snapshot;
   backupTargets: BackupTarget;
+  hub: { sites: number; releases: number };
 }
 
 type Sections = { [S in keyof Entries]: ReadonlyMap<string, Entries[S]> };
@@ -241,6 +242,7 @@ const empty: Sections = {
   replicated: none,
   snapshots: none,
   backupTargets: none,
+  hub: none,
 };
 
 export function applyFrame(before: View | undefined, frame: Frame, now: number): View {
@@ -263,6 +265,8 @@ export function parseKey(key: string): Omit<Ref, "kind"> {
   return { resource, namespace, name };
 }
 export const statusOf = (view: View) => view.status.get("cluster");
+/** Absent if the cluster is no hub, or the user may not list sites. */
+export const hubOf = (view: View) => view.hub.get("cluster");
 export const isLost = (view: View, node = "") => view.members.get(node)?.state === "unreachable";
 export const isFinished = (pod: Pod) => pod.phase === "Succeeded" || pod.phase === "Failed";
 

@@ -2,8 +2,8 @@ import { useEffect, useState } from "preact/hooks";
 import { call, home, session } from "../api/http";
 import { troubledBackups } from "../model/data";
 import { urgentCount } from "../model/problems";
-import { pages } from "../model/route";
-import type { Page, Route } from "../model/route";
+import { menuOf } from "../model/route";
+import type { Route } from "../model/route";
 import { floatsOf } from "../model/services";
 import type { View } from "../model/view";
 import { SessionsButton } from "../views/sessions";
@@ -28,8 +28,8 @@ export function Header({ view, route, skip }: { view?: View; route: Route; skip:
         holon
       </a>
       <nav aria-label="Pages">
-        {Object.entries(pages).map(([page, title]) => (
-          <a key={page} href={linkTo({ page: page as Page })} aria-current={page === route.page ? "page" : undefined}>
+        {menuOf(view).map(([page, title]) => (
+          <a key={page} href={linkTo({ page })} aria-current={page === route.page ? "page" : undefined}>
             {title}
             {page === "overview" && urgent > 0 && (
               <span class="count" title="Problems">

@@ -12,7 +12,15 @@ const effectsMax = 8;
 
 function Summary({ view, problem }: { view: View; problem: Problem }) {
   const route = routeOf(view, problem);
-  return route && linkTo(route) !== location.hash ? <a href={linkTo(route)}>{problem.summary}</a> : <>{problem.summary}</>;
+  if (!route || linkTo(route) === location.hash) return <>{problem.summary}</>;
+  // This summary quotes a site, whose words must not look like something to click.
+  if (route.page === "sites" && route.of)
+    return (
+      <>
+        {problem.summary} <a href={linkTo(route)}>See its report</a>
+      </>
+    );
+  return <a href={linkTo(route)}>{problem.summary}</a>;
 }
 
 function Item({ view, story: { problem, effects }, marked }: { view: View; story: Story; marked?: string }) {
