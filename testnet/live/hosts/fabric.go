@@ -14,6 +14,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"sync"
@@ -49,6 +50,7 @@ type Fabric struct {
 	cfg    Config
 	first  *process // whose network namespace has the bridge
 	faults faults
+	public netip.Addr // of its router, after Connect
 }
 
 // New makes the wire and boots the hosts, each with its Podman and without a

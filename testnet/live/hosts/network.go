@@ -157,8 +157,10 @@ func (h *Host) plugIn(ctx context.Context) error {
 }
 
 func (h *Host) setAddress(ctx context.Context) error {
-	_, err := h.Enter(ctx, "", "ip", "address", "add", h.Address().String()+"/16", "dev", "eth0")
-	return err
+	if _, err := h.Enter(ctx, "", "ip", "address", "add", h.Address().String()+"/16", "dev", "eth0"); err != nil {
+		return err
+	}
+	return h.setRoute(ctx)
 }
 
 // Address is in 10.77.0.0/16: the last byte is the host's number, the one before

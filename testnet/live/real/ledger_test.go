@@ -206,9 +206,13 @@ func sqlite(conn net.Conn) (session, error) {
 }
 
 // postgres speaks the simple queries of PostgreSQL's protocol to a server that asks for no password.
-func postgres(conn net.Conn) (session, error) {
+func postgres(conn net.Conn) (session, error) { return postgresWith(conn, "") }
+
+// postgresWith sends a password if the server asks for one in clear text.
+func postgresWith(conn net.Conn, password string) (session, error) {
 	in := bufio.NewReader(conn)
-	ask := func(kind, text string) (rows []string, err error) {
+	var ask func(kind, text string) ([]string, error)
+	ask = func(kind, text string) (rows []string, err error) {
 		if _, err := conn.Write(append(binary.BigEndian.AppendUint32([]byte(kind), uint32(4+len(text))), text...)); err != nil {
 			return nil, err
 		}
@@ -226,6 +230,10 @@ func postgres(conn net.Conn) (session, error) {
 				rows = append(rows, string(body[6:]))
 			case 'E':
 				return nil, errors.New(strings.ReplaceAll(string(body), "\x00", " "))
+			case 'R':
+				if string(body) == "\x00\x00\x00\x03" {
+					return ask("p", password+"\x00")
+				}
 			case 'Z':
 				return rows, nil
 			}

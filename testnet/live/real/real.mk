@@ -68,3 +68,7 @@ test-year: needs deps build bin/_real year-needs ## PostgreSQL on btrfs and XFS 
 test-verdicts: needs deps build ## applications lose each machine, and fare as 'holon apps' said: 500 simulated clusters, and ten on hosts
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(WORLD_FLAGS) -v -run TestTheVerdictIsTrue ./testnet
 	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run TestTheVerdictIsTrue ./testnet/live/real
+
+.PHONY: test-sites
+test-sites: needs deps build bin/_real ## a hub and two sites behind NAT; one loses its uplink, a machine and its power under PostgreSQL
+	HOLON_TEST_LONG=1 go test $(GOTAGS) $(LIVE_FLAGS) -v -run TestASiteLivesWithoutItsHub ./testnet/live/real
