@@ -26,6 +26,7 @@ var jobs = map[string]func(ctx context.Context, b *bench, job string) (any, erro
 	"far":      farJob,
 	"hosts":    hostsJob,
 	"mend":     mendJob,
+	"sites":    sitesJob,
 }
 
 const jobResult = "result: "

@@ -56,6 +56,7 @@ var long = []row{
 	{"console", "the page in headless Chromium, without a GPU", console},
 	{"backup", "a backup into a directory, beside restic", eachRound(backups)},
 	{"replicated", "a replicated volume with one copy, beside a plain directory", replicatedVolumes},
+	{"sites", "simulated sites against a hub of three nodes", manySites},
 }
 
 // rows are in the order of the report.

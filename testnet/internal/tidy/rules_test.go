@@ -9,7 +9,7 @@ import "regexp"
 var orders = map[string][]string{
 	".": {"internal", "crdt", "p2p", "runtime", "scheduler", "node", "cmd", "examples", "testnet"},
 	"node": {
-		"acme ingress names network internal/lib", "disk", "image", "api internal/kube", "web", "core", "internal", "problemstest", ".",
+		"acme ingress names network internal/lib", "disk", "image", "api internal/kube", "web", "core", "internal", "problemstest sitestest", ".",
 	},
 	"node/internal": {
 		"lib", "kube", "shell", "agreement", "audit", "security", "volume", "snapshot", "backup", "images", "traffic", "gitops", "pods", "monitor", "apps", "sites",
