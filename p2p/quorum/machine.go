@@ -15,9 +15,8 @@ type Options struct {
 	Seed uint64
 	// TermMax is the longest term that anybody asks for.
 	TermMax time.Duration
-	// Answers reports whether another node is known to be alive and able to vote. While a majority is, a round outlasts
-	// its patience as long as it gets further. nil: nothing is known.
-	Answers func(ID) bool
+	// Peers says who is alive. While a majority is, a round outlasts its patience as long as it gets further. nil: nothing is known.
+	Peers Peers
 	// Ablate switches one rule off, for tests that show that it is needed.
 	Ablate Rule
 }
@@ -252,4 +251,10 @@ func (m *Machine) Flush() (sent []Envelope) {
 	}
 	clear(m.outbox)
 	return sent
+}
+
+// Peers is what a node knows of the others.
+type Peers interface {
+	// Answers reports whether another node is known to be alive and able to vote.
+	Answers(ID) bool
 }

@@ -128,8 +128,8 @@ func (m *Machine) expired(r *round) bool {
 	if r.deadline == 0 || !m.due(r.deadline) {
 		return false
 	}
-	answers := func(s Seat) bool { return s.Node == m.opts.Self.Node || m.opts.Answers(s.Node) }
-	if m.opts.Answers == nil || r.full || m.now >= r.moved+phaseMax || !m.config.Quorum(answers) {
+	answers := func(s Seat) bool { return s.Node == m.opts.Self.Node || m.opts.Peers.Answers(s.Node) }
+	if m.opts.Peers == nil || r.full || m.now >= r.moved+phaseMax || !m.config.Quorum(answers) {
 		return true
 	}
 	r.deadline = m.now + resendMax

@@ -70,13 +70,17 @@ func New(env *step.Env, ro *roster.Roster, cat *catalog.Catalog, cfg Config, loa
 		return nil, err
 	}
 	self := quorum.Seat{Node: quorum.ID(cfg.Peer), Disk: cfg.Replica.String()}
-	answers := func(id quorum.ID) bool {
-		name := ro.NameOf(p2p.PeerID(id))
-		m, _ := ro.Member(name)
-		return m.Peer == p2p.PeerID(id) && m.State == swim.Alive && !ro.Statuses.Of(name).DiskFails()
-	}
-	m, err := quorum.New(quorum.Options{Self: self, Seed: cfg.Seed, TermMax: valid.TermMax, Answers: answers, Ablate: quorum.Rule(env.Ablate)}, env.Now, stored)
+	m, err := quorum.New(quorum.Options{Self: self, Seed: cfg.Seed, TermMax: valid.TermMax, Peers: peers{ro}, Ablate: quorum.Rule(env.Ablate)}, env.Now, stored)
 	return &Votes{env: env, roster: ro, catalog: cat, cfg: cfg, machine: m, waiting: map[uint64]func(quorum.Value, error){}, due: true}, err
+}
+
+// peers implements quorum.Peers.
+type peers struct{ roster *roster.Roster }
+
+func (p peers) Answers(id quorum.ID) bool {
+	name := p.roster.NameOf(p2p.PeerID(id))
+	m, _ := p.roster.Member(name)
+	return m.Peer == p2p.PeerID(id) && m.State == swim.Alive && !p.roster.Statuses.Of(name).DiskFails()
 }
 
 // Machine is for holding leases. What it has to say is passed on by the next call of Collect.
