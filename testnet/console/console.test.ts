@@ -1,8 +1,6 @@
 // The console in Chromium. The tests share one testnet and tell one story, so they run in order.
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Page } from "playwright-core";
@@ -257,14 +255,6 @@ step("a hub shows its sites, whose words stay text", async () => {
   const tab = page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: "Sites" });
   assert.equal(await tab.count(), 0);
   const [token = ""] = /holon-site-1\.\S+/.exec(await net.holon("site add shop17")) ?? [];
-  // The hub's nodes open their port a moment after the first site is added.
-  const { a: addresses } = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString()) as { a: string[] };
-  for (const [host, port] of addresses.map((address) => address.split(":")))
-    await eventually(async () => {
-      const socket = connect(Number(port), host);
-      await once(socket, "connect");
-      socket.destroy();
-    });
   await net.holon("site join --interval 5s", token);
   await tab.click();
   await page.getByRole("link", { name: "shop17" }).click();

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,7 +19,10 @@ import (
 	"holon/node/api/holonv1"
 )
 
-const tokenBytesMax = 16 << 10
+const (
+	tokenBytesMax = 16 << 10
+	portPatience  = 10 * time.Second
+)
 
 var (
 	uplinkPath = uplinks.Path("", state.UplinkName)
@@ -44,7 +48,7 @@ only when you say so, with 'holon follow URL --release NAME'.`,
 			return err
 		}
 		if !noWait {
-			if err := call(ctx, a, c); err != nil {
+			if err := firstCall(ctx, a, c); err != nil {
 				return fmt.Errorf("%w; this cluster keeps trying until 'holon site leave'", err)
 			}
 		}
@@ -91,6 +95,21 @@ func join(ctx context.Context, c *client.Client, token *holonv1.SiteToken, inter
 		return err
 	}
 	return send(ctx, c, write, uplink)
+}
+
+// firstCall allows for a hub whose nodes have only just heard of the site, and have not opened their ports yet.
+func firstCall(ctx context.Context, a *client.App, c *client.Client) error {
+	for began := time.Now(); ; {
+		last := time.Since(began) > portPatience
+		if err := call(ctx, a, c); err == nil || last || !strings.Contains(err.Error(), "connection refused") {
+			return err
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 func call(ctx context.Context, a *client.App, c *client.Client) error {
