@@ -36,3 +36,21 @@ func (m *Memo[T, P]) Typed(objects []cache.Object) ([]P, error) {
 	m.last = next
 	return all, nil
 }
+
+// One decodes an object unless the last Typed has, and returns nil for nil. Do not change what it returns.
+func (m *Memo[T, P]) One(o *cache.Object) (P, error) {
+	if o == nil {
+		return nil, nil
+	}
+	m.mu.Lock()
+	known := m.last[o.RV]
+	m.mu.Unlock()
+	if known != nil {
+		return known, nil
+	}
+	one, err := Typed[T, P]([]cache.Object{*o})
+	if err != nil {
+		return nil, err
+	}
+	return one[0], nil
+}

@@ -21,4 +21,10 @@ func TestAMemoDecodesOnlyWhatHasChanged(t *testing.T) {
 	if err != nil || after[0] != before[0] || after[1].Data["value"] != "new" || len(memo.last) != 2 {
 		t.Errorf("got %v, and %d are kept: %v", after, len(memo.last), err)
 	}
+	if same, err := memo.One(new(version(1, "stays"))); err != nil || same != before[0] {
+		t.Errorf("one that is known was decoded again: %v", err)
+	}
+	if newer, err := memo.One(new(version(5, "newer"))); err != nil || newer.Data["value"] != "newer" {
+		t.Errorf("got %v for one that has changed: %v", newer, err)
+	}
 }

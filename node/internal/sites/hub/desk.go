@@ -30,6 +30,7 @@ const (
 type desk struct {
 	node  *feature.Node
 	heard *heard
+	sites *object.Memo[state.Site, *state.Site] // so that a calm site's call decodes nothing
 
 	mu     sync.Mutex
 	limits map[string]*limits // by site
@@ -46,7 +47,7 @@ var errUnknown = &link.Refusal{
 
 // site gives the same error for a wrong name and a wrong key, so that a stranger learns no names.
 func (d *desk) site(now *cache.State, name string, key ed25519.PublicKey) (*state.Site, error) {
-	s, err := object.Find[state.Site](now, siteKey(name))
+	s, err := d.sites.One(now.Find(siteKey(name)))
 	if err == nil && (s == nil || len(key) == 0 || s.Spec.Key != state.LinkKeyText(key) || s.DeletionTimestamp != nil) {
 		return nil, errUnknown
 	}
@@ -101,6 +102,7 @@ func (d *desk) Answer(ctx context.Context, name string, key ed25519.PublicKey, c
 	}
 	d.heard.note(caller{Site: name}, call.Digest)
 	if s.Cluster() == "" || s.Status.Last.Digest != call.Digest {
+		s = new(*s) // store changes it, and the memo's is shared
 		if err := d.store(ctx, s, call, report); err != nil {
 			return nil, err
 		}

@@ -53,7 +53,7 @@ type Hub struct {
 // New returns a Hub that answers other nodes at once, and sites when it runs.
 func New(n *feature.Node, cfg Config) *Hub {
 	h := &Hub{node: n, cfg: cfg, heard: newHeard(n), heads: newHeads(n, cfg.Open)}
-	h.desk = &desk{node: n, heard: h.heard, limits: map[string]*limits{}}
+	h.desk = &desk{node: n, heard: h.heard, sites: &h.sites, limits: map[string]*limits{}}
 	return h
 }
 
