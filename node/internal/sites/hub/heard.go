@@ -25,14 +25,14 @@ const (
 // heard knows when each site has last called any node of the hub. It is only in memory, so calls write to no disk.
 type heard struct {
 	node *feature.Node
-	ask  peers.Call[time.Duration, heardList]
+	ask  peers.Call[core.Instant, heardList]
 
 	mu        sync.Mutex
-	last      map[caller]waves.Heard // a rival has its cluster's ID in place of a digest
+	last      map[caller]call
 	listening bool
 	since     core.Instant
 
-	asked    map[p2p.PeerID]core.Instant // when each last answered; only gather touches these two
+	asked    map[p2p.PeerID]core.Instant // the Now of each one's last answer; only gather touches these two
 	gathered core.Instant
 }
 
@@ -41,8 +41,14 @@ type caller struct {
 	Rival bool   `json:"rival,omitempty"`
 }
 
+type call struct {
+	waves.Heard      // a rival has its cluster's ID in place of a digest
+	here        bool // it came to this node
+}
+
 // heardList has ages and not times, since no two clocks agree.
 type heardList struct {
+	Now       core.Instant  `json:"now"` // only to be sent back with the next question
 	Listening time.Duration `json:"listening"`
 	Calls     []heardCall   `json:"calls"`
 }
@@ -54,8 +60,8 @@ type heardCall struct {
 }
 
 func newHeard(n *feature.Node) *heard {
-	h := &heard{node: n, last: map[caller]waves.Heard{}, asked: map[p2p.PeerID]core.Instant{}}
-	h.ask = peers.Call[time.Duration, heardList]{Protocol: heardProtocol, Here: h.list, Timeout: 5 * peers.AnswerTimeout}
+	h := &heard{node: n, last: map[caller]call{}, asked: map[p2p.PeerID]core.Instant{}}
+	h.ask = peers.Call[core.Instant, heardList]{Protocol: heardProtocol, Here: h.list, Timeout: 5 * peers.AnswerTimeout}
 	h.ask.Serve(n.Peers)
 	return h
 }
@@ -72,19 +78,19 @@ func (h *heard) listen(on bool) {
 func (h *heard) note(c caller, digest string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.last[c] = waves.Heard{At: h.node.Now(), Digest: digest}
+	h.last[c] = call{waves.Heard{At: h.node.Now(), Digest: digest}, true}
 }
 
-// list has the calls that are at most so old, or all for 0.
-func (h *heard) list(_ context.Context, within time.Duration) (list heardList, _ error) {
+// list has the calls that this node has taken since a time of its own clock. For 0 it has all that it knows of.
+func (h *heard) list(_ context.Context, since core.Instant) (list heardList, _ error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := h.node.Now()
-	if h.listening {
+	if list.Now = now; h.listening {
 		list.Listening = now - h.since
 	}
 	for c, last := range h.last {
-		if within == 0 || now-last.At <= within {
+		if since == 0 || since > now || last.here && last.At >= since { // after a reboot, the clock has gone back
 			list.Calls = append(list.Calls, heardCall{c, now - last.At, last.Digest})
 		}
 	}
@@ -106,12 +112,8 @@ func (h *heard) gather(ctx context.Context) {
 		if !m.Speaks(state.SitesLevel) {
 			return a, nil
 		}
-		within := time.Duration(0)
-		if at, answered := h.asked[m.Peer]; answered {
-			within = began - at + h.ask.Timeout
-		}
 		a.from = m.Peer
-		a.heardList, err = h.ask.AskPeer(ctx, h.node.Peers, m.Peer, within)
+		a.heardList, err = h.ask.AskPeer(ctx, h.node.Peers, m.Peer, h.asked[m.Peer])
 		return a, err
 	})
 	h.gathered = began
@@ -119,11 +121,11 @@ func (h *heard) gather(ctx context.Context) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, a := range answers {
-		h.asked[a.from] = began
+		h.asked[a.from] = a.Now
 		h.since = min(h.since, began-a.Listening)
 		for _, c := range a.Calls {
 			if last, known := h.last[c.caller]; !known || began-c.Age > last.At {
-				h.last[c.caller] = waves.Heard{At: began - c.Age, Digest: c.Digest}
+				h.last[c.caller] = call{Heard: waves.Heard{At: began - c.Age, Digest: c.Digest}}
 			}
 		}
 	}
@@ -133,7 +135,7 @@ func (h *heard) keepOnly(exists func(site string) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := h.node.Now()
-	maps.DeleteFunc(h.last, func(c caller, last waves.Heard) bool { return !exists(c.Site) || c.Rival && now-last.At > rivalMemory })
+	maps.DeleteFunc(h.last, func(c caller, last call) bool { return !exists(c.Site) || c.Rival && now-last.At > rivalMemory })
 }
 
 // sites has the last call of each site, and since when the hub has been there to hear one.
@@ -143,7 +145,7 @@ func (h *heard) sites() (last map[string]waves.Heard, since core.Instant) {
 	last = make(map[string]waves.Heard, len(h.last))
 	for c, heard := range h.last {
 		if !c.Rival {
-			last[c.Site] = heard
+			last[c.Site] = heard.Heard
 		}
 	}
 	if !h.listening {

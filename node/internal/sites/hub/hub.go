@@ -20,8 +20,10 @@ import (
 )
 
 const (
-	roundEvery = 5 * time.Second
-	restFor    = time.Second // after a change, so that many changes share a round
+	// A round looks at every site. While no object changes, a large fleet has fewer of them.
+	roundEvery, roundPerSite, roundEveryMax = 5 * time.Second, 5 * time.Millisecond, 15 * time.Second
+
+	restFor = time.Second // after a change, so that many changes share a round
 )
 
 // Config is what a Hub needs beyond its node.
@@ -67,8 +69,9 @@ func (h *Hub) Run(ctx context.Context) {
 	for due := true; ctx.Err() == nil; {
 		changed, now := h.node.Cache.Changed(), h.node.Cache.Now()
 		if marks := [2]cache.Mark{now.Mark(state.Sites), now.Mark(state.Releases)}; due || marks != seen {
-			if seen, due, tick = marks, false, nil; h.round(ctx, &tasks) {
-				tick = time.After(roundEvery)
+			seen, due, tick = marks, false, nil
+			if wait := h.round(ctx, &tasks); wait > 0 {
+				tick = time.After(wait)
 			}
 		}
 		select {
@@ -81,16 +84,16 @@ func (h *Hub) Run(ctx context.Context) {
 	}
 }
 
-// round reports whether the cluster is a hub.
-func (h *Hub) round(ctx context.Context, tasks *sync.WaitGroup) bool {
+// round returns when the next one is due; 0: the cluster is no hub.
+func (h *Hub) round(ctx context.Context, tasks *sync.WaitGroup) time.Duration {
 	now := h.node.Cache.Now()
-	hasSites := len(now.List(state.Sites, "")) > 0
-	h.cfg.Troubles(h.keepPort(ctx, now, hasSites))
+	sites := len(now.List(state.Sites, ""))
+	h.cfg.Troubles(h.keepPort(ctx, now, sites > 0))
 	number, _ := strconv.ParseUint(h.port.number, 10, 16)
 	h.cfg.Expose(uint16(number))
-	if !hasSites && len(now.List(state.Releases, "")) == 0 {
+	if sites == 0 && len(now.List(state.Releases, "")) == 0 {
 		h.fleet.Store(nil)
-		return false
+		return 0
 	}
 	h.heard.gather(ctx)
 	err := h.decide(ctx, tasks)
@@ -99,7 +102,7 @@ func (h *Hub) round(ctx context.Context, tasks *sync.WaitGroup) bool {
 			h.node.Log.Warn("cannot advance the releases; sites keep what was approved", "error", err)
 		}
 	}
-	return true
+	return min(max(roundEvery, time.Duration(sites)*roundPerSite), roundEveryMax)
 }
 
 func errorText(err error) string {
