@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -224,6 +225,19 @@ func TestAHubThatLostItsOrdersWaitsForAConfirmation(t *testing.T) {
 
 		f.hub.api[2].want(http.StatusOK, "POST "+holonv1.FleetConfirmPath, "")
 		time.Sleep(80 * time.Second)
+		f.shop.api[2].shows(tillSource, hash("2"))
+	})
+}
+
+func TestAFullDiskHoldsUpNoRelease(t *testing.T) {
+	withFleet(t, func(f fleet) {
+		for _, s := range []threeNodes{f.hub, f.shop} {
+			s.nodes[0].disk.breakWith(syscall.ENOSPC)
+			defer s.nodes[0].disk.breakWith(nil)
+			s.api[1].want(http.StatusCreated, "POST "+inDefault+"configmaps", `{"metadata": {"generateName": "any-"}}`) // so that it notices
+		}
+		f.hub.api[1].patch(tillRelease, `{"spec": {"commit": "`+hash("2")+`"}}`)
+		time.Sleep(3 * time.Minute)
 		f.shop.api[2].shows(tillSource, hash("2"))
 	})
 }

@@ -90,14 +90,20 @@ func (m *MemberView) Speaks(level int) bool {
 	return m.InReach() && m.Status != nil && m.Status.Level >= level
 }
 
-// Speaking names the members of which Speaks is true, sorted. The first one does what only one node should.
+// Speaking names the members of which Speaks is true. The first one does what only one node should, so they are sorted, and
+// those whose disks fail come last.
 func (v *View) Speaking(level int) (names []string) {
+	var failing []string
 	for i := range v.Members {
-		if m := &v.Members[i]; m.Speaks(level) {
+		switch m := &v.Members[i]; {
+		case !m.Speaks(level):
+		case m.Status.DiskFails():
+			failing = append(failing, m.Name)
+		default:
 			names = append(names, m.Name)
 		}
 	}
-	return names
+	return append(names, failing...)
 }
 
 // TooOld names the members that have not left and are known to be below a level.

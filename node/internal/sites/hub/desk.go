@@ -45,6 +45,9 @@ var errUnknown = &link.Refusal{
 	Code: http.StatusForbidden, Text: "the hub has no such site, or has given it another token; get one there with 'holon site add' or 'holon site token'",
 }
 
+// errNoDisk has no details, which are none of a site's business. The site goes on to the next address.
+var errNoDisk = errors.New("this node of the hub cannot store reports; see 'holon status' there")
+
 // site gives the same error for a wrong name and a wrong key, so that a stranger learns no names.
 func (d *desk) site(now *cache.State, name string, key ed25519.PublicKey) (*state.Site, error) {
 	s, err := d.sites.One(now.Find(siteKey(name)))
@@ -57,6 +60,9 @@ func (d *desk) site(now *cache.State, name string, key ed25519.PublicKey) (*stat
 func (d *desk) Admit(name string, key ed25519.PublicKey) (done func(), err error) {
 	if _, err := d.site(d.node.Cache.Now(), name, key); err != nil {
 		return nil, err
+	}
+	if d.node.DiskError() != "" { // it no longer hears of halts and holds either
+		return nil, errNoDisk
 	}
 	l := d.limitsOf(name)
 	d.mu.Lock()
@@ -132,7 +138,7 @@ func (d *desk) store(ctx context.Context, s *state.Site, call *link.Call, report
 	before := state.SiteStatus{Last: s.Status.Last}
 	s.Status.Last = state.SiteCall{Key: s.Spec.Key, Cluster: call.Cluster, Digest: call.Digest, Report: *report}
 	if _, err := d.node.Mutate(ctx, object.StatusChange(siteKey(s.Name), s.UID, &before, &state.SiteStatus{Last: s.Status.Last})); err != nil {
-		return errors.New("this node of the hub cannot store the report; see 'holon status' there") // its details are none of a site's business
+		return errNoDisk
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package uplink
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +22,9 @@ type facts struct {
 	problems []view.Problem // the worst first
 	now      time.Time
 }
+
+// reasonWord is the start of a reason. Those of pods can be more than the one word that the hub takes.
+var reasonWord = regexp.MustCompile(`^\w{0,64}`)
 
 // report always passes the hub's checks, however large the site is.
 func (f *facts) report(apps []holonv1.App) *state.SiteReport {
@@ -44,7 +48,7 @@ func (f *facts) report(apps []holonv1.App) *state.SiteReport {
 	r.Versions = r.Versions[:min(len(r.Versions), state.SiteVersionsMax)]
 	for _, p := range f.problems {
 		if p.Reason != hubUnreachable { // if the hub gets this, that is over
-			r.Problems = append(r.Problems, state.SiteProblem{Severity: string(p.Severity), Reason: p.Reason, Summary: state.SiteText(p.Summary)})
+			r.Problems = append(r.Problems, state.SiteProblem{Severity: string(p.Severity), Reason: reasonWord.FindString(p.Reason), Summary: state.SiteText(p.Summary)})
 		}
 	}
 	for i := range apps {

@@ -152,7 +152,7 @@ func TestTheReportOfAnySitePassesTheHub(t *testing.T) {
 	f, apps := factsOf(t, till()), make([]holonv1.App, 500)
 	for i := range apps {
 		apps[i].Name = fmt.Sprint(i, strings.Repeat("<", 300))
-		f.problems = append(f.problems, view.Problem{Severity: view.Warning, Reason: "X", Summary: "a\n\x1b\xff" + strings.Repeat("é<", 300)})
+		f.problems = append(f.problems, view.Problem{Severity: view.Warning, Reason: "Init:Error", Summary: "a\n\x1b\xff" + strings.Repeat("é<", 300)})
 	}
 	r := f.report(apps)
 	if err := r.Check(); err != nil || len(encode(r)) > state.SiteReportBytesMax {
