@@ -50,7 +50,9 @@ func withFleet(t *testing.T, play func(fleet)) {
 			s.cluster = newClusterOf(t, 3, func(m *member) {
 				m.configure = func(cfg *Config) {
 					cfg.Dial = f.wire.Dial
-					cfg.Listen = func(port string) (net.Listener, error) { return f.wire.Listen("127.0.0." + m.id.Name[1:] + ":" + port), nil }
+					cfg.Listen = func(port string) (net.Listener, error) {
+						return f.wire.Listen("127.0.0." + m.id.Name[1:] + ":" + port), nil
+					}
 				}
 			})
 			defer s.close()

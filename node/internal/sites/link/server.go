@@ -74,7 +74,7 @@ func (s *server) serve(ctx context.Context, raw net.Conn, known func()) {
 	}
 	through := &gate{raw}
 	conn := tls.Server(through, s.config)
-	defer conn.Close()
+	defer func() { _ = conn.Close() }() // the site may have gone
 	room := &io.LimitedReader{R: conn, N: headBytesMax}
 	request, err := http.ReadRequest(bufio.NewReader(room))
 	if err != nil {
