@@ -141,6 +141,7 @@ func TestFailuresKeepSecrets(t *testing.T) {
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a redirect was followed") }))
 	defer elsewhere.Close()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body) // or the client may fail in its write, and never see the answer
 		switch r.URL.RawQuery {
 		case "moved":
 			http.Redirect(w, r, elsewhere.URL, http.StatusTemporaryRedirect)

@@ -42,7 +42,8 @@ func TestWhatAnAnswerMeans(t *testing.T) {
 		"this message":          {kind: ntfy, code: 400, fails: "400", refused: true},
 		"every message":         {kind: ntfy, code: 401, fails: "401"},
 	} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			io.Copy(io.Discard, r.Body) // or the client may fail in its write, and never see the answer
 			w.Header().Set("Date", "Tue, 01 Jan 2030 00:00:00 GMT")
 			w.Header().Set("Retry-After", c.retryAfter)
 			w.WriteHeader(c.code)
