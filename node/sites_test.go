@@ -151,6 +151,20 @@ func TestASiteGoesOnWithoutItsHubOrItsFirstNode(t *testing.T) {
 	})
 }
 
+func TestASiteLeavesANodeThatIsCutOffFromItsHub(t *testing.T) {
+	withFleet(t, func(f fleet) {
+		f.shop.api[0].patch(holonv1.Path+"/uplinks/hub", `{"spec": {"addresses": ["127.0.0.1:6445", "127.0.0.2:6445"]}}`)
+		f.wire.Refuse("127.0.0.2:6445", true)
+		f.shop.api[0].want(http.StatusOK, "POST "+holonv1.UplinkCallPath, "") // so that it has settled on the first node
+		f.wire.Refuse("127.0.0.2:6445", false)
+
+		f.hub.cutOff(0)
+		f.hub.api[1].patch(tillRelease, `{"spec": {"commit": "`+hash("2")+`"}}`)
+		time.Sleep(3 * time.Minute)
+		f.shop.api[2].shows(tillSource, hash("2"))
+	})
+}
+
 func TestAHubWithoutAMajorityServesOnlyWhatWasApproved(t *testing.T) {
 	withFleet(t, func(f fleet) {
 		f.hub.api[0].patch(sitesPath+"/shop", `{"spec": {"values": {"NAME": "approved"}}}`)

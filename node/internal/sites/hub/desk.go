@@ -99,6 +99,9 @@ func (d *desk) Answer(ctx context.Context, name string, key ed25519.PublicKey, c
 	if err != nil {
 		return nil, err
 	}
+	if !call.Insist && !d.node.View().Majority {
+		return nil, link.ErrCutOff
+	}
 	if bound := s.Cluster(); bound != "" && bound != call.Cluster {
 		d.heard.note(caller{Site: name, Rival: true}, call.Cluster)
 		return nil, &link.Refusal{

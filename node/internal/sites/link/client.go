@@ -25,6 +25,8 @@ type Client struct {
 	Seed [32]byte // of the site's key
 	Hub  ed25519.PublicKey
 	Dial Dialer
+
+	Insist bool // see ErrCutOff
 }
 
 var errNotTheHub = errors.New("what answers there does not have the hub's key")
@@ -32,7 +34,7 @@ var errNotTheHub = errors.New("what answers there does not have the hub's key")
 // Call calls one of the hub's addresses, and sends the report if it is asked for or if isNew is set. The order is nil if there
 // is nothing new. If the hub says no, the error is a *Refusal.
 func (c *Client) Call(ctx context.Context, address, cluster string, report []byte, isNew bool) (*state.SiteOrder, error) {
-	call := Call{Cluster: cluster, Digest: Digest(report)}
+	call := Call{Cluster: cluster, Digest: Digest(report), Insist: c.Insist}
 	if isNew {
 		call.Report = report
 	}

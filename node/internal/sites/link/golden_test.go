@@ -90,7 +90,7 @@ func TestOnlyTheseFieldsCrossTheLink(t *testing.T) {
 		return "{" + strings.Join(names, " ") + "}"
 	}
 	got := fields(reflect.TypeFor[Call]()) + fields(reflect.TypeFor[state.SiteReport]()) + fields(reflect.TypeFor[state.SiteOrder]())
-	const want = "{Cluster Digest Report}{Serial Interval Nodes NodesInReach Versions Sources{Name Release Serial Commit State Message} " +
+	const want = "{Cluster Digest Report Insist}{Serial Interval Nodes NodesInReach Versions Sources{Name Release Serial Commit State Message} " +
 		"Apps{Name Answers Survives BackedUp} Problems{Severity Reason Summary} LastBackup Omitted}{Site Serial Values Releases{Release Serial Commit Prune}}"
 	if got != want {
 		t.Errorf("the link has\n%s, want\n%s", got, want)

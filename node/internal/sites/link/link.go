@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"time"
 
 	"holon/crdt/state"
@@ -34,6 +35,7 @@ type Call struct {
 	Cluster string          `json:"cluster"`
 	Digest  string          `json:"digest"`
 	Report  json.RawMessage `json:"report,omitempty"`
+	Insist  bool            `json:"insist,omitempty"` // see ErrCutOff
 }
 
 // Digest is that of an encoded report.
@@ -76,6 +78,10 @@ type Refusal struct {
 }
 
 func (r *Refusal) Error() string { return r.Text }
+
+// ErrCutOff is the answer of a node that does not reach most of its hub. It may not know of a new order or a halt, and the other
+// nodes would take the site for silent. So the site tries the other addresses first, and insists only if none of them answers.
+var ErrCutOff = &Refusal{http.StatusMisdirectedRequest, "this node does not reach most of the hub's nodes"}
 
 // patient gives each read and write stallTimeout anew.
 type patient struct{ net.Conn }

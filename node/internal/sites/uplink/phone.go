@@ -91,20 +91,34 @@ func (p *phone) here(ctx context.Context, r request) (failure answer, _ error) {
 		return answer{Error: err.Error()}, nil
 	}
 	failure.Error = "the Uplink has no address"
+	lastResort := ""
 	for i := range r.Spec.Addresses {
 		address := r.Spec.Addresses[int(p.address.Load())%len(r.Spec.Addresses)]
-		order, err := client.Call(ctx, address, p.node.Cluster, r.Report, r.IsNew)
-		if err == nil {
-			return answer{Order: order}, nil
-		}
-		if refused, is := errors.AsType[*link.Refusal](err); is {
-			failure = answer{Error: "the hub says: " + refused.Text, Code: refused.Code}
-		} else if i == 0 {
-			failure = answer{Error: address + ": " + gist(err)}
+		switch a := p.try(ctx, client, address, &r); {
+		case a.Error == "":
+			return a, nil
+		case a.Code == link.ErrCutOff.Code:
+			lastResort = address
+		case a.Code != 0 || i == 0:
+			failure = a
 		}
 		p.address.Add(1)
 	}
-	return failure, nil
+	if lastResort == "" {
+		return failure, nil
+	}
+	client.Insist = true
+	return p.try(ctx, client, lastResort, &r), nil
+}
+
+func (p *phone) try(ctx context.Context, client *link.Client, address string, r *request) answer {
+	order, err := client.Call(ctx, address, p.node.Cluster, r.Report, r.IsNew)
+	if refused, is := errors.AsType[*link.Refusal](err); is {
+		return answer{Error: "the hub says: " + refused.Text, Code: refused.Code}
+	} else if err != nil {
+		return answer{Error: address + ": " + gist(err)}
+	}
+	return answer{Order: order}
 }
 
 // gist leaves out the local port, which is another in each call.

@@ -164,9 +164,10 @@ func (u *Uplink) exchange(ctx context.Context, spec *state.Uplink) error {
 
 func (u *Uplink) call(ctx context.Context, spec *state.Uplink, report *state.SiteReport) (*state.SiteOrder, error) {
 	m, text := &u.state, encode(report)
+	sources := u.facts(spec).sources() // before the call, so that a change during it is news; the report's may have been cut short
 	order, err := u.phone.call(ctx, request{Spec: spec.Spec, Report: text, IsNew: m.sent != nil && !bytes.Equal(text, m.sent)})
 	if m.failing = err != nil; !m.failing {
-		m.sent, m.sources, m.answeredAt = text, u.facts(spec).sources(), u.node.Now()
+		m.sent, m.sources, m.answeredAt = text, sources, u.node.Now()
 	}
 	return order, err
 }

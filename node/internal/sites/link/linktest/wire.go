@@ -13,16 +13,24 @@ type Wire struct {
 	mu        sync.Mutex
 	listeners map[string]*listener
 	cut       bool
+	refused   map[string]bool
 }
 
 // NewWire has no listeners.
-func NewWire() *Wire { return &Wire{listeners: map[string]*listener{}} }
+func NewWire() *Wire { return &Wire{listeners: map[string]*listener{}, refused: map[string]bool{}} }
 
 // Cut makes each dial hang until its context ends, or ends that.
 func (w *Wire) Cut(cut bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.cut = cut
+}
+
+// Refuse makes each dial to one address fail at once, or ends that.
+func (w *Wire) Refuse(address string, refuse bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.refused[address] = refuse
 }
 
 // Listen replaces the listener at an address.
@@ -38,13 +46,13 @@ func (w *Wire) Listen(address string) net.Listener {
 // Dial is that of a net.Dialer.
 func (w *Wire) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	w.mu.Lock()
-	l, cut := w.listeners[address], w.cut
+	l, cut, refused := w.listeners[address], w.cut, w.refused[address]
 	w.mu.Unlock()
 	if cut {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	if l == nil {
+	if l == nil || refused {
 		return nil, errors.New("no route to host")
 	}
 	client, near := net.Pipe()
