@@ -40,7 +40,7 @@ func (r Remote) Fetch(ctx context.Context, head, store, tree string) (Checkout, 
 
 // FetchCommit is Fetch for one commit, without its history. If r has a Branch, a commit that is known not to be on it is refused.
 func (r Remote) FetchCommit(ctx context.Context, id, store, tree string) (Checkout, error) {
-	if !commitID.MatchString(id) {
+	if !state.IsCommitHash(id) {
 		return Checkout{}, fmt.Errorf("%.70q is not the full hash of a commit", id)
 	}
 	// Asking first finds a dead link sooner, and keeps it from costing the store.

@@ -12,7 +12,6 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,8 +60,6 @@ func (r Remote) ref() string {
 	return "refs/heads/" + r.Branch
 }
 
-var commitID = regexp.MustCompile(`^[0-9a-f]{40}([0-9a-f]{24})?$`)
-
 // Head returns the commit that the branch is at. It writes nothing.
 func (r Remote) Head(ctx context.Context) (string, error) {
 	s, err := r.open(os.DevNull, askPatience)
@@ -79,7 +76,7 @@ func (r Remote) Head(ctx context.Context) (string, error) {
 		return "", err
 	}
 	for line := range strings.Lines(out) {
-		if id, ref, _ := strings.Cut(strings.TrimSpace(line), "\t"); ref == r.ref() && commitID.MatchString(id) {
+		if id, ref, _ := strings.Cut(strings.TrimSpace(line), "\t"); ref == r.ref() && state.IsCommitHash(id) {
 			return id, nil
 		}
 	}
@@ -106,7 +103,7 @@ func (s *session) describe(ctx context.Context, revision string) (c state.GitCom
 			c.Time = 0
 		}
 	}
-	if !commitID.MatchString(c.ID) {
+	if !state.IsCommitHash(c.ID) {
 		return c, errors.New("the branch is not at a commit")
 	}
 	return c, nil
