@@ -2,7 +2,7 @@ package state
 
 import "time"
 
-// Fleet is what a hub knows of its sites. It is derived, and not stored.
+// Fleet is what a hub knows of its sites. It is worked out for each request, and never stored.
 // All texts in the reports are the sites' own, and cannot be trusted.
 type Fleet struct {
 	Node     string         `json:"answeredBy"`

@@ -269,7 +269,7 @@ type GitSummary struct {
 	State, Message, Node string
 	Waiting              string // with GitPruneWaits, the commit
 	Failed               bool
-	Run                  GitRun // the newest; until a named commit has one, that of the commit before
+	Run                  GitRun // the latest; it is still that of the previous commit while a new one is being fetched
 }
 
 // Summary merges the reports.

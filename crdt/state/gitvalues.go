@@ -19,7 +19,7 @@ const (
 // GitValuesAnnotation lists, with commas, the values without which a manifest must not be applied.
 const GitValuesAnnotation = "holon.dev/values"
 
-// GitValues is what differs between clusters that follow the same files.
+// GitValues replace ${NAME} in the files of a source, so that clusters that follow the same files can differ.
 type GitValues map[string]string
 
 // Map is nil if there are none.

@@ -55,7 +55,7 @@ type Wave struct {
 	MinCurrent *intstr.IntOrString `json:"minCurrent,omitempty"`
 }
 
-// LastWave is what people call a wave without a selector.
+// LastWave is the name, in flags and tables, of a wave without a selector. Such a wave takes all the remaining sites.
 const LastWave = "rest"
 
 // Name is how the wave is shown.
