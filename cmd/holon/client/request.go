@@ -66,6 +66,14 @@ func (c *Client) Do(ctx context.Context, r Request) ([]byte, error) {
 	return data, nil
 }
 
+// Send is Do for a request whose body is a value in JSON, and whose answer is of no interest.
+func (c *Client) Send(ctx context.Context, r Request, body any) (err error) {
+	if r.Body, err = json.Marshal(body); err == nil {
+		_, err = c.Do(ctx, r)
+	}
+	return err
+}
+
 // Open sends a request and returns the body of a good answer as a stream.
 func (c *Client) Open(ctx context.Context, r Request) (io.ReadCloser, error) {
 	if err := c.choose(ctx); err != nil {

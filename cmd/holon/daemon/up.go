@@ -56,7 +56,7 @@ type options struct {
 	ingressPorts, trustedProxies []string
 
 	devices []string
-	// labels is what labelFlags say.
+	// labels is labelFlags, parsed.
 	labels     map[string]string
 	labelFlags []string
 

@@ -2,7 +2,6 @@ package addresses
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -120,7 +119,7 @@ func add(ctx context.Context, c *client.Client, name string, wanted []netip.Addr
 		pool := &pools[at]
 		return rewrite(ctx, c, pool, append(pool.Spec.Addresses, spans(without(wanted, pool.Spec.Floats()))...))
 	}
-	return send(ctx, c, client.Request{Method: http.MethodPost, Path: poolsPath}, &state.AddressPool{
+	return c.Send(ctx, client.Request{Method: http.MethodPost, Path: poolsPath}, &state.AddressPool{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "holon.dev/v1", Kind: "AddressPool"},
 		ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: state.AddressPoolSpec{Addresses: spans(wanted)},
 	})
@@ -158,17 +157,10 @@ func rewrite(ctx context.Context, c *client.Client, pool *state.AddressPool, ent
 		_, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: path})
 		return err
 	}
-	return send(ctx, c, client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.JSONPatchType)}, []map[string]any{
+	return c.Send(ctx, client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.JSONPatchType)}, []map[string]any{
 		{"op": "test", "path": "/spec/addresses", "value": pool.Spec.Addresses},
 		{"op": "replace", "path": "/spec/addresses", "value": entries},
 	})
-}
-
-func send(ctx context.Context, c *client.Client, r client.Request, body any) (err error) {
-	if r.Body, err = json.Marshal(body); err == nil {
-		_, err = c.Do(ctx, r)
-	}
-	return err
 }
 
 // await shows the addresses once nodes hold them all, and fails if they do not in time.

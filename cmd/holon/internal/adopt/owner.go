@@ -3,7 +3,6 @@ package adopt
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"net/http"
 	"net/url"
 	"slices"
@@ -87,18 +86,12 @@ func (o owner) write(ctx context.Context, c *client.Client, names []defaults.Nam
 	for _, name := range names {
 		annotations[name.Annotation()] = choice
 	}
-	send := func(r client.Request, object map[string]any) (err error) {
-		if r.Body, err = json.Marshal(object); err == nil {
-			_, err = c.Do(ctx, r)
-		}
-		return err
-	}
-	err := send(client.Request{Method: http.MethodPatch, Path: o.recordPath(), ContentType: string(types.MergePatchType)},
+	err := c.Send(ctx, client.Request{Method: http.MethodPatch, Path: o.recordPath(), ContentType: string(types.MergePatchType)},
 		map[string]any{"metadata": map[string]any{"annotations": annotations}})
 	if o.project == "" || !apierrors.IsNotFound(err) {
 		return err
 	}
-	return send(client.Request{Method: http.MethodPost, Path: client.MustResource("configmaps").Path(o.namespace, "")}, map[string]any{
+	return c.Send(ctx, client.Request{Method: http.MethodPost, Path: client.MustResource("configmaps").Path(o.namespace, "")}, map[string]any{
 		"apiVersion": "v1", "kind": "ConfigMap",
 		"metadata": map[string]any{"name": defaults.ProjectRecord(o.project), "annotations": annotations},
 	})

@@ -79,6 +79,19 @@ func (k *Credentials) Read(ctx context.Context, a *client.App, remote state.GitR
 	return data, err
 }
 
+// CredentialsFit reports whether the credentials that were stored for a URL may go to a new remote. Those of one host are not for another.
+func CredentialsFit(url string, remote state.GitRemote) bool {
+	before, _ := state.ParseGitURL(url) // one that cannot be read fits nothing
+	return before.Host == remote.Host && before.Scheme == remote.Scheme
+}
+
+// WarnIfPlain says what a stranger could do, if the remote's protocol does not authenticate the server.
+func WarnIfPlain(a *client.App, remote state.GitRemote, harm string) {
+	if remote.Scheme == "http" || remote.Scheme == "git" {
+		a.Warn(remote.Scheme + ":// is not authenticated: anyone who can tamper with the connection can " + harm)
+	}
+}
+
 func readFile(in io.Reader, name string) ([]byte, error) {
 	if name != "-" {
 		f, err := os.Open(name)

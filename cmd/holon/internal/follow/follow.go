@@ -4,7 +4,6 @@ package follow
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -90,7 +89,7 @@ func connect(a *client.App) (*client.Client, error) {
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
-// DefaultName is that of the path, or else of the repository.
+// DefaultName names a source after the last part of its directory, or else after its repository.
 func DefaultName(remote state.GitRemote, dir string) string {
 	if dir == "" || strings.Contains(path.Base(dir), "compose.y") {
 		dir = path.Join(strings.TrimSuffix(strings.TrimSuffix(remote.Path, "/"), ".git"), path.Dir(dir))
@@ -126,10 +125,8 @@ func (o *options) follow(cmd *cobra.Command, a *client.App, url, dir string) err
 		return err
 	case o.name == "" && (g.Spec.URL != url || g.Spec.Path != dir):
 		return fmt.Errorf("%s already follows %s; choose another --name, or say --name %[1]s to replace that and prune what it applied", name, describe(g))
-	case g.Spec.URL != url && g.Spec.SecretName != "" && !o.credentials.Given():
-		if before, _ := state.ParseGitURL(g.Spec.URL); before.Host != remote.Host || before.Scheme != remote.Scheme {
-			g.Spec.SecretName = "" // the credentials of one host are not for another
-		}
+	case !o.credentials.Given() && !CredentialsFit(g.Spec.URL, remote):
+		g.Spec.SecretName = ""
 	}
 	g.Spec.URL, g.Spec.Path, g.Spec.Sync = url, dir, Request()
 	if err := o.override(cmd, &g.Spec); err != nil {
@@ -155,9 +152,7 @@ func (o *options) follow(cmd *cobra.Command, a *client.App, url, dir string) err
 		return err
 	}
 	term.Fprintf(a.Out, "%s follows %s\n", name, describe(g))
-	if remote.Scheme == "http" || remote.Scheme == "git" {
-		a.Warn(remote.Scheme + ":// is not authenticated: anyone who can tamper with the connection can change what the cluster runs")
-	}
+	WarnIfPlain(a, remote, "change what the cluster runs")
 	if o.noWait {
 		return nil
 	}
@@ -193,16 +188,9 @@ func describe(g *state.GitSource) string {
 // Request is a text that no earlier sync or rewind had.
 func Request() string { return time.Now().UTC().Format(time.RFC3339Nano) }
 
-func send(ctx context.Context, c *client.Client, r client.Request, body any) (err error) {
-	if r.Body, err = json.Marshal(body); err == nil {
-		_, err = c.Do(ctx, r)
-	}
-	return err
-}
-
 func patchSpec(ctx context.Context, c *client.Client, name string, spec map[string]any) error {
 	r := client.Request{Method: http.MethodPatch, Path: sources.Path(c.Namespace, name), ContentType: "application/merge-patch+json"}
-	return explainMissing(send(ctx, c, r, map[string]any{"spec": spec}), c, name)
+	return explainMissing(c.Send(ctx, r, map[string]any{"spec": spec}), c, name)
 }
 
 func explainMissing(err error, c *client.Client, name string) error {

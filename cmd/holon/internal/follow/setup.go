@@ -62,7 +62,7 @@ func setUp(ctx context.Context, a *client.App, c *client.Client, g *state.GitSou
 	if g.Spec.NeedsValuesLevel() {
 		trial.Query.Set("fieldValidation", "Strict") // an older node would drop those fields, and apply the branch without them
 	}
-	if err := send(ctx, c, trial, g); err != nil { // so that a mistake leaves no account behind
+	if err := c.Send(ctx, trial, g); err != nil { // so that a mistake leaves no account behind
 		return err
 	}
 	if makesAccount {
@@ -92,7 +92,7 @@ func setUp(ctx context.Context, a *client.App, c *client.Client, g *state.GitSou
 			return err
 		}
 	}
-	return send(ctx, c, write, g)
+	return c.Send(ctx, write, g)
 }
 
 func ensureNamespace(ctx context.Context, c *client.Client) error {
@@ -100,7 +100,7 @@ func ensureNamespace(ctx context.Context, c *client.Client) error {
 	if _, err := c.Do(ctx, client.Request{Path: namespaces.Path("", c.Namespace)}); !apierrors.IsNotFound(err) {
 		return nil // one who may not read it may still write into it
 	}
-	return send(ctx, c, client.Request{Method: http.MethodPost, Path: namespaces.Path("", "")},
+	return c.Send(ctx, client.Request{Method: http.MethodPost, Path: namespaces.Path("", "")},
 		map[string]any{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]string{"name": c.Namespace}})
 }
 
@@ -117,13 +117,13 @@ func (h helper) put(ctx context.Context, c *client.Client, g *state.GitSource, f
 	fields["metadata"] = metav1.ObjectMeta{Namespace: h.namespace, Name: h.name, Labels: map[string]string{madeForLabel: g.Name}}
 	switch ours, err := h.isFor(ctx, c, g); {
 	case apierrors.IsNotFound(err):
-		return send(ctx, c, client.Request{Method: http.MethodPost, Path: h.Path(h.namespace, "")}, fields)
+		return c.Send(ctx, client.Request{Method: http.MethodPost, Path: h.Path(h.namespace, "")}, fields)
 	case err != nil:
 		return err
 	case !ours:
 		return fmt.Errorf("there is a %s %s already; choose another --name", h.Kind, h.name)
 	}
-	return send(ctx, c, client.Request{Method: http.MethodPut, Path: h.path()}, fields)
+	return c.Send(ctx, client.Request{Method: http.MethodPut, Path: h.path()}, fields)
 }
 
 // tearDown deletes a source, and then what was made for it.

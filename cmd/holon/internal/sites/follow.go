@@ -74,8 +74,8 @@ func (o *followOptions) follow(ctx context.Context, a *client.App, c *client.Cli
 		if o.name == "" {
 			return fmt.Errorf("%s already follows %s; choose another --name, or say --name %[1]s to replace that", name, r.Spec.URL)
 		}
-		if before, _ := state.ParseGitURL(r.Spec.URL); before.Host != remote.Host || before.Scheme != remote.Scheme {
-			r.Spec.SecretName = "" // the credentials of one host are not for another
+		if !follow.CredentialsFit(r.Spec.URL, remote) {
+			r.Spec.SecretName = ""
 		}
 	}
 	credentials, err := o.credentials.Read(ctx, a, remote, r.Spec.SecretName != "")
@@ -96,13 +96,11 @@ func (o *followOptions) follow(ctx context.Context, a *client.App, c *client.Cli
 			return err
 		}
 	}
-	if err := send(ctx, c, write, r); err != nil {
+	if err := c.Send(ctx, write, r); err != nil {
 		return err
 	}
 	term.Fprintf(a.Out, "%s follows %s\n", name, url)
-	if remote.Scheme == "http" || remote.Scheme == "git" {
-		a.Warn(remote.Scheme + ":// is not authenticated: anyone who can tamper with the connection can choose the commit that goes out")
-	}
+	follow.WarnIfPlain(a, remote, "choose the commit that goes out")
 	if o.noWait {
 		return nil
 	}
@@ -139,7 +137,8 @@ func (o *followOptions) override(spec *state.ReleaseSpec) {
 	}
 }
 
-// waveNamed keeps the settings of a wave that was there before. A new one gets those of the first.
+// waveNamed returns the wave for one entry of --waves. A wave that the release already had keeps its settings, and a new one
+// copies those of the first.
 func waveNamed(name string, before []state.Wave) (w state.Wave) {
 	if len(before) > 0 {
 		w = before[max(slices.IndexFunc(before, func(w state.Wave) bool { return w.Name() == name }), 0)]

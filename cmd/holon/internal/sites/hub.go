@@ -46,7 +46,7 @@ if you can, since the addresses stay with each site. Later tokens get the same.`
 		}
 		return reach.issue(ctx, a, c, site.Name, func(key string) error {
 			site.Spec.Key = key
-			return send(ctx, c, write, site)
+			return c.Send(ctx, write, site)
 		})
 	})
 	cmd.Flags().StringArrayVar(&labels, "label", nil, "`KEY=VALUE` by which waves select it; may be repeated")

@@ -71,7 +71,8 @@ func readToken(in io.Reader, text string) (holonv1.SiteToken, error) {
 	return holonv1.ParseSiteToken(text)
 }
 
-// join makes the Uplink anew, since the serials of a Site that was made again begin anew.
+// join deletes the old Uplink and creates a new one. The old one remembers its last order, and would refuse those of a hub that
+// has started counting again.
 func join(ctx context.Context, c *client.Client, token *holonv1.SiteToken, interval time.Duration) error {
 	var before state.Uplink
 	if err := ignoreMissing(c.Get(ctx, uplinkPath, nil, &before)); err != nil {
@@ -94,7 +95,7 @@ func join(ctx context.Context, c *client.Client, token *holonv1.SiteToken, inter
 	if err := putSecret(ctx, c, state.UplinkSecret, map[string][]byte{state.LinkSeed: token.Seed}); err != nil {
 		return err
 	}
-	return send(ctx, c, write, uplink)
+	return c.Send(ctx, write, uplink)
 }
 
 // firstCall allows for a hub whose nodes have only just heard of the site, and have not opened their ports yet.

@@ -2,8 +2,8 @@
 package sites
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -76,16 +76,9 @@ func holdCommand(a *client.App, r client.Resource, hold bool, short string) *cob
 	})
 }
 
-func send(ctx context.Context, c *client.Client, r client.Request, body any) (err error) {
-	if r.Body, err = json.Marshal(body); err == nil {
-		_, err = c.Do(ctx, r)
-	}
-	return err
-}
-
 func patchSpec(ctx context.Context, c *client.Client, r client.Resource, name string, spec map[string]any) error {
 	request := client.Request{Method: http.MethodPatch, Path: r.Path("", name), ContentType: "application/merge-patch+json"}
-	return explainMissing(send(ctx, c, request, map[string]any{"spec": spec}), r, name)
+	return explainMissing(c.Send(ctx, request, map[string]any{"spec": spec}), r, name)
 }
 
 func explainMissing(err error, r client.Resource, name string) error {
@@ -126,7 +119,7 @@ func writeOf(r client.Resource, meta *metav1.ObjectMeta) client.Request {
 // tryOut asks whether a write would succeed, so that a mistake leaves no Secret behind.
 func tryOut(ctx context.Context, c *client.Client, r client.Request, body any) error {
 	r.Query = map[string][]string{"dryRun": {"All"}}
-	return send(ctx, c, r, body)
+	return c.Send(ctx, r, body)
 }
 
 func secretPath(name string) string { return secrets.Path(metav1.NamespaceSystem, name) }
@@ -138,11 +131,11 @@ func readSecret(ctx context.Context, c *client.Client, name string) (*corev1.Sec
 }
 
 func writeSecret(ctx context.Context, c *client.Client, s *corev1.Secret, data map[string][]byte) error {
-	if maps.EqualFunc(s.Data, data, func(a, b []byte) bool { return string(a) == string(b) }) {
+	if maps.EqualFunc(s.Data, data, bytes.Equal) {
 		return nil
 	}
 	s.Data = data
-	return send(ctx, c, writeOf(secrets, &s.ObjectMeta), s)
+	return c.Send(ctx, writeOf(secrets, &s.ObjectMeta), s)
 }
 
 func putSecret(ctx context.Context, c *client.Client, name string, data map[string][]byte) error {
