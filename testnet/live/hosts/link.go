@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
-	goruntime "runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,12 +34,7 @@ type Link struct {
 // Narrow puts a running host behind a link, until that is closed. The host must keep its power meanwhile.
 func (h *Host) Narrow(ctx context.Context, s Shape) (*Link, error) {
 	l := &Link{host: h}
-	opened := make(chan error)
-	go func() {
-		goruntime.LockOSThread() // for good: the thread ends with this goroutine, in the wire's namespace
-		opened <- l.openTaps()
-	}()
-	err := <-opened
+	err := visit(h.fabric.first.id(), l.openTaps)
 	if err == nil {
 		const script = `ip link add %[1]s-side type bridge mcast_snooping 0 forward_delay 0; ip link set %[1]s-side up
 ip link set %[1]s-tap0 master br0 up; ip link set %[1]s-tap1 master %[1]s-side up; ip link set %[1]s master %[1]s-side`
@@ -56,14 +49,6 @@ ip link set %[1]s-tap0 master br0 up; ip link set %[1]s-tap1 master %[1]s-side u
 }
 
 func (l *Link) openTaps() error {
-	wire, err := os.Open(filepath.Join("/proc", l.host.fabric.first.id(), "ns/net"))
-	if err != nil {
-		return err
-	}
-	defer wire.Close()
-	if err := unix.Setns(int(wire.Fd()), unix.CLONE_NEWNET); err != nil {
-		return err
-	}
 	for i := range l.taps {
 		request, err := unix.NewIfreq(fmt.Sprint(l.host.Name, "-tap", i))
 		if err != nil {

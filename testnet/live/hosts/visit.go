@@ -16,26 +16,34 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Dial connects from the host's network. It brings its thread back instead of letting it end: the hosts that a thread
+// Dial connects from the host's network.
+func (h *Host) Dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
+	err = visit(h.first.id(), func() (err error) {
+		conn, err = new(net.Dialer).DialContext(ctx, network, address)
+		return err
+	})
+	return conn, err
+}
+
+// visit runs do in the network of a process. It brings its thread back instead of letting it end: the hosts that a thread
 // has started would end with it.
-func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+func visit(pid string, do func() error) error {
 	goruntime.LockOSThread()
 	defer goruntime.UnlockOSThread()
 	home, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer home.Close()
-	away, err := os.Open("/proc/" + h.first.id() + "/ns/net")
+	away, err := os.Open("/proc/" + pid + "/ns/net")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer away.Close()
 	if err := unix.Setns(int(away.Fd()), unix.CLONE_NEWNET); err != nil {
-		return nil, err
+		return err
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
-	return conn, errors.Join(err, unix.Setns(int(home.Fd()), unix.CLONE_NEWNET))
+	return errors.Join(do(), unix.Setns(int(home.Fd()), unix.CLONE_NEWNET))
 }
 
 // Fetch gets a page as a client on this host, over a connection of its own, so that nothing is ever retried.
