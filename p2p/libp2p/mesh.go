@@ -77,7 +77,7 @@ type Config struct {
 	Blocked func(p2p.PeerID) bool
 	// MDNS announces this node on the LAN and finds others.
 	MDNS bool
-	// SlowLinks has dials wait for a long round trip, and come less often.
+	// SlowLinks has dials and TCP connections wait for a long round trip, and dials come less often.
 	SlowLinks bool
 	// Logger gets what an operator may want to know; nil discards it.
 	Logger *slog.Logger
@@ -179,7 +179,7 @@ func New(ctx context.Context, cfg Config, events p2p.Events) (*Mesh, error) {
 
 func (m *Mesh) start() (err error) {
 	m.end, err = newEndpoint(endpointConfig{
-		key: m.cfg.Key, gater: m.gate, limits: meshLimits, quic: true, certTemplate: m.cfg.tune.certTemplate,
+		key: m.cfg.Key, gater: m.gate, limits: meshLimits, quic: true, slow: m.cfg.SlowLinks, certTemplate: m.cfg.tune.certTemplate,
 		dialling: []swarm.Option{swarm.WithDialRanker(m.rankAddrs), swarm.WithDialTimeoutLocal(dialPatient)}, idle: m.idleTimeout,
 	})
 	if err != nil {

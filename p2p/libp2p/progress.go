@@ -78,17 +78,23 @@ func (a *arrivals) Read(p []byte) (int, error) {
 }
 
 // watchedMuxer has its connections end when the peer is silent, as those of QUIC do.
-type watchedMuxer struct{ network.Multiplexer }
-
-func (m watchedMuxer) NewConn(c net.Conn, isServer bool, scope network.PeerScope) (network.MuxedConn, error) {
-	return m.Multiplexer.NewConn(watchedConn{c}, isServer, scope)
+type watchedMuxer struct {
+	network.Multiplexer
+	silence time.Duration
 }
 
-// watchedConn fails a read when a keep-alive has had no answer for idleTimeout, and nothing else has come either.
-type watchedConn struct{ net.Conn }
+func (m watchedMuxer) NewConn(c net.Conn, isServer bool, scope network.PeerScope) (network.MuxedConn, error) {
+	return m.Multiplexer.NewConn(watchedConn{c, m.silence}, isServer, scope)
+}
+
+// watchedConn fails a read when nothing has come for a time, not even the answer to a keep-alive.
+type watchedConn struct {
+	net.Conn
+	silence time.Duration
+}
 
 func (c watchedConn) Read(p []byte) (int, error) {
-	_ = c.SetReadDeadline(time.Now().Add(keepAlive(idleTimeout) + idleTimeout)) // on a closed connection, the read tells why
+	_ = c.SetReadDeadline(time.Now().Add(c.silence)) // on a closed connection, the read tells why
 	n, err := c.Conn.Read(p)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		c.Close() // yamux may be waiting for a write to end before it does

@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	ma "github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/quic-go/quic-go"
 
 	"holon/p2p"
@@ -57,11 +59,31 @@ func TestASilentTCPConnectionIsClosed(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
 		began := time.Now()
-		go watchedConn{near}.Read(make([]byte, 1))
-		if _, err := near.Write([]byte("stuck")); !errors.Is(err, io.ErrClosedPipe) || time.Since(began) != keepAlive(idleTimeout)+idleTimeout {
+		go watchedConn{near, time.Minute}.Read(make([]byte, 1))
+		if _, err := near.Write([]byte("stuck")); !errors.Is(err, io.ErrClosedPipe) || time.Since(began) != time.Minute {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})
+}
+
+// Behind the queue of a full link, the round trips of a handshake take longer than acceptTimeout.
+func TestAHandshakeMayTakeLongOnASlowLink(t *testing.T) {
+	t.Parallel()
+	f := start(t, func(c *Config) { c.SlowLinks, c.Listen = true, []string{"/ip4/127.0.0.1/tcp/0"} })
+	conn, err := manet.Dial(ma.StringCast(f.Mesh.(*Mesh).Addrs()[0]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	time.Sleep(acceptTimeout + time.Second)
+	const proposal = "\x13/multistream/1.0.0\n\x07/noise\n"
+	echo := make([]byte, len(proposal))
+	if _, err = io.WriteString(conn, proposal); err == nil {
+		_, err = io.ReadFull(conn, echo)
+	}
+	if string(echo) != proposal {
+		t.Errorf("the answer is %q: %v", echo, err)
+	}
 }
 
 func TestTheLatestFrameTakesThePlaceOfOneThatWaits(t *testing.T) {
