@@ -27,7 +27,8 @@ type line struct {
 	perPacket, delay time.Duration
 	streams          []*queued // that have something to send, the next one first
 	busy             bool
-	carried          int // bytes
+	carried          int           // bytes
+	stall            time.Duration // the next packet takes so much longer
 }
 
 // queued is the frames that one node has for another.
@@ -66,7 +67,8 @@ func (l *line) next() {
 		q.told = w.now
 	}
 	size := min(len(frame)-q.done, linkPacket)
-	takes := l.perPacket * time.Duration(size) / linkPacket
+	takes := l.perPacket*time.Duration(size)/linkPacket + l.stall
+	l.stall = 0
 	arrive := func(do func()) {
 		w.after(takes+l.delay, func() {
 			if passes(q) {

@@ -83,6 +83,23 @@ func TestANodeCatchesUpOverAThinLink(t *testing.T) {
 	}
 }
 
+// TCP delivers nothing while it recovers a lost packet, which on a thin link can take many seconds.
+func TestARecordIsNotSentAgainAfterAStall(t *testing.T) {
+	const size = 300_000
+	s := newStageOf(t, Config{Nodes: 3, Edge: true})
+	shop := s.node(3)
+	s.crash(shop, false)
+	link, keys := s.net.narrow(shop, thinRate, thinDelay), s.prices(1, size)
+	shop.start()
+	s.within(time.Minute, "a third has been sent", func() bool { return link.down.carried > size/3 })
+	link.down.stall = 15 * time.Second
+	s.within(3*time.Minute, "it has caught up", func() bool { return shop.hasAll(keys) })
+	s.Run(time.Minute)
+	if link.down.carried > size*3/2 {
+		t.Errorf("%d bytes were sent for %d that were missing", link.down.carried, size)
+	}
+}
+
 // With the profile for a LAN, a verdict takes 2 s, and here all pings and acks of n1 wait 25 s behind one frame.
 func TestALongFrameKillsNobody(t *testing.T) {
 	s := newStage(t, 2)

@@ -14,12 +14,12 @@ import (
 //
 //   - An answer that is overdue is not asked for again. A probe goes instead, whose answer is empty. Frames keep their
 //     order, so the real one is lost only if that comes first.
-//   - A pull is given up when nothing has come for pullTries probes, however long an answer takes.
+//   - A pull is given up when nothing has come for the replica's patience, however long an answer takes.
 //   - All peers have the same records, so only one at a time is asked for more than a small first chunk.
 //   - Chunks are cut to the link, since votes and statuses wait behind them.
 const (
 	pullTimeout = 3 * time.Second // without an answer or a part of one: send a probe
-	pullTries   = 3               // for one answer
+	pullTries   = 3               // for one answer, or more to fill Config.Patience
 	// probeAnyway is when a probe goes although bytes keep coming, since they may be those of other frames.
 	probeAnyway = 30 * time.Second
 
@@ -69,9 +69,11 @@ type fetch struct {
 	moved Instant
 }
 
+func (r *Replica) patience() time.Duration { return max(r.cfg.Patience, pullTries*pullTimeout) }
+
 func (r *Replica) fetching() bool {
 	f := &r.sync.fetch
-	return f.from != "" && r.now < f.moved+pullTries*pullTimeout && r.peers.Speaks(f.from) && !r.store.context.Has(f.dot)
+	return f.from != "" && r.now < f.moved+r.patience() && r.peers.Speaks(f.from) && !r.store.context.Has(f.dot)
 }
 
 // Receiving takes the news that a long frame of a peer is still coming in.
@@ -117,7 +119,7 @@ func (r *Replica) tickPull(peer p2p.PeerID, p *pull) {
 	switch {
 	case p.open && r.now < due:
 		r.wake(due)
-	case p.tries >= pullTries || !r.peers.Speaks(peer):
+	case time.Duration(p.tries)*pullTimeout >= r.patience() || !r.peers.Speaks(peer):
 		r.endPull(peer)
 	case p.open:
 		if p.probe == 0 {

@@ -29,6 +29,8 @@ type Config struct {
 	AbsentAfter time.Duration
 	// FloorEvery is the pace at which the purge floor is raised. 0: 1 min.
 	FloorEvery time.Duration
+	// Patience is how long a peer that is connected may send nothing of an answer, before it is asked anew. At least 9 s.
+	Patience time.Duration
 	// Passive replicas offer nothing of what they write to anybody.
 	Passive bool
 	// Ablate switches one rule off, for tests that show that it is needed.
