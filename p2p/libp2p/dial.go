@@ -190,7 +190,7 @@ func (r *remote) dialOnce() {
 	m.mu.Unlock()
 	timeout := usual
 	if tries%patientEvery == patientEvery-1 {
-		timeout = dialPatient
+		timeout = max(usual, dialPatient)
 	}
 	ctx, cancel := context.WithTimeout(m.ctx, timeout)
 	defer cancel()

@@ -178,9 +178,13 @@ func New(ctx context.Context, cfg Config, events p2p.Events) (*Mesh, error) {
 }
 
 func (m *Mesh) start() (err error) {
+	dials := []swarm.Option{swarm.WithDialRanker(m.rankAddrs), swarm.WithDialTimeoutLocal(dialPatient)}
+	if m.cfg.SlowLinks {
+		dials = append(dials, swarm.WithDialTimeoutLocal(slowTCPTimeout), swarm.WithDialTimeout(slowTCPTimeout))
+	}
 	m.end, err = newEndpoint(endpointConfig{
 		key: m.cfg.Key, gater: m.gate, limits: meshLimits, quic: true, slow: m.cfg.SlowLinks, certTemplate: m.cfg.tune.certTemplate,
-		dialling: []swarm.Option{swarm.WithDialRanker(m.rankAddrs), swarm.WithDialTimeoutLocal(dialPatient)}, idle: m.idleTimeout,
+		dialling: dials, idle: m.idleTimeout,
 	})
 	if err != nil {
 		return err

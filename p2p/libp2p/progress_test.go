@@ -16,6 +16,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"holon/p2p"
+	"holon/p2p/p2ptest"
 )
 
 // thin reads 64 kbit/s.
@@ -83,6 +84,28 @@ func TestAHandshakeMayTakeLongOnASlowLink(t *testing.T) {
 	}
 	if string(echo) != proposal {
 		t.Errorf("the answer is %q: %v", echo, err)
+	}
+}
+
+func TestADialWaitsForSuchAHandshake(t *testing.T) {
+	t.Parallel()
+	slow, err := manet.Listen(ma.StringCast("/ip4/127.0.0.1/tcp/0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer slow.Close()
+	f, other := start(t, func(c *Config) { c.SlowLinks = true }), start(t, nil)
+	members := p2ptest.Members(f, other)
+	members[1].Addrs = []string{slow.Multiaddr().String()}
+	f.Mesh.SetMembers(members)
+	conn, err := slow.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	conn.SetReadDeadline(time.Now().Add(dialPatient + time.Second))
+	if _, err := io.Copy(io.Discard, conn); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("the dial was given up: %v", err)
 	}
 }
 
