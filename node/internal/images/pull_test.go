@@ -41,8 +41,11 @@ func TestRunsShareAPull(t *testing.T) {
 
 func TestOnlyAnImageOfOneLiveNodeIsKept(t *testing.T) {
 	view, objects := &core.View{}, cache.New(1, 1, nil)
-	for name, health := range map[string]string{"n1": "alive", "n2": "alive", "n3": "unreachable"} {
-		view.Members = append(view.Members, core.MemberView{Name: name, State: health, Status: &state.NodeStatus{Runtime: "podman"}})
+	status := &state.NodeStatus{Runtime: "podman"}
+	view.Members = []core.MemberView{ // sorted by name, as in every view
+		{Name: "n1", State: "alive", Status: status},
+		{Name: "n2", State: "alive", Status: status},
+		{Name: "n3", State: "unreachable", Status: status},
 	}
 	for i, runs := range [][2]string{{"n2", "lonely"}, {"n3", "lonely"}, {"n1", "shared"}, {"n2", "shared"}, {"n1", "mine"}} {
 		pod := map[string]any{
