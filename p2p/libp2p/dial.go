@@ -59,7 +59,7 @@ func (r *remote) soon() {
 	r.punching.pause, r.punching.next = 0, time.Time{}
 	r.next = time.Now()
 	if r.m.self > r.id {
-		r.next = r.next.Add(r.m.dialling().headStart)
+		r.next = r.next.Add(r.m.timing().headStart)
 	}
 }
 
@@ -183,14 +183,14 @@ func (m *Mesh) dialDue() time.Duration {
 func (r *remote) dialOnce() {
 	m := r.m
 	m.mu.Lock()
-	tries, usual := r.tries, m.dialling().timeout
+	tries, usual := r.tries, m.timing().dial
 	if !m.pace().chatty {
 		usual = max(usual, m.throttle.timeout())
 	}
 	m.mu.Unlock()
 	timeout := usual
 	if tries%patientEvery == patientEvery-1 {
-		timeout = max(usual, dialPatient)
+		timeout = m.timing().dialMax
 	}
 	ctx, cancel := context.WithTimeout(m.ctx, timeout)
 	defer cancel()
@@ -229,7 +229,7 @@ func (r *remote) backoffMax() time.Duration {
 	if r.m.gate.size() > p2p.PeersDialledMax || r.isConnected() && !r.isDirect() {
 		return backoffLong
 	}
-	return max(r.m.pace().backoff, r.m.dialling().backoff)
+	return max(r.m.pace().backoff, r.m.timing().backoff)
 }
 
 // backoff doubles from backoffMin, with a jitter of a quarter either way.

@@ -1,6 +1,7 @@
 package libp2p
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/hkdf"
@@ -42,9 +43,6 @@ import (
 const (
 	idleTimeout   = 10 * time.Second
 	acceptTimeout = 5 * time.Second // for the handshakes of an inbound TCP connection
-	// slowTCPTimeout takes the place of both for TCP on slow links. A round trip through a full queue takes seconds there, and
-	// TCP delivers nothing for several of those when it loses the same packet twice.
-	slowTCPTimeout = 30 * time.Second
 )
 
 // Receive windows of one stream and one connection: enough for 100 Mbit/s at
@@ -73,8 +71,8 @@ type endpointConfig struct {
 	gater    connmgr.ConnectionGater
 	limits   limits
 	quic     bool
-	slow     bool // see Config.SlowLinks
-	ownPorts bool // no SO_REUSEPORT, which only an endpoint that dials needs
+	timing   *timing // nil: usualTiming
+	ownPorts bool    // no SO_REUSEPORT, which only an endpoint that dials needs
 	dialling []swarm.Option
 	idle     func() time.Duration // of a QUIC connection that is dialled now; nil: idleTimeout
 	// certTemplate is what QUIC certificates are made from; nil for certTemplate().
@@ -140,20 +138,17 @@ func newEndpoint(cfg endpointConfig) (_ *endpoint, err error) {
 }
 
 func (e *endpoint) addTCP(cfg endpointConfig, key crypto.PrivKey) error {
-	idle, accept := idleTimeout, acceptTimeout
-	if cfg.slow {
-		idle, accept = slowTCPTimeout, slowTCPTimeout
-	}
+	timing := cmp.Or(cfg.timing, &usualTiming)
 	mux := *yamux.DefaultTransport.Config()
 	mux.KeepAliveInterval = keepAlive(idleTimeout)
 	mux.ConnectionWriteTimeout, mux.MaxMessageSize = backlogTimeout, tcpMessageMax
 	mux.MaxStreamWindowSize = streamWindow
-	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: watchedMuxer{(*yamux.Transport)(&mux), mux.KeepAliveInterval + idle}}}
+	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: watchedMuxer{(*yamux.Transport)(&mux), timing.silence()}}}
 	secure, err := noise.New(noise.ID, key, muxers)
 	if err != nil {
 		return err
 	}
-	up, err := upgrader.New([]sec.SecureTransport{secure}, muxers, nil, e.rcmgr, cfg.gater, upgrader.WithAcceptTimeout(accept))
+	up, err := upgrader.New([]sec.SecureTransport{secure}, muxers, nil, e.rcmgr, cfg.gater, upgrader.WithAcceptTimeout(timing.accept))
 	if err != nil {
 		return err
 	}

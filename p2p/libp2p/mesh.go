@@ -178,12 +178,10 @@ func New(ctx context.Context, cfg Config, events p2p.Events) (*Mesh, error) {
 }
 
 func (m *Mesh) start() (err error) {
-	dials := []swarm.Option{swarm.WithDialRanker(m.rankAddrs), swarm.WithDialTimeoutLocal(dialPatient)}
-	if m.cfg.SlowLinks {
-		dials = append(dials, swarm.WithDialTimeoutLocal(slowTCPTimeout), swarm.WithDialTimeout(slowTCPTimeout))
-	}
+	timing := m.timing()
+	dials := []swarm.Option{swarm.WithDialRanker(m.rankAddrs), swarm.WithDialTimeoutLocal(timing.dialMax), swarm.WithDialTimeout(timing.dialMax)}
 	m.end, err = newEndpoint(endpointConfig{
-		key: m.cfg.Key, gater: m.gate, limits: meshLimits, quic: true, slow: m.cfg.SlowLinks, certTemplate: m.cfg.tune.certTemplate,
+		key: m.cfg.Key, gater: m.gate, limits: meshLimits, quic: true, timing: timing, certTemplate: m.cfg.tune.certTemplate,
 		dialling: dials, idle: m.idleTimeout,
 	})
 	if err != nil {

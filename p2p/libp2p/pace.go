@@ -39,19 +39,6 @@ func (m *Mesh) pace() *pace {
 	return &largePace
 }
 
-// dialling is the patience of dials, by the kind of links.
-type dialling struct{ timeout, headStart, backoff time.Duration }
-
-// A QUIC handshake repeats its first 2.5 kB from 200 ms on, and so does the answer. On a thin link those of several peers queue
-// behind each other, and if they are given up after dialQuick the next ones keep the link full. QUIC itself gives up after 5 s of silence,
-// and so does TCP until it is connected.
-func (m *Mesh) dialling() dialling {
-	if m.cfg.SlowLinks {
-		return dialling{timeout: slowTCPTimeout, headStart: 3 * time.Second, backoff: 5 * time.Second}
-	}
-	return dialling{timeout: dialQuick, headStart: headStart}
-}
-
 // idleTimeout is as long as libp2p allows where keep-alives would be most of the packets.
 func (m *Mesh) idleTimeout() time.Duration {
 	const busyMax, longest = 32, 30 * time.Second // up to busyMax members, probes keep most connections alive

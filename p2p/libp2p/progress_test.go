@@ -56,15 +56,17 @@ func TestAFrameTakesAsLongAsItMoves(t *testing.T) {
 }
 
 func TestASilentTCPConnectionIsClosed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		near, far := net.Pipe()
-		defer far.Close()
-		began := time.Now()
-		go watchedConn{near, time.Minute}.Read(make([]byte, 1))
-		if _, err := near.Write([]byte("stuck")); !errors.Is(err, io.ErrClosedPipe) || time.Since(began) != time.Minute {
-			t.Errorf("after %v: %v", time.Since(began), err)
-		}
-	})
+	for timing, want := range map[*timing]time.Duration{&usualTiming: 14 * time.Second, &slowTiming: 34 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			near, far := net.Pipe()
+			defer far.Close()
+			began := time.Now()
+			go watchedConn{near, timing.silence()}.Read(make([]byte, 1))
+			if _, err := near.Write([]byte("stuck")); !errors.Is(err, io.ErrClosedPipe) || time.Since(began) != want {
+				t.Errorf("after %v, want %v: %v", time.Since(began), want, err)
+			}
+		})
+	}
 }
 
 // Behind the queue of a full link, the round trips of a handshake take longer than acceptTimeout.
