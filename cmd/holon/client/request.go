@@ -67,11 +67,20 @@ func (c *Client) Do(ctx context.Context, r Request) ([]byte, error) {
 }
 
 // Send is Do for a request whose body is a value in JSON, and whose answer is of no interest.
-func (c *Client) Send(ctx context.Context, r Request, body any) (err error) {
-	if r.Body, err = json.Marshal(body); err == nil {
-		_, err = c.Do(ctx, r)
+func (c *Client) Send(ctx context.Context, r Request, body any) error {
+	return c.Exchange(ctx, r, body, nil)
+}
+
+// Exchange is Send that decodes the answer, unless answer is nil.
+func (c *Client) Exchange(ctx context.Context, r Request, body, answer any) (err error) {
+	if r.Body, err = json.Marshal(body); err != nil {
+		return err
 	}
-	return err
+	data, err := c.Do(ctx, r)
+	if err != nil || answer == nil {
+		return err
+	}
+	return c.Decode(data, answer)
 }
 
 // Open sends a request and returns the body of a good answer as a stream.

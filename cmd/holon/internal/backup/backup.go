@@ -4,7 +4,6 @@ package backup
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -78,20 +77,8 @@ func list[T any](ctx context.Context, c *client.Client, r client.Resource, names
 	return answer.Items, err
 }
 
-// send writes an object, and reads the answer into it.
-func send(ctx context.Context, c *client.Client, r client.Request, object any) (err error) {
-	if r.Body, err = json.Marshal(object); err != nil {
-		return err
-	}
-	data, err := c.Do(ctx, r)
-	if err != nil {
-		return err
-	}
-	return c.Decode(data, object)
-}
-
 func patchTarget(ctx context.Context, c *client.Client, name string, patch map[string]any) error {
-	return send(ctx, c, client.Request{Method: http.MethodPatch, Path: targets.Path("", name), ContentType: string(types.MergePatchType)}, &patch)
+	return c.Send(ctx, client.Request{Method: http.MethodPatch, Path: targets.Path("", name), ContentType: string(types.MergePatchType)}, patch)
 }
 
 // findTargets returns the target with a name or URL, or all if which is empty. There is at least one.

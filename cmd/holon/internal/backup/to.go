@@ -252,16 +252,16 @@ func storeSecret(ctx context.Context, c *client.Client, ref corev1.SecretReferen
 		secret.APIVersion, secret.Kind, secret.Namespace, secret.Name = "v1", secrets.Kind, ref.Namespace, ref.Name
 	}
 	secret.Data = data
-	return send(ctx, c, r, secret)
+	return c.Exchange(ctx, r, secret, secret)
 }
 
 func storeTarget(ctx context.Context, c *client.Client, t *state.BackupTarget, query url.Values) error {
 	// A backup that ends meanwhile changes the version, and is no reason to fail.
 	t.ResourceVersion, t.Status = "", state.BackupTargetStatus{}
 	if t.UID == "" {
-		return send(ctx, c, client.Request{Method: http.MethodPost, Path: targets.Path("", ""), Query: query}, t)
+		return c.Exchange(ctx, client.Request{Method: http.MethodPost, Path: targets.Path("", ""), Query: query}, t, t)
 	}
-	return send(ctx, c, client.Request{Method: http.MethodPut, Path: targets.Path("", t.Name), Query: query}, t)
+	return c.Exchange(ctx, client.Request{Method: http.MethodPut, Path: targets.Path("", t.Name), Query: query}, t, t)
 }
 
 // firstBackups backs up whatever is not current at a target, so that trouble shows now and not at night.

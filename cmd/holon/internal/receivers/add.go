@@ -99,7 +99,7 @@ func (s *setup) run(ctx context.Context, kind, address string) error {
 	}
 	trial := store
 	trial.Query = url.Values{"dryRun": {metav1.DryRunAll}}
-	if _, err := send(ctx, c, trial, r); err != nil {
+	if err := c.Send(ctx, trial, r); err != nil {
 		return err
 	}
 	secret, err := s.secret(ctx, address)
@@ -114,7 +114,7 @@ func (s *setup) run(ctx context.Context, kind, address string) error {
 	if err := storeSecret(ctx, c, r.Spec.SecretRef, secret); err != nil {
 		return err
 	}
-	if _, err := send(ctx, c, store, r); err != nil {
+	if err := c.Send(ctx, store, r); err != nil {
 		return err
 	}
 	if shown := rowOf(r); shown.Every != "" {
@@ -207,9 +207,9 @@ func storeSecret(ctx context.Context, c *client.Client, ref corev1.SecretReferen
 	secret := &corev1.Secret{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, ObjectMeta: metav1.ObjectMeta{Namespace: ref.Namespace, Name: ref.Name}, Data: data,
 	}
-	_, err := send(ctx, c, client.Request{Method: http.MethodPost, Path: secretsPath}, secret)
+	err := c.Send(ctx, client.Request{Method: http.MethodPost, Path: secretsPath}, secret)
 	if apierrors.IsAlreadyExists(err) {
-		_, err = send(ctx, c, client.Request{Method: http.MethodPut, Path: secretsPath + "/" + ref.Name}, secret)
+		err = c.Send(ctx, client.Request{Method: http.MethodPut, Path: secretsPath + "/" + ref.Name}, secret)
 	}
 	return err
 }

@@ -4,7 +4,6 @@ package receivers
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -65,13 +64,6 @@ func pick(ctx context.Context, c *client.Client, names []string) ([]state.Receiv
 		}
 	}
 	return slices.DeleteFunc(all, func(r state.Receiver) bool { return !slices.Contains(names, r.Name) }), nil
-}
-
-func send(ctx context.Context, c *client.Client, r client.Request, body any) (answer []byte, err error) {
-	if r.Body, err = json.Marshal(body); err != nil {
-		return nil, err
-	}
-	return c.Do(ctx, r)
 }
 
 const noReceivers = "nobody is told of problems yet; begin with 'holon notify add'"
@@ -199,12 +191,9 @@ func test(ctx context.Context, a *client.App, c *client.Client, r *state.Receive
 		what = "a heartbeat"
 	}
 	progress := a.StartProgress("sending %s to %s", what, r.Name)
-	answer, err := send(ctx, c, client.Request{Method: http.MethodPost, Path: holonv1.TestReceiverPath}, request)
-	progress.Stop()
 	var result holonv1.ReceiverTested
-	if err == nil {
-		err = c.Decode(answer, &result)
-	}
+	err := c.Exchange(ctx, client.Request{Method: http.MethodPost, Path: holonv1.TestReceiverPath}, request, &result)
+	progress.Stop()
 	if err != nil {
 		return fmt.Errorf("%s did not get %s: %w", r.Name, what, err)
 	}
