@@ -14,8 +14,8 @@
 //  5. Only a verified order changes a source, and only one that it names (TestOnlyTheHubsOrderForThisSiteOpens, TestWhatAnOrderDoesNotNameStays).
 //  6. Nothing of a commit is applied until its files and images are in the site (TestImagesAreGatheredBeforeTheyAreNeeded,
 //     TestAReleaseWaitsForItsImages in testnet/live).
-//  7. Serials and waves advance by the hub's voters. Without a majority, a hub serves what was approved
-//     (TestAHubWithoutAMajorityServesOnlyWhatWasApproved in node). A site prefers a node that has one
+//  7. Serials and waves advance by the hub's voters. Without a majority of them, a hub serves what was approved
+//     (TestAHubWithoutAMajorityServesOnlyWhatWasApproved in node). A site prefers a node that reaches most members
 //     (TestASiteLeavesANodeThatIsCutOffFromItsHub).
 //  8. A hub takes no serial from a report, and gives no order to a site that is ahead of it (TestARestoredHubWaitsForAPerson).
 //  9. A calm fleet writes to no disk (TestACalmOrSilentSiteCostsNoWrite in node).

@@ -26,10 +26,11 @@ type facts struct {
 // reasonWord is the start of a reason. Those of pods can be more than the one word that the hub takes.
 var reasonWord = regexp.MustCompile(`^\w{0,64}`)
 
-// report always passes the hub's checks, however large the site is.
-func (f *facts) report(apps []holonv1.App) *state.SiteReport {
+// report always passes the hub's checks, however large the site is. It also returns all sources, with those that did not fit in.
+func (f *facts) report(apps []holonv1.App) (*state.SiteReport, []state.SiteSource) {
+	sources := f.sources()
 	r := &state.SiteReport{
-		Serial: f.uplink.Status.Orders.Newest().Serial, Interval: f.uplink.Spec.Period().String(), Sources: f.sources(), LastBackup: lastBackup(apps),
+		Serial: f.uplink.Status.Orders.Newest().Serial, Interval: f.uplink.Spec.Period().String(), Sources: slices.Clone(sources), LastBackup: lastBackup(apps),
 	}
 	for i := range f.members {
 		m := &f.members[i]
@@ -56,7 +57,7 @@ func (f *facts) report(apps []holonv1.App) *state.SiteReport {
 	}
 	slices.SortStableFunc(r.Apps, func(a, b state.SiteApp) int { return illness(b) - illness(a) })
 	fit(r)
-	return r
+	return r, sources
 }
 
 func appOf(a *holonv1.App) state.SiteApp {

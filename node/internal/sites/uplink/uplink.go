@@ -151,20 +151,22 @@ func (u *Uplink) exchange(ctx context.Context, spec *state.Uplink) error {
 	period := spec.Spec.Period()
 	u.state.calledAt = u.node.Now()
 	u.state.dueAt = u.state.calledAt + period - period/10 + rand.N(period/5)
-	order, err := u.call(ctx, spec, u.judged(ctx, spec))
+	u.judge(ctx, spec)
+	order, err := u.call(ctx, spec)
 	if err != nil || order == nil {
 		return err
 	}
 	if spec, err = u.take(ctx, spec, order); err != nil {
 		return err
 	}
-	_, err = u.call(ctx, spec, u.facts(spec).report(u.state.apps)) // a further order comes again at the next call
+	_, err = u.call(ctx, spec) // a further order comes again at the next call
 	return err
 }
 
-func (u *Uplink) call(ctx context.Context, spec *state.Uplink, report *state.SiteReport) (*state.SiteOrder, error) {
-	m, text := &u.state, encode(report)
-	sources := u.facts(spec).sources() // before the call, so that a change during it is news; the report's may have been cut short
+func (u *Uplink) call(ctx context.Context, spec *state.Uplink) (*state.SiteOrder, error) {
+	m := &u.state
+	report, sources := u.facts(spec).report(m.apps)
+	text := encode(report)
 	order, err := u.phone.call(ctx, request{Spec: spec.Spec, Report: text, IsNew: m.sent != nil && !bytes.Equal(text, m.sent)})
 	if m.failing = err != nil; !m.failing {
 		m.sent, m.sources, m.answeredAt = text, sources, u.node.Now()
@@ -175,15 +177,15 @@ func (u *Uplink) call(ctx context.Context, spec *state.Uplink, report *state.Sit
 // judgeEvery is how old the verdicts may be while nothing else changes. Making them asks every node and tries every link.
 const judgeEvery = 5 * time.Minute
 
-// judged is the report, with new verdicts if they are due.
-func (u *Uplink) judged(ctx context.Context, spec *state.Uplink) *state.SiteReport {
+// judge gets new verdicts if they are due.
+func (u *Uplink) judge(ctx context.Context, spec *state.Uplink) {
 	m := &u.state
-	rest := encode(u.facts(spec).report(nil))
+	report, _ := u.facts(spec).report(nil)
+	rest := encode(report)
 	unsure := slices.ContainsFunc(m.apps, func(a holonv1.App) bool { return a.Answers.Answer == holonv1.No || a.Answers.Answer == holonv1.Unknown })
 	if now := u.node.Now(); unsure || now >= m.judgedAt+judgeEvery || !bytes.Equal(rest, m.judged) {
 		m.apps, m.judged, m.judgedAt = u.cfg.Verdicts(ctx), rest, now
 	}
-	return u.facts(spec).report(m.apps)
 }
 
 func (u *Uplink) facts(spec *state.Uplink) *facts {

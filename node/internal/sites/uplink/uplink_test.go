@@ -154,14 +154,15 @@ func TestTheReportOfAnySitePassesTheHub(t *testing.T) {
 		apps[i].Name = fmt.Sprint(i, strings.Repeat("<", 300))
 		f.problems = append(f.problems, view.Problem{Severity: view.Warning, Reason: "Init:Error", Summary: "a\n\x1b\xff" + strings.Repeat("é<", 300)})
 	}
-	r := f.report(apps)
+	r, _ := f.report(apps)
 	if err := r.Check(); err != nil || len(encode(r)) > state.SiteReportBytesMax {
 		t.Errorf("%d bytes: %v", len(encode(r)), err)
 	}
 	if len(r.Sources) != 1 || len(r.Problems) == 0 || int(r.Omitted) != 1000-len(r.Apps)-len(r.Problems) {
 		t.Errorf("%d sources, %d problems, %d apps, %d omitted", len(r.Sources), len(r.Problems), len(r.Apps), r.Omitted)
 	}
-	if f.now = f.now.Add(time.Hour); !reflect.DeepEqual(r, f.report(apps)) {
+	f.now = f.now.Add(time.Hour)
+	if later, _ := f.report(apps); !reflect.DeepEqual(r, later) {
 		t.Error("the report changes with the time")
 	}
 }
