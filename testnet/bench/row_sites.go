@@ -58,7 +58,8 @@ func manySites(ctx context.Context, b *bench) error {
 		}
 		some, many := r.Some.Calm[i], r.Many.Calm[i]
 		of, fewer, linear := fmt.Sprintf("what %d sites add: ", r.Many.Sites), fmt.Sprintf("%d sites", r.Some.Sites), b.atFullSize(atMost("<= 10x", 10))
-		line(of+"share of a core", "%", fewer, linear).add(many.CPU-none.CPU, some.CPU-none.CPU)
+		// No ratio: what the smaller fleet adds is less than an idle hub varies from one minute to the next.
+		line(of+"share of a core", "%", "", goal{}).add(many.CPU-none.CPU, 0)
 		line(of+"RSS", "MiB", fewer, linear).add(many.RSS-none.RSS, some.RSS-none.RSS)
 	}
 	line(fmt.Sprintf("%d sites: processor time of a release, for each", r.Many.Sites), "ms", fmt.Sprintf("%d sites", r.Some.Sites), goal{}).add(r.Many.Release, r.Some.Release)
