@@ -136,15 +136,7 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, out any
 
 // Post sends request to path as JSON, and reads the answer into out.
 func (c *Client) Post(ctx context.Context, path string, request, out any) error {
-	body, err := json.Marshal(request)
-	if err != nil {
-		return err
-	}
-	data, err := c.Do(ctx, Request{Method: http.MethodPost, Path: path, Body: body})
-	if err != nil {
-		return err
-	}
-	return c.Decode(data, out)
+	return c.Exchange(ctx, Request{Method: http.MethodPost, Path: path}, request, out)
 }
 
 func (c *Client) Decode(data []byte, out any) error {

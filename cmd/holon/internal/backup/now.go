@@ -228,7 +228,7 @@ func (r *round) ask(ctx context.Context, target string, c claim) (request, error
 	if !r.keep {
 		s.Labels = map[string]string{state.BackupExpires: "true"}
 	}
-	err := r.client.Exchange(ctx, client.Request{Method: http.MethodPost, Path: snapshots.Path(c.namespace, "")}, &s, &s)
+	err := r.client.Post(ctx, snapshots.Path(c.namespace, ""), &s, &s)
 	return request{c, state.DataNode(pvc.Annotations), snapshots.Path(c.namespace, s.Name)}, err
 }
 

@@ -192,7 +192,7 @@ func test(ctx context.Context, a *client.App, c *client.Client, r *state.Receive
 	}
 	progress := a.StartProgress("sending %s to %s", what, r.Name)
 	var result holonv1.ReceiverTested
-	err := c.Exchange(ctx, client.Request{Method: http.MethodPost, Path: holonv1.TestReceiverPath}, request, &result)
+	err := c.Post(ctx, holonv1.TestReceiverPath, request, &result)
 	progress.Stop()
 	if err != nil {
 		return fmt.Errorf("%s did not get %s: %w", r.Name, what, err)
