@@ -17,9 +17,9 @@ const slowTCPTimeout = 30 * time.Second
 
 var (
 	usualTiming = timing{dial: dialQuick, dialMax: dialPatient, headStart: headStart, accept: acceptTimeout, idle: idleTimeout}
-	// A QUIC handshake repeats its first 2.5 kB from 200 ms on, and so does the answer. On a thin link those of several peers queue
-	// behind each other, and if they are given up after dialQuick the next ones keep the link full. QUIC itself gives up after
-	// 5 s of silence, and so does TCP until it is connected.
+	// On a thin link, dials wait longer and come less often. Both ends of a QUIC handshake send 2.5 kB, and start resending it
+	// after 200 ms. If we gave up after dialQuick and dialled again, a few peers would fill the link with handshakes that never
+	// finish. A dial to a dead peer still ends soon: QUIC gives up after 5 s of silence, and so does TCP's connect.
 	slowTiming = timing{
 		dial: slowTCPTimeout, dialMax: slowTCPTimeout, headStart: 3 * time.Second, backoff: 5 * time.Second,
 		accept: slowTCPTimeout, idle: slowTCPTimeout,
