@@ -227,7 +227,7 @@ func (r *Runtime) runAttempt(ctx context.Context, spec runtime.Spec, index, numb
 	}
 	var made types.ContainerCreateResponse
 	err = r.change(ctx, op, func(ctx context.Context) (err error) {
-		made, err = containers.CreateWithSpec(ctx, s, nil)
+		made, err = createInPod(ctx, s)
 		return err
 	})
 	if runtime.KindOf(err) == runtime.NameTaken {

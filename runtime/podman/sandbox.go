@@ -13,6 +13,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/containers/podman/v5/pkg/bindings/containers"
+	"github.com/containers/podman/v5/pkg/bindings/pods"
+	"github.com/containers/podman/v5/pkg/domain/entities/types"
 	"github.com/containers/podman/v5/pkg/specgen"
 	"github.com/opencontainers/runtime-spec/specs-go"
 
@@ -25,6 +28,21 @@ type sandbox struct {
 	infra   detail
 	// rootful is set for a Podman that runs as root on this host.
 	rootful bool
+}
+
+// createInPod creates a container. With the cgroup manager cgroupfs, a reboot makes Podman 4.3 forget the cgroups of root's pods, and it then
+// refuses every new container in them unless it is told the cgroup.
+func createInPod(ctx context.Context, s *specgen.SpecGenerator) (types.ContainerCreateResponse, error) {
+	made, err := containers.CreateWithSpec(ctx, s, nil)
+	if err == nil || !strings.Contains(err.Error(), "cgroup is not set") {
+		return made, err
+	}
+	pod, unseen := pods.Inspect(ctx, s.Pod, nil)
+	if unseen != nil || !filepath.IsAbs(pod.CgroupParent) {
+		return made, err
+	}
+	s.CgroupParent = filepath.Join(pod.CgroupParent, pod.ID)
+	return containers.CreateWithSpec(ctx, s, nil)
 }
 
 func (r *Runtime) rootful(ctx context.Context) (bool, error) {

@@ -4,6 +4,7 @@ package podman
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -132,6 +133,36 @@ func TestServiceKilledAndAdopted(t *testing.T) {
 	for _, pid := range processesOf(dir) {
 		_ = syscall.Kill(pid, syscall.SIGKILL)
 	}
+}
+
+func TestAContainerRestartsInItsPodAfterAReboot(t *testing.T) {
+	cfg, s := startOwnService(t)
+	conf := testConfig(t, "reboot", "n1")
+	conf.URL, conf.Dir = s.URL, filepath.Join(cfg.Dir, "volumes")
+	r, err := New(t.Context(), conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	spec := runtime.Spec{ID: "rebooted", Name: "rebooted", Containers: []runtime.Container{{Name: "main", Image: testImage, Command: []string{"/bin/true"}}}}
+	ensure(t, r, spec)
+	awaitState(t, r, spec.ID, 0, runtime.Exited)
+
+	if out, err := s.settings.command(t.Context(), cfg.Dir, "pod", "stop", "--time", "0", podName(spec.ID)).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	// Podman knows a reboot by this file, which is otherwise in memory, as its locks are.
+	if err := errors.Join(s.Stop(t.Context()), os.Remove(s.path("tmp/alive")), os.RemoveAll(s.path("tmp/locks"))); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := StartService(context.Background(), cfg); err != nil {
+		t.Fatal(err)
+	}
+	await(t, r, "the service is back", func() bool { _, err := r.Info(t.Context()); return err == nil })
+	if err := r.StartContainer(t.Context(), spec, "main", 1); err != nil {
+		t.Fatal(err)
+	}
+	awaitState(t, r, spec.ID, 1, runtime.Exited)
 }
 
 // downIsCheap: while the service is down, callers are answered at once.
