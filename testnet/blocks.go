@@ -15,6 +15,7 @@ import (
 const (
 	blockBytes  = 8
 	pieceBlocks = 4
+	regionsMax  = 3       // of an activity log
 	blockStands = 1 << 20 // for so many bytes
 	ringBytes   = 16 * (mirror.HeaderBytes + blockBytes)
 )

@@ -13,6 +13,7 @@ import (
 // disk is a store that keeps only what was synced. Syncs are in order and take a
 // random time; a crash loses those under way.
 type disk struct {
+	syncs  int
 	pairs  map[string][]byte
 	ever   map[state.Key]crdt.Vector // of every record that it held, purged or not
 	freeAt time.Duration             // when the sync under way ends
@@ -44,6 +45,7 @@ func (d *disk) load(prefix string, f func(key string, value []byte) error) error
 }
 
 func (d *disk) apply(batch []crdt.KV) {
+	d.syncs += min(len(batch), 1)
 	for _, kv := range batch {
 		if kv.Value == nil {
 			delete(d.pairs, kv.Key)

@@ -60,7 +60,7 @@ func (c *cell) Store(v uint64) { c.value = v }
 type sprung struct{}
 
 func (e *engine) options() mirror.Options {
-	return mirror.Options{Block: blockBytes, Piece: pieceBlocks * blockBytes, Ablate: e.n.w.cfg.Bug.ablatesStream()}
+	return mirror.Options{Block: blockBytes, Piece: pieceBlocks * blockBytes, Regions: regionsMax, Ablate: e.n.w.cfg.Bug.ablatesStream()}
 }
 
 func (e *engine) newImage(volume string, size int64, complete bool) {
@@ -150,7 +150,7 @@ func (e *engine) revive(volume string, s *attached, image *blockImage) {
 	s.in.hangUp()
 	s.place.Term.Store(0)
 	image.powerCut(es.rng)
-	if image.broken, image.passes, image.label.Failed = 0, 0, ""; s.order.Revive.Anew {
+	if image.broken, image.passes, image.label.Failed, image.label.Activity = 0, 0, "", ""; s.order.Revive.Anew {
 		image.label.ID = e.newID()
 	}
 	es.chronicle(volume).judge(e.n, image)
@@ -168,6 +168,9 @@ func (s *attached) endTerm() {
 func (e *engine) lead(volume string, s *attached, image *blockImage) {
 	w, p := e.n.w, s.primary
 	p.Tick(w.now)
+	if _, err := p.Checkpoint(); err != nil {
+		return
+	}
 	if s.write != nil {
 		err := p.Write(binary.BigEndian.AppendUint64(nil, s.write.number), int64(s.write.block*blockBytes))
 		if !errors.Is(err, mirror.ErrFull) {
@@ -233,7 +236,7 @@ func (e *engine) describe() nodedisk.Report {
 	r := nodedisk.Report{Address: string(e.n.peer), Free: 1 << 40}
 	for _, volume := range slices.Sorted(maps.Keys(e.images)) {
 		st := nodedisk.State{Volume: volume, Label: e.images[volume].label}
-		st.Size *= blockStands / blockBytes
+		st.Size, st.Activity = st.Size*(blockStands/blockBytes), ""
 		if s := e.served[volume]; s != nil {
 			st.Serial, st.Mount, st.Leads = s.order.Serial, s.mount, s.term != nil
 			if st.Follows = s.heard != 0 && e.n.w.now < s.heard+mirror.FollowsFor; !st.Follows && s.place.Term.Load() == st.Term {

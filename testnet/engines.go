@@ -125,7 +125,7 @@ func (es *engines) fork(e *engine, volume, name string) {
 	image := e.images[volume]
 	es.chronicle(volume).judge(e.n, image)
 	image.durable, image.unsynced = slices.Clone(image.blocks), nil
-	image.label.ID, image.label.Term = e.newID(), 0
+	image.label.ID, image.label.Term, image.label.Activity = e.newID(), 0, ""
 	for i := range image.blocks { // its terms begin again at 1
 		image.blocks[i] &= 1<<32 - 1
 		image.durable[i] = image.blocks[i]

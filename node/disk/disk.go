@@ -131,6 +131,9 @@ type Label struct {
 	// Failed is the error of a write or sync, or of a read that a copy can answer instead. The kernel may have dropped data, so nothing
 	// uses the image until a Revival.
 	Failed string `json:"failed,omitempty"`
+	// Activity says where the image was written lately, in the words of package mirror. Whatever changes the image behind that
+	// package's back has to empty it. A State leaves it out.
+	Activity string `json:"activity,omitempty"`
 }
 
 // Usable reports whether an image holds some state of its volume.

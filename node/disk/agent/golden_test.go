@@ -29,7 +29,7 @@ var (
 )
 
 // later leaves out the fields that are newer than the samples, as long as they read as absent.
-var later = strings.NewReplacer(" Revive:<nil>", "", " Flaw:{Kind: Why:}", "", " Fitted:0", "")
+var later = strings.NewReplacer(" Revive:<nil>", "", " Flaw:{Kind: Why:}", "", " Fitted:0", "", " Activity:", "")
 
 func lines(values ...any) []byte {
 	var text bytes.Buffer

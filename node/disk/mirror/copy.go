@@ -19,6 +19,8 @@ type Copy struct {
 	seat   string
 	pieces pieces
 
+	activity activity
+
 	term    uint64 // 0 before the hello
 	mending bool
 	applied uint64 // 0: it has no place in the stream
@@ -29,7 +31,10 @@ type Copy struct {
 
 // NewCopy takes the name of this node's database; see disk.Seat.
 func NewCopy(opts Options, image Image, place Place, database string) *Copy {
-	return &Copy{opts: opts, image: image, place: place, seat: disk.Seat(database, image.Label().ID), pieces: pieces{image: image, opts: opts}}
+	return &Copy{
+		opts: opts, image: image, place: place, seat: disk.Seat(database, image.Label().ID),
+		pieces: pieces{image: image, opts: opts}, activity: activityOf(opts, image),
+	}
 }
 
 // Stale reports whether the first record of a connection is of an earlier term than an image has seen. Such a connection is to
@@ -53,7 +58,7 @@ func (c *Copy) Receive(text []byte) (answer []byte, err error) {
 	c.answer = c.answer[:0]
 	switch r.kind {
 	case hello:
-		err = c.greet(r.a, int64(r.b))
+		err = c.greet(r.a, int64(r.b), len(r.data) > 0)
 	case write, flush, grow:
 		err = c.replay(r, uint64(len(text)))
 	case ping:
@@ -66,7 +71,7 @@ func (c *Copy) Receive(text []byte) (answer []byte, err error) {
 	case ask:
 		err = c.sumBlocks(r.a)
 	case fill:
-		err = c.image.Write(r.data, int64(r.a))
+		err = c.activity.write(r.data, int64(r.a))
 	case whole:
 		err = c.endMending()
 	}
@@ -105,7 +110,7 @@ func (c *Copy) expects(r record) bool {
 }
 
 // greet syncs the image, so that a comparison reads only what a power cut would leave.
-func (c *Copy) greet(term uint64, size int64) error {
+func (c *Copy) greet(term uint64, size int64, withActivity bool) error {
 	label := c.image.Label()
 	if label.Failed != "" {
 		return errors.New(label.Failed)
@@ -125,7 +130,11 @@ func (c *Copy) greet(term uint64, size int64) error {
 	if err := c.sync(); err != nil {
 		return err
 	}
-	c.told, c.answer = c.applied, record{welcome, term, c.applied, []byte(c.seat)}.append(c.answer)
+	about := c.seat
+	if withActivity {
+		about += "\n" + label.Activity
+	}
+	c.told, c.answer = c.applied, record{welcome, term, c.applied, []byte(about)}.append(c.answer)
 	return nil
 }
 
@@ -150,11 +159,13 @@ func (c *Copy) sync() error {
 func (c *Copy) replay(r record, length uint64) (err error) {
 	switch c.applied += length; r.kind {
 	case write:
-		err = c.image.Write(r.data, int64(r.a))
+		err = c.activity.write(r.data, int64(r.a))
 	case grow:
 		err = c.reserve(int64(r.a))
 	default:
-		err = c.sync()
+		if err = c.sync(); err == nil && r.a != 0 && !c.mending {
+			err = c.activity.checkpoint(r.a)
+		}
 	}
 	if err != nil {
 		return err
@@ -202,6 +213,9 @@ func (c *Copy) beginMending(position uint64, size int64) error {
 	c.mending, c.applied, c.synced, c.told = true, position, 0, position
 	if size == c.image.Label().Size {
 		return nil
+	}
+	if err := c.activity.forget(); err != nil {
+		return err
 	}
 	return c.image.Resize(size)
 }

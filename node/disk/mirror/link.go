@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
 	"holon/node/disk"
 )
@@ -19,11 +20,13 @@ type Link struct {
 	phase            disk.Phase
 	sent             uint64 // of the log
 	pinged           Instant
+	activity         activity // of the copy, when it was greeted
 
 	// A pass goes over the pieces from next to end, with some questions open.
 	next, end uint64
 	open      int
 	start     uint64   // the head of the log when it began
+	logged    *regions // if a comparison goes by the activity logs: the primary's, when it began
 	found     []int64  // by a scrub
 	checked   Instant  // when that last asked
 	answered  []record // sums, for which fills are yet to be sent
@@ -73,7 +76,7 @@ func (l *Link) Next(now Instant) (t Task, ok bool, err error) {
 		return t, false, errReplaced
 	case !l.helloed:
 		l.helloed = true
-		return l.say(record{kind: hello, a: p.term, b: uint64(l.size)}), true, nil
+		return l.say(record{kind: hello, a: p.term, b: uint64(l.size), data: []byte{1}}), true, nil
 	case !l.greeted:
 		return t, false, nil
 	case l.sent != 0 && !p.log.holds(l.sent):
@@ -159,7 +162,12 @@ func (l *Link) pass() (t Task, ok bool) {
 		return t, false
 	case l.phase == disk.Behind && l.c.base == 0:
 		l.beginPass(disk.Comparing, l.size)
-		l.c.suspects = make([]bool, l.end)
+		if l.c.suspects = make([]bool, l.end); l.p.activity.meets(&l.activity) {
+			l.logged = new(l.p.activity.written)
+		}
+	}
+	for l.phase == disk.Comparing && l.logged != nil && l.next < l.end && !l.logged.has(l.next) && !l.activity.written.has(l.next) {
+		l.next++
 	}
 	switch {
 	case l.phase == disk.Comparing && l.next < l.end && l.open < asksMax:
@@ -169,6 +177,7 @@ func (l *Link) pass() (t Task, ok bool) {
 		return t, false
 	case l.phase == disk.Comparing:
 		l.c.base, l.c.compared, l.c.differs = l.start, l.p.now, nil
+		l.c.scrubDue = l.c.scrubDue || l.logged != nil // the logs know nothing of what a disk or a person has changed
 		if l.p.opts.Ablate == TouchRule {
 			l.c.base = l.p.log.Head.Load()
 		}
@@ -242,9 +251,12 @@ func (l *Link) Receive(text []byte, now Instant) error {
 			l.p.deposed = true
 			return ErrDeposed
 		}
-		l.welcomed(string(r.data), r.b)
+		seat, logged, _ := strings.Cut(string(r.data), "\n")
+		l.activity = parseActivity(logged)
+		l.welcomed(seat, r.b)
 	case ready:
 		l.phase, l.closing, c.whole, c.suspects = disk.Following, false, true, nil
+		l.p.checkpoint.wanted = true
 		fallthrough
 	case progress:
 		l.progressed(r.a, r.b)
@@ -261,7 +273,7 @@ func (l *Link) Receive(text []byte, now Instant) error {
 
 func (l *Link) expects(r record) bool {
 	if !l.greeted {
-		return r.kind == welcome && len(r.data) <= welcomeMax
+		return r.kind == welcome && len(r.data) <= l.p.opts.welcomeMax()
 	}
 	switch opts := l.p.opts; r.kind {
 	case progress:
@@ -285,6 +297,7 @@ func (l *Link) welcomed(seat string, position uint64) {
 	if c.whole = l.p.log.holds(position); c.whole {
 		l.phase, l.sent, c.suspects = disk.Following, position, nil
 		l.progressed(position, position)
+		l.p.checkpoint.wanted = l.p.checkpoint.wanted || !l.p.activity.meets(&l.activity)
 	}
 }
 

@@ -7,8 +7,8 @@
 //	Comparing  both hash their pieces; the copy is only read
 //	Mending    the copy marks itself Inconsistent, follows the log, and gets the blocks that differ in between
 //
-// Nothing but the images and their labels is stored, so nothing else has to be synced. The price is that a catch-up reads
-// both images after the primary has restarted.
+// A primary remembers what it has written since a copy left. After a failover or a reboot it does not, and the activity logs in the
+// two labels say which pieces are worth comparing (activity.go). Only images that have no checkpoint in common are compared whole.
 //
 // Two of the rules for promotion are kept here, and the others by node/core/internal/volume/replicated:
 //
@@ -48,20 +48,25 @@ type Cell interface {
 type Options struct {
 	// Block is the unit in which differences are sent, and Piece the one in which they are looked for. Sizes are multiples of Piece.
 	Block, Piece int
+	// Regions is how many an activity log names at most, and each has at least 1<<RegionShift pieces. With 0, no log is kept.
+	Regions     int
+	RegionShift uint
 	// Ablate switches one rule off, for tests that show that it is needed.
 	Ablate Rule
 }
 
 // Real are the options outside of tests.
-var Real = Options{Block: 4 << 10, Piece: 1 << 20}
+var Real = Options{Block: 4 << 10, Piece: 1 << 20, Regions: 128, RegionShift: 4}
 
 // WriteMax bounds one write.
 func (o Options) WriteMax() int { return max(o.Piece/4, o.Block) }
 
 // RecordMax bounds a record in either direction.
 func (o Options) RecordMax() int {
-	return HeaderBytes + max(o.WriteMax(), o.Piece/o.Block*sumBytes, welcomeMax)
+	return HeaderBytes + max(o.WriteMax(), o.Piece/o.Block*sumBytes, o.welcomeMax())
 }
+
+func (o Options) welcomeMax() int { return seatMax + o.activityMax() }
 
 // Rule names what a test can switch off.
 type Rule string
@@ -73,6 +78,8 @@ const (
 	FlushRule Rule = "flush" // a copy syncs before it says so
 	MarkRule  Rule = "mark"  // a copy is Inconsistent while it is mended
 	TouchRule Rule = "touch" // what is written during a comparison is mended too
+
+	ActivityRule Rule = "activity" // a region is in the activity log before it is written
 )
 
 // The pace of a stream.
@@ -85,6 +92,8 @@ const (
 	FollowsFor = 3 * PingEvery
 	// ScrubEvery is how long a copy follows before it is compared again.
 	ScrubEvery = 7 * 24 * time.Hour
+	// CheckpointEvery is how often a volume that is written gets a checkpoint. The activity logs reach back for up to twice as long.
+	CheckpointEvery = time.Minute
 
 	scrubPause = 25 * time.Millisecond // between pieces, so that a scrub leaves the disks to their users
 	asksMax    = 4                     // questions about pieces that are not answered yet

@@ -3,8 +3,10 @@ package mirror
 import (
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"math"
 	"slices"
+	"time"
 
 	"holon/node/disk"
 )
@@ -27,6 +29,16 @@ type Primary struct {
 	confirmed uint64   // no flush beyond it has been acknowledged
 	deposed   bool
 	header    []byte
+
+	activity   activity
+	checkpoint checkpoint
+}
+
+// checkpoint is what a primary knows of its last one.
+type checkpoint struct {
+	position uint64 // where it ends in the log, or one that is later
+	at       Instant
+	wanted   bool // a copy may lack it
 }
 
 // peer is what a primary knows of a copy, across connections.
@@ -81,6 +93,7 @@ func Resume(opts Options, image Image, log Log, last disk.Order, now Instant) *P
 	p := &Primary{
 		opts: opts, image: image, log: log, term: label.Term, scrub: last.Scrub,
 		touched: make([]uint64, label.Size/int64(opts.Piece)), born: log.Head.Load(), confirmed: log.Flushed.Load(),
+		activity: activityOf(opts, image), checkpoint: checkpoint{position: log.Flushed.Load(), at: now},
 	}
 	p.Obey(last, now)
 	for _, c := range p.peers {
@@ -119,12 +132,23 @@ func (p *Primary) find(node string) *peer {
 
 func (p *Primary) size() int64 { return int64(len(p.touched)) * int64(p.opts.Piece) }
 
-// Tick notices copies that have fallen silent. Call it every PingEvery, and then look again at what waits.
+// Tick notices copies that have fallen silent. Call it by NextTick, and then look again at what waits.
 func (p *Primary) Tick(now Instant) {
 	p.now = max(p.now, now)
 	for _, c := range p.peers {
 		c.silent = p.now >= c.heard+Silence
 	}
+}
+
+// NextTick is how long the next Tick may wait. A primary that is cut off has to notice that before a copy takes over.
+func (p *Primary) NextTick() time.Duration {
+	wait := PingEvery
+	for _, c := range p.peers {
+		if !c.silent {
+			wait = min(wait, c.heard+Silence-p.now)
+		}
+	}
+	return wait
 }
 
 // awaits reports whether a flush waits for a copy.
@@ -156,11 +180,15 @@ func (p *Primary) Write(data []byte, at int64) error {
 	touch := func(position uint64) {
 		p.touched[at/piece], p.touched[(at+int64(len(data))-1)/piece] = position, position
 	}
-	switch {
-	case len(data) == 0 || len(data) > p.opts.WriteMax() || at < 0 || at > p.size()-int64(len(data)):
+	if len(data) == 0 || len(data) > p.opts.WriteMax() || at < 0 || at > p.size()-int64(len(data)) {
 		return fmt.Errorf("a write of %d bytes at %d does not fit", len(data), at)
-	case !p.fits(len(data)):
-		touch(math.MaxUint64) // after a Resume it may be in the image already, and a scrub must not report that as damage
+	}
+	// After a Resume, a write that has to wait may be in the image already. So it is entered, and a scrub must not report it as damage.
+	if err := p.activity.enter(at, len(data)); err != nil {
+		return err
+	}
+	if !p.fits(len(data)) {
+		touch(math.MaxUint64)
 		return ErrFull
 	}
 	if err := p.image.Write(data, at); err != nil {
@@ -179,6 +207,27 @@ func (p *Primary) Flush() (position uint64, err error) {
 	position = p.add(record{kind: flush})
 	p.log.Flushed.Store(position)
 	return position, nil
+}
+
+// Checkpoint makes one if that is due, and reports whether the log has grown by it. Call it after Tick. None is made while a copy is
+// away, so that the activity logs keep all that it misses.
+func (p *Primary) Checkpoint() (made bool, err error) {
+	last := &p.checkpoint
+	due := last.wanted && p.now >= last.at+PingEvery || len(p.activity.written.list) > 0 && p.now >= last.at+CheckpointEvery
+	lags := func(c *peer) bool { return c.phase() != disk.Following || c.synced < last.position }
+	if !due || p.opts.Regions == 0 || len(p.peers) == 0 || slices.ContainsFunc(p.peers, lags) || !p.fits(0) {
+		return false, nil
+	}
+	if err := p.image.Sync(); err != nil {
+		return false, err
+	}
+	// A disk that was put back can repeat a term and a position, but hardly at the same nanosecond.
+	name := fnv.New64a()
+	fmt.Fprint(name, p.image.Label().ID, p.term, p.log.Head.Load(), int64(p.now))
+	id := max(name.Sum64(), 1)
+	*last = checkpoint{position: p.add(record{kind: flush, a: id}), at: p.now}
+	p.log.Flushed.Store(last.position)
+	return true, p.activity.checkpoint(id)
 }
 
 // Confirmed reports whether enough copies have synced a flush.
@@ -203,7 +252,7 @@ func (p *Primary) Confirmed(position uint64) bool {
 func (p *Primary) Unreadable(cause error) {
 	if slices.ContainsFunc(p.peers, func(c *peer) bool { return c.pinned && p.current(c) }) {
 		label := p.image.Label()
-		label.Failed = fmt.Sprintf("%.*s", disk.FailedMax, cause)
+		label.Failed, label.Activity = fmt.Sprintf("%.*s", disk.FailedMax, cause), ""
 		_ = p.image.Relabel(label) // if that fails, the label says Failed as well
 	}
 }

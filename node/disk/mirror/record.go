@@ -15,11 +15,11 @@ type kind uint8
 const (
 	// In the log:
 	write kind = iota + 1 // a: offset; data
-	flush
-	grow // a: size
+	flush                 // a: unless it is 0, the name of a checkpoint
+	grow                  // a: size
 
 	// Other records of a primary:
-	hello // a: term; b: size
+	hello // a: term; b: size; data: if there is any, it asks for the activity log
 	ping
 	check // a: piece; b: the primary's position, for a scrub; data: its sum
 	begin // a: the position from which the log follows; b: size
@@ -28,7 +28,7 @@ const (
 	whole // the copy has got all that differed
 
 	// The answers of a copy:
-	welcome  // to hello; a: its term; b: its position, or 0; data: its seat
+	welcome  // to hello; a: its term; b: its position, or 0; data: its seat, and if it was asked for, a newline and its activity log
 	progress // a: the position that it has applied; b: that it has synced
 	verdict  // to check; a and b as there; data: its own sum, if that is another
 	sums     // to ask; a: piece; data: the sum of each block
@@ -38,7 +38,7 @@ const (
 // HeaderBytes is the length of a record without its data: kind and length, checksum, a, b.
 const HeaderBytes = 24
 
-const welcomeMax = 256
+const seatMax = 256
 
 type record struct {
 	kind kind

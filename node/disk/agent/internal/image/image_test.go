@@ -147,7 +147,8 @@ func TestGolden(t *testing.T) {
 	golden.Check(t, golden.Format{Name: "disklabel.v1", Text: true, Make: func(*testing.T) []byte { return bytes.Repeat(encodeSlot("v", sample), 2) },
 		Read: func(data []byte) (string, error) {
 			label, err := decodeLabel(data, "v")
-			return fmt.Sprintf("%+v\n", label), err
+			return fmt.Sprintf("{ID:%s Size:%d Term:%d Inconsistent:%v Failed:%s}\nactivity: %s\n",
+				label.ID, label.Size, label.Term, label.Inconsistent, label.Failed, label.Activity), err
 		}})
 }
 

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"golang.org/x/sys/unix"
+
 	"holon/node/disk"
 )
 
@@ -102,5 +104,12 @@ func writeSlot(f *os.File, n int, text []byte) error {
 	if _, err := f.WriteAt(text, int64(n)*slotBytes); err != nil {
 		return err
 	}
-	return f.Sync()
+	err := error(unix.EINTR)
+	for errors.Is(err, unix.EINTR) {
+		err = unix.Fdatasync(int(f.Fd())) // a write may be waiting for this, and fsync would also commit the file's time
+	}
+	if err != nil {
+		return &os.PathError{Op: "sync", Path: f.Name(), Err: err}
+	}
+	return nil
 }

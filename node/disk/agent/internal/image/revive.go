@@ -71,7 +71,7 @@ func (s Store) Revive(volume, mark string, failed disk.Label, anew bool) error {
 	if info, err := f.Stat(); err != nil || info.Size() < label.Size {
 		return errors.Join(errors.New("what it has lost does not come back"), err)
 	}
-	if label.Failed = ""; anew {
+	if label.Failed, label.Activity = "", ""; anew {
 		label.ID = newID()
 	}
 	if err := storeLabel(labels, volume, label); err != nil {

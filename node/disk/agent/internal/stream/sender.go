@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"holon/node/disk"
 	"holon/node/disk/mirror"
@@ -47,11 +48,14 @@ func NewSender(volume string, image Image, primary *mirror.Primary, dial Dial, c
 	return s
 }
 
-// Obey takes an order, and notices copies that have fallen silent. Call it every mirror.PingEvery.
+// Obey takes an order, notices copies that have fallen silent, and makes checkpoints. Describe says when to call it again.
 func (s *Sender) Obey(o disk.Order) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.primary.Obey(o, Now())
+	if made, _ := s.primary.Checkpoint(); made { // a failure is in the label
+		s.send()
+	}
 	s.async = o.Async
 	s.feeders = slices.DeleteFunc(s.feeders, func(f *feeder) bool {
 		if slices.ContainsFunc(o.Peers, f.feeds) {
@@ -82,8 +86,8 @@ func (s *Sender) send() {
 	}
 }
 
-// Describe fills in what only a primary knows, by the Mount that state has.
-func (s *Sender) Describe(state *disk.State) {
+// Describe fills in what only a primary knows, by the Mount that state has. It returns how long the next Obey may wait.
+func (s *Sender) Describe(state *disk.State) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.primary.Describe(state)
@@ -95,6 +99,7 @@ func (s *Sender) Describe(state *disk.State) {
 			c.Problem = s.feeders[at].problem
 		}
 	}
+	return s.primary.NextTick()
 }
 
 // Close fails all I/O for good. When it returns, nothing writes to the image or uses the log.

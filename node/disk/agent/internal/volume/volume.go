@@ -322,8 +322,7 @@ func (v *Volume) report(o *disk.Order) (wait time.Duration) {
 		s.Label, s.Written, s.Problem, wait = v.failed.label, v.failed.written, v.failed.tries.problem, retryFirst
 	case v.image == nil:
 	case v.sender != nil:
-		v.sender.Describe(&s)
-		s.Label, wait = v.image.Label(), mirror.PingEvery
+		wait, s.Label = v.sender.Describe(&s), v.image.Label()
 		if fitted := int64(v.cells.Cell(fittedCell).Load()); s.Mount == disk.Mounted && fitted < s.Size {
 			s.Fitted = fitted
 		}
@@ -338,7 +337,7 @@ func (v *Volume) report(o *disk.Order) (wait time.Duration) {
 			s.Position = v.cells.Cell(appliedCell).Load()
 		}
 	}
-	if v.reports.due(s, stream.Now()) {
+	if s.Activity = ""; v.reports.due(s, stream.Now()) {
 		v.cfg.Report(s)
 	}
 	return wait
