@@ -91,6 +91,8 @@ func (ag *agreement) operate(n *Node) {
 		w.policies.evictSlotPod(n)
 	case k < 7:
 		w.electorate.recover(w.Counts.Recoveries)
+	case k < 14:
+		w.rivals.renew(n, simLease(ag.rng.IntN(simLeases)))
 	default:
 		key := simLease(ag.rng.IntN(simLeases))
 		for range 1 + ag.rng.IntN(2) {

@@ -336,7 +336,16 @@ func (au *auditor) sent(n *Node, frame []byte) {
 	}
 	for key, packed := range records {
 		if rec, err := crdt.Decode(packed); err == nil {
-			w.ledger.Released(n.name, "sent", key, rec, n.disk.written)
+			n.released("sent", key, rec)
 		}
 	}
+}
+
+// released judges a record that leaves a node's inside. Only what other nodes have written to renew a lock may be missing on its disk.
+func (n *Node) released(how string, key state.Key, rec *crdt.Record) {
+	if rec != nil && state.MayLock(key.Resource()) && state.Agreed(rec.Live()) &&
+		rec.Vector[n.replica] <= n.disk.written(key)[n.replica] && state.Renewed(key, n.disk.record(key), rec) {
+		return
+	}
+	n.w.ledger.Released(n.name, how, key, rec, n.disk.written)
 }

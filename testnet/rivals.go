@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"time"
 
 	"holon/crdt"
 	"holon/crdt/state"
@@ -28,6 +29,8 @@ type rivals struct {
 
 // holderPath is the register that rivals write.
 const holderPath = "/metadata/labels/holder"
+
+const renewPath = "/spec/renewTime"
 
 func newRivals(p part) *rivals {
 	r := &rivals{part: p, tokens: map[*Node]map[state.Key]uint64{}}
@@ -66,6 +69,14 @@ func (r *rivals) elect(n *Node, key state.Key) {
 		}
 		r.take(n, key, r.rng.IntN(8) == 0, func(bool) {})
 	})
+}
+
+// renew writes a Lease that a node shows as its holder does: with a later time, and nothing else.
+func (r *rivals) renew(n *Node, key state.Key) {
+	if live := n.seen[key].Live(); live != nil {
+		now := map[string][]byte{renewPath: fmt.Appendf(nil, "%q", time.Unix(0, int64(r.w.now)).UTC().Format(time.RFC3339Nano))}
+		n.ask(core.Contend{Key: key, UID: live.UID, Token: r.tokens[n][key], New: now}, func(core.Ack) {})
+	}
 }
 
 // take writes over what a node shows, on the condition that it is still there.

@@ -357,7 +357,7 @@ func (n *Node) release(ready *core.Ready) {
 		}
 	}
 	for _, change := range ready.Changed {
-		n.w.ledger.Released(n.name, "showed", change.Key, change.Record, n.disk.written)
+		n.released("showed", change.Key, change.Record)
 		n.w.rivals.shown(n, &change)
 		if n.seen[change.Key] = change.Record; change.Record == nil {
 			delete(n.seen, change.Key)

@@ -146,7 +146,7 @@ func (sp *snapshots) auditCopied(n *Node, o core.CopyOrder, copied *core.Copied)
 			continue
 		}
 		key := state.Key(kv.Key)
-		w.ledger.Released(n.name, "copied", key, rec, n.disk.written)
+		n.released("copied", key, rec)
 		if _, of := rec.Objects[o.UID]; key.Resource() == state.Snapshots && of {
 			asked = true
 		}

@@ -1,7 +1,10 @@
 package state
 
 import (
+	"bytes"
+	"maps"
 	"slices"
+	"strings"
 
 	"holon/crdt"
 )
@@ -36,4 +39,32 @@ func MayLock(resource string) bool {
 // DiskFails reports whether a node says that it cannot store anything. s may be nil.
 func (s *NodeStatus) DiskFails() bool {
 	return s != nil && slices.ContainsFunc(s.Conditions, func(c Condition) bool { return c.Reason == DiskFailure })
+}
+
+// Renewed reports whether a record has changed only by renewals of a lock that the voters hold: in its time of renewal, or in
+// annotations that are not holon's. Nothing in holon acts on those, and gets and writes go by the voters' value.
+func Renewed(key Key, before, after *crdt.Record) bool {
+	return before != nil && after != nil && MayLock(key.Resource()) && before.Live() != nil && maps.EqualFunc(before.Objects, after.Objects, renewed)
+}
+
+// renewed also holds for an object that was deleted and still is.
+func renewed(was, is *crdt.Object) bool {
+	if was.Dead != nil || is.Dead != nil {
+		return was.Dead != nil && is.Dead != nil
+	}
+	if !Agreed(was) || bytes.Equal(was.Registers[AgreedPath].Value, is.Registers[AgreedPath].Value) {
+		return false
+	}
+	for path, r := range is.Registers {
+		if (len(r.Siblings) > 0 || !bytes.Equal(r.Value, was.Registers[path].Value)) && !changesAtRenewal(path) {
+			return false
+		}
+	}
+	return true
+}
+
+func changesAtRenewal(path string) bool {
+	annotation, isAnnotation := strings.CutPrefix(path, "/metadata/annotations/")
+	return path == AgreedPath || path == "/spec/renewTime" || strings.HasPrefix(path, "/metadata/managedFields") ||
+		isAnnotation && !strings.Contains(annotation, "holon.dev")
 }

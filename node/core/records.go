@@ -41,6 +41,7 @@ func (c *Core) loadRecords(cfg *Config, load replica.Load) error {
 	rep, out, err := replica.New(replica.Config{
 		ID: cfg.Replica, Epoch: cfg.Epoch, Doubt: cfg.Doubt, Former: cfg.Former, Seed: cfg.Seed,
 		AbsentAfter: cfg.AbsentAfter, FloorEvery: cfg.FloorEvery, Passive: cfg.Passive, Ablate: string(cfg.Ablate),
+		Sparing:  cfg.Swim.Sparing,
 		Patience: 3 * cfg.Swim.SuspicionMax, // a link that needs a slow failure detector also stalls for long
 	}, c.env.Now, c.roster.Neighbours(), load, func(key state.Key, rec *crdt.Record) {
 		if c.plain(key) {

@@ -63,6 +63,9 @@ type Config struct {
 	RetransmitFactor int
 	// HealthMax is the worst health score, 1 to 64. LAN: 8.
 	HealthMax int
+	// Sparing says that bytes cost money. While nobody is suspect, even a small cluster then sends
+	// less than one probe per interval. LAN: false.
+	Sparing bool
 }
 
 // LAN finds a dead member within 2.8 s in clusters of 2 to 64.
@@ -94,6 +97,7 @@ func Edge() Config {
 	c.SuspicionMin = 8 * time.Second
 	c.SuspicionMax = 14 * time.Second
 	c.GossipInterval = time.Second
+	c.Sparing = true
 	return c
 }
 

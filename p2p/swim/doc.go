@@ -23,6 +23,7 @@
 //
 // From ten live nodes on, a machine sends only one probe per interval while nobody
 // is suspect, and its timeouts follow the round trips that it measures (large.go).
+// With Config.Sparing, it probes still less, at any size.
 //
 // # Accusation and verdict
 //

@@ -8,6 +8,7 @@ const (
 	largeMin           = 10 // live nodes
 	successorsMax      = 2  // the second one is probed in place of a first that says it is slow
 	backgroundEvery    = 32 // packets, of which one repeats the table while all is calm
+	sparedOf           = 4  // turns of the ring, of which a sparing machine takes one
 	reconnectIntervals = 20 // for each step of congestion
 
 	// The estimate of the round trip moves by these fractions of its error. It rises faster than it
@@ -19,8 +20,8 @@ const (
 
 func (m *Machine) large() bool { return m.size() >= largeMin }
 
-// calm reports whether this is a large cluster in which nobody is under suspicion.
-func (m *Machine) calm() bool { return m.large() && m.counts[Suspect] == 0 }
+// calm reports whether this is a large or sparing cluster in which nobody is under suspicion.
+func (m *Machine) calm() bool { return (m.large() || m.cfg.Sparing) && m.counts[Suspect] == 0 }
 
 // probeSuccessor gives every other interval of a calm cluster to the next live member by ID. All
 // machines agree on that order, so a single probe per interval leaves no member unwatched.
@@ -39,6 +40,16 @@ func (m *Machine) probeSuccessor() bool {
 		}
 	}
 	return probed > 0
+}
+
+// spares reports whether a calm and sparing machine lets an interval pass that is not its successor's. The successors find a dead member,
+// and a closed connection a broken link, so the round through the ring can be slow.
+func (m *Machine) spares() bool {
+	if !m.cfg.Sparing || !m.calm() || m.health > 0 {
+		return false
+	}
+	m.spared = (m.spared + 1) % sparedOf
+	return m.spared != 0
 }
 
 // backgroundRows is how many rows of the table the next packet repeats.

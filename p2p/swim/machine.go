@@ -47,6 +47,7 @@ type Machine struct {
 
 	// For large clusters.
 	successorsTurn bool
+	spared         int // turns of the ring since the last that was taken
 	packets        uint64
 	roundTrip      Instant
 

@@ -36,7 +36,7 @@ func (m *Machine) probesPerInterval() int {
 func (m *Machine) interval() {
 	m.heal()
 	budget := m.probesPerInterval()
-	if m.probeSuccessor() {
+	if m.probeSuccessor() || m.spares() {
 		budget--
 	}
 	m.owed = slices.DeleteFunc(m.owed, func(mem *member) bool {

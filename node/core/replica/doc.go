@@ -17,7 +17,8 @@
 // somebody's accounting, and mended (tree.go). On a thin link a pull takes as long as it must, and
 // nothing crosses twice (pace.go); a node that stays behind says so (behind.go).
 //
-// A writer that wants to know when a peer has a batch asks it for a receipt (receipts.go).
+// A writer that wants to know when a peer has a batch asks it for a receipt (receipts.go). Only
+// the renewals of locks that peers send are shown before they are on disk (renewals.go).
 //
 // # How deletions end
 //

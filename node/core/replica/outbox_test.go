@@ -92,7 +92,7 @@ func TestDigestsSlowDownOnlyAfterEveryPeerHasHadOne(t *testing.T) {
 		for write := range byte(3) {
 			quick := 0
 			for range 40 {
-				if s.turn++; s.stretch(digestBody{Context: [32]byte{write + 1}}, peers) == 1 {
+				if s.turn++; s.stretch(digestBody{Context: [32]byte{write + 1}}, peers, false) == 1 {
 					quick++
 				}
 			}

@@ -59,6 +59,7 @@ func (r *Replica) tickReceipts() {
 				q.Dots = q.Dots[1:]
 			}
 			if len(q.Dots) == 0 {
+				r.saveRenewals() // a receipt says that the writes are on disk, whatever they are
 				r.send(peer, kindReceipt, receiptBody{q.ID})
 			} else if r.peers.Speaks(peer) {
 				still = append(still, q)

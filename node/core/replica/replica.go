@@ -31,6 +31,8 @@ type Config struct {
 	FloorEvery time.Duration
 	// Patience is how long a peer that is connected may send nothing of an answer, before it is asked anew. At least 9 s.
 	Patience time.Duration
+	// Sparing replicas send few digests while nothing changes, however small the cluster is.
+	Sparing bool
 	// Passive replicas offer nothing of what they write to anybody.
 	Passive bool
 	// Ablate switches one rule off, for tests that show that it is needed.

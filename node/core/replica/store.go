@@ -52,6 +52,9 @@ type store struct {
 	contextAt Instant  // when the context went to disk last
 	contextOf [32]byte // hash of the context on disk
 	dirty     bool     // the context differs from the one on disk
+	saving    bool     // this batch has records, so the context would cost no sync of its own
+	alongAt   Instant  // when it last went along with some
+	renewals  renewals
 }
 
 // Stored is one state of a record, encoded. It never changes, so whoever shows it
@@ -156,6 +159,7 @@ func (r *Replica) loadStore(load Load, each func(state.Key, *crdt.Record)) error
 		}
 		at := state.Key(key[len(diskRecords):])
 		s.put(at, rec, value)
+		s.dirty = true
 		each(at, rec)
 		s.high.Witness(rec.Time())
 		return nil
@@ -190,7 +194,6 @@ func (s *store) put(key state.Key, rec *crdt.Record, encoded []byte) *Stored {
 	s.tree.move(key, before.print, e.print)
 	s.bury(key, rec)
 	s.context.AddVector(rec.Vector)
-	s.dirty = true
 	return e
 }
 
@@ -217,6 +220,23 @@ func (s *store) drop(key state.Key) {
 // commit makes a changed record durable and visible, and everything that
 // follows from it. What may be purged of it, is.
 func (r *Replica) commit(key state.Key, rec *crdt.Record) {
+	r.replace(key, rec)
+	r.saveRecord(key)
+}
+
+// saveRecord persists a record as it is now, or that it is gone.
+func (r *Replica) saveRecord(key state.Key) {
+	var encoded []byte
+	if e := r.store.entries[key]; e != nil {
+		encoded = e.encoded
+	}
+	r.persist(diskRecords+string(key), encoded)
+	r.store.dirty, r.store.saving = true, true
+	delete(r.store.renewals.unsaved, key)
+}
+
+// replace is commit without the disk.
+func (r *Replica) replace(key state.Key, rec *crdt.Record) {
 	before, whole := r.store.record(key), rec
 	rec = rec.Purge(r.purgeable)
 	r.depart(before, whole) // a peer that has purged a tombstone first takes it away with its record
@@ -228,9 +248,8 @@ func (r *Replica) commit(key state.Key, rec *crdt.Record) {
 	changed := Changed{Key: key, Before: before, Whole: whole, Record: rec, Token: e.token, Stored: e}
 	if rec.Spent(r.purgeable) {
 		r.store.drop(key)
-		changed.Record, changed.Stored, encoded = nil, nil, nil
+		changed.Record, changed.Stored = nil, nil
 	}
-	r.persist(diskRecords+string(key), encoded)
 	r.out.Changed = append(r.out.Changed, changed)
 }
 
@@ -335,7 +354,11 @@ func (r *Replica) take(p packedRecord, repair bool) error {
 	if repair {
 		r.count.Repaired++
 	}
-	r.commit(p.Key, joined)
+	if r.replace(p.Key, joined); !repair && state.Renewed(p.Key, ours, r.store.record(p.Key)) {
+		r.saveLater(p.Key)
+	} else {
+		r.saveRecord(p.Key)
+	}
 	r.sendBack(p.Key, joined)
 	if ours != nil {
 		r.out.Merged = append(r.out.Merged, Merged{Key: p.Key, Ours: ours, Theirs: theirs, Joined: joined})
@@ -363,18 +386,24 @@ func (r *Replica) setAside(key state.Key, before, after *crdt.Record) {
 // has been dirty for long enough.
 func (r *Replica) persistMarks() {
 	s := &r.store
-	if !s.dirty {
-		return
+	r.tickRenewals()
+	along := s.saving && r.now >= s.alongAt+contextEvery/2
+	if s.saving = false; along {
+		s.alongAt = r.now
 	}
-	if due := s.contextAt + contextEvery; r.now < due && s.contextAt != 0 {
+	switch due := s.contextAt + contextEvery; {
+	case !s.dirty:
+	case along || r.now >= due || s.contextAt == 0:
+		r.saveContext()
+		s.saving = false
+	default:
 		r.wake(due)
-		return
 	}
-	r.saveContext()
 }
 
 func (r *Replica) saveContext() {
 	s := &r.store
+	r.saveRenewals() // first, or the context on disk would claim what no record there has (I2)
 	s.dirty, s.contextAt = false, r.now
 	if h := s.context.Hash(); h != s.contextOf {
 		s.contextOf = h

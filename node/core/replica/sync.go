@@ -40,6 +40,7 @@ type syncer struct {
 	turn    int        // whose turn it is
 	told    [32]byte   // the context in the last digest
 	toldAt  int        // the turn at which that was new
+	token   uint64     // of the store, at the last digest
 	partner p2p.PeerID // any one
 	noise   uint64     // see apart
 	gapAt   Instant    // when a gap in the context was noticed first
@@ -76,17 +77,22 @@ func (s *syncer) apart(d Instant) Instant {
 	return d*3/4 + Instant(s.noise>>33)%(d/2)
 }
 
-// stretch slows the digests of a large cluster once every peer has been sent the same context. A node that
+// stretch slows the digests of a large or sparing cluster once every peer has been sent the same context. A node that
 // misses a write is still found soon, because those that got it speed up again.
-func (s *syncer) stretch(d digestBody, peers int) Instant {
-	const peersMin, quiet = 9, 5
+func (s *syncer) stretch(d digestBody, peers int, sparing bool) Instant {
+	const peersMin, quiet, spared = 9, 5, 60
 	if d.Context != s.told {
 		s.told, s.toldAt = d.Context, s.turn
 	}
-	if peers < peersMin || s.turn-s.toldAt < peers {
+	switch {
+	case s.turn-s.toldAt < peers:
 		return 1
+	case sparing:
+		return spared
+	case peers >= peersMin:
+		return quiet
 	}
-	return quiet
+	return 1
 }
 
 func (r *Replica) digestFor(answer bool) digestBody {
@@ -258,8 +264,8 @@ func (r *Replica) endChunks(from p2p.PeerID, p *pull, floor []byte) (err error) 
 
 // completePull claims what the sender had.
 func (r *Replica) completePull(from p2p.PeerID, p *pull) {
+	r.store.dirty = r.store.dirty || !r.store.context.Covers(p.cover)
 	r.store.context.Union(p.cover)
-	r.store.dirty = true
 	r.sync.caught[from] = p.since
 	r.repay(from)
 	r.meet(from)
@@ -310,6 +316,9 @@ func (r *Replica) tickSync() {
 			s.digest = r.now
 		}
 	}
+	if r.cfg.Sparing && s.token != r.store.token {
+		s.digest = min(s.digest, r.now+digestEvery)
+	}
 	var peers []p2p.PeerID
 	if s.offer || r.now >= s.digest || !r.peers.Speaks(s.partner) { // listing them at every step is dear in a large cluster
 		if peers = r.peers.Partners(); len(peers) == 0 {
@@ -327,7 +336,8 @@ func (r *Replica) tickSync() {
 		s.turn++
 		digest := r.digestFor(false)
 		r.send(peers[s.turn%len(peers)], kindDigest, digest)
-		s.digest = r.now + s.apart(digestEvery)*s.stretch(digest, len(peers))
+		s.digest = r.now + s.apart(digestEvery)*s.stretch(digest, len(peers), r.cfg.Sparing)
+		s.token = r.store.token
 	}
 	if s.gapAt != 0 {
 		r.wake(s.gapAt + gapPatience)
