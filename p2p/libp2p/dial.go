@@ -106,11 +106,13 @@ func (m *Mesh) dialler() {
 	defer changes.Close()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	var waiting map[network.Conn]unanswered
 	for {
 		select {
 		case <-m.ctx.Done():
 			return
 		case <-maintain.C:
+			waiting = m.closeUnanswered(waiting)
 			if time.Since(looked) >= m.cfg.tune.addrPoll {
 				looked = time.Now()
 				if changes.Any() || m.cfg.tune.addrs != nil {

@@ -140,7 +140,7 @@ func newEndpoint(cfg endpointConfig) (_ *endpoint, err error) {
 func (e *endpoint) addTCP(cfg endpointConfig, key crypto.PrivKey) error {
 	timing := cmp.Or(cfg.timing, &usualTiming)
 	mux := *yamux.DefaultTransport.Config()
-	mux.KeepAliveInterval = keepAlive(idleTimeout)
+	mux.KeepAliveInterval = keepAlive(timing.idle)
 	mux.ConnectionWriteTimeout, mux.MaxMessageSize = backlogTimeout, tcpMessageMax
 	mux.MaxStreamWindowSize = streamWindow
 	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: watchedMuxer{(*yamux.Transport)(&mux), timing.silence()}}}

@@ -178,7 +178,7 @@ func (m *Mesh) lanSession() error {
 	defer listening.Wait()
 	defer cancel()
 	failed := make(chan error, 1)
-	listening.Go(func() { failed <- listenLAN(ctx, m.sighted) })
+	listening.Go(func() { failed <- m.watchLAN(ctx) })
 	select {
 	case <-m.ctx.Done():
 		return nil
@@ -187,6 +187,53 @@ func (m *Mesh) lanSession() error {
 	case err := <-failed:
 		return err
 	}
+}
+
+// watchLAN listens for members until ctx ends. Listening includes asking every minute, which every node on the LAN answers. That would be most
+// of an idle cluster's bytes, so on slow links it pauses while no member is missing.
+func (m *Mesh) watchLAN(ctx context.Context) error {
+	if !m.cfg.SlowLinks {
+		return listenLAN(ctx, m.sighted)
+	}
+	for ctx.Err() == nil {
+		listening, stop := context.WithCancel(ctx)
+		var stopper sync.WaitGroup
+		stopper.Go(func() { m.awaitMissing(listening, false); stop() })
+		err := listenLAN(listening, m.sighted)
+		stop()
+		if stopper.Wait(); err != nil {
+			return err
+		}
+		m.awaitMissing(ctx, true)
+	}
+	return nil
+}
+
+// awaitMissing returns when a member lacks a direct connection, or when none does. It first looks after lanRetry.
+func (m *Mesh) awaitMissing(ctx context.Context, missing bool) {
+	tick := time.NewTicker(lanRetry)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if m.missesMember() == missing {
+			return
+		}
+	}
+}
+
+func (m *Mesh) missesMember() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, r := range m.peers {
+		if r.member && r.standing && !r.isDirect() {
+			return true
+		}
+	}
+	return false
 }
 
 // sighted takes note of who is on the LAN. A newcomer may be seen before this node

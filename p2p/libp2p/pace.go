@@ -39,10 +39,13 @@ func (m *Mesh) pace() *pace {
 	return &largePace
 }
 
+// busyMax is up to how many members the probes of a LAN keep most connections alive.
+const busyMax = 32
+
 // idleTimeout is as long as libp2p allows where keep-alives would be most of the packets.
 func (m *Mesh) idleTimeout() time.Duration {
-	const busyMax, longest = 32, 30 * time.Second // up to busyMax members, probes keep most connections alive
-	if m.gate.size() > busyMax {
+	const longest = 30 * time.Second
+	if m.gate.size() > busyMax || m.cfg.SlowLinks {
 		return longest
 	}
 	return idleTimeout

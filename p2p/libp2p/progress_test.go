@@ -56,7 +56,7 @@ func TestAFrameTakesAsLongAsItMoves(t *testing.T) {
 }
 
 func TestASilentTCPConnectionIsClosed(t *testing.T) {
-	for timing, want := range map[*timing]time.Duration{&usualTiming: 14 * time.Second, &slowTiming: 34 * time.Second} {
+	for timing, want := range map[*timing]time.Duration{&usualTiming: 14 * time.Second, &slowTiming: 44 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			near, far := net.Pipe()
 			defer far.Close()

@@ -8,7 +8,7 @@ type timing struct {
 	headStart     time.Duration // of the end that dials first
 	backoff       time.Duration // the pause between dials grows at least to this
 	accept        time.Duration // for the handshakes of an inbound TCP connection
-	idle          time.Duration // for the answer to a keep-alive over TCP
+	idle          time.Duration // for a sign of life; keep-alives go by it
 }
 
 // slowTCPTimeout is for a link with a full queue. A round trip takes seconds there, and TCP delivers nothing for several of
@@ -34,4 +34,4 @@ func (m *Mesh) timing() *timing {
 }
 
 // silence is how long a TCP connection lasts without receiving anything.
-func (t *timing) silence() time.Duration { return keepAlive(idleTimeout) + t.idle }
+func (t *timing) silence() time.Duration { return keepAlive(t.idle) + t.idle }

@@ -50,9 +50,12 @@ func (rp *Reporter) publishStatus() {
 }
 
 // heartbeat is the pause between repetitions of an unchanged status. It grows with the cluster, so that an idle node's traffic
-// does not, up to the five minutes of a kubelet.
+// does not, up to the five minutes of a kubelet. On links that cost money it is that long at once.
 func (rp *Reporter) heartbeat() time.Duration {
 	const membersPerStep, longest = 10, 5 * time.Minute
+	if rp.roster.Sparing() {
+		return longest
+	}
 	return min(statusAgain*time.Duration(1+rp.roster.Size()/membersPerStep), longest)
 }
 

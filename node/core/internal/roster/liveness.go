@@ -24,8 +24,9 @@ const (
 	sleptDrain = time.Second
 )
 
-// NoticeSleep takes the time of the Step before this one.
+// NoticeSleep takes the time of the Step before this one. It asks for the next one soon, so that having nothing to do is not taken for sleep.
 func (ro *Roster) NoticeSleep(before step.Instant) {
+	ro.env.Wake(ro.env.Now + sleptMin/2)
 	if ro.env.Now-before >= sleptMin {
 		ro.awake = ro.env.Now + sleptDrain
 	}
@@ -49,6 +50,20 @@ func (ro *Roster) Unheard() bool {
 		}
 	}
 	return false
+}
+
+// askUnheard gets a word from the live members that do not count towards a majority for want of one. In a sparing cluster, two nodes can
+// otherwise be silent to each other for minutes.
+func (ro *Roster) askUnheard() {
+	if !ro.Sparing() || ro.env.Now < max(ro.awake, ro.askedAt+ro.cfg.Swim.ProbeInterval) || !ro.Unheard() {
+		return
+	}
+	ro.askedAt = ro.env.Now
+	for _, peer := range ro.reachablePeers() {
+		if b := ro.byPeer[peer]; b.state == swim.Alive && !ro.isThere(b) {
+			ro.Statuses.ask(peer)
+		}
+	}
 }
 
 // ReceiveSwim takes a packet of a peer's failure detector.

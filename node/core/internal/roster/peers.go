@@ -92,6 +92,9 @@ func (ro *Roster) Address(frames [][]byte) []step.Envelope {
 // Size is about how many members there are, in reach or not.
 func (ro *Roster) Size() int { return len(ro.counted.peers) + len(ro.counted.waiting) }
 
+// Sparing reports whether this node's profile is for links that are slow, and whose bytes cost money.
+func (ro *Roster) Sparing() bool { return ro.cfg.Swim.Sparing }
+
 // Spaced stretches a pause that keeps members from telling everybody the same thing, or too much. What that
 // costs grows with the number of pairs, and a standby that loses patience with a busy scheduler makes it busier.
 // Clusters of up to 14 keep the pause as it is.

@@ -63,6 +63,7 @@ type Roster struct {
 
 	incarnation uint64       // of the failure detector, as saved last
 	awake       step.Instant // frames from before it do not count, see NoticeSleep
+	askedAt     step.Instant // see askUnheard
 	steadyAt    step.Instant // when the next penalty for flapping ends; 0: there is none
 	alone       step.Instant // since when no majority is in sight, suspects included; 0: one is
 	together    step.Instant // since when one is; 0: none is
@@ -143,6 +144,7 @@ func (ro *Roster) Follow() {
 // Step runs the failure detector, and writes what is due about members.
 func (ro *Roster) Step() {
 	ro.tickDetector()
+	ro.askUnheard()
 	ro.tickCounted()
 	ro.tickNames()
 	ro.tickClone()
