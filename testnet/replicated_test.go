@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
 	"holon/node/core"
 	"holon/node/disk/mirror"
@@ -389,4 +390,38 @@ func TestTheClaimsOfAPodStayTogether(t *testing.T) {
 	v.Run(30 * time.Second)
 	v.replicated.breakImage(v.engines.on(spare)) // only one of them fails over, and the other follows
 	v.commits(time.Minute, primary)
+}
+
+func TestANewClusterOnALANFailsOverSooner(t *testing.T) {
+	for name, c := range map[string]struct {
+		edge   bool
+		policy map[string]any
+		delay  time.Duration
+	}{
+		"lan":                {false, nil, valid.QuickFailoverDelay},
+		"a delay of its own": {false, map[string]any{valid.StandInDelayAnnotation: "10s"}, 10 * time.Second},
+		"edge":               {true, nil, valid.DefaultFailoverDelay},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := vault{newStageOf(t, Config{Nodes: 3, Votes: true, Disks: true, Edge: c.edge})}
+			v.node(1).put(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), annotated(defaults.QuickFailover.Annotation(), string(defaults.Adopted)))
+			v.Run(30 * time.Second)
+			v.fill(c.policy)
+			primary, spare, _ := v.cast()
+			volume := v.volume(spare)
+			if volume.Policy.Delay != c.delay {
+				t.Fatalf("the delay is %v, want %v", volume.Policy.Delay, c.delay)
+			}
+			if c.edge {
+				return // the failure detector takes longer than that
+			}
+			v.net.isolate(primary)
+			v.always(c.delay-mirror.PingEvery, "no copy takes over early", func() bool { return v.Counts.Terms == 1 })
+			v.within(time.Second, "a copy takes over", func() bool { return v.Counts.Terms == 2 })
+			if v.engines.on(primary).served[volume.Name].term != nil {
+				t.Error("the old primary can still be read")
+			}
+			v.commits(2*time.Second, spare)
+		})
+	}
 }

@@ -49,6 +49,8 @@ const (
 	ZonesLevel = 10
 	// SitesLevel is the first that knows Sites, Releases and Uplinks.
 	SitesLevel = 10
+	// QuietLevel is the first that knows the defaults quick-failover and quiet-tunnels. Both ends have to go by the same times.
+	QuietLevel = 10
 )
 
 // honoured since names fields of a pod, by the level that brought them. A value that

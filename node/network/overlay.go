@@ -42,6 +42,8 @@ type Peer struct {
 	// Live is whether its daemon is in reach. Pods outlive their daemon, so the others stay peers, too.
 	Live bool
 	Via  string `json:",omitempty"` // the peer that forwards packets to it; empty: they go directly
+	// Quiet says that both ends send beats only when they have heard nothing for a while.
+	Quiet bool `json:",omitempty"`
 }
 
 // Endpoint is where its network process listens.

@@ -29,7 +29,7 @@ type field struct {
 	name     string
 	as       passing
 	flag     string
-	valid    *regexp.Regexp // nil for a secret, which the command judges
+	valid    string // a pattern; empty for a secret, which the command judges
 	required bool
 }
 
@@ -45,19 +45,20 @@ const (
 
 const fieldBytesMax = 16 << 10
 
-var (
-	aName     = regexp.MustCompile(`^[a-zA-Z0-9][\w.-]{0,252}$`)
-	aYes      = regexp.MustCompile(`^true$`)
-	seconds   = regexp.MustCompile(`^[1-9]\d{0,3}s$`)
-	anImage   = regexp.MustCompile(`^[a-zA-Z0-9][\w./-]{0,252}=[a-zA-Z0-9][\w./:@-]{0,500}$`)
-	aTarget   = regexp.MustCompile(`^(dir|s3|sftp):[^\x00-\x1f]{1,1000}$`)
-	aSchedule = regexp.MustCompile(`^[\w@*/, -]{1,100}$`)
-	aKeyID    = regexp.MustCompile(`^[!-~]{1,256}$`)
-	aHostKey  = regexp.MustCompile(`^SHA256:[a-zA-Z0-9+/]{43}$`)
-	addresses = regexp.MustCompile(`^[^\s"\x00]{3,1000}$`)
-
-	hasPassword = regexp.MustCompile(`^\w+:(\w+:)?(//)?[^/@:]*:[^/@]*@`)
+// These are compiled for each request. Some take a megabyte, which every process of holon would otherwise carry.
+const (
+	aName     = `^[a-zA-Z0-9][\w.-]{0,252}$`
+	aYes      = `^true$`
+	seconds   = `^[1-9]\d{0,3}s$`
+	anImage   = `^[a-zA-Z0-9][\w./-]{0,252}=[a-zA-Z0-9][\w./:@-]{0,500}$`
+	aTarget   = `^(dir|s3|sftp):[^\x00-\x1f]{1,1000}$`
+	aSchedule = `^[\w@*/, -]{1,100}$`
+	aKeyID    = `^[!-~]{1,256}$`
+	aHostKey  = `^SHA256:[a-zA-Z0-9+/]{43}$`
+	addresses = `^[^\s"\x00]{3,1000}$`
 )
+
+var hasPassword = regexp.MustCompile(`^\w+:(\w+:)?(//)?[^/@:]*:[^/@]*@`)
 
 func ofApp(line string, more ...field) verb {
 	return verb{line, append([]field{
@@ -149,9 +150,9 @@ func (f *field) check(value string) error {
 		return fmt.Errorf("the %s is missing", f.name)
 	case len(value) > fieldBytesMax:
 		return fmt.Errorf("the %s is longer than %d KiB", f.name, fieldBytesMax>>10)
-	case value == "" || f.valid == nil:
+	case value == "" || f.valid == "":
 		return nil
-	case !f.valid.MatchString(value):
+	case !regexp.MustCompile(f.valid).MatchString(value):
 		return fmt.Errorf("the %s is not valid; look for a typing mistake", f.name)
 	case f.valid == aTarget && hasPassword.MatchString(value):
 		return fmt.Errorf("the %s has a password in it; put that into its own field", f.name)

@@ -38,6 +38,8 @@ const (
 	WatchApplications      Name = "watch-applications"
 	LongSessions           Name = "long-sessions"
 	FollowZones            Name = "follow-zones"
+	QuickFailover          Name = "quick-failover"
+	QuietTunnels           Name = "quiet-tunnels"
 	RenewAnonymousVolumes  Name = "renew-anonymous-volumes"
 	IsolateNetworks        Name = "isolate-networks"
 	ImageHealthchecks      Name = "image-healthchecks"
@@ -92,6 +94,8 @@ var All = []Default{
 	{Name: WatchApplications, Scope: Cluster, Effect: "published ports and Ingress hosts are tried once a minute; a dead one is a problem, and so is an application that no longer survives"},
 	{Name: LongSessions, Scope: Cluster, Effect: "a session of the console that 'holon ui --link' opens lasts 30 days, and not 12 hours"},
 	{Name: FollowZones, Scope: Cluster, Effect: "voters move so that no zone has a majority of them, and spare copies of images are kept by zone"},
+	{Name: QuickFailover, Scope: Cluster, Effect: "with the profile lan, a copy of a replicated volume takes over after 3.5 s of silence, and not 10 s"},
+	{Name: QuietTunnels, Scope: Cluster, Effect: "with the profile edge, idle tunnels send far fewer packets, and a broken one is noticed after 48 s, and not 12 s"},
 	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
 	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
 	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},

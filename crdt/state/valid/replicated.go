@@ -60,6 +60,7 @@ const (
 	CopiesMax            = 3
 	DefaultCopies        = 2
 	DefaultFailoverDelay = 10 * time.Second
+	QuickFailoverDelay   = 3500 * time.Millisecond // in its place, with the default quick-failover
 	FailoverDelayMin     = 2 * time.Second
 	FailoverDelayMax     = time.Hour
 )

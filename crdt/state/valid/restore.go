@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
@@ -29,17 +30,20 @@ func (r BackupRef) String() string {
 // Every part is the name of a folder at the target, so none may be "..".
 const backupFolder = `[A-Za-z0-9][-.A-Za-z0-9]{0,252}`
 
+// These are large, and most processes never need them.
 var (
-	backupFolderRE = regexp.MustCompile(`^` + backupFolder + `$`)
-	backupRefRE    = regexp.MustCompile(`^` + strings.Repeat(backupFolder+`/`, 5) + `[0-9a-f]{64}$`)
+	backupFolderRE = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^` + backupFolder + `$`) })
+	backupRefRE    = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^` + strings.Repeat(backupFolder+`/`, 5) + `[0-9a-f]{64}$`)
+	})
 )
 
 // IsBackupFolder reports whether a name can be a part of a BackupRef.
-func IsBackupFolder(name string) bool { return backupFolderRE.MatchString(name) }
+func IsBackupFolder(name string) bool { return backupFolderRE().MatchString(name) }
 
 // ParseBackupRef reads what BackupRef.String writes.
 func ParseBackupRef(text string) (BackupRef, error) {
-	if !backupRefRE.MatchString(text) {
+	if !backupRefRE().MatchString(text) {
 		return BackupRef{}, fmt.Errorf("%q does not name a backup as TARGET/CLUSTER/NAMESPACE/CLAIM/UID/ID", text)
 	}
 	p := strings.Split(text, "/")

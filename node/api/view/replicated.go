@@ -19,6 +19,8 @@ type Replicated struct {
 	Failover string `json:"failover"`
 	// MinCopies is on how many disks a write has to be.
 	MinCopies int `json:"minCopies,omitempty"`
+	// DelaySeconds is how long the primary is silent before a copy takes over.
+	DelaySeconds float64 `json:"delaySeconds,omitempty"`
 	// Images has the primary first, also while that is away.
 	Images []Replica `json:"copies"`
 }

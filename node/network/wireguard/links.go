@@ -13,6 +13,10 @@ import (
 // silentMax is after how many beats without a byte a peer counts as unheard.
 const silentMax = 3
 
+// A quiet link gets one beat after quietAsk silent ones. WireGuard answers that by itself within 10 s, so the two ends take turns,
+// and a NAT sees a packet from either side at least every 30 s. If no answer has come by quietInsist, every beat is sent.
+const quietAsk, quietInsist, quietSilentMax = 4, 8, 12
+
 // links decide what a device is told about its peers. They only compute.
 type links map[wgtypes.Key]*link
 
@@ -22,7 +26,19 @@ type link struct {
 	silent int   // beats since that has grown
 }
 
-func (l *link) heard() bool { return l.bytes > 0 && l.silent < silentMax }
+func (l *link) heard() bool { return l.bytes > 0 && l.silent < l.silentMax() }
+
+func (l *link) silentMax() int {
+	if l.Quiet {
+		return quietSilentMax
+	}
+	return silentMax
+}
+
+// wantsBeat reports whether the peer is sent one now.
+func (l *link) wantsBeat() bool {
+	return !l.Quiet || l.bytes == 0 || l.silent == quietAsk || l.silent >= quietInsist
+}
 
 // follow takes over who the peers are, and returns what the device has to be told.
 func (ls links) follow(peers []network.Peer) (changes []wgtypes.PeerConfig) {
@@ -42,6 +58,9 @@ func (ls links) follow(peers []network.Peer) (changes []wgtypes.PeerConfig) {
 			continue
 		}
 		moved, back := l.Endpoint() != p.Endpoint(), p.Live && !l.Live
+		if l.Quiet && !p.Quiet && l.heard() {
+			l.silent = min(l.silent, 1) // its silence was agreed on
+		}
 		switch l.Peer = p; {
 		case (moved || back) && (l.bytes == 0 || l.silent > 0):
 			l.silent = 0
@@ -60,7 +79,7 @@ func (ls links) beat(received map[wgtypes.Key]int64) (changes []wgtypes.PeerConf
 	for key, l := range ls {
 		if received[key] > l.bytes {
 			l.bytes, l.silent = received[key], 0
-		} else if l.silent++; l.silent%silentMax == 0 {
+		} else if l.silent++; l.silent%l.silentMax() == 0 {
 			changes = append(changes, l.reset()...)
 		}
 	}

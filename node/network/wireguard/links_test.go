@@ -36,6 +36,28 @@ func TestASilentPeerIsMetAnew(t *testing.T) {
 	}
 }
 
+func TestAQuietLinkSendsABeatOnlyAfterASilence(t *testing.T) {
+	ls, p, received := links{}, peer(1), map[wgtypes.Key]int64{{1}: 100}
+	p.Quiet = true
+	ls.follow([]network.Peer{p})
+	l, sent := ls[wgtypes.Key{1}], ""
+	for ls.beat(received); l.heard(); ls.beat(received) {
+		sent += map[bool]string{false: ".", true: "x"}[l.wantsBeat()]
+	}
+	if sent != "....x...xxxx" {
+		t.Errorf("until it gives up on a silent peer, it sends %s", sent)
+	}
+
+	received[wgtypes.Key{1}]++
+	for range quietAsk + 1 {
+		ls.beat(received)
+	}
+	p.Quiet = false
+	if ls.follow([]network.Peer{p}); !l.heard() || !l.wantsBeat() {
+		t.Errorf("a link that stops being quiet is %+v", l)
+	}
+}
+
 func TestATunnelThatWorksIsLeftAlone(t *testing.T) {
 	ls, p := links{}, peer(1)
 	ls.follow([]network.Peer{p})

@@ -81,7 +81,7 @@ func (t *Tunnel) Beat() error {
 	return t.apply(t.links.beat(received))
 }
 
-// apply changes the device and greets all peers, which begins the handshakes that are due.
+// apply changes the device and greets the peers, which begins the handshakes that are due.
 func (t *Tunnel) apply(changes []wgtypes.PeerConfig) error {
 	if len(changes) > 0 {
 		if err := t.device.configure(wgtypes.Config{Peers: changes}); err != nil {
@@ -94,6 +94,9 @@ func (t *Tunnel) apply(changes []wgtypes.PeerConfig) error {
 	}
 	defer out.Close()
 	for _, l := range t.links {
+		if len(changes) == 0 && !l.wantsBeat() {
+			continue
+		}
 		_ = out.SetWriteDeadline(time.Now().Add(beatTimeout))
 		_, _ = out.WriteToUDPAddrPort(nil, netip.AddrPortFrom(beatAddress(l.Subnet), discardPort)) // a failure shows as silence
 	}
@@ -105,7 +108,7 @@ func (t *Tunnel) Heard() (heard, unheard []string) {
 	for _, l := range t.links {
 		if l.heard() {
 			heard = append(heard, l.Node)
-		} else if l.silent >= silentMax {
+		} else if l.silent >= l.silentMax() {
 			unheard = append(unheard, l.Node)
 		}
 	}

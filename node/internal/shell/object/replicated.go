@@ -15,6 +15,7 @@ func Replicated(v *core.ReplicatedVolume) view.Replicated {
 	r := view.Replicated{
 		Namespace: namespace, Claim: claim, Volume: v.Name, Size: v.Size,
 		Wanted: v.Policy.Copies, MinCopies: v.Policy.MinCopies, Mode: valid.ModeSync, Failover: string(v.Policy.Failover),
+		DelaySeconds: v.Policy.Delay.Seconds(),
 	}
 	r.Health, r.Why = v.Shown()
 	if v.Policy.Async {

@@ -186,10 +186,8 @@ func (m *mover) describe(l *layout) {
 	w := m.words()
 	term.PrintWrapped(w, "", fmt.Sprintf("This moves %s off %s. Its pods restart each time, and stay where they end up. %s", m.app.Name, strings.Join(nodes, ", then off "), asked))
 	var delay time.Duration
-	for i := range l.claims {
-		if l.primary(l.claims[i].Name) != "" {
-			delay = max(delay, valid.ReplicaPolicyOf(l.claims[i].Annotations).Delay)
-		}
+	for _, v := range l.volumes {
+		delay = max(delay, time.Duration(v.DelaySeconds*float64(time.Second)))
 	}
 	adds := "a few seconds until the other machines take over"
 	if delay > 0 {

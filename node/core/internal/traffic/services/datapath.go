@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/node/core/carried"
 	"holon/node/core/internal/step"
 	"holon/node/network"
@@ -61,6 +62,7 @@ func (c *Controller) tellOverlay() {
 		return
 	}
 	c.overlayDue = false
+	c.quieten(now.Peers)
 	if c.overlay != nil && now.Subnet == c.overlay.Subnet && slices.Equal(now.Peers, c.overlay.Peers) {
 		return
 	}
@@ -68,6 +70,17 @@ func (c *Controller) tellOverlay() {
 		c.out = &network.Update{}
 	}
 	c.overlay, c.out.Overlay = now, now
+}
+
+// quieten marks the tunnels on which both ends spare their beats. A peer that has not been heard yet probably has this node's profile.
+func (c *Controller) quieten(peers []network.Peer) {
+	if !c.roster.Sparing() || !c.catalog.Follows(defaults.QuietTunnels) || len(c.roster.Levels.TooOld(state.QuietLevel)) > 0 {
+		return
+	}
+	for i := range peers {
+		s := c.statuses.Of(peers[i].Node)
+		peers[i].Quiet = s == nil || s.Profile == c.statuses.Own().Profile
+	}
 }
 
 // InNamespace lists the Services of a namespace that have addresses, as pods of this node reach them.

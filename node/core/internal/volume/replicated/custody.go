@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/crdt/state/valid"
 	"holon/node/core/internal/agreement/votes"
 	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/plan"
@@ -209,6 +211,16 @@ func (k *Keeper) order(v *volume, o disk.Order) {
 
 // obeyed reports whether the engine's state is under the last order.
 func (v *volume) obeyed() bool { return v.state.Serial == v.order.Serial }
+
+// policy is that of a claim, with the delay that applies in this cluster if it names none.
+func (k *Keeper) policy(claim *state.Claim) valid.ReplicaPolicy {
+	p := claim.Policy()
+	_, named := claim.Annotations()[valid.StandInDelayAnnotation]
+	if !named && !k.roster.Sparing() && k.catalog.Follows(defaults.QuickFailover) && len(k.roster.Levels.TooOld(state.QuietLevel)) == 0 {
+		p.Delay = valid.QuickFailoverDelay
+	}
+	return p
+}
 
 func (k *Keeper) database() string { return k.env.Records.ID().String() }
 

@@ -86,7 +86,7 @@ func (k *Keeper) orphanedSince(v *volume, claim *state.Claim) step.Instant {
 	case w.quietSince == 0:
 		return m.Since + deafAfter
 	}
-	return w.quietSince + claim.Policy().Delay
+	return w.quietSince + k.policy(claim).Delay
 }
 
 // unfit reports whether the node that a Custody names as the primary says that it is not.

@@ -76,7 +76,7 @@ func (k *Keeper) lead(v *volume, claim *state.Claim) {
 		return
 	}
 	g := k.recentGroup(v, claim)
-	policy, copies := claim.Policy(), k.chooseCopies(v, claim, g)
+	policy, copies := k.policy(claim), k.chooseCopies(v, claim, g)
 	// A copy that the pods cannot use would never take over, so writes need not wait for the voters to drop it.
 	k.pin(v, claim.Key, slices.DeleteFunc(slices.Clone(copies), g.bars), policy)
 	k.publish(v, claim, copies)

@@ -114,7 +114,7 @@ func (k *Keeper) Volumes() (list []Volume) {
 }
 
 func (k *Keeper) judge(claim *state.Claim) Volume {
-	v := Volume{Claim: claim.Key, Name: claim.Volume, Size: claim.ImageSize(), Policy: claim.Policy()}
+	v := Volume{Claim: claim.Key, Name: claim.Volume, Size: claim.ImageSize(), Policy: k.policy(claim)}
 	primary := k.imageOn(claim.Node, claim)
 	if primary != nil && !primary.Primary {
 		primary = nil
