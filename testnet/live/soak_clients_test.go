@@ -2,6 +2,7 @@ package live
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,10 +23,15 @@ const (
 
 // soakClient does one thing again and again, through a node that is never killed.
 type soakClient struct {
-	name    string
-	once    func(ctx context.Context, node string) error
-	mayFail bool // some of the time, because it depends on other nodes
+	name string
+	once func(ctx context.Context, node string) error
 }
+
+// A log can be asked for just when its pod goes, or its node. Any other failure is holon's.
+var (
+	errPodGone  = errors.New("its pod had just ended")
+	errNodeAway = errors.New("its node was cut off or killed")
+)
 
 func (s *soak) clients() []soakClient {
 	return []soakClient{
@@ -34,22 +40,29 @@ func (s *soak) clients() []soakClient {
 		{name: "lists", once: s.listAny},
 		{name: "watches of pods", once: s.watch(podsPath)},
 		{name: "watches of ConfigMaps", once: s.watch("/api/v1/configmaps")},
-		{name: "logs followed", once: s.followLog, mayFail: true},
+		{name: "logs followed", once: s.followLog},
 	}
 }
 
 func (c soakClient) run(ctx context.Context, t *testing.T, node string) {
-	var done, failed int
+	var done, gone, away, failed int
 	var last error
 	for ; ctx.Err() == nil; pause(ctx, soakClientPause) {
-		if err := c.once(ctx, node); err == nil {
+		switch err := c.once(ctx, node); {
+		case err == nil:
 			done++
-		} else if ctx.Err() == nil {
+		case errors.Is(err, errPodGone):
+			gone++
+		case errors.Is(err, errNodeAway):
+			away++
+		case ctx.Err() == nil:
 			failed, last = failed+1, fmt.Errorf("%s: %w", time.Now().Format(time.TimeOnly), err)
 		}
 	}
-	t.Logf("%s: %d %s, %d failed", node, done, c.name, failed)
-	if done <= failed || failed > 0 && !c.mayFail {
+	if t.Logf("%s: %d %s, %d failed", node, done, c.name, failed); gone+away > 0 {
+		t.Logf("%s: %d more because %v, and %d because %v", node, gone, errPodGone, away, errNodeAway)
+	}
+	if done <= gone+away || failed > 0 {
 		t.Errorf("VIOLATION: %s: %s: %d of %d failed; the last error: %v", node, c.name, failed, done+failed, last)
 	}
 }
@@ -143,22 +156,36 @@ func (s *soak) watch(path string) func(context.Context, string) error {
 
 // followLog follows the log of any ready pod for a while, and hangs up.
 func (s *soak) followLog(ctx context.Context, node string) error {
-	var list struct{ Items []pod }
-	if err := s.read(node, podsPath, &list); err != nil {
-		return err
-	}
-	ready := slices.DeleteFunc(list.Items, func(p pod) bool { return !p.ready() })
+	before := s.fault.Load()
+	ready, err := s.readyPods(node)
 	if len(ready) == 0 {
-		return errors.New("no pod is ready")
+		return cmp.Or(err, errNodeAway) // a small side, which has yet to start its stand-ins
 	}
-	name := ready[rand.IntN(len(ready))].name()
+	p := ready[rand.IntN(len(ready))]
 	ctx, cancel := context.WithTimeout(ctx, soakFollowTime)
 	defer cancel()
-	return s.call(ctx, node, http.MethodGet, podsPath+"/"+name+"/log?follow=true", func(body io.Reader) error {
+	err = s.call(ctx, node, http.MethodGet, podsPath+"/"+p.name()+"/log?follow=true", func(body io.Reader) error {
 		if line, err := bufio.NewReader(body).ReadString('\n'); line != "asleep\n" {
-			return fmt.Errorf("the log of %s begins with %q: %v", name, line, err)
+			return fmt.Errorf("the log of %s begins with %q: %v", p.name(), line, err)
 		}
 		_ = discard(body) // ends with the pod, a fault or ctx
 		return nil
 	})
+	if err == nil {
+		return nil
+	}
+	if before.parts(node, p.Spec.NodeName) || s.fault.Load().parts(node, p.Spec.NodeName) {
+		return errNodeAway
+	}
+	pause(s.ctx, time.Second) // until its node has told this one
+	if ready, unread := s.readyPods(node); unread == nil && !slices.ContainsFunc(ready, func(o pod) bool { return o.name() == p.name() }) {
+		return errPodGone
+	}
+	return err
+}
+
+func (s *soak) readyPods(node string) ([]pod, error) {
+	var list struct{ Items []pod }
+	err := s.read(node, podsPath, &list)
+	return slices.DeleteFunc(list.Items, func(p pod) bool { return !p.ready() }), err
 }

@@ -36,7 +36,7 @@ spec:
           while read entry </proc/sys/kernel/random/uuid; do echo $entry >>ledger; sync ledger .; echo $entry >>%s; sleep 0.2; done
         volumeMounts: [{name: data, mountPath: /mnt}]
   volumeClaimTemplates:
-  - metadata: {name: data, annotations: {holon.dev/stand-in-delay: 2s}}
+  - metadata: {name: data}
     spec: {storageClassName: replicated, accessModes: [ReadWriteOnce], resources: {requests: {storage: 64Mi}}}
 ---
 apiVersion: apps/v1
@@ -79,7 +79,8 @@ func openShop(f *fleet) *soakShop {
 	return s
 }
 
-func (s *soakShop) judge(when string) {
+// judge reports whether the volume has another primary than the last time.
+func (s *soakShop) judge(when string) (failedOver bool) {
 	f := s.fleet
 	f.await("the page at the floating address "+when, func() error {
 		_, err := get(s.address + ":8085")
@@ -89,10 +90,11 @@ func (s *soakShop) judge(when string) {
 	f.await("new entries in the ledger "+when, s.audit)
 
 	primary := f.on("n1", "get", "pod", "ledger-0", "-n", "shop", "-o", "jsonpath={.spec.nodeName}")
-	if s.primary != "" && primary != s.primary {
+	if failedOver = s.primary != "" && primary != s.primary; failedOver {
 		s.failovers++
 	}
 	s.primary = primary
+	return failedOver
 }
 
 // audit returns an error for what may still come right. A lost entry fails the test at once.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -17,6 +18,7 @@ const (
 	// soakSpared nodes are cut off like the others but never killed, since a restart would hide a leak.
 	soakSpared = 3
 	soakRound  = 20 * time.Second // at least
+	soakFault  = 6 * time.Second  // at least, which is enough for a failover of the shop's volume
 	// The Deployment is scaled within these bounds.
 	soakReplicasMin, soakReplicasMax = 5, 15
 )
@@ -26,13 +28,14 @@ type soak struct {
 	dice         *rand.Rand
 	want         sleepers
 	shop         *soakShop
-	settling     []time.Duration // from the end of each fault
-	right, wrong int             // verdicts
+	fault        atomic.Pointer[outage] // until the nodes have settled after it
+	settling     []time.Duration        // from the end of each fault
+	right, wrong int                    // verdicts
 }
 
 // TestSoak has a fault and a change of the workload in every round, while clients write and read. Exactly the wanted replicas must run
-// after each settling, the shop must be whole, no node may call another unreachable without cause, and memory must be flat in the
-// second half.
+// after each settling, the shop must be whole, no node may call another unreachable and no volume fail over without cause, and memory
+// must be flat in the second half.
 func TestSoak(t *testing.T) {
 	length := soakLength(t)
 	s := &soak{fleet: upFleet(t, holonProgram, soakNodes), dice: rand.New(rand.NewPCG(1, 1)), want: sleepers{replicas: soakReplicasMin}}
@@ -87,6 +90,19 @@ func soakLength(t *testing.T) time.Duration {
 // outage takes nodes away with one testnet verb, and brings them back with another.
 type outage struct{ away, begin, end []string }
 
+// parts reports whether an outage, which may be nil, is between two nodes.
+func (o *outage) parts(a, b string) bool {
+	return o != nil && slices.Contains(o.away, a) != slices.Contains(o.away, b)
+}
+
+// takes reports whether an outage leaves a node without power or without a majority, so that its volumes have to fail over.
+func (o *outage) takes(node string) bool {
+	if o.begin[0] == "kill" {
+		return slices.Equal(o.begin[1:], []string{node})
+	}
+	return slices.Contains(o.away, node) == (len(o.away) <= soakNodes/2)
+}
+
 func (s *soak) outage(round int) outage {
 	if round%2 == 0 {
 		var away []string
@@ -118,15 +134,20 @@ func (s *soak) play(round int) {
 	name := fmt.Sprintf("round %d (%s, %+v)", round, strings.Join(o.begin, " "), s.want)
 
 	began := time.Now()
+	s.fault.Store(&o)
 	s.do(o.begin...)
 	s.deploy(rest[s.dice.IntN(len(rest))], s.want)
 	during := s.settle("the wanted replicas during "+name, sides...).Sub(began)
 
+	pause(s.ctx, time.Until(began.Add(soakFault)))
 	ended := time.Now()
 	s.do(o.end...)
 	after := s.settle("the wanted replicas after "+name, side{s.nodes, s.want}).Sub(ended)
 
-	s.shop.judge("after " + name)
+	s.fault.Store(nil)
+	if primary := s.shop.primary; s.shop.judge("after "+name) && !o.takes(primary) {
+		s.t.Errorf("VIOLATION: the volume has failed over from %s in %s", primary, name)
+	}
 	s.settling = append(s.settling, after)
 	s.judgeVerdicts(o.away)
 	s.t.Logf("%s %s: settled in %.1f s, and %.1f s after its end", began.Format(time.TimeOnly), name, during.Seconds(), after.Seconds())

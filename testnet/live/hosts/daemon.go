@@ -58,7 +58,11 @@ func (h *Host) Start(ctx context.Context, token string) error {
 	if !h.joined && token != "" {
 		args = append(args, "--join", token)
 	}
-	daemon, err := h.spawn(ctx, "daemon", nil, args...)
+	env, err := h.beginService(ctx)
+	if err != nil {
+		return err
+	}
+	daemon, err := h.spawn(ctx, "daemon", env, args...)
 	if err != nil {
 		return err
 	}
@@ -67,7 +71,7 @@ func (h *Host) Start(ctx context.Context, token string) error {
 		return err
 	}
 	h.joined = true
-	return nil
+	return h.endServiceStart(ctx)
 }
 
 // Token asks the daemon for a token with which others may join.

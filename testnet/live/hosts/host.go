@@ -18,6 +18,7 @@ type Host struct {
 	Program string
 	Witness bool   // for `holon up --witness`
 	Profile string // for `holon up --profile`
+	Service bool   // its daemon takes itself for holon.service, so the host can ShutDown
 
 	fabric *Fabric
 	number int
