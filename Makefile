@@ -368,14 +368,12 @@ test-differential: needs build bin/_kubernetes ## the same requests to holon and
 RUN_BENCH = cd testnet/bench && go test . && go run . -bin ../../bin -manifest ../../examples/web.yaml -out ../../docs/internals/benchmarks.md
 
 .PHONY: bench bench-long
-bench: DEBIAN += etcd-server dnsmasq-base
-bench: COMMANDS += etcd dnsmasq nginx
-bench: deps build web bin/nginx bin/_kubernetes ## the headline rows of docs/internals/benchmarks.md, beside Kubernetes; needs micromamba and a quiet machine
+bench: deps build web bin/_real bin/_kubernetes ## the first table of docs/internals/benchmarks.md, beside Kubernetes; needs root, micromamba and a quiet machine
 	$(RUN_BENCH) -rows headline $(BENCH_FLAGS)
 
-bench-long: DEBIAN += etcd-server keepalived rsync python3 chromium $(if $(shell command -v npm),,npm)
-bench-long: COMMANDS += etcd keepalived rsync python3 chromium npm
-bench-long: deps build web bin/_real bin/backup-measure $(CONSOLE_TESTS)/dist ## its other rows, at the same commit; takes hours
+bench-long: DEBIAN += keepalived rsync python3
+bench-long: COMMANDS += keepalived rsync python3 nginx
+bench-long: deps build web bin/nginx bin/_real bin/_kubernetes bin/backup-measure ## its other rows, at the same commit
 	$(RUN_BENCH) -rows long $(BENCH_FLAGS)
 
 .PHONY: clean

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,27 +10,25 @@ import (
 
 func TestReportKeepsNotesAndOtherRowsOfTheSameCommit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "report.md")
-	size, start := rowNamed(t, "size"), rowNamed(t, "start")
 	first := &bench{options: options{out: path}, source: "At one commit."}
-	first.figure("start", "three", "s", "", atMost("<= 5 s", 5)).add(7, 0)
-	first.figure("size", "program", "MB", "", goal{}).add(48, 0)
+	first.figure("outage", "a cut", "s", "alone", addsAtMost("<= 5 s more", 5)).add(7, 1.5)
+	first.figure("edge", "a day", "MB", "", goal{}).add(48, 0)
+	first.figure("pages", "small ones", "/s", "", goal{}).add(900, 0)
 	if err := first.writeReport(); err != nil {
 		t.Fatal(err)
 	}
-	text := read(t, path)
-	text = strings.Replace(text, "None yet.", "A profile.", 1)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(strings.Replace(read(t, path), "None yet.", "A profile.", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	second := &bench{options: options{out: path}, source: "At one commit."}
-	second.figure("size", "program", "MB", "", goal{}).add(61, 0)
+	second.figure("edge", "a day", "MB", "", goal{}).add(61, 0)
 	if err := second.writeReport(); err != nil {
 		t.Fatal(err)
 	}
-	text = read(t, path)
+	text, pages := read(t, path), sectionBegin(rowNamed(t, "pages"))
 	for want, times := range map[string]int{
-		"A profile.": 1, "| three | 7.00 s |": 1, "**missed**": 1, "| program | 61.0 MB |": 1, "48.0": 0,
-		sectionBegin(start): 1, sectionBegin(size): 1, notesBegin: 1, notesEnd: 1,
+		"A profile.": 1, "| outage | a cut | 7.00 s | alone 1.50 s | 5.50 s more |": 1, "**missed**": 1, "| edge | a day | 61.0 MB |": 1, "48.0": 0,
+		pages: 1, "| small ones | 900 /s |": 1, notesBegin: 1, notesEnd: 1,
 	} {
 		if n := strings.Count(text, want); n != times {
 			t.Errorf("%q is there %d times, want %d:\n%s", want, n, times, text)
@@ -41,8 +38,9 @@ func TestReportKeepsNotesAndOtherRowsOfTheSameCommit(t *testing.T) {
 	if err := second.writeReport(); err != nil {
 		t.Fatal(err)
 	}
-	if text = read(t, path); strings.Contains(text, sectionBegin(start)) || !strings.Contains(text, "dns, start, overhead") || !strings.Contains(text, "A profile.") {
-		t.Errorf("the row start is of another commit, and should only be named as missing:\n%s", text)
+	text = read(t, path)
+	if strings.Contains(text, pages) || strings.Contains(text, "a cut") || !strings.Contains(text, "there: outage, ") || !strings.Contains(text, "A profile.") {
+		t.Errorf("the rows outage and pages are of another commit, and should only be named as missing:\n%s", text)
 	}
 }
 
@@ -105,71 +103,5 @@ func TestTrackerWaitsForEveryMember(t *testing.T) {
 	}
 	if n := len(tr.latencies()); n != 2 {
 		t.Errorf("%d times taken of 2 writes", n)
-	}
-}
-
-func TestDeathIsDeclaredWhenTheLastHasDeclaredIt(t *testing.T) {
-	o := newOpinions(3)
-	all := func(of int, state opinionState, by ...int) {
-		for _, m := range by {
-			o.say(m, of, state)
-		}
-	}
-	all(0, alive, 1, 2)
-	all(1, alive, 0, 2)
-	all(2, alive, 0)
-	if o.allAlive() == nil {
-		t.Error("member 1 has not said anything about member 2")
-	}
-	o.say(1, 2, alive)
-	if err := o.allAlive(); err != nil {
-		t.Error(err)
-	}
-	o.say(1, 0, dead)
-	if _, err := o.declared(0); err == nil {
-		t.Error("member 2 has declared nothing")
-	}
-	before := time.Now()
-	o.say(2, 0, dead)
-	after := time.Now()
-	o.say(1, 0, dead) // again: not news
-	if last, err := o.declared(0); err != nil || last.Before(before) || last.After(after) {
-		t.Errorf("declared at %v, %v; want between %v and %v", last, err, before, after)
-	}
-	if n := o.count(); n != 2 {
-		t.Errorf("%d verdicts, want 2", n)
-	}
-	o.forget(1)
-	if _, err := o.declared(0); err == nil {
-		t.Error("member 1 has begun anew and declared nothing")
-	}
-}
-
-func TestLinesAreWholeHoweverTheyArrive(t *testing.T) {
-	var got []string
-	l := &lines{of: func(line string) { got = append(got, line) }, began: make(chan struct{}, 1)}
-	for _, part := range []string{"1 ", "2\n2 1\njoi", "ned\n3", " 2\n"} {
-		if _, err := l.Write([]byte(part)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if text := strings.Join(got, "|"); text != "1 2|2 1|3 2" || len(l.began) != 1 {
-		t.Errorf("read %q, joined %d times", text, len(l.began))
-	}
-}
-
-func TestAnswerIsOneRecordWithTheAddress(t *testing.T) {
-	const asked = "\x00\x01\x01\x00\x00\x01\x00\x00\x00\x00\x00\x00\x03web\x04shop\x00\x00\x01\x00\x01"
-	if got := question("web.shop"); string(got) != asked {
-		t.Errorf("the question is %q, want %q", got, asked)
-	}
-	const record = "\xc0\x0c\x00\x01\x00\x01\x00\x00\x00\x05\x00\x04\x7f\x60\x01\x02"
-	answer := []byte("\x00\x01\x85\x00\x00\x01\x00\x01" + asked[8:] + record)
-	if !answeredBy(answer, netip.MustParseAddr("127.96.1.2")) || answeredBy(answer, netip.MustParseAddr("127.96.1.3")) {
-		t.Error("the address of an answer is not told from others")
-	}
-	answer[3] |= 3 // there is no such name
-	if answeredBy(answer, netip.MustParseAddr("127.96.1.2")) {
-		t.Error("an error passes for an answer")
 	}
 }

@@ -56,8 +56,6 @@ func (t *testnet) networkPIDs() ([]int, error) {
 	return pids, nil
 }
 
-func (e *etcd) pids() []int { return pidsOf(e.nodes) }
-
 func pidsOf(children []*child) (pids []int) {
 	for _, c := range children {
 		pids = append(pids, c.pid())
@@ -114,4 +112,14 @@ func cpuOf(pids []int, n float64, body func() error) (float64, error) {
 	}
 	after, err := cpuSeconds(pids)
 	return (after - before) * 1000 / n, err
+}
+
+// procNumber reads one field of a file in /proc; 0 if it is not there.
+func procNumber(path, field string) (number int) {
+	scan(path, func(name, value string) {
+		if name == field {
+			_, _ = fmt.Sscan(value, &number)
+		}
+	})
+	return number
 }

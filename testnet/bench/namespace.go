@@ -18,15 +18,9 @@ import (
 // jobs are what the bench does as a child of itself, by the first word of -child.
 // What they return is handed to the parent as JSON.
 var jobs = map[string]func(ctx context.Context, b *bench, job string) (any, error){
-	"wire":     wireJob,
-	"deaths":   deathsJob,
-	"idle":     idleJob,
-	"services": servicesJob,
-	"ready":    readyJob,
-	"far":      farJob,
-	"hosts":    hostsJob,
-	"mend":     mendJob,
-	"sites":    sitesJob,
+	"pages": pagesJob,
+	"hosts": hostsJob,
+	"sites": sitesJob,
 }
 
 const jobResult = "result: "
@@ -60,9 +54,6 @@ func (b *bench) inNamespace(ctx context.Context, job string, result any) error {
 // runChild is the bench as a child of itself.
 func runChild(ctx context.Context, o options) error {
 	verb, job, _ := strings.Cut(o.child, " ")
-	if verb == "member" { // of a cluster of processes, in the namespace of its parent
-		return beMember(ctx, job)
-	}
 	if verb == "pod" { // of a Service, in the namespace of its parent
 		return bePod(ctx, job)
 	}
@@ -70,9 +61,6 @@ func runChild(ctx context.Context, o options) error {
 		return beWireGuard(ctx, job)
 	}
 	b := newBench(o, filepath.Join(o.bin, "holon"))
-	if verb == "api" {
-		return b.profiled(func() error { return serveAPI(ctx, job) })
-	}
 	do, ok := jobs[verb]
 	if !ok {
 		return fmt.Errorf("there is no job %q", verb)

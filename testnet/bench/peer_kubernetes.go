@@ -12,21 +12,24 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"time"
 )
 
-const kubernetesName = "Kubernetes"
+const (
+	kubernetesName = "Kubernetes"
+	planeLookEvery = 250 * time.Millisecond
+)
 
 // kubernetes is three control planes as kubeadm stacks them: each has etcd, kube-apiserver, a controller manager and a scheduler,
 // all from conda-forge. There are no kubelets, proxies or DNS servers.
 type kubernetes struct {
 	bin, dir, token string
-	etcd            *etcd
 	programs        []*child
 	roots           *x509.CertPool
 	api             *httpAPI
 }
 
-func (k *kubernetes) pids() []int { return append(k.etcd.pids(), pidsOf(k.programs)...) }
+func (k *kubernetes) pids() []int { return pidsOf(k.programs) }
 
 func (b *bench) withKubernetes(ctx context.Context, size int, body func(*kubernetes) error) error {
 	k := &kubernetes{bin: filepath.Join(filepath.Dir(b.holon), "_kubernetes", "bin"), token: rand.Text(), roots: x509.NewCertPool()}
@@ -36,18 +39,19 @@ func (b *bench) withKubernetes(ctx context.Context, size int, body func(*kuberne
 	client := httpsClient(k.roots)
 	defer client.CloseIdleConnections()
 	k.api = &httpAPI{size: size, client: &http.Client{Transport: bearer{k.token, client.Transport}}}
-	return withDir(func(dir string) (err error) {
+	return withDir(func(dir string) error {
 		k.dir = dir
-		if k.etcd, err = startEtcdFrom(ctx, filepath.Join(k.bin, "etcd"), dir, size, false); err != nil {
+		defer k.close()
+		etcd, err := k.startEtcd()
+		if err != nil {
 			return err
 		}
-		defer k.close()
 		ports, err := freePorts(etcdMembers)
 		if err := errors.Join(err, writeKubernetesSecrets(dir, k.token)); err != nil {
 			return err
 		}
 		for member, port := range ports {
-			if err := k.startPlane(ctx, member, port); err != nil {
+			if err := k.startPlane(ctx, member, port, etcd[member]); err != nil {
 				return err
 			}
 		}
@@ -61,11 +65,11 @@ func (b *bench) withKubernetes(ctx context.Context, size int, body func(*kuberne
 const kubeconfigOfPlane = `{apiVersion: v1, kind: Config, current-context: k, contexts: [{name: k, context: {cluster: k, user: k}}],
   clusters: [{name: k, cluster: {server: %q, certificate-authority: %q}}], users: [{name: k, user: {token: %q}}]}`
 
-func (k *kubernetes) startPlane(ctx context.Context, member, port int) error {
+func (k *kubernetes) startPlane(ctx context.Context, member, port int, etcd string) error {
 	certs, server := filepath.Join(k.dir, fmt.Sprint("certs", member)), fmt.Sprint("https://127.0.0.1:", port)
 	k.api.servers = append(k.api.servers, server)
 	if err := k.start("kube-apiserver",
-		"--etcd-servers", "http://"+k.etcd.endpoints[member], "--bind-address", "127.0.0.1", "--secure-port", fmt.Sprint(port),
+		"--etcd-servers", etcd, "--bind-address", "127.0.0.1", "--secure-port", fmt.Sprint(port),
 		"--advertise-address", "127.0.0.1", "--endpoint-reconciler-type", "none", "--cert-dir", certs,
 		"--token-auth-file", "tokens", "--authorization-mode", "RBAC", "--service-cluster-ip-range", "10.0.0.0/24",
 		"--service-account-key-file", "accounts.key", "--service-account-signing-key-file", "accounts.key", "--service-account-issuer", "bench",
@@ -73,7 +77,7 @@ func (k *kubernetes) startPlane(ctx context.Context, member, port int) error {
 		return err
 	}
 	certFile, config := filepath.Join(certs, "apiserver.crt"), filepath.Join(certs, "kubeconfig")
-	if err := awaitEvery(ctx, sleepersLookEvery, patience, func() error {
+	if err := awaitEvery(ctx, planeLookEvery, patience, func() error {
 		cert, err := os.ReadFile(certFile)
 		if err := errors.Join(k.ended(), err); err != nil {
 			return err
@@ -101,7 +105,7 @@ func (k *kubernetes) start(program string, args ...string) error {
 
 // awaitLeaders waits until a scheduler has been elected and the controllers have done their first work.
 func (k *kubernetes) awaitLeaders(ctx context.Context) error {
-	return awaitEvery(ctx, sleepersLookEvery, patience, func() error {
+	return awaitEvery(ctx, planeLookEvery, patience, func() error {
 		return errors.Join(k.ended(),
 			k.api.send(ctx, http.MethodGet, 0, "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kube-scheduler", nil),
 			k.api.send(ctx, http.MethodGet, 0, "/api/v1/namespaces/default/serviceaccounts/default", nil))
@@ -120,7 +124,6 @@ func (k *kubernetes) close() {
 	for _, c := range k.programs {
 		c.kill()
 	}
-	k.etcd.close()
 }
 
 func writeKubernetesSecrets(dir, token string) error {

@@ -15,47 +15,28 @@ type row struct {
 	run       func(ctx context.Context, b *bench) error
 }
 
-// headline are the rows that `make bench` measures: what most users feel.
+// headline are the rows that `make bench` measures: the ten by which a user chooses. They share the first table of the report.
 var headline = []row{
-	{"visible", "a new object is visible on all of three members", visibility},
-	{"creates", "new objects a second, 64 clients, three members", throughput},
-	{"conditional", "a write with a resourceVersion, three members", conditionalWrites},
-	{"gap", "the longest gap between writes when a member is killed", writeGap},
+	{"outage", "nginx, WordPress and MariaDB lose their machine", outages},
+	{"failover", "stateless pods lose their machine", replacementStarts},
+	{"lease", "a Lease is renewed every 2 s", leaseWrites},
+	{"edge", "the traffic of an idle node", edgeTraffic},
 	{"idle", "what one of three members uses without pods or clients", idleOfThree},
-	{"failover", "from a power cut until the replacement runs, on Podman", replacementStarts},
-	{"hosts", "a pod on another host, beside wireguard-go and a bare veth", betweenHosts},
-	{"pages", "small pages through an Ingress beside nginx", ofServices("pages")},
-	{"ingresses", "many Ingresses are applied", eachRound(manyIngresses)},
-	{"dns", "names of Services beside dnsmasq", ofServices("dns")},
-	{"start", "until a testnet is Ready", startTimes},
-	{"size", "of the program", programSize},
+	{"creates", "new objects a second", throughput},
+	{"resync", "a former primary catches up", resyncs},
+	{"pgbench", "a database on a replicated volume", pgbench},
+	{"bulk", "a large file on a replicated volume", bulk},
+	{"heal", "a large cluster after a split", heals},
 }
 
-// long are the rows of `make bench-long`.
+// long are the rows of `make bench-long`, with a section each.
 var long = []row{
-	{"overhead", "the bench's own clients against a server that does nothing", overhead},
-	{"wire", "bytes on the wire per write", wireBytes},
-	{"disk", "after overwrites", eachRound(diskGrowth)},
-	{"catch-up", "after missed writes", eachRound(catchUp)},
-	{"footprint", "memory and disk with many ConfigMaps; restart", eachRound(footprint)},
-	{"detection", "from the death of a member until all others have declared it", eachRound(detection)},
-	{"placement", "the scheduler alone", placement},
-	{"mesh", "a Service through the daemons of two nodes, beside a connection to the pod", betweenNodes},
-	{"service", "a Service on one node beside a connection to its pod", ofServices("service")},
-	{"connections", "new connections through a Service", ofServices("connections")},
-	{"many-services", "1,000 Services of 10 endpoints each", ofServices("many-services")},
-	{"ready", "until a Service leads to a new pod", newPods},
-	{"api", "the Kubernetes API of one node that shows the objects of a hundred, over TLS and HTTP/2", kubernetesAPI},
-	{"nodes", "until a large testnet is Ready", eachRound(manyNodes)},
-	{"replicas", "until a large Deployment is ready, process runtime", eachRound(manyReplicas)},
-	{"shim", "what the process runtime adds to a container", eachRound(shimMemory)},
-	{"idle-many", "what a node of a larger cluster uses without pods or clients", idleOfMany},
-	{"fenced", "what idle workloads that run at most once use, beside plain ones", fencedCost},
-	{"replace", "from a power cut or a dead container to the last served page", replacements},
+	{"visible", "a new object is visible on all of three members", visibility},
 	{"address", "from a power cut of the holder of a floating address until a client on the LAN is served, beside keepalived", floatingAddresses},
-	{"console", "the page in headless Chromium, without a GPU", console},
+	{"hosts", "a pod on another host, beside wireguard-go and a bare veth", betweenHosts},
+	{"pages", "small pages through an Ingress beside nginx", pages},
+	{"footprint", "memory and disk with many ConfigMaps; restart", eachRound(footprint)},
 	{"backup", "a backup into a directory, beside restic", eachRound(backups)},
-	{"replicated", "a replicated volume with one copy, beside a plain directory", replicatedVolumes},
 	{"sites", "simulated sites against a hub of three nodes", manySites},
 }
 
@@ -86,13 +67,14 @@ func rowNames() string {
 type bench struct {
 	options
 	holon    string
+	runtime  string // of the pods of testnets
 	source   string // the commit and the machine, if there is a report
 	figures  []*figure
 	failures []string
 }
 
 func newBench(o options, holon string) *bench {
-	return &bench{options: o, holon: holon}
+	return &bench{options: o, holon: holon, runtime: "process"}
 }
 
 // scaled is how much of something to do: n, or with -quick a part of it.
@@ -109,10 +91,12 @@ type goal struct {
 	text  string
 	bound float64
 	least bool // the bound is the least allowed, not the most
+	added bool // it bounds how much more holon takes than the peer, and not the ratio
 }
 
-func atMost(text string, bound float64) goal  { return goal{text: text, bound: bound} }
-func atLeast(text string, bound float64) goal { return goal{text: text, bound: bound, least: true} }
+func atMost(text string, bound float64) goal     { return goal{text: text, bound: bound} }
+func atLeast(text string, bound float64) goal    { return goal{text: text, bound: bound, least: true} }
+func addsAtMost(text string, bound float64) goal { return goal{text: text, bound: bound, added: true} }
 
 // atFullSize is a goal that says nothing about the smaller cluster of -quick.
 func (b *bench) atFullSize(g goal) goal {
@@ -173,7 +157,9 @@ func (f *figure) judged() series {
 	}
 	ratios := make(series, len(f.holon))
 	for i := range f.holon {
-		ratios[i] = f.holon[i] / f.peer[i]
+		if ratios[i] = f.holon[i] / f.peer[i]; f.goal.added {
+			ratios[i] = f.holon[i] - f.peer[i]
+		}
 	}
 	return ratios
 }
@@ -212,7 +198,7 @@ func show(v float64, unit string) string {
 	}
 	text := fmt.Sprintf("%.0f", v)
 	switch {
-	case v < 10:
+	case math.Abs(v) < 10:
 		text = fmt.Sprintf("%.2f", v)
 	case v < 100:
 		text = fmt.Sprintf("%.1f", v)

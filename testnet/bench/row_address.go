@@ -51,6 +51,15 @@ func floatingAddresses(ctx context.Context, b *bench) error {
 // real is a path in what `make bin/_real` makes.
 func (b *bench) real(name string) string { return filepath.Join(filepath.Dir(b.holon), "_real", name) }
 
+// newLAN makes hosts that have the images of real programs. They may keep files in dir, which goes with them.
+func (b *bench) newLAN(ctx context.Context, size int) (lan *hosts.Fabric, dir string, err error) {
+	if dir, err = os.MkdirTemp("", "lan"); err != nil {
+		return nil, "", err
+	}
+	lan, err = hosts.New(ctx, hosts.Config{Dir: dir, Holon: b.holon, Hosts: size, ImageStore: b.real("store")})
+	return lan, dir, err
+}
+
 // keeper is a program that keeps the address on one of some hosts, with nginx and dnsmasq behind it.
 type keeper interface {
 	start(context.Context, *hosts.Host) error
@@ -60,11 +69,7 @@ type keeper interface {
 
 // cutHolders returns how many seconds each power cut lasted for a client.
 func (b *bench) cutHolders(ctx context.Context, k keeper, size, dead int) (took series, err error) {
-	dir, err := os.MkdirTemp("", "lan")
-	if err != nil {
-		return nil, err
-	}
-	lan, err := hosts.New(ctx, hosts.Config{Dir: dir, Holon: b.holon, Hosts: size + 1, ImageStore: b.real("store")})
+	lan, _, err := b.newLAN(ctx, size+1)
 	if err != nil {
 		return nil, err
 	}

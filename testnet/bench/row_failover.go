@@ -1,111 +1,145 @@
 package main
 
 import (
+	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
 )
 
-// replacementStarts is the row failover: the power of a node is cut; until the last of its replicas
-// writes its first line on another node, beside what the same cuts took until every
-// other node had declared it and what a container's start takes here.
+const (
+	replicas = 10
+	// cutCalm is how long the stand-ins of the last cut may take to end.
+	cutCalm = 6 * time.Second
+)
+
+// replacementStarts cuts the power of the node that schedules a Deployment, and waits until the last of its replicas writes its first
+// line on another node.
 func replacementStarts(ctx context.Context, b *bench) error {
 	onPodman := *b
-	onPodman.runtime, onPodman.cuts = "podman", b.scaled(cutsPerRound, 1)
-	for range b.rounds {
-		start, err := onPodman.podmanStart(ctx)
-		if err != nil {
-			return err
-		}
-		b.figure("failover", "`podman run`, to compare", "ms", "", goal{}).add(start, 0)
-		for _, warm := range []bool{false, true} {
-			var declared, started, after series
-			if err := onPodman.withReplicas(ctx, func(t *testnet) error {
-				if _, err := t.run(ctx, "--kubeconfig", filepath.Join(t.dir, "kubeconfig"), "annotate", "deploy/web", fmt.Sprint("holon.dev/warm-standby=", warm)); err != nil {
-					return err
-				}
-				return onPodman.powerCuts(ctx, t, true, func(c powerCut) {
-					declared, started = append(declared, millis(c.declared)), append(started, millis(c.started))
-					after = append(after, millis(c.started-c.declared))
-				})
-			}); err != nil {
+	onPodman.runtime = "podman"
+	return onPodman.withReplicas(ctx, func(t *testnet) error {
+		for range b.cuts {
+			victim, err := t.scheduler(ctx, t.nodes[0])
+			if err := errors.Join(err, sleep(ctx, cutCalm)); err != nil {
 				return err
 			}
-			what, g := "power cut of the workload's scheduler, p50", goal{}
-			if warm {
-				what, g = "the same with warm standbys", atMost("<= 300 ms", 300)
+			took, err := t.cutPower(ctx, victim)
+			if err != nil {
+				return err
 			}
-			b.figure("failover", what, "ms", "own detection", goal{}).add(started.median(), declared.median())
-			b.figure("failover", fmt.Sprintf("- of which after the detection, standbys: %v", warm), "ms", "", g).add(after.median(), 0)
+			b.figure("failover", "stateless pods: from a power cut until their replacements run", "s", "", goal{}).add(took.Seconds(), 0)
+			if _, err := t.run(ctx, "testnet", "start", victim, "--dir", t.dir); err != nil {
+				return err
+			}
+			if err := t.settle(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// withReplicas runs body on a testnet of five nodes that serve a deployment.
+func (b *bench) withReplicas(ctx context.Context, body func(t *testnet) error) (err error) {
+	t, err := b.start(ctx, 5)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, t.end()) }()
+	if err := b.loadImage(ctx, t); err != nil {
+		return err
+	}
+	config := filepath.Join(t.dir, "kubeconfig")
+	if _, err := t.run(ctx, "--kubeconfig", config, "apply", "-f", b.manifest); err != nil {
+		return err
+	}
+	if _, err := t.run(ctx, "--kubeconfig", config, "scale", "deploy/web", "--replicas", fmt.Sprint(replicas)); err != nil {
+		return err
+	}
+	if err := t.settle(ctx); err != nil {
+		return err
+	}
+	return body(t)
+}
+
+// settle waits until every node shows exactly the wanted replicas, all serving.
+func (t *testnet) settle(ctx context.Context) error {
+	for _, node := range t.nodes {
+		if err := t.serving(ctx, node, replicas, "", true); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-const cutsPerRound = 3
-
-// podmanStarts is how many starts the median is of.
-const podmanStarts = 7
-
-// podmanStart is how long `podman run` takes until the program's first line, in
-// milliseconds: on the service that a testnet sets up here, with an image that is
-// there, from before the client.
-func (b *bench) podmanStart(ctx context.Context) (median float64, err error) {
-	t, _, err := b.start(ctx, 1)
+// cutPower kills a node, and returns when the last of its replicas started elsewhere.
+func (t *testnet) cutPower(ctx context.Context, victim string) (time.Duration, error) {
+	witness := t.nodes[0]
+	if victim == witness {
+		witness = t.nodes[1]
+	}
+	before, err := t.pods(ctx, witness)
 	if err != nil {
 		return 0, err
 	}
-	defer func() { err = errors.Join(err, t.end()) }()
-	if err := b.loadImage(ctx, t); err != nil {
+	began := time.Now()
+	if _, err := t.run(ctx, "testnet", "kill", victim, "--dir", t.dir); err != nil {
 		return 0, err
 	}
-	text, err := os.ReadFile(filepath.Join(t.dir, "testnet.json"))
+	if err := t.serving(ctx, witness, replicas, victim, false); err != nil {
+		return 0, err
+	}
+	lost := 0
+	for _, p := range before {
+		if p.Spec.NodeName == victim {
+			lost++
+		}
+	}
+	return t.lastStart(ctx, witness, victim, began, lost)
+}
+
+// lastStart is when the last replica that has replaced one of a node's began to run,
+// after a moment; there must be as many as were lost. The first line of the program's
+// log is what it writes at the beginning of main, and the runtime stamps it.
+func (t *testnet) lastStart(ctx context.Context, witness, victim string, after time.Time, lost int) (last time.Duration, err error) {
+	pods, err := t.pods(ctx, witness)
 	if err != nil {
 		return 0, err
 	}
-	var settings struct{ Podman string }
-	if err := json.Unmarshal(text, &settings); err != nil {
-		return 0, err
-	}
-	podman := func(args ...string) (string, error) {
-		out, err := output(exec.CommandContext(ctx, "podman", append([]string{"--remote", "--url", settings.Podman}, args...)...))
-		return strings.TrimSpace(out), err
-	}
-	var took series
-	for range podmanStarts {
-		began := time.Now()
-		id, err := podman("run", "--detach", webImage, "web")
+	count := 0
+	for i := range pods {
+		if pods[i].Spec.NodeName == victim {
+			continue
+		}
+		at, err := t.firstLine(ctx, witness, pods[i].Metadata.Name)
 		if err != nil {
 			return 0, err
 		}
-		// The file, since `podman logs` rounds to seconds.
-		log, err := podman("inspect", "--format", "{{.HostConfig.LogConfig.Path}}", id)
-		if err != nil {
-			return 0, err
-		}
-		var at time.Time
-		err = await(ctx, func() error {
-			text, err := os.ReadFile(log)
-			if err != nil {
-				return err
-			}
-			stamp, _, _ := strings.Cut(string(text), " ")
-			at, err = time.Parse(time.RFC3339Nano, stamp)
-			return err
-		})
-		if err != nil {
-			return 0, err
-		}
-		took = append(took, millis(at.Sub(began)))
-		if _, err := podman("rm", "--force", "--time", "0", id); err != nil {
-			return 0, err
+		if at.After(after) {
+			count, last = count+1, max(last, at.Sub(after))
 		}
 	}
-	return took.median(), nil
+	if count != lost {
+		return 0, fmt.Errorf("%d replicas have begun since the power cut of %s, which ran %d", count, victim, lost)
+	}
+	return last, nil
+}
+
+// firstLine is when a pod's program has written the first line of its log.
+func (t *testnet) firstLine(ctx context.Context, node, pod string) (time.Time, error) {
+	body, err := t.open(ctx, node, "/api/v1/namespaces/default/pods/"+pod+"/log?timestamps=true")
+	if err != nil {
+		return time.Time{}, err
+	}
+	defer body.Close()
+	line, err := bufio.NewReader(body).ReadString('\n')
+	if err != nil {
+		return time.Time{}, fmt.Errorf("log of %s: %w", pod, err)
+	}
+	stamp, _, _ := strings.Cut(line, " ")
+	return time.Parse(time.RFC3339Nano, stamp)
 }

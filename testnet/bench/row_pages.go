@@ -19,7 +19,31 @@ const (
 	pagesPerSecond = "pages of 1,000 bytes, 64 connections"
 )
 
-// smallPages is the row pages: the same page of the same pod through an Ingress and through nginx.
+func pages(ctx context.Context, b *bench) error {
+	for range b.rounds {
+		var found []beside
+		if err := b.inNamespace(ctx, fmt.Sprint("pages ", b.scaled(6, 2), "s"), &found); err != nil {
+			return err
+		}
+		b.addBeside("pages", found, map[string]goal{pagesPerSecond: atLeast(">= 0.5x", 0.5)})
+	}
+	return nil
+}
+
+func pagesJob(ctx context.Context, b *bench, job string) (any, error) {
+	length, err := time.ParseDuration(job)
+	if err != nil {
+		return nil, err
+	}
+	var found []beside
+	err = withServiceNode(ctx, b.holon, func(n *serviceNode) (err error) {
+		found, err = smallPages(ctx, n, length)
+		return err
+	})
+	return found, err
+}
+
+// smallPages gets the same page of the same pod through an Ingress and through nginx.
 func smallPages(ctx context.Context, n *serviceNode, length time.Duration) (found []beside, err error) {
 	s := serviceOf(1, 1, netip.MustParseAddrPort(podPage))
 	web := network.Ingress{

@@ -85,10 +85,11 @@ func sitesJob(ctx context.Context, b *bench, job string) (any, error) {
 	if err := countLink(ctx); err != nil {
 		return nil, err
 	}
-	err := b.withProcessRuntime(ctx, hubNodes, func(t *testnet, _ time.Duration) error {
+	err := b.withTestnet(ctx, hubNodes, func(t *testnet) error {
 		pids, errPIDs := t.allPIDs(ctx)
 		api, err := newAPI(t, 0)
-		if err := errors.Join(errPIDs, err, t.awaitVoters(ctx)); err != nil {
+		_, errVoters := t.awaitVoters(ctx)
+		if err := errors.Join(errPIDs, err, errVoters); err != nil {
 			return err
 		}
 		defer api.close()

@@ -7,26 +7,15 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"strings"
-	"time"
 
 	"holon/node/network"
 	"holon/node/network/agent"
 )
 
-// The rows about Services run `holon network`, the process of a node
+// The row pages runs `holon network`, the process of a node
 // that carries connections, in a network namespace of its own, so that neither other
 // nodes nor the rules of this host are in the way. What a daemon would tell it, the
 // bench does. Each round has a namespace of its own, with holon and the peer in turn.
-
-// serviceRow is one of them: measure runs in the namespace, for about length on each side.
-type serviceRow struct {
-	seconds float64
-	goals   map[string]goal
-	measure serviceMeasure
-}
-
-type serviceMeasure func(ctx context.Context, n *serviceNode, length time.Duration) ([]beside, error)
 
 // beside is one figure of a round. Without a name of the peer it has none.
 type beside struct {
@@ -34,80 +23,10 @@ type beside struct {
 	Holon, Other     float64
 }
 
-var serviceRows = map[string]serviceRow{
-	"service":     {5, map[string]goal{byKernel + carriedBytes: atLeast(">= 0.5x", 0.5)}, onBothPaths(carriedData)},
-	"connections": {4, nil, onBothPaths(newConnections)},
-	"pages":       {6, map[string]goal{pagesPerSecond: atLeast(">= 0.5x", 0.5)}, smallPages},
-	"many-services": {4, map[string]goal{
-		byKernel + changedService + ", p99": atMost("<= 10 ms", 10), byProxy + changedService + ", p99": atMost("<= 10 ms", 10),
-	}, onBothPaths(manyServices)},
-	"dns": {5, map[string]goal{answersPerSecond: atLeast(">= 0.7x", 0.7)}, answeredNames},
-}
-
-// The names of figures begin with the data path.
-const byKernel, byProxy = "nftables: ", "proxy: "
-
-// onBothPaths measures the proxy alone, and then a new network process with nftables in front of it.
-func onBothPaths(measure serviceMeasure) serviceMeasure {
-	return func(ctx context.Context, n *serviceNode, length time.Duration) (all []beside, err error) {
-		for _, path := range []string{byProxy, byKernel} {
-			if err := n.restart(ctx, path == byProxy); err != nil {
-				return nil, err
-			}
-			found, err := measure(ctx, n, length)
-			if err != nil {
-				return nil, err
-			}
-			var ports int
-			if _, _ = fmt.Sscanf(n.client.Path(), "nftables for %d", &ports); (ports > 0) != (path == byKernel) {
-				return nil, fmt.Errorf("%sthe path in use is %s", path, n.client.Path())
-			}
-			for _, f := range found {
-				f.What = path + strings.TrimPrefix(f.What, "- ")
-				all = append(all, f)
-			}
-		}
-		return all, nil
-	}
-}
-
-// ofServices is the part of such a row outside the namespace.
-func ofServices(id string) func(ctx context.Context, b *bench) error {
-	return func(ctx context.Context, b *bench) error {
-		r := serviceRows[id]
-		length := r.seconds
-		if b.quick {
-			length /= 4
-		}
-		for range b.rounds {
-			var found []beside
-			if err := b.inNamespace(ctx, fmt.Sprintf("services %s %g", id, length), &found); err != nil {
-				return err
-			}
-			b.addBeside(id, found, r.goals)
-		}
-		return nil
-	}
-}
-
 func (b *bench) addBeside(row string, found []beside, goals map[string]goal) {
 	for _, f := range found {
 		b.figure(row, f.What, f.Unit, f.Peer, goals[f.What]).add(f.Holon, f.Other)
 	}
-}
-
-func servicesJob(ctx context.Context, b *bench, job string) (any, error) {
-	var id string
-	var seconds float64
-	if _, err := fmt.Sscan(job, &id, &seconds); err != nil {
-		return nil, err
-	}
-	var found []beside
-	err := withServiceNode(ctx, b.holon, func(n *serviceNode) (err error) {
-		found, err = serviceRows[id].measure(ctx, n, time.Duration(seconds*float64(time.Second)))
-		return err
-	})
-	return found, err
 }
 
 // servicePlace is where a serviceNode listens: Services at 127.96.x.x, Ingresses at an address of their own.
@@ -121,8 +40,6 @@ type serviceNode struct {
 	*child // the network process
 	pod    *child
 	client *agent.Client
-
-	proxyOnly bool
 }
 
 func withServiceNode(ctx context.Context, holon string, body func(*serviceNode) error) error {
@@ -158,20 +75,9 @@ func withServiceNode(ctx context.Context, holon string, body func(*serviceNode) 
 	})
 }
 
-// restart replaces the network process by one that knows no Service.
-func (n *serviceNode) restart(ctx context.Context, proxyOnly bool) error {
-	if err := agent.End(ctx, n.client.Socket); err != nil {
-		return err
-	}
-	n.stop()
-	n.proxyOnly = proxyOnly
-	return n.tell(ctx, network.Update{Whole: true})
-}
-
 // tell has the network process know something, which has to be possible as a whole.
 func (n *serviceNode) tell(ctx context.Context, u network.Update) error {
 	u.Place = servicePlace
-	u.Place.ProxyOnly = n.proxyOnly
 	problems, err := n.client.Apply(ctx, u)
 	if err == nil && len(problems) > 0 {
 		err = fmt.Errorf("the network process cannot do all: %v", problems)
@@ -198,9 +104,4 @@ func serviceOf(i, endpoints int, at netip.AddrPort) network.Service {
 		})
 	}
 	return s
-}
-
-// entrance is where clients reach a Service.
-func entrance(s *network.Service) string {
-	return netip.AddrPortFrom(servicePlace.Here(s.Address), servicePort).String()
 }

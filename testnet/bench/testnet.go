@@ -17,8 +17,7 @@ import (
 	"time"
 )
 
-// testnet is one running testnet; its pods are plain host processes unless -runtime
-// says otherwise.
+// testnet is one running testnet; its pods are plain host processes, except in the row failover.
 type testnet struct {
 	holon, root, dir string
 	nodes            []string
@@ -28,47 +27,29 @@ type testnet struct {
 // patiencePerNode bounds the start of a large testnet.
 const patiencePerNode = 3 * time.Second
 
-// start brings up n nodes and returns how long that took.
-func (b *bench) start(ctx context.Context, n int) (*testnet, time.Duration, error) {
+func (b *bench) start(ctx context.Context, n int) (*testnet, error) {
 	root, err := os.MkdirTemp("", "bench")
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	t := &testnet{holon: b.holon, root: root, dir: filepath.Join(root, "net")}
 	t.page = http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	for k := range n {
 		t.nodes = append(t.nodes, fmt.Sprintf("n%d", k+1))
 	}
-	began, limit := time.Now(), max(patience, time.Duration(n)*patiencePerNode)
-	_, err = t.run(ctx, "testnet", "up", "--nodes", fmt.Sprint(n), "--runtime", b.runtime, "--dir", t.dir, "--timeout", limit.String())
-	took := time.Since(began)
-	if err != nil {
-		return nil, 0, errors.Join(err, t.end())
+	limit := max(patience, time.Duration(n)*patiencePerNode)
+	if _, err := t.run(ctx, "testnet", "up", "--nodes", fmt.Sprint(n), "--runtime", b.runtime, "--dir", t.dir, "--timeout", limit.String()); err != nil {
+		return nil, errors.Join(err, t.end())
 	}
-	return t, took, nil
+	return t, nil
 }
 
-// withProcessRuntime runs body on n nodes of the process runtime, whatever -runtime says, and tells it how long they took to start.
-func (b *bench) withProcessRuntime(ctx context.Context, n int, body func(t *testnet, took time.Duration) error) error {
-	plain := *b
-	plain.runtime = "process"
-	t, took, err := plain.start(ctx, n)
+func (b *bench) withTestnet(ctx context.Context, n int, body func(t *testnet) error) error {
+	t, err := b.start(ctx, n)
 	if err != nil {
 		return err
 	}
-	return errors.Join(body(t, took), t.end())
-}
-
-// verdicts counts how often a node has called another unreachable.
-func (t *testnet) verdicts() (count int, err error) {
-	for _, node := range t.nodes {
-		log, err := os.ReadFile(filepath.Join(t.dir, node, "daemon.log"))
-		if err != nil {
-			return 0, err
-		}
-		count += strings.Count(string(log), "reason=NodeUnreachable")
-	}
-	return count, nil
+	return errors.Join(body(t), t.end())
 }
 
 // webImage is the image of the manifest, where pods have one.
@@ -208,4 +189,22 @@ func (t *testnet) serving(ctx context.Context, node string, want int, off string
 		}
 		return nil
 	})
+}
+
+// awaitVoters waits until all nodes know of three voters, and names them.
+func (t *testnet) awaitVoters(ctx context.Context) (names []string, err error) {
+	err = await(ctx, func() error {
+		for _, node := range t.nodes {
+			var quorum struct{ Voters, Next []struct{ Name string } }
+			if err := t.api(ctx, node, "/apis/holon.dev/v1/status/quorum", &quorum); err != nil {
+				return err
+			}
+			if len(quorum.Voters) != 3 || len(quorum.Next) > 0 {
+				return fmt.Errorf("%s knows the voters %+v", node, quorum)
+			}
+			names = []string{quorum.Voters[0].Name, quorum.Voters[1].Name, quorum.Voters[2].Name}
+		}
+		return nil
+	})
+	return names, err
 }
