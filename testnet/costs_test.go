@@ -83,6 +83,7 @@ func TestARenewedLeaseSparesTheDisksOfNodesThatDoNotVote(t *testing.T) {
 	shows := func(n *Node, path string) []byte { return n.seen[key].Live().Registers[path].Value }
 	stores := func(n *Node, path string) []byte { return n.disk.record(key).Live().Registers[path].Value }
 
+	renew(1) // gives the Lease its spec
 	before := []int{holder.disk.syncs, voter.disk.syncs, other.disk.syncs}
 	renew(renewals)
 	for i, most := range []int{3*renewals + 2, 2*renewals + 1, 1} {

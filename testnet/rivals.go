@@ -30,7 +30,8 @@ type rivals struct {
 // holderPath is the register that rivals write.
 const holderPath = "/metadata/labels/holder"
 
-const renewPath = "/spec/renewTime"
+// renewPath is the register with the time of a Lease's renewal. The whole spec is one.
+const renewPath = "/spec"
 
 func newRivals(p part) *rivals {
 	r := &rivals{part: p, tokens: map[*Node]map[state.Key]uint64{}}
@@ -74,7 +75,7 @@ func (r *rivals) elect(n *Node, key state.Key) {
 // renew writes a Lease that a node shows as its holder does: with a later time, and nothing else.
 func (r *rivals) renew(n *Node, key state.Key) {
 	if live := n.seen[key].Live(); live != nil {
-		now := map[string][]byte{renewPath: fmt.Appendf(nil, "%q", time.Unix(0, int64(r.w.now)).UTC().Format(time.RFC3339Nano))}
+		now := map[string][]byte{renewPath: fmt.Appendf(nil, `{"renewTime":%q}`, time.Unix(0, int64(r.w.now)).UTC().Format(time.RFC3339Nano))}
 		n.ask(core.Contend{Key: key, UID: live.UID, Token: r.tokens[n][key], New: now}, func(core.Ack) {})
 	}
 }

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"holon/crdt"
@@ -62,4 +63,29 @@ func TestALeaseDoesNotGrow(t *testing.T) {
 		t.Errorf("the record has %d bytes after %d renewals, want %d at most", largest, renewals, leaseBytesMax)
 	}
 	t.Logf("%d bytes at most", largest)
+}
+
+func TestOnlyARenewalCountsAsOne(t *testing.T) {
+	const lease = `{"metadata":{"annotations":{"seen":"1","holon.dev/lease":"majority"}},"spec":{"holderIdentity":"a","renewTime":"t1"}}`
+	key := MakeKey(Leases, "default", "leader")
+	record := func(text, agreed string) *crdt.Record {
+		values := mustFlattenAs(t, Leases, load(t, text))
+		values[AgreedPath] = []byte(agreed)
+		o := written(values, 1)
+		return &crdt.Record{Objects: map[crdt.UID]*crdt.Object{o.UID: o}}
+	}
+	for _, c := range []struct {
+		name, old, new, agreed string
+		want                   bool
+	}{
+		{"a later time", "t1", "t2", "2", true},
+		{"a program's annotation", `"1"`, `"2"`, "2", true},
+		{"another holder", `"a"`, `"b"`, "2", false},
+		{"holon's annotation", "majority", "each-side", "2", false},
+		{"a later time that the voters do not have", "t1", "t2", "1", false},
+	} {
+		if got := Renewed(key, record(lease, "1"), record(strings.Replace(lease, c.old, c.new, 1), c.agreed)); got != c.want {
+			t.Errorf("%s: renewed is %v", c.name, got)
+		}
+	}
 }

@@ -2,7 +2,9 @@ package state
 
 import (
 	"bytes"
+	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -56,7 +58,8 @@ func renewed(was, is *crdt.Object) bool {
 		return false
 	}
 	for path, r := range is.Registers {
-		if (len(r.Siblings) > 0 || !bytes.Equal(r.Value, was.Registers[path].Value)) && !changesAtRenewal(path) {
+		old := was.Registers[path].Value
+		if (len(r.Siblings) > 0 || !bytes.Equal(r.Value, old)) && !changesAtRenewal(path) && (path != "/spec" || !sameButForRenewTime(old, r.Value)) {
 			return false
 		}
 	}
@@ -65,6 +68,16 @@ func renewed(was, is *crdt.Object) bool {
 
 func changesAtRenewal(path string) bool {
 	annotation, isAnnotation := strings.CutPrefix(path, "/metadata/annotations/")
-	return path == AgreedPath || path == "/spec/renewTime" || strings.HasPrefix(path, "/metadata/managedFields") ||
-		isAnnotation && !strings.Contains(annotation, "holon.dev")
+	return path == AgreedPath || strings.HasPrefix(path, "/metadata/managedFields") || isAnnotation && !strings.Contains(annotation, "holon.dev")
+}
+
+// sameButForRenewTime compares two specs of a Lease, each of which is a single register.
+func sameButForRenewTime(a, b []byte) bool {
+	var was, is map[string]any
+	if json.Unmarshal(a, &was) != nil || json.Unmarshal(b, &is) != nil {
+		return false
+	}
+	delete(was, "renewTime")
+	delete(is, "renewTime")
+	return reflect.DeepEqual(was, is)
 }
