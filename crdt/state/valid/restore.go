@@ -3,8 +3,8 @@ package valid
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
-	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
@@ -27,26 +27,25 @@ func (r BackupRef) String() string {
 	return strings.Join([]string{r.Target, r.Cluster, r.Namespace, r.Claim, r.UID, r.ID}, "/")
 }
 
-// Every part is the name of a folder at the target, so none may be "..".
-const backupFolder = `[A-Za-z0-9][-.A-Za-z0-9]{0,252}`
+// Every part is the name of a folder at the target, so none may be "..". A pattern that counted up to the limit would take a lot of memory.
+const backupFolderMax = 253
 
-// These are large, and most processes never need them.
 var (
-	backupFolderRE = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^` + backupFolder + `$`) })
-	backupRefRE    = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`^` + strings.Repeat(backupFolder+`/`, 5) + `[0-9a-f]{64}$`)
-	})
+	backupFolderRE = regexp.MustCompile(`^[A-Za-z0-9][-.A-Za-z0-9]*$`)
+	backupIDRE     = regexp.MustCompile(`^[0-9a-f]{64}$`)
 )
 
 // IsBackupFolder reports whether a name can be a part of a BackupRef.
-func IsBackupFolder(name string) bool { return backupFolderRE().MatchString(name) }
+func IsBackupFolder(name string) bool {
+	return len(name) <= backupFolderMax && backupFolderRE.MatchString(name)
+}
 
 // ParseBackupRef reads what BackupRef.String writes.
 func ParseBackupRef(text string) (BackupRef, error) {
-	if !backupRefRE().MatchString(text) {
+	p := strings.Split(text, "/")
+	if len(p) != 6 || slices.ContainsFunc(p, func(part string) bool { return !IsBackupFolder(part) }) || !backupIDRE.MatchString(p[5]) {
 		return BackupRef{}, fmt.Errorf("%q does not name a backup as TARGET/CLUSTER/NAMESPACE/CLAIM/UID/ID", text)
 	}
-	p := strings.Split(text, "/")
 	return BackupRef{p[0], p[1], p[2], p[3], p[4], p[5]}, nil
 }
 

@@ -36,6 +36,7 @@ var decoders = map[string]string{
 	"crdt/state TakeRestore":                         "registers",
 	"crdt/state Allocation.keepMove":                 "registers",
 	"crdt/state parse":                               "registers",
+	"crdt/state sameButForRenewTime":                 "registers",
 	"crdt/state SeenBy":                              "registers",
 	"crdt/state overflowOf":                          "registers",
 	"crdt/state unpack":                              "registers",
