@@ -103,7 +103,7 @@ type Store struct {
 	dir  string
 	opts Options
 	log  *slog.Logger
-	db   *dgraph.DB // the collector may replace it, under mu and while no walk is under way
+	db   *dgraph.DB
 	lock *os.File
 	// dirLock is held for as long as db is open, which a failed store stays.
 	dirLock *os.File
@@ -112,11 +112,6 @@ type Store struct {
 	closed bool
 	loads  sync.WaitGroup // walks under way; added to under mu and before closed
 	names  logNames
-
-	loading atomic.Int32  // how many walks that is
-	large   bool          // it has Badger's compactors; the collector's own
-	written int64         // under mu: since the collector was last woken
-	grown   chan struct{} // wakes it
 
 	// Both under mu: the switch, and whether something was committed since the
 	// last turn of the collector.
@@ -136,7 +131,7 @@ type Store struct {
 // Errors: ErrInUse, ErrDiskFull, ErrReadOnly, or a *CorruptFileError that names
 // the damaged file. Each says what to do next.
 func Open(dir string, opts Options) (_ *Store, err error) {
-	s := &Store{dir: dir, opts: opts.withDefaults(), stop: make(chan struct{}), done: make(chan struct{}), grown: make(chan struct{}, 1)}
+	s := &Store{dir: dir, opts: opts.withDefaults(), stop: make(chan struct{}), done: make(chan struct{})}
 	s.log = s.opts.Log.With("store", dir)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, classify(dir, err)
@@ -163,39 +158,25 @@ func Open(dir string, opts Options) (_ *Store, err error) {
 			err = errors.Join(err, release(s.dirLock))
 		}
 	}()
-	s.large = isLarge(dir)
-	if err := s.openDB(); err != nil {
-		return nil, err
-	}
-	s.grown <- struct{}{} // each Close leaves a table
-	go s.collect()
-	return s, nil
-}
-
-func (s *Store) openDB() error {
-	opts := s.badgerOptions()
-	if !s.large {
-		opts = withoutCompactors(opts)
-	}
-	var db *dgraph.DB
-	err := guarded(func() (err error) {
-		db, err = dgraph.Open(s.opts.tune(opts))
+	err = guarded(func() (err error) {
+		s.db, err = dgraph.Open(s.opts.tune(s.badgerOptions()))
 		return err
 	})
 	if errors.Is(err, errPanic) {
-		return damaged(s.dir, err)
+		return nil, damaged(dir, err)
 	}
 	if err != nil {
-		return fmt.Errorf("open store: %w", classify(s.dir, err))
+		return nil, fmt.Errorf("open store: %w", classify(dir, err))
 	}
 	if err := s.failed(); err != nil {
-		return errors.Join(err, db.Close())
+		return nil, errors.Join(err, s.db.Close())
 	}
-	if s.names, err = newLogNames(s.dir); err != nil {
-		return errors.Join(classify(s.dir, err), db.Close())
+	if s.names, err = newLogNames(dir); err != nil {
+		return nil, errors.Join(classify(dir, err), s.db.Close())
 	}
-	s.db, s.valueLog, s.unclean = db, findValueLogSync(db), true
-	return nil
+	s.valueLog, s.unclean = findValueLogSync(s.db), true
+	go s.collect()
+	return s, nil
 }
 
 func (s *Store) badgerOptions() dgraph.Options {

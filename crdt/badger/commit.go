@@ -47,7 +47,6 @@ func (s *Store) commit(batch []crdt.KV) error {
 	}
 	s.unclean = true
 	s.used.Store(true)
-	s.noteWritten(len(batch), total)
 	s.valueLog.set(large)
 	txn := s.db.NewTransaction(true)
 	defer txn.Discard()

@@ -14,7 +14,7 @@ const (
 	discardRatio = 0.5 // a file is rewritten once half of it is garbage
 )
 
-// collect reclaims space in the tables and the value log, and memory, until Close.
+// collect reclaims space in the value log, and memory, until Close.
 func (s *Store) collect() {
 	defer close(s.done)
 	tick := time.NewTicker(s.opts.GCInterval)
@@ -28,10 +28,6 @@ func (s *Store) collect() {
 		case <-tick.C:
 			if err := s.reclaim(); err != nil {
 				s.log.Error("cannot free space in the value log", "cause", err)
-			}
-		case <-s.grown:
-			if err := s.compact(); err != nil {
-				s.log.Error("cannot merge the tables", "cause", err)
 			}
 		case <-pages.C:
 			if s.used.Swap(false) {
@@ -49,9 +45,6 @@ func (s *Store) reclaim() error {
 	}
 	done := false
 	defer func() { s.ends(done) }()
-	if err := s.failed(); err != nil {
-		return err
-	}
 	if err := s.flatten(); err != nil {
 		return err
 	}
@@ -109,6 +102,10 @@ func (s *Store) ends(done bool) {
 	defer s.mu.Unlock()
 	s.unclean = s.unclean || !done
 }
+
+// flattenBytes is the size of all tables up to which a turn merges them. Above,
+// the tables that Badger leaves unmerged are few beside the others.
+const flattenBytes = 32 << 20
 
 // flatten merges the tables of a small database: otherwise the newest ones, which
 // overwrite each other, take several times the room of what they hold, and the

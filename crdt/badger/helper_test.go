@@ -122,10 +122,7 @@ func batchOf(n int) []crdt.KV {
 func settled(s *Store) error {
 	busy := func(l dgraph.LevelInfo) bool { return l.Score >= 1 }
 	for range 6000 {
-		s.mu.Lock()
-		levels, small := s.db.Levels(), s.db.Opts().NumCompactors == 0
-		s.mu.Unlock()
-		if small || !slices.ContainsFunc(levels, busy) {
+		if !slices.ContainsFunc(s.db.Levels(), busy) {
 			return nil
 		}
 		time.Sleep(10 * time.Millisecond)

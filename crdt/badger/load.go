@@ -31,7 +31,6 @@ func (s *Store) Load(prefix string, f func(key string, value []byte) error) erro
 		return err
 	}
 	defer s.loads.Done()
-	defer s.loading.Add(-1)
 	s.used.Store(true)
 	var damaged CorruptError
 	set := []quarantined{}
@@ -85,7 +84,6 @@ func (s *Store) begin() error {
 		return fmt.Errorf("%w: %s", ErrClosed, s.dir)
 	}
 	s.loads.Add(1)
-	s.loading.Add(1)
 	return nil
 }
 
