@@ -14,7 +14,7 @@ import (
 // unansweredMin is how many packets prove that an answer is due. The first may be a mere acknowledgement, and QUIC soon repeats any other.
 const unansweredMin = 3
 
-// unanswered is what a connection has sent since it last received anything.
+// unanswered tracks how long a connection has been sending without receiving anything.
 type unanswered struct {
 	received, sent uint64    // the counts of packets then
 	since          time.Time // when an answer became due; zero: none is

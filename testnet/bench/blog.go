@@ -123,7 +123,7 @@ type plainBlog struct {
 
 var plainContainers = []string{"db", "wordpress", "proxy"}
 
-// address is that of one of plainContainers, in the subnet that Podman has on its host.
+// address returns a fixed IP in the host's Podman subnet. container is an index into plainContainers.
 func (p plainBlog) address(container int) netip.Addr {
 	return netip.AddrFrom4([4]byte{10, 112, p.host.Address().As4()[3], byte(10 + container)})
 }

@@ -88,7 +88,7 @@ func (b *bench) section(r row) string {
 
 func sectionBegin(r row) string { return "## " + r.id + ": " }
 
-// headlines are a row's lines in the first table: those of this run, or else those of an old report.
+// headlines returns a row's lines for the first table. If this run did not measure the row, they are copied from the old report.
 func (b *bench) headlines(r row, old string) (text string) {
 	begin := "| " + r.id + " "
 	for _, line := range b.lines(r) {

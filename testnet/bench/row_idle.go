@@ -10,7 +10,7 @@ import (
 // Kubernetes' controllers take as long to fill their caches.
 const idleCalm = 40
 
-// idleUse is what one member of an idle cluster uses, with all its processes.
+// idleUse holds the processor time and memory of one idle member, summed over its processes.
 type idleUse struct {
 	cpu float64 // percent of a core
 	pss float64 // MiB

@@ -19,8 +19,8 @@ type activity struct {
 	image Image
 
 	previous, last uint64  // checkpoints; 0: it has had none, and logs nothing
-	written        regions // since previous; this is what the label says
-	recent         regions // since last
+	written        regions // written since the previous checkpoint; stored in the label
+	recent         regions // written since the last checkpoint; only in memory
 }
 
 // regions is a set of equal parts of an image. They get larger when there are too many, which bounds the size of a label and how

@@ -34,7 +34,7 @@ type Primary struct {
 	checkpoint checkpoint
 }
 
-// checkpoint is what a primary knows of its last one.
+// checkpoint tracks a primary's last checkpoint, to decide when the next one is due.
 type checkpoint struct {
 	position uint64 // where it ends in the log, or one that is later
 	at       Instant

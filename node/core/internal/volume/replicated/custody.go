@@ -212,7 +212,7 @@ func (k *Keeper) order(v *volume, o disk.Order) {
 // obeyed reports whether the engine's state is under the last order.
 func (v *volume) obeyed() bool { return v.state.Serial == v.order.Serial }
 
-// policy is that of a claim, with the delay that applies in this cluster if it names none.
+// policy returns a claim's replica policy. If the claim sets no failover delay, the cluster's default is used.
 func (k *Keeper) policy(claim *state.Claim) valid.ReplicaPolicy {
 	p := claim.Policy()
 	_, named := claim.Annotations()[valid.StandInDelayAnnotation]
