@@ -17,14 +17,20 @@ const mebibyte = 1 << 20
 
 // withBoth runs body on a replicated volume and a local one of the same node. There are three nodes, so that each flush waits for the copy.
 func (b *bench) withBoth(ctx context.Context, body func(both [2]claim) error) error {
-	return b.withVolumes(ctx, func(v *volumes) (err error) {
-		var both [2]claim
-		for i, class := range []string{"replicated", "local"} {
-			if both[i], err = v.add(ctx, class, class, "2Gi", onPrimaryNode); err != nil {
-				return err
-			}
+	return b.withVolumes(ctx, func(v *volumes) error {
+		replicated, err := v.add(ctx, "replicated", "replicated", "2Gi", anywhere)
+		if err != nil {
+			return err
 		}
-		return body(both)
+		primary, err := v.awaitCopy(ctx, v.nodes[0], replicated.name)
+		if err != nil {
+			return err
+		}
+		local, err := v.add(ctx, "local", "local", "2Gi", "kubernetes.io/hostname: "+primary)
+		if err != nil {
+			return err
+		}
+		return body([2]claim{replicated, local})
 	})
 }
 

@@ -31,8 +31,8 @@ spec:
       volumes: [{name: data, persistentVolumeClaim: {claimName: %[1]s}}]
 `
 
-// Where a pod may run.
-const onPrimaryNode, anywhere = "kubernetes.io/hostname: n1", ""
+// anywhere is the node selector of a pod that can fail over.
+const anywhere = ""
 
 // mountPath is where a pod of the process runtime finds its volume, below its working directory.
 const mountPath = "volume"
