@@ -85,15 +85,20 @@ func (b *backlog) replace(states map[uint64]*Object) {
 	}
 }
 
-// packed is an object's JSON, deflated with that of a similar object as the dictionary.
+// blockBytes is how much JSON is compressed together. States of one resource resemble each other, and each new start of the
+// compressor clears its tables. A reader of one state inflates those before it in its block.
+const blockBytes = 64 << 10
+
+// packed is an object's JSON, as a part of a block.
 type packed struct {
-	dictionary *dictionary
-	data       []byte
+	block    *block
+	from, to int
 }
 
-type dictionary struct {
-	text    []byte
-	sharers int
+// block is the deflated JSON of several states.
+type block struct {
+	data   []byte
+	length int // inflated
 }
 
 // packer shares one compressor among all resources, as its tables take 800 kB.
@@ -104,43 +109,46 @@ type packer struct {
 
 func (p *packer) packAll(states []*Object) map[uint64]*Object {
 	small := make(map[uint64]*Object, len(states))
-	var shared *dictionary
-	for _, o := range states {
-		text, err := json.Marshal(o.Value())
-		if err != nil {
-			continue // it stays decoded, and its readers get the error
-		}
-		if shared == nil {
-			shared = &dictionary{text, len(states)}
-		}
-		small[o.RV] = &Object{o.Key, o.Token, o.RV, &packed{shared, p.deflate(shared.text, text)}}
+	for len(states) > 0 {
+		states = p.packBlock(states, small)
 	}
 	return small
 }
 
-// deflate compresses text as the continuation of dictionary, because a Writer cannot change its preset one.
-// No write can fail: a Buffer takes everything.
-func (p *packer) deflate(dictionary, text []byte) []byte {
+// packBlock adds the first states to small, and returns the rest. No write can fail: a Buffer takes everything.
+func (p *packer) packBlock(states []*Object, small map[uint64]*Object) []*Object {
 	if p.w == nil {
 		p.w, _ = flate.NewWriter(nil, flate.DefaultCompression) // fails only for a wrong level
 	}
-	p.w.Reset(&p.out)
-	_, _ = p.w.Write(dictionary)
-	_ = p.w.Flush()
 	p.out.Reset()
-	_, _ = p.w.Write(text)
+	p.w.Reset(&p.out)
+	b := &block{}
+	for ; len(states) > 0 && b.length < blockBytes; states = states[1:] {
+		o := states[0]
+		text, err := json.Marshal(o.Value())
+		if err != nil {
+			continue // it stays decoded, and its readers get the error
+		}
+		_, _ = p.w.Write(text)
+		small[o.RV] = &Object{o.Key, o.Token, o.RV, &packed{b, b.length, b.length + len(text)}}
+		b.length += len(text)
+	}
 	_ = p.w.Close()
-	return bytes.Clone(p.out.Bytes())
+	b.data = bytes.Clone(p.out.Bytes())
+	return states
 }
 
-// Size implements Sized.
-func (p *packed) Size() int { return len(p.data) + len(p.dictionary.text)/p.dictionary.sharers }
+// Size implements Sized. It is this state's share of its block.
+func (p *packed) Size() int {
+	return int(int64(len(p.block.data)) * int64(p.to-p.from) / int64(p.block.length))
+}
 
 // Value implements Source.
 func (p *packed) Value(k Key) (value map[string]any) {
-	text, err := io.ReadAll(flate.NewReaderDict(bytes.NewReader(p.data), p.dictionary.text))
+	text := make([]byte, p.to)
+	_, err := io.ReadFull(flate.NewReader(bytes.NewReader(p.block.data)), text)
 	if err == nil {
-		err = json.Unmarshal(text, &value)
+		err = json.Unmarshal(text[p.from:], &value)
 	}
 	if err != nil {
 		panic(fmt.Sprintf("cache: cannot unpack %v: %v", k, err)) // these bytes never left the process

@@ -161,7 +161,7 @@ func TestOldHistoryIsBoundedInBytes(t *testing.T) {
 			return o
 		},
 		"decoded": func(int) Object {
-			noise := make([]byte, size*9/10) // leaves room for the dictionary
+			noise := make([]byte, size*9/10) // leaves room for what deflate cannot take out of base64
 			_, _ = rand.Read(noise)
 			return thing("a", "x", "1", base64.StdEncoding.EncodeToString(noise))
 		},
