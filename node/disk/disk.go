@@ -4,7 +4,10 @@
 // The core says what each volume is to be, and the engine says what each is. Both send all of it every time.
 package disk
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Bounds.
 const (
@@ -135,6 +138,9 @@ type Label struct {
 	// package's back has to empty it. A State leaves it out.
 	Activity string `json:"activity,omitempty"`
 }
+
+// Fail notes a failure. It empties the activity log, which cannot know what the kernel has dropped.
+func (l *Label) Fail(cause error) { l.Failed, l.Activity = fmt.Sprintf("%.*s", FailedMax, cause), "" }
 
 // Usable reports whether an image holds some state of its volume.
 func (l Label) Usable() bool { return l.ID != "" && !l.Inconsistent && l.Failed == "" }

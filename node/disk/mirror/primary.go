@@ -252,7 +252,7 @@ func (p *Primary) Confirmed(position uint64) bool {
 func (p *Primary) Unreadable(cause error) {
 	if slices.ContainsFunc(p.peers, func(c *peer) bool { return c.pinned && p.current(c) }) {
 		label := p.image.Label()
-		label.Failed, label.Activity = fmt.Sprintf("%.*s", disk.FailedMax, cause), ""
+		label.Fail(cause)
 		_ = p.image.Relabel(label) // if that fails, the label says Failed as well
 	}
 }

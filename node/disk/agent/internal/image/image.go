@@ -134,7 +134,7 @@ func (m *Image) fail(err error) error {
 	m.labeling.Lock()
 	defer m.labeling.Unlock()
 	if label := m.Label(); label.Failed == "" {
-		label.Failed, label.Activity = fmt.Sprintf("%.*s", disk.FailedMax, err), ""
+		label.Fail(err)
 		m.label.Store(&label)
 		_ = os.WriteFile(markFile(m.mark, label), []byte(label.Failed), 0o600) // either may fail, and nothing more can be done
 		_ = storeLabel(m.labels, m.volume, label)
