@@ -60,8 +60,15 @@ func (lv *Levels) Of(node string) int {
 
 // TooOld names the members that would misread what needs a level, sorted.
 func (lv *Levels) TooOld(level int) (nodes []string) {
-	for peer := range lv.roster.Belonging() {
-		if b := lv.roster.byPeer[peer]; peer != lv.roster.cfg.Peer && lv.of[peer] < level {
+	var belonging map[p2p.PeerID]bool // costly, and every status asks: so it is made only if somebody is below the level
+	for peer, b := range lv.roster.byPeer {
+		if peer == lv.roster.cfg.Peer || lv.of[peer] >= level || b.gone() {
+			continue
+		}
+		if belonging == nil {
+			belonging = lv.roster.Belonging()
+		}
+		if belonging[peer] {
 			nodes = append(nodes, b.Name)
 		}
 	}
