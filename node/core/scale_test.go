@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -124,6 +125,30 @@ func TestWorkDoesNotGrowWithTheWorkload(t *testing.T) {
 			t.Errorf("%s takes more than twice as many", c.name)
 		}
 		c.in.audit()
+	}
+}
+
+// testnet/costs_test.go counts the frames and syncs of the same write.
+func TestWhatACreateAllocates(t *testing.T) {
+	const most = 85 // a little above what is counted today
+	x := newFleet(t, 3, 30, true)
+	x.deaf = true
+	registers, err := state.Builtin().Of(state.MakeKey(state.ConfigMaps, "default", "a")).Flatten(object{"data": object{"key": strings.Repeat("v", 1000)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	id := uint64(0)
+	got := testing.AllocsPerRun(200, func() {
+		id++
+		name := fmt.Sprint("c", id)
+		create := Mutate{Key: state.MakeKey(state.ConfigMaps, "default", name), New: registers, Create: true, NewUID: state.DerivedUID(name)}
+		if acks := x.Step(x.now, Asked{ID: id, Op: create}).Acks; len(acks) != 1 || acks[0].Err != nil {
+			t.Fatalf("the answers are %+v", acks)
+		}
+		x.Spread()
+	})
+	if got > most {
+		t.Errorf("a create and its frames take %v allocations, want at most %d", got, most)
 	}
 }
 
