@@ -1,6 +1,7 @@
 package testnet
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"time"
@@ -343,9 +344,16 @@ func (au *auditor) sent(n *Node, frame []byte) {
 
 // released judges a record that leaves a node's inside. Only what other nodes have written to renew a lock may be missing on its disk.
 func (n *Node) released(how string, key state.Key, rec *crdt.Record) {
-	if rec != nil && state.MayLock(key.Resource()) && state.Agreed(rec.Live()) &&
-		rec.Vector[n.replica] <= n.disk.written(key)[n.replica] && state.Renewed(key, n.disk.record(key), rec) {
-		return
+	if rec == nil || !state.MayLock(key.Resource()) || !n.renewedByOthers(key, rec) {
+		n.w.ledger.Released(n.name, how, key, rec, n.disk.written)
 	}
-	n.w.ledger.Released(n.name, how, key, rec, n.disk.written)
+}
+
+// renewedByOthers compares the holders itself, so that it also catches a state.Renewed that is too generous.
+func (n *Node) renewedByOthers(key state.Key, rec *crdt.Record) bool {
+	if !state.Agreed(rec.Live()) || rec.Vector[n.replica] > n.disk.written(key)[n.replica] {
+		return false
+	}
+	stored := n.disk.record(key)
+	return state.Renewed(key, stored, rec) && bytes.Equal(stored.Live().Registers[holderPath].Value, rec.Live().Registers[holderPath].Value)
 }
