@@ -71,7 +71,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	p := &path{cfg: cfg, table: &names.Table{}}
+	p := &path{cfg: cfg, table: &names.Table{}, applied: make(chan struct{})}
 	p.proxy = proxy.New(p.dial, cfg.Log)
 	p.proxy.Sockets = &p.doors
 	p.public.ports = hostports.New(portsFile(cfg.Socket))
@@ -136,6 +136,9 @@ func watch(ctx context.Context, socket string, own os.FileInfo, tend func()) (re
 type path struct {
 	cfg   Config
 	proxy *proxy.Proxy
+
+	applied     chan struct{} // closed when the first update has been applied
+	appliedOnce sync.Once
 
 	mu     sync.Mutex
 	place  network.Place
@@ -214,6 +217,7 @@ func (p *path) Apply(ctx context.Context, u network.Update) ([]network.Problem, 
 }
 
 func (p *path) apply(ctx context.Context, u network.Update) ([]network.Problem, error) {
+	defer p.appliedOnce.Do(func() { close(p.applied) })
 	if p.ended {
 		return nil, errEnds
 	}

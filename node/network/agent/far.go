@@ -47,6 +47,11 @@ func (p *path) dial(ctx context.Context, to network.Target) (net.Conn, error) {
 
 // toNode connects with the agent of a node where it can, and else with the daemon here, whose mesh reaches every member.
 func (p *path) toNode(ctx context.Context, node string) (net.Conn, error) {
+	select { // the first update takes the ports from a former agent before it has the way to other hosts
+	case <-p.applied:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 	var host *direct.Host
 	if o := p.pods.overlay.Load(); o != nil {
 		host = o.host.Load()

@@ -60,6 +60,7 @@ func startOverlay(place network.Place, told *network.Overlay, serve func(context
 	o.told.Store(told)
 	o.state.Store(&overlayState{})
 	o.firewall = firewall.New(place, o.told.Load)
+	_ = o.keepHost(told) // now, since connections are waiting for it; run tries again, and reports a failure
 	o.running.Go(func() { o.run(ctx) })
 	o.running.Go(func() { o.firewall.Run(ctx) })
 	return o
