@@ -25,6 +25,6 @@ bin/backup-measure:
 CUTS := 100
 SEED := 1
 .PHONY: test-cuts
-test-cuts: needs deps build bin/released/921c3eb bin/_real ## CUTS=100 power cuts and splits under PostgreSQL on a replicated volume, and its bad days; SEED=1
+test-cuts: needs deps build bin/released/921c3eb bin/released/de1bc2fc bin/_real ## CUTS=100 power cuts and splits under PostgreSQL on a replicated volume, and its bad days; SEED=1
 	HOLON_TEST_LONG=1 HOLON_TEST_CUTS=$(CUTS) HOLON_TEST_SEED=$(SEED) go test $(GOTAGS) $(LIVE_FLAGS) -timeout 0 -v \
 	  -run 'TestPostgreSQLKeepsEveryCommit|TestBadDaysOfAReplicatedVolume' ./testnet/live/real

@@ -37,6 +37,7 @@ func TestBadDaysOfAReplicatedVolume(t *testing.T) {
 		"conversions":                conversions,
 		"a Compose project":          composeProject,
 		"an earlier release":         earlierRelease,
+		"an update under load":       updatedUnderLoad,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,6 +34,7 @@ type ledger struct {
 	doors   []string
 	speak   dialect
 	writers sync.WaitGroup
+	broken  atomic.Int64 // commits that a writer has sent in vain
 
 	mu     sync.Mutex
 	sent   int
@@ -114,6 +116,7 @@ func (l *ledger) write(ctx context.Context) {
 				err := l.connect(ctx, door, commitPatience, func(query session) error {
 					for ; ; time.Sleep(commitPause) {
 						if err := l.commit(query); err != nil {
+							l.broken.Add(1)
 							return err
 						}
 					}
