@@ -85,7 +85,7 @@ require (
 	k8s.io/metrics v0.35.0
 	k8s.io/pod-security-admission v0.35.0
 	mvdan.cc/sh/v3 v3.12.0
-	pgregory.net/rapid v1.2.0
+	pgregory.net/rapid v1.3.0
 	rsc.io/qr v0.2.0
 	sigs.k8s.io/json v0.0.0-20250730193827-2d320260d730
 	sigs.k8s.io/structured-merge-diff/v6 v6.3.0

@@ -10,7 +10,7 @@ require (
 	k8s.io/apiserver v0.35.0
 	k8s.io/component-helpers v0.0.0
 	k8s.io/kubernetes v1.35.0
-	pgregory.net/rapid v1.2.0
+	pgregory.net/rapid v1.3.0
 	sigs.k8s.io/randfill v1.0.0
 )
 
