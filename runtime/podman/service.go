@@ -60,11 +60,13 @@ type settings struct {
 	// Started is the process's start time in clock ticks since boot: with it
 	// a process ID names one process.
 	Started uint64 `json:"started"`
+	// CgroupManager is empty for cgroupfs.
+	CgroupManager string `json:"cgroupManager,omitempty"`
 }
 
 // StartService starts a private Podman service in cfg.Dir, or finds the one
-// that runs there already. The first time it tries out which OCI runtime and
-// which limits work on this machine, by running a container; a service whose
+// that runs there already. The first time it tries out which OCI runtime, cgroup
+// manager and limits work on this machine, by running a container; a service whose
 // process was killed is started again with the same, and adopts its
 // containers. Errors are Unavailable, with the outcome of each trial.
 func StartService(ctx context.Context, cfg ServiceConfig) (*Service, error) {

@@ -3,6 +3,7 @@
 package podman
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -24,7 +25,7 @@ func (s settings) command(ctx context.Context, dir string, args ...string) *exec
 	at := func(name string) string { return filepath.Join(dir, name) }
 	global := []string{
 		"--root", at(storageName), "--runroot", at("run"), "--tmpdir", at("tmp"),
-		"--network-config-dir", at("net"), "--cgroup-manager", "cgroupfs",
+		"--network-config-dir", at("net"), "--cgroup-manager", s.cgroupManager(),
 	}
 	cmd := exec.CommandContext(ctx, s.Podman, append(global, args...)...)
 	cmd.Dir = dir
@@ -48,6 +49,8 @@ func (s settings) command(ctx context.Context, dir string, args ...string) *exec
 	return cmd
 }
 
+func (s settings) cgroupManager() string { return cmp.Or(s.CgroupManager, "cgroupfs") }
+
 // write writes the configuration files.
 func (s settings) write(dir string) error {
 	at := func(name string) string { return strconv.Quote(filepath.Join(dir, name)) }
@@ -67,7 +70,7 @@ func (s settings) write(dir string) error {
 	files := map[string]string{
 		"containers.conf": "[containers]\n" + ulimits + "log_driver = \"k8s-file\"\n" +
 			"[engine]\nruntime = " + strconv.Quote(s.OCIRuntime) + "\n" +
-			"cgroup_manager = \"cgroupfs\"\nevents_logger = \"file\"\nlock_type = \"file\"\n" +
+			"cgroup_manager = " + strconv.Quote(s.cgroupManager()) + "\nevents_logger = \"file\"\nlock_type = \"file\"\n" +
 			"exit_command_delay = " + strconv.Itoa(lingerSeconds) + "\ntmp_dir = " + at("tmp") + "\n" +
 			"[network]\nnetwork_backend = \"netavark\"\nnetwork_config_dir = " + at("net") + "\n" +
 			"default_network = " + strconv.Quote(s.Network) + "\ndefault_subnet = " + strconv.Quote(s.Subnet) + "\n",

@@ -119,12 +119,10 @@ func trialIn(ctx context.Context, pod *types.PodInspectReport, name string) erro
 // container runs. It keeps what works, and why others were not taken.
 func (s *Service) tryAll(ctx context.Context, log *slog.Logger) error {
 	var refused []error
-	for _, oci := range []string{"crun", "runc"} {
-		if _, err := exec.LookPath(oci); err != nil {
-			continue
-		}
+	for _, candidate := range s.settings.candidates() {
 		for _, ulimits := range ulimitCandidates() {
-			s.settings.OCIRuntime, s.settings.Ulimits = oci, ulimits
+			s.settings = candidate
+			s.settings.Ulimits = ulimits
 			err := s.start(ctx)
 			if err == nil {
 				if err = TrialContainer(ctx, s.URL); err == nil {
@@ -135,8 +133,8 @@ func (s *Service) tryAll(ctx context.Context, log *slog.Logger) error {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			err = fmt.Errorf("%s with %s: %w", oci, inWords(ulimits), rootCause(err))
-			log.Info("test container failed", "runtime", oci, "ulimits", inWords(ulimits), "err", err)
+			err = fmt.Errorf("%s with %s: %w", candidate.runtimeInWords(), inWords(ulimits), rootCause(err))
+			log.Info("test container failed", "runtime", candidate.runtimeInWords(), "ulimits", inWords(ulimits), "err", err)
 			refused = append(refused, err)
 			if !strings.Contains(err.Error(), "rlimit") {
 				break // other limits will not help
@@ -149,9 +147,35 @@ func (s *Service) tryAll(ctx context.Context, log *slog.Logger) error {
 	return fmt.Errorf("no test container ran: %w", errors.Join(refused...))
 }
 
+// candidates vary the settings by the installed OCI runtimes and the cgroup managers. cgroupfs comes first, since it asks nothing of the
+// host. But with it, on cgroups v2, the pods of root's Podman 4.3 may use no device, not even /dev/null.
+func (s settings) candidates() (all []settings) {
+	managers := []string{""}
+	if _, err := os.Stat("/run/systemd/system"); err == nil && os.Geteuid() == 0 {
+		managers = append(managers, "systemd")
+	}
+	for _, oci := range []string{"crun", "runc"} {
+		if _, err := exec.LookPath(oci); err != nil {
+			continue
+		}
+		for _, manager := range managers {
+			s.OCIRuntime, s.CgroupManager = oci, manager
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+func (s settings) runtimeInWords() string {
+	if s.CgroupManager == "" {
+		return s.OCIRuntime
+	}
+	return s.OCIRuntime + " under " + s.CgroupManager
+}
+
 func (s *Service) accept(refused []error, log *slog.Logger) error {
 	s.OCIRuntime = s.settings.OCIRuntime
-	s.Notes = []string{fmt.Sprintf("OCI runtime %s with %s: a test container ran", s.OCIRuntime, inWords(s.settings.Ulimits))}
+	s.Notes = []string{fmt.Sprintf("OCI runtime %s with %s: a test container ran", s.settings.runtimeInWords(), inWords(s.settings.Ulimits))}
 	if !mayRaiseLimits() {
 		s.Notes = append(s.Notes, "Podman's default ulimits are not used: without CAP_SYS_RESOURCE, this machine does not allow them")
 	}
