@@ -95,7 +95,7 @@ func sample(t testing.TB) string {
 		unix.Setxattr(at("big"), "user.a", []byte("\x00\xff\n"), 0), unix.Setxattr(at("a"), "user.dir", []byte("d"), 0),
 		os.Chtimes(at("a"), time.Time{}, time.Unix(1e9, 123456789)), os.Chtimes(at("a.txt"), time.Time{}, time.Unix(0, 0)),
 	)
-	if os.Geteuid() == 0 {
+	if testenv.Root() == nil {
 		must(t, os.Chown(dir, 999, 998), os.Chown(at("a/b"), 70, 70), os.Lchown(at("dangling"), 5, 6), os.Chown(at("big"), 3_000_000, 33),
 			unix.Mknod(at("null"), unix.S_IFCHR|0o666, int(unix.Mkdev(1, 3))))
 	}
@@ -196,6 +196,14 @@ func resticAt(repo string, env ...string) program {
 func (p program) command(args ...string) *exec.Cmd {
 	cmd := exec.Command("restic", append([]string{"--no-cache"}, args...)...)
 	cmd.Env = p
+	// Without root, holon stores the user's files as root's, which is how a rootless container sees them. restic gets the same view.
+	if os.Geteuid() != 0 && testenv.Namespaces() == nil {
+		cmd.SysProcAttr = &syscall.SysProcAttr{
+			Cloneflags:  syscall.CLONE_NEWUSER,
+			UidMappings: []syscall.SysProcIDMap{{HostID: os.Geteuid(), Size: 1}},
+			GidMappings: []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}},
+		}
+	}
 	return cmd
 }
 

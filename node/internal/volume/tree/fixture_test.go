@@ -92,7 +92,7 @@ func sample(t testing.TB) string {
 		unix.Setxattr(at("sparse\xe9"), "user.sparse", []byte("s"), 0),
 		os.Chtimes(at("a"), time.Time{}, time.Unix(1e9, 123456789)), os.Chtimes(at("a.txt"), time.Time{}, time.Unix(0, 0)),
 	)
-	if os.Geteuid() == 0 {
+	if testenv.Root() == nil {
 		testenv.Need(t, testenv.That("trusted attributes, which root in a container lacks", unix.Lsetxattr(at("dangling"), "trusted.link", []byte("l"), 0)))
 		netBindService := "\x01\x00\x00\x02\x00\x04\x00\x00" + strings.Repeat("\x00", 12)
 		must(t,
