@@ -197,7 +197,7 @@ func TestANewCommitCostsWhatChanged(t *testing.T) {
 			dir, l, store := repository(t), &link{}, filepath.Join(t.TempDir(), "git")
 			addBulk(t, dir, size)
 			r := transports[name](t, dir, l)
-			for i := range 2 {
+			for i := range 3 {
 				fetch, tree := r.Fetch, t.TempDir()
 				if named {
 					fetch = r.FetchCommit
@@ -230,7 +230,7 @@ func TestANamedCommit(t *testing.T) {
 	side, absent := commit(t, dir, "side"), strings.Repeat("1", 40)
 	commit(t, dir, "beyond")
 	gitIn(t, dir, "", "checkout", "-q", main)
-	for _, name := range []string{"git", "ssh0"} {
+	for _, name := range []string{"https", "git", "ssh0"} {
 		r, store := transports[name](t, dir, &link{}), filepath.Join(t.TempDir(), "git")
 		for _, c := range []struct{ branch, id, want string }{
 			{"", old, "one"}, {main, side, "the branch " + main + " has no commit"}, {"", side, "side"}, {main, old, "one"},
@@ -245,5 +245,11 @@ func TestANamedCommit(t *testing.T) {
 				t.Errorf("%s: %+v: got %s and %+v", name, c, result, got)
 			}
 		}
+		// What the store has of one repository is not taken for part of another.
+		other := t.TempDir()
+		gitIn(t, other, "", "init", "-q")
+		commit(t, other, "other")
+		_, err := transports[name](t, other, &link{}).FetchCommit(t.Context(), old, store, t.TempDir())
+		wantError(t, err, "the repository has no commit")
 	}
 }
