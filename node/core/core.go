@@ -111,7 +111,7 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	c.cluster = &workload.Cluster{Env: c.env, Roster: c.roster, Statuses: c.roster.Statuses, Catalog: c.catalog, Votes: c.votes}
 	c.gc = gc.New(c.env, c.roster, c.catalog)
 	c.referee = referee.New(c.env, c.roster, referee.Config{Peer: cfg.Peer, Epoch: cfg.Epoch, Join: c.join})
-	c.leases = leases.New(c.env, c.roster, c.votes, c.referee, cfg.Seed)
+	c.leases = leases.New(c.env, c.roster, c.catalog, c.votes, c.referee, cfg.Seed)
 	c.fences = fences.New(c.env, c.roster, c.votes, cfg.Guarded)
 	c.storage = storage.New(c.env, c.roster, c.catalog, cfg.FormerNames)
 	c.plan = plan.New(c.cluster, c.gc, c.storage, plan.Config{RankDelay: cfg.RankDelay, LostAfter: cfg.LostAfter})
@@ -123,13 +123,13 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 		return err
 	}
 	c.relocate = move.New(c.cluster, c.storage, c.plan, c.run, c.custody)
-	if c.trash, err = trash.New(c.env, c.roster, c.storage, c.run, load); err != nil {
+	if c.trash, err = trash.New(c.env, c.roster, c.catalog, c.storage, c.run, load); err != nil {
 		return err
 	}
 	c.floats = floats.New(c.cluster, c.services, c.show.Board())
 	c.scale = scale.New(c.cluster, c.plan, c.show.Board())
 	c.snapshots = snapshot.New(c.env, c.roster, c.show.Board())
-	if c.backups, err = backup.New(c.env, c.roster, c.storage, c.run, c.relocate.Moving, c.show.Board(), load); err != nil {
+	if c.backups, err = backup.New(c.env, c.roster, c.catalog, c.storage, c.run, c.relocate.Moving, c.show.Board(), load); err != nil {
 		return err
 	}
 	c.report = report.New(c.cluster, c.storage, c.plan, c.run, c.custody, c.scale, c.snapshots, report.Config{

@@ -8,6 +8,9 @@ package defaults
 import (
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"holon/crdt"
 	"holon/crdt/state"
 )
 
@@ -67,45 +70,60 @@ type Default struct {
 	Effect string // what changes for one who adopts it
 	// Final is set where going back would give a service other data than it has now.
 	Final bool
+	// Release is the first whose new clusters or projects have it.
+	Release string
+	// Level is what every member must have before the core follows it. It is zero where a default must not lapse
+	// while a member has yet to tell its level, as one that joins has.
+	Level int
 }
 
 // All has a row for each default. docs/reference/defaults.md explains them.
 var All = []Default{
-	{Name: HostSearchDomains, Scope: Cluster, Effect: "new pods also try the search domains of their host"},
-	{Name: ContainerDefaults, Scope: Cluster, Effect: "new containers get Docker's capabilities, such as NET_RAW, and no limit of 2,048 threads"},
-	{Name: NginxRouting, Scope: Cluster, Effect: "Ingress paths, app-root and OPTIONS requests are handled as by ingress-nginx"},
-	{Name: KeepDeletedVolumes, Scope: Cluster, Effect: "the data of a deleted claim stays for 24 hours, and can be undeleted"},
-	{Name: PodSourceAddresses, Scope: Cluster, Effect: "servers see the address of a pod that calls their Service, also through the proxy"},
-	{Name: LoadBalancersOnNodes, Scope: Cluster, Effect: "LoadBalancer Services without a floating address answer on the nodes' own addresses"},
-	{Name: RemoveUnusedImages, Scope: Cluster, Effect: "a node whose disk is short removes unused images that holon brought and can get again"},
-	{Name: MajorityLeases, Scope: Cluster, Effect: "from three members on, a Lease is a lock: a side without a majority of the voters cannot take or renew it"},
-	{Name: AggregateRoles, Scope: Cluster, Effect: "the roles view, edit and admin also grant what ClusterRoles add to them by their labels"},
-	{Name: AdoptPods, Scope: Cluster, Effect: "workloads release pods whose labels no longer match, and adopt matching ones that have no owner"},
-	{Name: Preemption, Scope: Cluster, Effect: "pods that fit nowhere take the room of pods of lower priority, and NoExecute taints delete bare Pods"},
-	{Name: ReadBackups, Scope: Cluster, Effect: "after each backup a part of the backups is downloaded and verified, so that all are within 30 days"},
-	{Name: ManifestsBesideCompose, Scope: Cluster, Effect: "a followed repository's manifests are also applied from the directories of its Compose projects"},
-	{Name: MajorityLocks, Scope: Cluster, Effect: "known locks in ConfigMaps and Endpoints, such as Patroni's, need a majority of the voters, as Leases do"},
-	{Name: ConfirmedWrites, Scope: Cluster, Effect: "a write is answered once the other nodes have it on disk, or else with a warning"},
-	{Name: PodSecurity, Scope: Cluster, Effect: "pods and templates that break the Pod Security level of their namespace are refused"},
-	{Name: AdmitTemplates, Scope: Cluster, Effect: "policies and webhooks for Pods also hold for the new templates of workloads, so sidecars are injected"},
-	{Name: StrictQuotas, Scope: Cluster, Effect: "quotas also hold back rollouts, the claims of StatefulSets and the Jobs of CronJobs, and no namespace gets all of a node's replicated volumes"},
-	{Name: LinkedFiles, Scope: Cluster, Effect: "in new pods, the files of ConfigMaps and Secrets are links into ..data and change all at once, as with the kubelet"},
-	{Name: ReadinessGates, Scope: Cluster, Effect: "a pod is ready only when the conditions of its readinessGates are true"},
-	{Name: WatchApplications, Scope: Cluster, Effect: "published ports and Ingress hosts are tried once a minute; a dead one is a problem, and so is an application that no longer survives"},
-	{Name: LongSessions, Scope: Cluster, Effect: "a session of the console that 'holon ui --link' opens lasts 30 days, and not 12 hours"},
-	{Name: FollowZones, Scope: Cluster, Effect: "voters move so that no zone has a majority of them, and spare copies of images are kept by zone"},
-	{Name: QuickFailover, Scope: Cluster, Effect: "with the profile lan, a copy of a replicated volume takes over after 3.5 s of silence, and not 10 s"},
-	{Name: QuietTunnels, Scope: Cluster, Effect: "with the profile edge, idle tunnels send far fewer packets, and a broken one is noticed after 48 s, and not 12 s"},
-	{Name: RenewAnonymousVolumes, Scope: Project, Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
-	{Name: IsolateNetworks, Scope: Project, Effect: "services that share no network cannot reach each other"},
-	{Name: ImageHealthchecks, Scope: Project, Effect: "an image's HEALTHCHECK counts where the file has none"},
-	{Name: ShareNamedVolumes, Scope: Project, Effect: "projects that give a volume the same name share its data", Final: true},
-	{Name: MovableSharedVolumes, Scope: Project, Effect: "services that share a volume can move to another node with it"},
-	{Name: PassDevices, Scope: Project, Effect: "services get the devices and GPUs that the file names, and run only where those are"},
-	{Name: LastingAddresses, Scope: Project, Effect: "a service's name leads to an address that outlasts its containers"},
-	{Name: ClaimBindMounts, Scope: Project, Effect: "bind mounts are backed up where they lie, and keep their services on their node", Final: true},
-	{Name: ServeRoutes, Scope: Project, Effect: "Traefik's labels and VIRTUAL_HOST become Ingresses, and projects on one network know each other's names"},
-	{Name: ContainerSettings, Scope: Project, Effect: "dns, a hostname with dots, and the modes and owners of secrets and configs apply as with Docker"},
+	{Name: HostSearchDomains, Scope: Cluster, Release: "0.3.0", Effect: "new pods also try the search domains of their host"},
+	{Name: ContainerDefaults, Scope: Cluster, Release: "0.3.0", Effect: "new containers get Docker's capabilities, such as NET_RAW, and no limit of 2,048 threads"},
+	{Name: NginxRouting, Scope: Cluster, Release: "0.3.0", Effect: "Ingress paths, app-root and OPTIONS requests are handled as by ingress-nginx"},
+	{Name: KeepDeletedVolumes, Scope: Cluster, Release: "0.3.0", Effect: "the data of a deleted claim stays for 24 hours, and can be undeleted"},
+	{Name: PodSourceAddresses, Scope: Cluster, Release: "0.3.0", Effect: "servers see the address of a pod that calls their Service, also through the proxy"},
+	{Name: LoadBalancersOnNodes, Scope: Cluster, Release: "0.3.0", Effect: "LoadBalancer Services without a floating address answer on the nodes' own addresses"},
+	{Name: RemoveUnusedImages, Scope: Cluster, Release: "0.3.0", Effect: "a node whose disk is short removes unused images that holon brought and can get again"},
+	{Name: MajorityLeases, Scope: Cluster, Release: "0.3.0", Effect: "from three members on, a Lease is a lock: a side without a majority of the voters cannot take or renew it"},
+	{Name: AggregateRoles, Scope: Cluster, Release: "0.3.0", Effect: "the roles view, edit and admin also grant what ClusterRoles add to them by their labels"},
+	{Name: AdoptPods, Scope: Cluster, Release: "0.3.0", Level: state.PodsLevel, Effect: "workloads release pods whose labels no longer match, and adopt matching ones that have no owner"},
+	{Name: Preemption, Scope: Cluster, Release: "0.3.0", Level: state.PodsLevel, Effect: "pods that fit nowhere take the room of pods of lower priority, and NoExecute taints delete bare Pods"},
+	{Name: ReadBackups, Scope: Cluster, Release: "0.4.0", Effect: "after each backup a part of the backups is downloaded and verified, so that all are within 30 days"},
+	{Name: ManifestsBesideCompose, Scope: Cluster, Release: "0.4.0", Effect: "a followed repository's manifests are also applied from the directories of its Compose projects"},
+	{Name: MajorityLocks, Scope: Cluster, Release: "0.4.0", Effect: "known locks in ConfigMaps and Endpoints, such as Patroni's, need a majority of the voters, as Leases do"},
+	{Name: ConfirmedWrites, Scope: Cluster, Release: "0.4.0", Effect: "a write is answered once the other nodes have it on disk, or else with a warning"},
+	{Name: PodSecurity, Scope: Cluster, Release: "0.4.0", Effect: "pods and templates that break the Pod Security level of their namespace are refused"},
+	{Name: AdmitTemplates, Scope: Cluster, Release: "0.4.0", Effect: "policies and webhooks for Pods also hold for the new templates of workloads, so sidecars are injected"},
+	{Name: StrictQuotas, Scope: Cluster, Release: "0.4.0", Effect: "quotas also hold back rollouts, the claims of StatefulSets and the Jobs of CronJobs, and no namespace gets all of a node's replicated volumes"},
+	{Name: LinkedFiles, Scope: Cluster, Release: "0.4.0", Effect: "in new pods, the files of ConfigMaps and Secrets are links into ..data and change all at once, as with the kubelet"},
+	{Name: ReadinessGates, Scope: Cluster, Release: "0.4.0", Effect: "a pod is ready only when the conditions of its readinessGates are true"},
+	{Name: WatchApplications, Scope: Cluster, Release: "0.4.0", Effect: "published ports and Ingress hosts are tried once a minute; a dead one is a problem, and so is an application that no longer survives"},
+	{Name: LongSessions, Scope: Cluster, Release: "0.4.0", Effect: "a session of the console that 'holon ui --link' opens lasts 30 days, and not 12 hours"},
+	{Name: FollowZones, Scope: Cluster, Release: "0.4.0", Level: state.ZonesLevel, Effect: "voters move so that no zone has a majority of them, and spare copies of images are kept by zone"},
+	{Name: QuickFailover, Scope: Cluster, Release: "0.4.0", Level: state.QuietLevel, Effect: "with the profile lan, a copy of a replicated volume takes over after 3.5 s of silence, and not 10 s"},
+	{Name: QuietTunnels, Scope: Cluster, Release: "0.4.0", Level: state.QuietLevel, Effect: "with the profile edge, idle tunnels send far fewer packets, and a broken one is noticed after 48 s, and not 12 s"},
+	{Name: RenewAnonymousVolumes, Scope: Project, Release: "0.3.0", Effect: "after 'down', services get new anonymous volumes; the old ones are kept"},
+	{Name: IsolateNetworks, Scope: Project, Release: "0.3.0", Effect: "services that share no network cannot reach each other"},
+	{Name: ImageHealthchecks, Scope: Project, Release: "0.3.0", Effect: "an image's HEALTHCHECK counts where the file has none"},
+	{Name: ShareNamedVolumes, Scope: Project, Release: "0.3.0", Effect: "projects that give a volume the same name share its data", Final: true},
+	{Name: MovableSharedVolumes, Scope: Project, Release: "0.3.0", Effect: "services that share a volume can move to another node with it"},
+	{Name: PassDevices, Scope: Project, Release: "0.3.0", Effect: "services get the devices and GPUs that the file names, and run only where those are"},
+	{Name: LastingAddresses, Scope: Project, Release: "0.4.0", Effect: "a service's name leads to an address that outlasts its containers"},
+	{Name: ClaimBindMounts, Scope: Project, Release: "0.4.0", Effect: "bind mounts are backed up where they lie, and keep their services on their node", Final: true},
+	{Name: ServeRoutes, Scope: Project, Release: "0.4.0", Effect: "Traefik's labels and VIRTUAL_HOST become Ingresses, and projects on one network know each other's names"},
+	{Name: ContainerSettings, Scope: Project, Release: "0.4.0", Effect: "dns, a hostname with dots, and the modes and owners of secrets and configs apply as with Docker"},
+}
+
+// Level is the one in the default's row.
+func (n Name) Level() int {
+	for i := range All {
+		if All[i].Name == n {
+			return All[i].Level
+		}
+	}
+	return 0
 }
 
 // Choice is what an administrator has decided about a default.
@@ -157,6 +175,18 @@ func (s Set) Pending(scope Scope) (names []Name) {
 
 // ClusterRecord is the Namespace whose annotations are the cluster's record. It cannot be deleted, and snapshots include it.
 const ClusterRecord = "kube-system"
+
+// ClusterKey is where that Namespace is stored.
+var ClusterKey = state.MakeKey(state.Namespaces, "", ClusterRecord)
+
+// Read decodes what is stored at ClusterKey, which may be nil.
+func Read(rec *crdt.Record) (Set, error) {
+	var namespace corev1.Namespace
+	if _, _, err := state.DecodeInto(ClusterKey, rec, &namespace); err != nil {
+		return nil, err
+	}
+	return namespace.Annotations, nil
+}
 
 // ProjectLabel marks the objects of a Compose project.
 const ProjectLabel = "compose.holon.dev/project"

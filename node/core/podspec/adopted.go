@@ -1,14 +1,9 @@
 package podspec
 
-import (
-	"holon/crdt/state"
-	"holon/crdt/state/defaults"
-)
+import "holon/crdt/state/defaults"
 
-// adopted reports whether the cluster has adopted a default.
-func (p *Pod) adopted(name defaults.Name) bool {
-	obj, _, _ := state.DecodeObject(p.Record(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord))) // unreadable: nothing is
-	meta, _ := obj.Value["metadata"].(map[string]any)
-	notes, _ := meta["annotations"].(map[string]any)
-	return notes[name.Annotation()] == string(defaults.Adopted)
+// adopted reads the cluster's defaults through Sources, since this package has no catalog. Those that it asks for need no level.
+func (p *Pod) adopted() defaults.Set {
+	set, _ := defaults.Read(p.Record(defaults.ClusterKey)) // unreadable: nothing is
+	return set
 }

@@ -77,8 +77,9 @@ func (p *Pod) Spec() (*runtime.Spec, []SealedUse, error) {
 	if spec.Handler, err = p.handler(); err != nil {
 		return nil, nil, err
 	}
-	spec.DockerDefaults = p.adopted(defaults.ContainerDefaults)
-	spec.LinkedFiles = p.adopted(defaults.LinkedFiles) && p.Template.Labels[defaults.ProjectLabel] == "" // Docker has plain files
+	adopted := p.adopted()
+	spec.DockerDefaults = adopted.Has(defaults.ContainerDefaults)
+	spec.LinkedFiles = adopted.Has(defaults.LinkedFiles) && p.Template.Labels[defaults.ProjectLabel] == "" // Docker has plain files
 	readOnly := map[string]bool{}
 	for i := range spec.Volumes {
 		readOnly[spec.Volumes[i].Name] = spec.Volumes[i].ReadOnly

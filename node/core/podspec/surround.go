@@ -60,7 +60,7 @@ func (p *Pod) resolver(from *corev1.PodSpec) *runtime.DNS {
 	switch {
 	case p.asksCluster(from):
 		base = names.Resolver{Servers: []string{p.Node.DNS}, Searches: names.Searches(p.Workload.Namespace), Options: []string{names.Dots}}
-		if p.Node.Resolver != nil && len(p.Node.Resolver.Searches) > 0 && p.adopted(defaults.HostSearchDomains) {
+		if p.Node.Resolver != nil && len(p.Node.Resolver.Searches) > 0 && p.adopted().Has(defaults.HostSearchDomains) {
 			base.Searches = append(base.Searches, p.Node.Resolver.Searches...)
 		}
 	case from.DNSPolicy == corev1.DNSNone:

@@ -14,6 +14,7 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
+	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/run"
 	"holon/node/core/internal/show"
@@ -35,6 +36,7 @@ type Pods interface {
 type Controller struct {
 	env     *step.Env
 	roster  *roster.Roster
+	catalog *catalog.Catalog
 	storage *storage.Storage
 	pods    Pods
 	moving  func(claim state.Key) bool
@@ -86,9 +88,9 @@ type subject struct{ target, claim state.Key }
 const diskMark = "m/backup"
 
 // New makes a controller without targets. moving reports whether a claim's data is being moved from here.
-func New(env *step.Env, ro *roster.Roster, st *storage.Storage, pods Pods, moving func(state.Key) bool, board *show.Board, load replica.Load) (*Controller, error) {
+func New(env *step.Env, ro *roster.Roster, cat *catalog.Catalog, st *storage.Storage, pods Pods, moving func(state.Key) bool, board *show.Board, load replica.Load) (*Controller, error) {
 	c := &Controller{
-		env: env, roster: ro, storage: st, pods: pods, moving: moving, board: board,
+		env: env, roster: ro, catalog: cat, storage: st, pods: pods, moving: moving, board: board,
 		targets: map[state.Key]*target{}, snapshots: map[state.Key]*snapshot{}, requests: map[state.Key]bool{}, attempts: map[subject]*attempts{},
 		unread: map[subject]string{}, reread: map[state.Key]bool{}, reshow: map[state.Key]bool{}, leftOff: map[string]state.Key{},
 	}

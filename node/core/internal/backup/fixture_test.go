@@ -82,7 +82,7 @@ func (n *node) boot() {
 			marks[kv.Key] = kv.Value
 		}
 	}
-	n.c, _ = New(n.Env, n.Roster, n.st, &n.pods, func(state.Key) bool { return n.moving }, n.show.Board(),
+	n.c, _ = New(n.Env, n.Roster, n.Catalog, n.st, &n.pods, func(state.Key) bool { return n.moving }, n.show.Board(),
 		func(_ string, f func(string, []byte) error) error {
 			for key, mark := range marks {
 				_ = f(key, mark)

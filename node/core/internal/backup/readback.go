@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
@@ -26,7 +24,7 @@ type Reading struct {
 
 // beginReading begins to read back one of the repositories that wait for it.
 func (c *Controller) beginReading(tasks []task) {
-	adopted := c.readsBack()
+	adopted := c.catalog.Follows(defaults.ReadBackups)
 	for _, t := range tasks {
 		from, waits := c.unread[t.subject()]
 		if !waits || c.queued(&t) {
@@ -48,14 +46,6 @@ func (c *Controller) beginReading(tasks []task) {
 	if len(c.jobs) == 0 { // the rest are no longer this node's
 		clear(c.unread)
 	}
-}
-
-// readsBack reports whether the cluster has adopted reading back.
-func (c *Controller) readsBack() bool {
-	key := state.MakeKey(state.Namespaces, "", defaults.ClusterRecord)
-	var record corev1.Namespace
-	_, _, err := state.DecodeInto(key, c.env.Records.Record(key), &record)
-	return err == nil && defaults.Set(record.Annotations).Has(defaults.ReadBackups)
 }
 
 // readBack takes the outcome of ReadBack. A failure is no damage but a lock or a connection, and what it has left

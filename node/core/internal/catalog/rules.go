@@ -11,21 +11,21 @@ import (
 	"holon/node/core/internal/step"
 )
 
-// Follows reports whether the cluster has adopted a default about pods, and every member knows it.
+// Follows reports whether the cluster has adopted a default, and every member has the level that it needs.
 func (c *Catalog) Follows(name defaults.Name) bool {
-	return c.adopted.Has(name) && len(c.roster.Levels.TooOld(state.PodsLevel)) == 0
+	return c.adopted.Has(name) && len(c.roster.Levels.TooOld(name.Level())) == 0
 }
 
 func (c *Catalog) readNamespace(key state.Key, rec *crdt.Record) error {
-	if key != state.MakeKey(state.Namespaces, "", defaults.ClusterRecord) {
+	if key != defaults.ClusterKey {
 		return nil
 	}
-	var n corev1.Namespace
-	if _, _, err := state.DecodeInto(key, rec, &n); err != nil {
+	adopted, err := defaults.Read(rec)
+	if err != nil {
 		return err
 	}
-	if !maps.Equal(c.adopted, n.Annotations) {
-		c.adopted = n.Annotations
+	if !maps.Equal(c.adopted, adopted) {
+		c.adopted = adopted
 		c.env.Journal.Note(step.PriorityChanged)
 	}
 	return nil
@@ -48,6 +48,3 @@ func (c *Catalog) readQuota(key state.Key, rec *crdt.Record) error {
 	c.env.Journal.Note(step.QuotaChanged)
 	return nil
 }
-
-// Adopted is Follows for a default that must not lapse while a member has yet to tell its level, as one that joins does.
-func (c *Catalog) Adopted(name defaults.Name) bool { return c.adopted.Has(name) }

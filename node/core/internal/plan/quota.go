@@ -39,7 +39,7 @@ func (pl *Planner) ledgerOf(w *state.Workload) *ledger {
 }
 
 func (l *ledger) strict() bool {
-	return len(l.quotas) > 0 && l.pl.catalog.Adopted(defaults.StrictQuotas)
+	return len(l.quotas) > 0 && l.pl.catalog.Follows(defaults.StrictQuotas)
 }
 
 // podOf is what a slot runs.

@@ -76,7 +76,7 @@ type reporter struct {
 
 // gatesOpen reports whether clients have set the conditions of all readiness gates of a pod.
 func (rp *reporter) gatesOpen(r *record) bool {
-	if len(r.template.Spec.ReadinessGates) == 0 || !rp.catalog.Adopted(defaults.ReadinessGates) {
+	if len(r.template.Spec.ReadinessGates) == 0 || !rp.catalog.Follows(defaults.ReadinessGates) {
 		return true
 	}
 	status, _ := r.workload.Object["status"].(map[string]any)

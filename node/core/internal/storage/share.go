@@ -13,7 +13,7 @@ const imagesShare = state.ImagesMax * 3 / 4
 
 // OverShare says why a node takes no further image of a claim's namespace; empty if it does.
 func (st *Storage) OverShare(node string, claim *state.Claim) string {
-	if !st.catalog.Adopted(defaults.StrictQuotas) {
+	if !st.catalog.Follows(defaults.StrictQuotas) {
 		return ""
 	}
 	volumes := map[string]bool{}

@@ -9,6 +9,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/core/internal/agreement/referee"
 	"holon/node/core/internal/agreement/votes"
+	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
 )
@@ -26,6 +27,7 @@ const tidyingMax = 64
 type Leases struct {
 	env     *step.Env
 	roster  *roster.Roster
+	catalog *catalog.Catalog
 	votes   *votes.Votes
 	referee *referee.Referee
 	changes step.Cursor
@@ -44,8 +46,8 @@ type shown struct {
 }
 
 // New makes the part. seed is another one at every start.
-func New(env *step.Env, ro *roster.Roster, v *votes.Votes, rf *referee.Referee, seed uint64) *Leases {
-	return &Leases{env: env, roster: ro, votes: v, referee: rf, lastID: seed, shown: map[state.Key]shown{}, untidy: map[state.Key]bool{}}
+func New(env *step.Env, ro *roster.Roster, cat *catalog.Catalog, v *votes.Votes, rf *referee.Referee, seed uint64) *Leases {
+	return &Leases{env: env, roster: ro, catalog: cat, votes: v, referee: rf, lastID: seed, shown: map[state.Key]shown{}, untidy: map[state.Key]bool{}}
 }
 
 // Follow reads the journal.

@@ -26,7 +26,7 @@ func TestALaggingRecordDoesNotBringBackADeletedLease(t *testing.T) {
 	ask := func(from *parttest.Node, w *Write) (answer *Lease) {
 		t.Helper()
 		answered := false
-		New(from.Env, from.Roster, v, referee.New(from.Env, from.Roster, referee.Config{}), 1).begin(key, w, func(l *Lease, err error) {
+		New(from.Env, from.Roster, from.Catalog, v, referee.New(from.Env, from.Roster, referee.Config{}), 1).begin(key, w, func(l *Lease, err error) {
 			if answer, answered = l, true; err != nil {
 				t.Fatal(err)
 			}

@@ -46,7 +46,7 @@ func (ls *Leases) ByMajority(key state.Key, next map[string][]byte) bool {
 		}
 	}
 	mode := valid.LeaseMode(namespace, name, own, word(ls.register(state.MakeKey(state.Namespaces, "", namespace), modePath)))
-	return mode == valid.LeaseMajority || mode == "" && ls.adopted(usual) && ls.enoughVoters()
+	return mode == valid.LeaseMajority || mode == "" && ls.catalog.Follows(usual) && ls.enoughVoters()
 }
 
 // isLock reports whether a ConfigMap or Endpoints is treated as a Lease. A program that releases its lock removes the annotations
@@ -56,16 +56,11 @@ func (ls *Leases) isLock(key state.Key, own string, next map[string][]byte) bool
 	known := state.Agreed(live) || valid.IsKnownLock(func(name string) bool {
 		return next[annotationPath(name)] != nil || ls.register(key, annotationPath(name)) != nil
 	})
-	if own != valid.LeaseMajority && (!known || !ls.adopted(defaults.MajorityLocks)) {
+	if own != valid.LeaseMajority && (!known || !ls.catalog.Follows(defaults.MajorityLocks)) {
 		return false
 	}
 	// The voters could not take over one that is too large for them, and then nobody could write it at all.
 	return live == nil || state.Agreed(live) || !state.Overflows(live) && (&Lease{Fields: fieldsOf(live)}).fits() == nil
-}
-
-func (ls *Leases) adopted(name defaults.Name) bool {
-	choice := ls.register(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), annotationPath(name.Annotation()))
-	return word(choice) == string(defaults.Adopted)
 }
 
 func (ls *Leases) enoughVoters() bool {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"holon/crdt/state"
 	"holon/crdt/state/defaults"
 	"holon/node/core/internal/step"
 	"holon/p2p/quorum"
@@ -26,7 +25,7 @@ type wish struct {
 
 // followZones returns the present seats, or those after a move that is due. Nothing forces a move, so it waits until all is well.
 func (v *Votes) followZones(seats []quorum.Seat, before wish) []quorum.Seat {
-	if !v.catalog.Follows(defaults.FollowZones) || len(v.roster.Levels.TooOld(state.ZonesLevel)) > 0 {
+	if !v.catalog.Follows(defaults.FollowZones) {
 		return seats
 	}
 	var voters, spare []candidate

@@ -13,7 +13,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"holon/crdt/state"
-	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
 )
 
@@ -27,7 +26,7 @@ type cluster struct {
 
 func newCluster(t rapid.TB, addresses ...string) *cluster {
 	c := &cluster{t: t, services: map[string]*state.Service{}}
-	c.rules.Configure(defaults.New(defaults.Cluster))
+	c.rules.Configure(nil, true)
 	if len(addresses) > 0 {
 		c.pool("default", true, addresses...)
 	}
@@ -227,13 +226,13 @@ func TestIngressesKeepTheirPorts(t *testing.T) {
 
 func TestWithoutAFloatingAddress(t *testing.T) {
 	c := newCluster(t)
-	c.rules.Configure(nil)
+	c.rules.Configure(nil, false)
 	c.apply("web", "80", local("web"))
 	c.expect("web", "", "'holon defaults adopt load-balancers-on-nodes'")
 	if g := c.services["web"].Granted; !g.Equal(&state.Grant{}) {
 		t.Errorf("an earlier cluster stores %+v", g)
 	}
-	c.rules.Configure(defaults.New(defaults.Cluster))
+	c.rules.Configure(nil, true)
 	c.store("dns", "53/UDP", "")
 	c.apply("mail", "2525", local("mail"))
 	c.apply("second", "8080 80", "")
@@ -243,7 +242,7 @@ func TestWithoutAFloatingAddress(t *testing.T) {
 	c.expect("dns", "", "port 53/UDP is not allowed")
 	delete(c.services, "second")
 
-	c.rules.Configure(map[string]string{valid.BalancerPorts: "53, 1024-65535"})
+	c.rules.Configure(map[string]string{valid.BalancerPorts: "53, 1024-65535"}, false)
 	c.expect("web", "", "port 80/TCP is not allowed") // at once
 	c.settle()
 	c.expect("dns", onNodes, "")
@@ -254,7 +253,7 @@ func TestWithoutAFloatingAddress(t *testing.T) {
 	c.expect("dns", a1, "")
 	c.expect("mail", onNodes, "") // the address follows other pods, and it keeps what it has
 
-	c.rules.Configure(map[string]string{valid.BalancerPorts: "all"})
+	c.rules.Configure(map[string]string{valid.BalancerPorts: "all"}, false)
 	c.expect("mail", "", "")
 }
 

@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"holon/crdt/state"
-	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
 	"holon/p2p/ports"
 )
@@ -29,13 +28,14 @@ type Rules struct {
 	Web       []int32
 }
 
-// Configure takes OnNodes and Allowed from the annotations of the cluster's record.
-func (r *Rules) Configure(annotations map[string]string) {
+// Configure takes OnNodes and Allowed from the annotations of the cluster's record, and from whether it has adopted
+// load balancers on nodes.
+func (r *Rules) Configure(annotations map[string]string, adopted bool) {
 	text, set := annotations[valid.BalancerPorts]
 	if !set {
 		text = valid.StandardBalancerPorts
 	}
-	r.OnNodes = set || defaults.Set(annotations).Has(defaults.LoadBalancersOnNodes)
+	r.OnNodes = set || adopted
 	r.Allowed, _ = valid.ParsePortRanges(text) // an older node lets a malformed setting in, which then allows nothing
 }
 

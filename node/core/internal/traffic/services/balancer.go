@@ -175,7 +175,7 @@ func (b *balancer) audit(say step.Say, all []*state.Service) {
 	if len(all) == 0 || b.stale || b.given.stale {
 		return
 	}
-	fresh := newGiven(b.env, b.given.roster, b.given.pools)
+	fresh := newGiven(b.env, b.given.roster, b.given.catalog, b.given.pools)
 	if fresh.refresh(); !reflect.DeepEqual(fresh.rules, b.given.rules) || !reflect.DeepEqual(fresh.nodes, b.given.nodes) {
 		say("the rules for load balancers are %+v on %v, kept is %+v on %v", fresh.rules, fresh.nodes, b.given.rules, b.given.nodes)
 	} else if now := outcomesOf(balance.New(fresh.rules, all)); !reflect.DeepEqual(now, b.outcomes) {

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/node/core/internal/parttest"
 	"holon/node/core/internal/step"
 )
@@ -69,7 +70,7 @@ func TestNothingChangesInAnEarlierCluster(t *testing.T) {
 
 func TestAStatusListsTheNodesThatAnswer(t *testing.T) {
 	n := balancing(t)
-	n.Apply(clusterRecord, adopted)
+	n.Apply(defaults.ClusterKey, adopted)
 	n.shows(t, 0, web, "192.0.2.10 192.0.2.11", "it answers at the nodes' own")
 	if told := n.c.Carried(web); !told.Ports[0].OnNodes || fmt.Sprint(told.Sources) != "[10.0.0.0/8]" {
 		t.Errorf("the data path hears %+v", told)

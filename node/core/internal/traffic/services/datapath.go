@@ -74,7 +74,7 @@ func (c *Controller) tellOverlay() {
 
 // quieten marks the tunnels on which both ends spare their beats. A peer that has not been heard yet probably has this node's profile.
 func (c *Controller) quieten(peers []network.Peer) {
-	if !c.roster.Sparing() || !c.catalog.Follows(defaults.QuietTunnels) || len(c.roster.Levels.TooOld(state.QuietLevel)) > 0 {
+	if !c.roster.Sparing() || !c.catalog.Follows(defaults.QuietTunnels) {
 		return
 	}
 	for i := range peers {

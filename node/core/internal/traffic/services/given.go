@@ -11,18 +11,18 @@ import (
 
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
+	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/traffic/balance"
 )
 
-var clusterRecord = state.MakeKey(state.Namespaces, "", defaults.ClusterRecord)
-
 // given gathers what load balancers depend on besides Services. It reads nothing until it is asked, since most clusters have none.
 type given struct {
-	env    *step.Env
-	roster *roster.Roster
-	pools  func() []*state.Pool
+	env     *step.Env
+	roster  *roster.Roster
+	catalog *catalog.Catalog
+	pools   func() []*state.Pool
 
 	stale bool
 	rules balance.Rules
@@ -40,8 +40,8 @@ type nodeFacts struct {
 	state.Balancing
 }
 
-func newGiven(env *step.Env, ro *roster.Roster, pools func() []*state.Pool) given {
-	return given{env: env, roster: ro, pools: pools, stale: true, webStale: true}
+func newGiven(env *step.Env, ro *roster.Roster, cat *catalog.Catalog, pools func() []*state.Pool) given {
+	return given{env: env, roster: ro, catalog: cat, pools: pools, stale: true, webStale: true}
 }
 
 func isWeb(key state.Key) bool {
@@ -55,7 +55,7 @@ func (g *given) follow(ch *step.Change) {
 		if g.stale, g.webStale = true, true; g.web != nil {
 			g.web[ch.Key] = true
 		}
-	case ch.Is(step.PoolChanged | step.MemberChanged | step.ReachChanged | step.NameReassigned), ch.Key == clusterRecord:
+	case ch.Is(step.PoolChanged | step.MemberChanged | step.ReachChanged | step.NameReassigned), ch.Key == defaults.ClusterKey:
 		g.stale = true
 	case ch.Is(step.StatusHeard) && !g.stale:
 		now, _ := g.factsOf(ch.Node)
@@ -81,8 +81,8 @@ func (g *given) refresh() (changed bool) {
 		rules.Ingresses = g.servesIngresses()
 	}
 	var record corev1.Namespace
-	g.decode(clusterRecord, &record)
-	rules.Configure(record.Annotations)
+	g.decode(defaults.ClusterKey, &record)
+	rules.Configure(record.Annotations, g.catalog.Follows(defaults.LoadBalancersOnNodes))
 	for name := range g.roster.Names() {
 		if m, _ := g.roster.Member(name); !m.Left {
 			rules.Own = append(rules.Own, meshPorts(m.Addrs)...)

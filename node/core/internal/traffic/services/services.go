@@ -74,7 +74,7 @@ func New(c *workload.Cluster, pl *plan.Planner, pr *show.Presenter, cfg Config) 
 		written: map[state.Key]map[state.Key]*state.Backing{}, about: map[state.Key]state.Key{}, shown: map[state.Key]map[state.Key]bool{},
 		servers: map[string]apiServer{}, pools: map[state.Key]*state.Pool{},
 	}
-	ct.balancer = balancer{env: c.Env, given: newGiven(c.Env, c.Roster, ct.Pools), services: map[state.Key]*state.Service{}}
+	ct.balancer = balancer{env: c.Env, given: newGiven(c.Env, c.Roster, c.Catalog, ct.Pools), services: map[state.Key]*state.Service{}}
 	return ct
 }
 

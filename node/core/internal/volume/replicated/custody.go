@@ -216,7 +216,7 @@ func (v *volume) obeyed() bool { return v.state.Serial == v.order.Serial }
 func (k *Keeper) policy(claim *state.Claim) valid.ReplicaPolicy {
 	p := claim.Policy()
 	_, named := claim.Annotations()[valid.StandInDelayAnnotation]
-	if !named && !k.roster.Sparing() && k.catalog.Follows(defaults.QuickFailover) && len(k.roster.Levels.TooOld(state.QuietLevel)) == 0 {
+	if !named && !k.roster.Sparing() && k.catalog.Follows(defaults.QuickFailover) {
 		p.Delay = valid.QuickFailoverDelay
 	}
 	return p

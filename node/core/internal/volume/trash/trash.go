@@ -15,6 +15,7 @@ import (
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
+	"holon/node/core/internal/catalog"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
@@ -32,8 +33,6 @@ const (
 	syncPause = 500 * time.Millisecond // between looks whether this node has caught up
 )
 
-var clusterRecord = state.MakeKey(state.Namespaces, "", defaults.ClusterRecord)
-
 // Runner is what the trash needs of run.Runner.
 type Runner interface {
 	InUse(volume string) bool
@@ -45,6 +44,7 @@ type Runner interface {
 type Trash struct {
 	env     *step.Env
 	roster  *roster.Roster
+	catalog *catalog.Catalog
 	storage *storage.Storage
 	run     Runner
 	changes step.Cursor
@@ -65,8 +65,8 @@ type Trash struct {
 }
 
 // New reads the notes.
-func New(env *step.Env, ro *roster.Roster, st *storage.Storage, rn Runner, load replica.Load) (*Trash, error) {
-	t := &Trash{env: env, roster: ro, storage: st, run: rn, notes: map[string]note{}, stale: true, due: true}
+func New(env *step.Env, ro *roster.Roster, cat *catalog.Catalog, st *storage.Storage, rn Runner, load replica.Load) (*Trash, error) {
+	t := &Trash{env: env, roster: ro, catalog: cat, storage: st, run: rn, notes: map[string]note{}, stale: true, due: true}
 	return t, t.load(load)
 }
 
@@ -74,7 +74,7 @@ func New(env *step.Env, ro *roster.Roster, st *storage.Storage, rn Runner, load 
 func (t *Trash) Follow() {
 	for ch := range t.env.Journal.Read(&t.changes) {
 		switch {
-		case ch.Kind == step.ObjectChanged && ch.Key == clusterRecord:
+		case ch.Kind == step.ObjectChanged && ch.Key == defaults.ClusterKey:
 			t.stale, t.due = true, true
 		case ch.Is(step.StorageChanged | step.VolumesListed | step.ContextGrew), t.needsPods && ch.Is(step.PodsListed|step.ReportChanged):
 			t.due = true
@@ -277,16 +277,15 @@ func (t *Trash) readSetting() {
 }
 
 func (t *Trash) storedSetting() time.Duration {
-	record, _, err := state.DecodeObject(t.env.Records.Record(clusterRecord))
+	record, _, err := state.DecodeObject(t.env.Records.Record(defaults.ClusterKey))
 	if err != nil {
 		return standardKeep
 	}
-	annotations := metadata(record.Value, "annotations")
-	text, set := annotations[valid.KeepDeleted]
+	text, set := metadata(record.Value, "annotations")[valid.KeepDeleted]
 	switch keep, err := valid.ParseKeep(text); {
 	case err == nil:
 		return keep
-	case set || defaults.Set(annotations).Has(defaults.KeepDeletedVolumes): // an older node lets a malformed setting in
+	case set || t.catalog.Follows(defaults.KeepDeletedVolumes): // an older node lets a malformed setting in
 		return standardKeep
 	}
 	return 0

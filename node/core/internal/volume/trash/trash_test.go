@@ -11,6 +11,7 @@ import (
 
 	"holon/crdt"
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/node/core/internal/parttest"
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/storage"
@@ -35,7 +36,7 @@ type bench struct {
 
 func newBench(t *testing.T, annotations string) *bench {
 	b := &bench{Node: parttest.New(t, 1), t: t, volumes: []string{}, mounted: map[string]bool{}}
-	b.Apply(clusterRecord, "metadata: {annotations: {x: '', "+annotations+"}}")
+	b.Apply(defaults.ClusterKey, "metadata: {annotations: {x: '', "+annotations+"}}")
 	b.boot()
 	return b
 }
@@ -58,7 +59,7 @@ func (b *bench) boot() {
 		}
 	}
 	var err error
-	b.Trash, err = New(b.Env, b.Roster, st, b, func(prefix string, f func(string, []byte) error) (err error) {
+	b.Trash, err = New(b.Env, b.Roster, b.Catalog, st, b, func(prefix string, f func(string, []byte) error) (err error) {
 		for key, value := range disk {
 			if strings.HasPrefix(key, prefix) {
 				err = errors.Join(err, f(key, value))
@@ -226,10 +227,10 @@ func TestOnlyRunningTimeCounts(t *testing.T) {
 func TestAWaitGoesByThePresentSetting(t *testing.T) {
 	b := newBench(t, adopted)
 	volume := b.deleted(data)
-	b.Apply(clusterRecord, "metadata: {annotations: {holon.dev/keep-deleted: 48h}}")
+	b.Apply(defaults.ClusterKey, "metadata: {annotations: {holon.dev/keep-deleted: 48h}}")
 	b.Settle(30 * time.Hour)
 	b.removes("under a longer one")
-	b.Apply(clusterRecord, "metadata: {annotations: {holon.dev/keep-deleted: 29h}}")
+	b.Apply(defaults.ClusterKey, "metadata: {annotations: {holon.dev/keep-deleted: 29h}}")
 	b.Settle(0)
 	b.removes("under a shorter one", volume)
 }
@@ -245,7 +246,7 @@ func TestNothingExpiresDuringASync(t *testing.T) {
 	b.Env.Records = syncing{records}
 	volume := b.deleted(data)
 	b.removes("before the setting has arrived")
-	b.Apply(clusterRecord, "metadata: {annotations: {"+adopted+"}}")
+	b.Apply(defaults.ClusterKey, "metadata: {annotations: {"+adopted+"}}")
 	b.Env.Records = records
 	b.Settle(time.Minute)
 	if b.removes("after it has"); b.shown(volume).State != storage.VolumeDeleted {
