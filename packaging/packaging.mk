@@ -21,53 +21,53 @@ uninstall: ## remove them again
 install uninstall: build
 	@PREFIX="$(PREFIX:~/%=$(HOME)/%)" DESTDIR="$(DESTDIR)" packaging/pack.sh $@ bin/holon
 
-# The versions that updates are tested from, built from the history of this clone: 0.1.0, the first build with Services, 0.2.0 and 0.3.0.
-RELEASED := 2738428 ca05d78 921c3eb de1bc2fc
-bin/released/%:
-	dir=$$(mktemp -d) && trap 'rm -r $$dir' EXIT && git archive $* | tar -x -C $$dir && cd $$dir && $(call link-holon,$(CURDIR)/$@,$*)
+# The versions that updates are tested from, built from the history of this clone: the releases, and the first build with Services.
+RELEASED       := $(LIVE_RELEASES) ca05d78
+RELEASED_CACHE := $(call cached,released,<(go version; echo '$(GOFLAGS) $(call link-holon)'))
+.PRECIOUS: $(RELEASED_CACHE)/%
+$(RELEASED_CACHE)/%:
+	dir=$$(mktemp -d) && trap 'rm -r $$dir' EXIT && git archive $* | tar -x -C $$dir && cd $$dir && $(call link-holon,$@.$$$$,$*) && mv $@.$$$$ $@
+
+bin/released/%: $(RELEASED_CACHE)/%
+	@install -D $< $@
 
 # The underscore keeps the go command out of these.
 ROOTS := bin/_debian
 $(ROOTS): testnet/install/roots.sh packaging/debian/control
 	$(SUDO) env SUITE=$(SUITE) $< $@
 
-# INSTALL_FLAGS="-run TestUpdate" for a part of them.
-INSTALL_TEST = go test -tags install $(LIVE_FLAGS) -v ./testnet/install
-.PHONY: test-install test-arm
-test-install: ## install, update and remove holon on Debian machines with systemd; on amd64
+.PHONY: install-needs machines-needs crossed-needs arm-needs arm-builds arm-units
+install-needs:
 	@$(MAKE) --no-print-directory needs deps DEBIAN="mmdebstrap systemd-container iproute2 procps busybox-static" COMMANDS="mmdebstrap systemd-nspawn"
 	@$(MAKE) --no-print-directory $(ROOTS) $(RELEASED:%=bin/released/%)
 	$(call build-holon,bin/next/holon,$(VERSION)-next)
 	@$(MAKE) --no-print-directory deb tarball ARCHS=amd64
 	packaging/pack.sh deb bin/next/holon amd64 $(VERSION)-next bin/next
-	$(INSTALL_TEST) -skip TestARM $(INSTALL_FLAGS)
 
 MACHINE := bin/_machine
 $(MACHINE): testnet/machines/image.sh packaging/debian/control
 	$(SUDO) $< $@
 
-.PHONY: test-machines
-test-machines: ## two stock Debian machines under qemu: cgroups v2, WireGuard, a reboot, uninstalling; on amd64
+machines-needs:
 	@$(MAKE) --no-print-directory needs deps DEBIAN="mmdebstrap qemu-system-x86 e2fsprogs openssh-client iproute2 curl" \
 	  COMMANDS="mmdebstrap qemu-system-x86_64 mkfs.ext4 ssh"
 	@$(MAKE) --no-print-directory $(MACHINE) deb ARCHS=amd64
-	go test -tags machines $(LIVE_FLAGS) -timeout 3h -v -run TestTwoMachines ./testnet/machines
 
-CROSSED := 20m
-.PHONY: test-crossed
-test-crossed: ## CROSSED=20m of writes to replicated volumes in a stock Debian machine that is short of memory; on amd64
+crossed-needs:
 	@$(MAKE) --no-print-directory needs deps DEBIAN="mmdebstrap qemu-system-x86 e2fsprogs openssh-client iproute2" \
 	  COMMANDS="mmdebstrap qemu-system-x86_64 mkfs.ext4 ssh-keygen"
 	@$(MAKE) --no-print-directory $(MACHINE)
 	go build $(GOTAGS) -o bin/crossed ./testnet/machines/crossed
-	go test -tags machines $(LIVE_FLAGS) -timeout 0 -v -run TestCrossedVolumes ./testnet/machines -crossed $(CROSSED)
+
+arm-builds: bin/holon-arm64 bin/holon-armhf
+
+arm-needs:
+	@$(MAKE) --no-print-directory needs deps deb DEBIAN="qemu-user-static iproute2" COMMANDS="qemu-arm-static qemu-aarch64-static"
 
 EMULATED := $(filter-out ./testnet/%,$(PURE))
-test-arm: ## a node from each ARM package, and the tests of the pure packages, under qemu-user
-	@$(MAKE) --no-print-directory needs deps deb DEBIAN="qemu-user-static iproute2" COMMANDS="qemu-arm-static qemu-aarch64-static"
-	$(INSTALL_TEST) -run TestARM
-	GOARCH=arm go test $(GOTAGS) -vet=off -timeout 2h -exec qemu-arm-static $(EMULATED)
-	GOARCH=arm64 go test $(GOTAGS) -vet=off -timeout 2h -exec qemu-aarch64-static $(EMULATED)
+arm-units:
+	GOARCH=arm go test $(GOTAGS) -vet=off $(TEST_FLAGS) -timeout 2h -exec qemu-arm-static $(EMULATED)
+	GOARCH=arm64 go test $(GOTAGS) -vet=off $(TEST_FLAGS) -timeout 2h -exec qemu-aarch64-static $(EMULATED)
 
 .PHONY: lint-api
 lint: lint-api

@@ -11,12 +11,12 @@ $(PODMAN5):
 NOT_ROOTLESS := 'TestConformance/UsageOf|TestConformance/HostSpaces'
 
 # with-podman5 has go test run its binary with that Podman: rootful or rootless.
-with-podman5 = -count=1 -timeout 1h -exec "$(AS_SYSTEM) $(if $(filter rootless,$(1)),HOLON_TEST_ROOTLESS=1) $(abspath testnet/podman5.sh) $(abspath $(PODMAN5)) $(1)"
+with-podman5 = $(TEST_FLAGS) -vet=off -count=1 -timeout 1h -exec "$(AS_SYSTEM) $(if $(filter rootless,$(1)),HOLON_TEST_ROOTLESS=1) $(abspath testnet/podman5.sh) $(abspath $(PODMAN5)) $(1)"
 
 # The user nobody runs the rootless part, and must be able to read this clone.
 .PHONY: test-podman5
 test-podman5: needs build web $(PODMAN5) ## the Podman suites with conda-forge's Podman 5, rootful and rootless; needs micromamba
-	@$(MAKE) --no-print-directory deps DEBIAN="podman catatonit uidmap nftables iproute2 busybox-static" COMMANDS="newuidmap nft ip"
+	@testnet/deps.sh "podman catatonit uidmap nftables iproute2 busybox-static" "newuidmap nft ip"
 	go test $(GOTAGS) $(call with-podman5,rootful) ./runtime/podman
 	go test $(GOTAGS) $(call with-podman5,rootless) ./runtime/podman -skip $(NOT_ROOTLESS)
 	go test $(GOTAGS) $(call with-podman5,rootful) ./testnet/live -run 'TestEverydayVerbs/podman|TestServicesByName/podman|TestInTurn/podman|TestCompose'

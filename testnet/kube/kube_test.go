@@ -53,7 +53,7 @@ func start(t *testing.T, more ...string) *testnet {
 
 func startOn(t *testing.T, runtime string, more ...string) *testnet {
 	t.Helper()
-	testenv.Need(t, testenv.Machine, testenv.Built("holon", "web", "kubectl", "helm"), testenv.Built(more...), testenv.Program("podman", "busybox"))
+	testenv.Need(t, testenv.Machine, testenv.Built("holon", "web", "kubectl"), testenv.Built(more...), testenv.Program("podman", "busybox"))
 	// t.TempDir is too long: Podman allows 50 characters for where it runs.
 	dir, err := os.MkdirTemp("", "kube")
 	if err != nil {
@@ -278,4 +278,4 @@ func TestVolumes(t *testing.T) {
 	start(t).play("volumes.txt", "n2")
 }
 
-func TestHelm(t *testing.T) { start(t).play("helm*.txt", "n2") }
+func TestHelm(t *testing.T) { start(t, "helm").play("helm*.txt", "n2") }

@@ -77,7 +77,7 @@ func Hours() error {
 	return nil
 }
 
-// FullSpeed is the need of a test that is skipped under the race detector. The Makefile looks for this name, and runs the package
+// FullSpeed is the need of a test that is skipped under the race detector. The table of suites looks for this name, and runs the package
 // without the detector as well.
 func FullSpeed() error {
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {

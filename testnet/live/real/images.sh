@@ -2,6 +2,7 @@
 # Makes, in the directory $1, what the tests of real software run. All of it is from Debian's packages.
 #
 #   store        a Podman storage with nginx, WordPress, MariaDB, dnsmasq, PostgreSQL and sshd as images that share one layer
+#   images.tar   the same images, for a testnet to load
 #   root         that layer, unpacked: the hosts' own sshd runs there
 #   ufw          ufw, unpacked and not installed
 set -euo pipefail
@@ -55,4 +56,4 @@ mv "$new" "$1"
 run=$(mktemp -d)
 podman --root "$(realpath "$1")/store" --runroot "$run" --tmpdir "$run/tmp" --storage-driver overlay load --quiet --input "$1/images.tar" || { rm -rf --one-file-system "$1"; exit 1; }
 ! mountpoint -q "$1/store/overlay" || umount "$1/store/overlay"
-rm -r "$run" "$1/images.tar"
+rm -r "$run"
