@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	lastRelease = "de1bc2fc"
+	lastRelease = "6b16eacf"
 	nextPackage = "bin/next/holon_*_amd64.deb"
 	readyNodes  = `sudo holon get nodes --no-headers | awk '$2 == "Ready" { print $1 }' | xargs`
 )
@@ -166,7 +166,7 @@ func TestUpdateFromTheFirstServices(t *testing.T) {
 
 func TestUpdateFromTheLaterReleases(t *testing.T) {
 	testenv.Need(t, testenv.Root, testenv.Isolation)
-	for _, commit := range []string{"921c3eb", lastRelease} {
+	for _, commit := range []string{"921c3eb", "de1bc2fc", lastRelease} {
 		t.Run(commit, func(t *testing.T) {
 			c := found(t, released(commit))
 			c.slowProbes()

@@ -39,6 +39,7 @@ func TestDataOfEveryReleaseOpensWhole(t *testing.T) {
 	}{
 		{firstRelease, []string{"0.1.0.yaml"}, "|" + clusterAddress},
 		{secondRelease, []string{"0.1.0.yaml", "0.2.0.yaml"}, ``},
+		{thirdRelease, []string{"0.1.0.yaml", "0.2.0.yaml"}, ``},
 		{lastRelease, []string{"0.1.0.yaml", "0.2.0.yaml"}, ``},
 	} {
 		t.Run(release.commit, func(t *testing.T) {
@@ -83,7 +84,7 @@ func TestDataOfEveryReleaseOpensWhole(t *testing.T) {
 // Three nodes of a release are updated one by one, and every pod keeps its process.
 func TestPodsRunOnThroughAnUpdate(t *testing.T) {
 	t.Parallel()
-	for _, commit := range []string{secondRelease, lastRelease} {
+	for _, commit := range []string{secondRelease, thirdRelease, lastRelease} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			updateUnderPods(t, commit)
@@ -132,8 +133,14 @@ func updateUnderPods(t *testing.T, commit string) {
 // Halfway through an update, what one node asks of another works in both directions: votes, exec, and moving a volume.
 func TestOldAndNewNodesServeEachOther(t *testing.T) {
 	t.Parallel()
+	for _, commit := range []string{thirdRelease, lastRelease} {
+		t.Run(commit, func(t *testing.T) { serveEachOther(t, commit) })
+	}
+}
+
+func serveEachOther(t *testing.T, commit string) {
 	const updated, released = "n1", "n2"
-	old, _ := releasedProgram(t, lastRelease)
+	old, _ := releasedProgram(t, commit)
 	n := upWith(t, old, 2, "process")
 	n.must("kill", updated, "--daemon-only")
 	n.must("start", updated)

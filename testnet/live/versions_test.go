@@ -9,7 +9,7 @@ import (
 )
 
 // The commits of the releases.
-const firstRelease, secondRelease, lastRelease = "2738428", "921c3eb", "de1bc2fc"
+const firstRelease, secondRelease, thirdRelease, lastRelease = "2738428", "921c3eb", "de1bc2fc", "6b16eacf"
 
 // releasedProgram is the holon of a release, which make builds from the history of this clone, and
 // what its nodes show as their kubeletVersion.

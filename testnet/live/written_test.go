@@ -21,6 +21,7 @@ type written struct {
 	volumes []string // the pods whose volume holds a file
 	backups bool
 	votes   bool   // a pod needs the node's vote
+	project bool   // it has a Compose project, the CA for private names and an audit record
 	changes string // what the changelog says an update changes
 }
 
@@ -33,6 +34,7 @@ func TestWhatReleasesWroteOpensWhole(t *testing.T) {
 		{commit: "2738428", changes: "|" + clusterAddress},
 		{commit: "921c3eb", volumes: []string{"db-0"}},
 		{commit: "de1bc2fc", volumes: []string{"db-0", "ledger-0"}, backups: true, votes: true},
+		{commit: "6b16eacf", volumes: []string{"db-0", "ledger-0"}, backups: true, votes: true, project: true},
 	} {
 		t.Run(w.commit, func(t *testing.T) {
 			testenv.Isolated(t, func() { w.open(t) })
@@ -68,6 +70,10 @@ func (w written) open(t *testing.T) {
 		n := startAlone(t, at("data"))
 		n.hasObjects(at("exp"), w.changes, asStored)
 		w.hasFiles(n)
+		if w.project {
+			n.hasProjectAndCA(at("ca.crt"))
+			ended(t, n.ask("audit", "secret/holon-project-notes", "-n", "shop"), 0, "create", "holon-admin")
+		}
 	})
 	t.Run("the snapshot", func(t *testing.T) {
 		ended(t, command(t, "", "snapshot", "restore", at("released.snap"), "--new-cluster", "--data-dir", at("again"), "--name", "old1",
@@ -80,6 +86,9 @@ func (w written) open(t *testing.T) {
 			ended(t, n.ask("restore", "dir:old1:"+at("backups"), "--password-file", at("password"), "--yes"), 0)
 			n.hasObjects(at("exp"), chosenAnew+filledIn, asRestoredFromBackups)
 			w.hasFiles(n)
+			if w.project {
+				n.hasProjectAndCA(at("ca.crt"))
+			}
 		})
 	}
 }
@@ -92,7 +101,7 @@ func hideTheCopy(t *testing.T, mark string) {
 		t.Fatal(err)
 	}
 	lines := strings.Split(string(text), "\n")
-	body := regexp.MustCompile(`,"machine":\{.*\},"inode":\d+`).ReplaceAllString(lines[1], "")
+	body := regexp.MustCompile(`,"machine":\{.*\},"inode":\d+(,"origin":"\w+")?`).ReplaceAllString(lines[1], "")
 	sum := crc32.Checksum([]byte(body), crc32.MakeTable(crc32.Castagnoli))
 	if err := os.WriteFile(mark, fmt.Appendf(nil, "%s\n%s\n%08x\n", lines[0], body, sum), 0o600); err != nil {
 		t.Fatal(err)
@@ -148,6 +157,17 @@ func startAlone(t *testing.T, dir string) loneNode {
 func (n loneNode) ask(args ...string) result {
 	n.t.Helper()
 	return command(n.t, "", append([]string{"--kubeconfig", filepath.Join(n.dir, "kubeconfig")}, args...)...)
+}
+
+// hasProjectAndCA reads the Compose project from the files that the cluster keeps, and compares the root for private names with a file.
+func (n loneNode) hasProjectAndCA(rootFile string) {
+	n.t.Helper()
+	ended(n.t, n.ask("compose", "-p", "notes", "-n", "shop", "config"), 0, "hello", "pages")
+	root, err := os.ReadFile(rootFile)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	ended(n.t, n.ask("ca"), 0, "BEGIN CERTIFICATE", string(root))
 }
 
 // hasObjects compares the node's objects with those in the files KIND.json of a directory. Text that matches changes may differ.

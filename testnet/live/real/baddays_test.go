@@ -37,7 +37,8 @@ func TestBadDaysOfAReplicatedVolume(t *testing.T) {
 		"conversions":                conversions,
 		"a Compose project":          composeProject,
 		"an earlier release":         earlierRelease,
-		"an update under load":       updatedUnderLoad,
+		"an update from 0.3.0":       func(t *testing.T) *bank { return updatedUnderLoad(t, "de1bc2fc") },
+		"an update from 0.4.0":       func(t *testing.T) *bank { return updatedUnderLoad(t, "6b16eacf") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -15,15 +15,12 @@ import (
 	"holon/testnet/testenv"
 )
 
-const (
-	lastRelease = "de1bc2fc"           // the first with replicated volumes
-	pagePause   = 3 * time.Millisecond // short enough to meet the moment in which one network process takes over from another
-)
+const pagePause = 3 * time.Millisecond // short enough to meet the moment in which one network process takes over from another
 
-// updatedUnderLoad has the last release start a Compose project, and updates its nodes one by one.
-func updatedUnderLoad(t *testing.T) *bank {
-	testenv.Need(t, testenv.Release(lastRelease))
-	released := testenv.Bin("released", lastRelease)
+// updatedUnderLoad has a release start a Compose project, and updates its nodes one by one.
+func updatedUnderLoad(t *testing.T, commit string) *bank {
+	testenv.Need(t, testenv.Release(commit))
+	released := testenv.Bin("released", commit)
 	b := newSQLiteBank(t, 3)
 	b.namespace, b.claim = "books", "data"
 	for _, h := range b.nodes {
