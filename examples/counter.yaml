@@ -24,7 +24,7 @@ spec:
   volumeClaimTemplates:
   - metadata:
       name: data
-      annotations: {holon.dev/stand-in-delay: 2s} # until the copy takes over; the default is 10s
+      annotations: {holon.dev/stand-in-delay: 2s} # until the copy takes over; a new cluster on a LAN waits 3.5s
     spec:
       storageClassName: replicated
       accessModes: [ReadWriteOnce]
