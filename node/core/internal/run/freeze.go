@@ -10,12 +10,13 @@ type freeze struct {
 	env    *step.Env
 	agenda *agenda
 	table  *table
+	writes func(*record, *state.Claim) bool
 
 	claim *state.Claim // whose writers those are; nil: none
 }
 
 func (fz *freeze) holds(r *record) bool {
-	return fz.claim != nil && (fz.table.mountsClaim(r, fz.claim) || borrows(r, fz.claim))
+	return fz.claim != nil && fz.writes(r, fz.claim)
 }
 
 // heldSince reports whether a run has been paused at any time since an instant.

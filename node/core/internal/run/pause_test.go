@@ -59,3 +59,29 @@ func TestAPodThatBorrowsAVolumeIsAWriter(t *testing.T) {
 		t.Errorf("writers %+v, want one that borrows", writers)
 	}
 }
+
+func TestAPodThatSharesAClaimsDirectoryIsPausedWithIt(t *testing.T) {
+	n, rn := newRunner(t, 1)
+	n.Readers[state.Volumes] = rn.storage.ReadVolume
+	data := parttest.Key(state.Claims, "data")
+	n.Apply(state.MakeKey(state.Volumes, "", "disk"), "spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, storageClassName: manual, hostPath: {path: /srv/data}}")
+	n.Apply(data, "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}, storageClassName: manual, volumeName: disk}")
+	w := n.Workload(state.Deployments, "guest", 1, `spec: {template: {spec: {volumes: [{name: v, hostPath: {path: /srv/data/sub}}],
+  containers: [{name: main, image: app, livenessProbe: {exec: {command: [ok]}, periodSeconds: 1}}]}}}`)
+	ensure := orders(t, n, rn, 0, Ensure)[0]
+	rn.Observe([]runtime.Status{running(ensure)})
+	rn.Ordered(ensure, nil)
+	claim := &state.Claim{Key: data, Binding: state.Binding{Volume: "disk"}}
+	if writers := rn.Writers(claim); len(writers) != 1 {
+		t.Fatalf("writers %+v, want the guest", writers)
+	}
+	rn.Pause(claim)
+	n.Settle(5 * time.Second)
+	n.Delete(w.Key)
+	n.Settle(time.Second)
+	if out := rn.Take(); len(out.Probes)+len(out.Orders) > 0 {
+		t.Fatalf("a frozen pod gets %d probes and %d orders", len(out.Probes), len(out.Orders))
+	}
+	rn.Unpause()
+	orders(t, n, rn, 0, Stop)
+}

@@ -84,7 +84,7 @@ func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, fs *fences.
 	tb, ob := newTable(env, ag), &outbox{}
 	rn := &Runner{env: env, catalog: c.Catalog, storage: st, plan: pl, fences: fs, agenda: ag, table: tb, outbox: ob}
 	rn.gate = &gate{env: env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, plan: pl}
-	rn.freeze = &freeze{env: env, agenda: ag, table: tb}
+	rn.freeze = &freeze{env: env, agenda: ag, table: tb, writes: rn.writes}
 	rn.specs = &specs{env: env, roster: c.Roster, statuses: c.Statuses, cluster: c, storage: st, fences: fs, services: services, table: tb, rootCA: cfg.RootCA}
 	rn.reporter = &reporter{env: env, catalog: c.Catalog, fences: fs, table: tb}
 	rn.prober = &prober{env: env, agenda: ag, table: tb, freeze: rn.freeze, watched: map[state.RunID]bool{}}

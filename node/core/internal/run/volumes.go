@@ -70,6 +70,11 @@ func (tb *table) mountsClaim(r *record, claim *state.Claim) bool {
 	return r.template != nil && slices.ContainsFunc(tb.mounts(r).Uses, func(use state.ClaimUse) bool { return use.Claim == claim.Key })
 }
 
+// writes reports whether a run can write to a claim's data. A backup freezes these runs, so the same ones have to be paused.
+func (rn *Runner) writes(r *record, claim *state.Claim) bool {
+	return rn.table.mountsClaim(r, claim) || borrows(r, claim) || rn.overlaps(r, claim)
+}
+
 // borrows finds what Compose does with a volume of another project.
 func borrows(r *record, claim *state.Claim) bool {
 	return r.template != nil && !claim.Written() && slices.ContainsFunc(r.template.Spec.Volumes, func(v corev1.Volume) bool {
@@ -134,8 +139,8 @@ func (rn *Runner) Writers(claim *state.Claim) (list []Writer) {
 		list = append(list, w)
 	}
 	for id, r := range rn.table.runs {
-		if has := rn.table.mountsClaim(r, claim); has || borrows(r, claim) || rn.overlaps(r, claim) {
-			add(id, Writer{Pod: r.about(), Template: r.template, Stays: r.goesOn() && !rn.table.pod(r).Over(), Busy: r.busy, Borrows: !has})
+		if rn.writes(r, claim) {
+			add(id, Writer{Pod: r.about(), Template: r.template, Stays: r.goesOn() && !rn.table.pod(r).Over(), Busy: r.busy, Borrows: !rn.table.mountsClaim(r, claim)})
 		}
 	}
 	for id := range rn.table.strangers {
