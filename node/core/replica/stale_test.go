@@ -38,3 +38,36 @@ func TestACheckNamesTombstones(t *testing.T) {
 		}
 	}
 }
+
+// A node that claimed a purged deletion without the floor would pass it on, and nobody would ask about the deleted object any more.
+func TestAPullThatAPurgeOvertakesBeginsAgain(t *testing.T) {
+	r := memory{}.boot(t, 1)
+	r.peers = company{"p2"}
+	peer := crdt.ReplicaID{2}
+	upTo := func(last uint64) []byte {
+		var context crdt.Context
+		for counter := range last {
+			context.AddVector(crdt.Vector{peer: counter + 1})
+		}
+		return context.Encode()
+	}
+	answer := func(chunk chunkBody) {
+		t.Helper()
+		if r.sync.pulls["p2"] == nil {
+			t.Fatal("it does not pull")
+		}
+		chunk.ID = r.sync.pulls["p2"].id
+		hear(t, r, 2, "p2", kindChunk, chunk)
+	}
+	deletion, floor := crdt.Dot{Replica: peer, Counter: 2}, crdt.Floor{peer: 3}
+	r.CatchUp(2, 2)
+	answer(chunkBody{Context: upTo(2), By: peer, At: 1})
+	answer(chunkBody{Done: true, Floor: floor.Encode()}) // the peer has written again, and purged
+	if r.store.context.Has(deletion) && !r.purgeable(deletion) {
+		t.Fatal("it claims a deletion that is neither in a record nor under its floor")
+	}
+	answer(chunkBody{Context: upTo(3), Done: true, Floor: floor.Encode()})
+	if !r.store.context.Has(deletion) || !r.purgeable(deletion) {
+		t.Error("the second pull has not caught up")
+	}
+}

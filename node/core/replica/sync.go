@@ -232,7 +232,7 @@ func (r *Replica) receiveChunk(from p2p.PeerID, body chunkBody, joined func()) e
 	next := crdt.Dot{Replica: body.By, Counter: body.At}
 	switch {
 	case body.Done:
-		return r.endChunks(from, p, body.Floor)
+		return r.endChunks(from, p, body.Floor, first)
 	case first || next.Compare(p.after) > 0: // the first is empty if it would begin with a large record
 		p.after, p.size, p.took = next, nextSize(size, p.onTheWire(r.now)), r.now-p.posed
 		p.question = question{}
@@ -243,7 +243,7 @@ func (r *Replica) receiveChunk(from p2p.PeerID, body chunkBody, joined func()) e
 
 // endChunks follows the last chunk: what is here now may be claimed, once it is
 // sure that nothing lives here that the sender has purged.
-func (r *Replica) endChunks(from p2p.PeerID, p *pull, floor []byte) (err error) {
+func (r *Replica) endChunks(from p2p.PeerID, p *pull, floor []byte, oneChunk bool) (err error) {
 	if p.poisoned {
 		r.sync.pause[from] = r.now + poisonPause
 		r.endPull(from) // not complete, so nothing is claimed (I5)
@@ -252,6 +252,13 @@ func (r *Replica) endChunks(from p2p.PeerID, p *pull, floor []byte) (err error) 
 	if p.floor, err = crdt.DecodeFloor(floor); err != nil {
 		r.endPull(from)
 		return err
+	}
+	if !oneChunk && !p.cover.CoversFloor(p.floor) && !r.store.context.CoversFloor(p.floor) {
+		// The sender has purged beyond its first context, so this node could not take its floor, and would claim deletions of
+		// which it has no trace (I2). The records stay, so the next pull is short.
+		r.endPull(from)
+		r.startPull(from)
+		return nil
 	}
 	p.tries = 0
 	if r.store.context.CoversFloor(p.floor) || r.cfg.Ablate == StaleRule {
