@@ -42,6 +42,8 @@ func (au *auditor) step(n *Node, ready *core.Ready) (issued []func()) {
 			for uid := range crdt.Join(change.Record, nil).Objects {
 				w.sets.uids[uid] = true
 			}
+		case state.Jobs:
+			w.jobs.noteEnds(n, change.Key)
 		case state.CronJobs:
 			w.crons.noteTimes(n, change.Record)
 		case state.Claims, state.Snapshots:
@@ -64,6 +66,7 @@ func (au *auditor) step(n *Node, ready *core.Ready) (issued []func()) {
 		}
 		n.leaving = n.leaving || f.Reason == state.Evicted && f.About == ""
 	}
+	w.engines.note(n, ready)
 	for _, o := range ready.Run {
 		au.order(n, o)
 	}
@@ -176,15 +179,15 @@ func (au *auditor) order(n *Node, o core.Order) {
 	n.stopped[o.Run] = true
 	spec := n.specs[o.Run]
 	s, ok := n.slotOf(&spec)
-	if ok && w.jobs.forgotEnd(n, &s, o.Run) {
-		return
-	}
-	if !ok || n.leaving || w.guards.lapsed(n, &spec) || hasReplicated(&spec) { // which stops with its volume
-		return
-	}
-	if s.Home.Node != n.name {
+	if ok && s.Home.Node != n.name {
 		w.Counts.HandBacks++
-	} else if n.runs(&s, o.Run) && !n.drains && !n.drained() && !w.policies.halts(n, &s) && !w.returns.shadowed(n) && !w.pressure.evicts(n, &spec) && !n.lostDevice(&spec) && n.place.anew[o.Run] != w.now && !w.volumes.lacks(n, &spec, o.Run) && !w.cargo.moves(n, &spec) && !w.archive.stops(n, &spec) {
+	}
+	if !ok || s.Home.Node != n.name || !n.runs(&s, o.Run) {
+		return
+	}
+	if count := au.stopExcuse(n, &s, &spec); count != nil {
+		*count++
+	} else {
 		w.violate("anytime: %s stops run %s of slot %d of %s, which is at home and wanted", n.name, o.Run, s.ID.Index, s.Owner)
 	}
 }
@@ -331,6 +334,7 @@ func (f *facts) take(n *Node, fact core.Fact) {
 func (au *auditor) sent(n *Node, frame []byte) {
 	w := au.w
 	w.snapshots.judgeTold(n, frame)
+	w.receipts.sent(n, frame)
 	records := core.RecordsIn(frame)
 	if core.IsChunk(frame) && len(records) > 0 {
 		w.Counts.Pulls++

@@ -14,6 +14,7 @@ const (
 	NoBug         Bug = ""
 	SendFirst     Bug = "send-first"     // frames leave before the sync: Released
 	AckFirst      Bug = "ack-first"      // acknowledges before the sync: Acked, Survived
+	HastyReceipt  Bug = "hasty-receipt"  // confirms another's write before the sync: Confirmed
 	ReuseCounters Bug = "reuse-counters" // forgets the reserved mark at boot: Issued
 	DeafSync      Bug = "deaf-sync"      // ignores anti-entropy: Equal
 	KeepRuns      Bug = "keep-runs"      // never stops a pod: ExactlyOnce, NothingLeaked
@@ -122,7 +123,7 @@ func (b Bug) ablatesStream() mirror.Rule {
 // Rule is the beginning of what the rule that catches a bug says.
 func (b Bug) Rule() string {
 	return map[Bug]string{
-		SendFirst: "before it was on its disk", AckFirst: "acknowledged", ReuseCounters: "twice",
+		SendFirst: "before it was on its disk", AckFirst: "acknowledged", ReuseCounters: "twice", HastyReceipt: "confirmed a write",
 		NoReferee: "two holders", GuardInside: "runs twice", NoStartGate: "runs twice", NoRestartWait: "runs twice", CountAfter: "runs twice",
 		LateKill: "runs twice", NoCalm: "runs twice", StrictEpochs: "stuck", NoJoint: "two holders", AnyDisk: "runs twice",
 		AnyEpoch: "two holders", NoCarryWait: "runs twice", NoWriteBack: "two holders",

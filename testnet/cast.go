@@ -24,12 +24,14 @@ func (p *part) anyNode() *Node { return p.w.nodes[p.rng.IntN(len(p.w.nodes))] }
 
 // cast are the clients, the shells and the rules of a world, by what they are about.
 type cast struct {
-	auditor *auditor
-	verdict *verdict
-	members *members
-	sides   sides
-	clocks  *clocks
-	returns *returns
+	auditor  *auditor
+	verdict  *verdict
+	members  *members
+	sides    sides
+	clocks   *clocks
+	returns  *returns
+	updates  *updates
+	receipts *receipts
 
 	basics    *basics
 	templates *templates
@@ -73,19 +75,21 @@ type cast struct {
 
 func newCast(w *World, as func(name string) part) cast {
 	c := cast{
-		auditor: &auditor{part: as("auditor"), bare: map[crdt.UID]bool{}, homes: map[state.SlotID]map[string]bool{}},
-		verdict: &verdict{as("verdict")},
-		members: &members{as("members")},
-		sides:   sides{w: w},
-		clocks:  &clocks{part: as("clocks")},
-		returns: &returns{part: as("returns"), doubled: map[*Node]time.Duration{}},
+		auditor:  &auditor{part: as("auditor"), bare: map[crdt.UID]bool{}, homes: map[state.SlotID]map[string]bool{}},
+		verdict:  &verdict{as("verdict")},
+		members:  &members{as("members")},
+		sides:    sides{w: w},
+		clocks:   &clocks{part: as("clocks")},
+		returns:  &returns{part: as("returns"), doubled: map[*Node]time.Duration{}},
+		updates:  &updates{as("updates")},
+		receipts: &receipts{w: w},
 
 		basics:    &basics{part: as("basics")},
 		templates: &templates{as("templates")},
 		policies:  &policies{as("policies")},
 		standbys:  &standbys{as("standbys")},
 		sets:      newSets(as("sets")),
-		jobs:      &jobs{as("jobs")},
+		jobs:      &jobs{as("jobs"), map[state.RunID]crdt.UID{}},
 		crons:     &crons{part: as("crons"), early: map[state.Key]bool{}, timed: map[crdt.Dot]timed{}},
 		probes:    &probes{part: as("probes"), ails: map[ailment]bool{}},
 		inits:     newInits(as("inits")),

@@ -60,6 +60,9 @@ type Counts struct {
 	Restarts, BackOffs                                                          int // of containers, at once and after a wait
 	RollbacksSeen, RollbacksUnseen                                              int // disks put back, noticed at boot or not
 	Late                                                                        int // frames that came seconds after they were sent
+	NodesUpdated, DefaultsAdopted                                               int // in older clusters
+	Receipts                                                                    int // for confirmed writes
+	Excused                                                                     Excuses
 	Core                                                                        core.Counters
 	Steps                                                                       int
 }

@@ -25,6 +25,8 @@ type engine struct {
 	killed bool             // its process is about to be started again
 	orders []nodedisk.Order // the newest that the daemon has for it
 	told   *nodedisk.Report
+	// decided are the core's newest orders, which may still wait for its disk.
+	decided []nodedisk.Order
 
 	trap   int    // after so many changes of images, spring is called; 0: never
 	spring func() // a fault

@@ -8,6 +8,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/core"
 	nodedisk "holon/node/disk"
+	"holon/runtime"
 )
 
 // engines are the disk processes of a world, and what its volumes should hold.
@@ -77,6 +78,51 @@ func (es *engines) powerCut(n *Node, burnt bool) {
 	if es.on(n).powerCut(); burnt {
 		clear(es.on(n).images)
 	}
+}
+
+// note keeps what a step of the core has decided about replicated volumes.
+func (es *engines) note(n *Node, ready *core.Ready) {
+	if es == nil {
+		return
+	}
+	if ready.Disks != nil {
+		es.on(n).decided = ready.Disks
+	}
+	for _, f := range ready.Facts {
+		switch f.Reason {
+		case "VolumeMoving":
+			n.movingClaims[f.About] = true
+		case "VolumeMoved", "VolumeMoveFailed":
+			delete(n.movingClaims, f.About)
+		}
+	}
+}
+
+// handsOver reports whether a node has announced the move of a run's replicated volume, and not yet its end.
+func (es *engines) handsOver(n *Node, spec *runtime.Spec) bool {
+	for _, volume := range runtime.ClaimsOf(spec.Volumes) {
+		uid, _ := state.ClaimOfVolume(volume)
+		if es != nil && state.Replicated(volume) && n.movingClaims[es.w.deletions.keys[uid]] {
+			return true
+		}
+	}
+	return false
+}
+
+// unmounts reports whether a replicated volume of a run is not mounted on its node, or is about to be unmounted.
+func (es *engines) unmounts(n *Node, spec *runtime.Spec) bool {
+	if es == nil {
+		return false
+	}
+	e := es.on(n)
+	for _, volume := range runtime.ClaimsOf(spec.Volumes) {
+		mounted := e.served[volume] != nil && e.served[volume].mount == nodedisk.Mounted
+		stays := slices.ContainsFunc(e.decided, func(o nodedisk.Order) bool { return o.Volume == volume && o.Mount })
+		if state.Replicated(volume) && !(mounted && stays) {
+			return true
+		}
+	}
+	return false
 }
 
 func (es *engines) order(n *Node, orders []nodedisk.Order) {

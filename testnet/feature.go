@@ -33,7 +33,7 @@ type role struct {
 }
 
 // always are the features of every history.
-var always = []*feature{&basicsFeature, &votesFeature}
+var always = []*feature{&basicsFeature, &votesFeature, &defaultsFeature}
 
 // features are those from which a history draws. They take their turns in this order, which matters where time passes: CronJobs
 // wait last, for a moment between two minutes, and who lets time pass while judging comes after those who only look.
@@ -62,13 +62,19 @@ var weathers = []*feature{
 // large has enough members for the pace of a large cluster. It costs as much as ten other histories, and is played only when asked for.
 var large = &feature{name: "large", tune: func(h *history) { h.Nodes, h.Busy = h.Nodes+9, 10*time.Millisecond }}
 
-var allFeatures = slices.Concat(always, features, weathers, []*feature{large, &zonesFeature})
+// settings are features about what kind of cluster it is. Each is drawn for one history in so many.
+var (
+	settings    = []*feature{&updatesFeature, &edgeFeature, &thinLinkFeature, &zonesFeature}
+	settingOdds = map[*feature]int{&updatesFeature: 5, &edgeFeature: 12, &thinLinkFeature: 16, &zonesFeature: 30}
+)
+
+var allFeatures = slices.Concat(always, features, weathers, []*feature{large}, settings)
 
 // keepers are the features that a replicated volume is to meet often, since they handle its data or lead to it.
 var keepers = []*feature{&backupsFeature, &restoresFeature, &trashFeature, &servicesFeature}
 
-// drawFeatures names up to four features, and for every other seed a weather. One history in five has a replicated volume, and
-// half of those have ties.
+// drawFeatures names up to four features, for every other seed a weather, and now and then a setting. One history in five has a
+// replicated volume, and half of those have ties.
 func drawFeatures(seed uint64) (names []string) {
 	rng := randomStream(seed, "features")
 	draw := func(among []*feature, count int) {
@@ -88,6 +94,11 @@ func drawFeatures(seed uint64) (names []string) {
 		draw(features, rng.IntN(5))
 	}
 	draw(weathers, rng.IntN(2))
+	for _, setting := range settings {
+		if rng.IntN(settingOdds[setting]) == 0 {
+			draw([]*feature{setting}, 1)
+		}
+	}
 	return names
 }
 

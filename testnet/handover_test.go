@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
 	"holon/node/core"
 )
 
@@ -53,7 +54,8 @@ func TestOrphanedPodsGoOnAndAreAdoptedWithoutARestart(t *testing.T) {
 	} {
 		t.Run(resource, func(t *testing.T) {
 			s, key := newStage(t, 3), state.MakeKey(resource, "default", "web")
-			s.handovers.adoptDefaults()
+			s.node(1).choose(defaults.Adopted, defaults.AdoptPods, defaults.Preemption)
+			s.Run(3 * time.Second)
 			s.put(s.node(1), key, labelled("web", "web", 2))
 			s.within(10*time.Second, "two pods", s.ownersAre(kinds[0], kinds[0]))
 			before, started := identities(s.node(2)), s.containersStarted()
@@ -109,7 +111,8 @@ func TestAPodLeavesItsDeploymentByALabel(t *testing.T) {
 	pod, started := shownPods(s.node(1))[0], s.containersStarted()
 	s.ask(s.node(1), amending(pod, func(p *corev1.Pod) { delete(p.Labels, "app") }))
 	s.always(3*time.Second, "nothing, in a cluster that has not adopted this", s.ownersAre("ReplicaSet", "ReplicaSet"))
-	s.handovers.adoptDefaults()
+	s.node(1).choose(defaults.Adopted, defaults.AdoptPods, defaults.Preemption)
+	s.Run(3 * time.Second)
 	s.within(10*time.Second, "a pod of its own, and its successor", s.ownersAre("ReplicaSet", "ReplicaSet", "none"))
 	if s.containersStarted() != started+1 || identities(s.node(3))[pod.Name] != string(pod.UID) {
 		t.Errorf("%d containers have started, and the pods are %v", s.containersStarted()-started, identities(s.node(3)))
@@ -143,7 +146,8 @@ func TestAClusterThatLosesANodeKeepsWhatMattersMost(t *testing.T) {
 	for _, adopted := range []bool{false, true} {
 		s := newStage(t, 3)
 		if adopted {
-			s.handovers.adoptDefaults()
+			s.node(1).choose(defaults.Adopted, defaults.AdoptPods, defaults.Preemption)
+			s.Run(3 * time.Second)
 		}
 		for name, value := range map[string]int64{"high": 100, "medium": 50} {
 			s.put(s.node(1), state.MakeKey(state.PriorityClasses, "", name), map[string]any{"value": value})

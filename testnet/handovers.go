@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/crdt/state"
-	"holon/crdt/state/defaults"
 	"holon/node/core"
 	"holon/runtime"
 )
@@ -20,21 +19,12 @@ var handoversFeature = feature{
 	tune:  func(h *history) { h.slowTo(500 * time.Millisecond) },
 	rises: []string{"ChangedHands"},
 	join: func(w *World) role {
-		w.handovers.adoptDefaults()
 		return role{operate: w.handovers.operate, often: 24}
 	},
 }
 
 // handovers are the clients that do so.
 type handovers struct{ part }
-
-// adoptDefaults makes the world a cluster that was founded with today's defaults about pods.
-func (ho *handovers) adoptDefaults() {
-	ho.w.nodes[0].put(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), map[string]any{"metadata": map[string]any{"annotations": map[string]any{
-		defaults.AdoptPods.Annotation(): string(defaults.Adopted), defaults.Preemption.Annotation(): string(defaults.Adopted),
-	}}})
-	ho.w.Run(3 * time.Second)
-}
 
 // heirs are the slots that have taken over runs, as far as this node knows. A runtime only knows the slot that a run was made for.
 func (n *Node) heirs() map[state.RunID]state.Slot {

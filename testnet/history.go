@@ -3,6 +3,7 @@ package testnet
 import (
 	"fmt"
 	"hash/fnv"
+	"holon/crdt/state/defaults"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -134,6 +135,7 @@ func judge(w *World, all roles) {
 }
 
 func leave(w *World, all roles) {
+	w.nodes[0].choose(defaults.Declined, defaults.KeepDeletedVolumes) // or their data would wait for a day
 	w.verdict.deleteAll()
 	w.volumes.forgetClaims()
 	w.Run(15 * time.Second)

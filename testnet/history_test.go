@@ -167,7 +167,7 @@ func TestSeedsDrawEveryFeature(t *testing.T) {
 			drawn[f], withReplicated[f] = true, withReplicated[f] || h.Disks
 		}
 	}
-	for _, f := range slices.Concat(features, weathers) {
+	for _, f := range slices.Concat(features, weathers, settings) {
 		if !drawn[f] || slices.Contains(keepers, f) && !withReplicated[f] {
 			t.Errorf("%s is drawn: %v; with a replicated volume: %v", f.name, drawn[f], withReplicated[f])
 		}
@@ -176,7 +176,7 @@ func TestSeedsDrawEveryFeature(t *testing.T) {
 
 // A count that no feature waits for could stay at zero unnoticed.
 func TestEveryCountBelongsToAFeature(t *testing.T) {
-	claimed := []string{"Core", "Orphaned"} // the latter is a misfortune that takes thousands of histories
+	claimed := []string{"Core", "Excused", "Orphaned"} // the last is a misfortune that takes thousands of histories
 	for _, f := range allFeatures {
 		claimed = append(claimed, new(Counts).zeros(f.rises)...)
 	}

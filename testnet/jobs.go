@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"holon/crdt"
 	"holon/crdt/state"
 	"holon/runtime"
 	"holon/testnet/check"
@@ -21,7 +22,10 @@ var jobsFeature = feature{
 }
 
 // jobs makes them, and judges that none is done twice.
-type jobs struct{ part }
+type jobs struct {
+	part
+	endedIn map[state.RunID]crdt.UID // the object in which the end of each run was last seen
+}
 
 func (jb *jobs) operate(n *Node) { jb.put(n, fmt.Sprintf("j%d", jb.rng.IntN(4))) }
 
@@ -67,20 +71,33 @@ func (jb *jobs) auditRedone(n *Node, spec *runtime.Spec) {
 	}
 }
 
-func (jb *jobs) count(j *state.Job) {
-	switch j.State {
-	case state.JobComplete:
-		jb.w.Counts.JobsDone++
-	case state.JobFailed:
-		jb.w.Counts.JobsFailed++
+func (jb *jobs) count(r check.Replica) {
+	for _, wl := range workloadsOf(r) {
+		switch {
+		case wl.Job == nil:
+		case wl.Job.State == state.JobComplete:
+			jb.w.Counts.JobsDone++
+		case wl.Job.State == state.JobFailed:
+			jb.w.Counts.JobsFailed++
+		}
 	}
 }
 
-// forgotEnd reports whether a pod has ended whose Job was compacted. The manual asks for that to be done while all nodes
-// are connected: otherwise the Job forgets the ends on the other side, and takes its slots in turn again.
-func (*jobs) forgotEnd(n *Node, s *state.Slot, run runtime.RunID) bool {
+// noteEnds looks at a Job that has changed on a node.
+func (jb *jobs) noteEnds(n *Node, key state.Key) {
+	if wl, _ := n.workload(key); wl != nil && wl.Job != nil {
+		for _, attempt := range wl.Job.Attempts {
+			jb.endedIn[attempt.Run] = wl.ObjectUID
+		}
+	}
+}
+
+// forgotEnd reports whether a pod's end was written into a Job that has been compacted without it. The manual asks for that to be
+// done while all nodes are connected: otherwise the Job forgets the ends on the other side, and takes its slots in turn again.
+func (jb *jobs) forgotEnd(n *Node, s *state.Slot, run runtime.RunID) bool {
+	object, written := jb.endedIn[state.RunID(run)]
 	job, _ := n.workload(s.Owner)
-	return job != nil && job.Job != nil && job.ObjectUID != job.UID && job.Job.Ended(state.RunID(run)) == nil &&
+	return job != nil && job.Job != nil && job.ObjectUID != job.UID && written && object != job.ObjectUID && job.Job.Ended(state.RunID(run)) == nil &&
 		slices.ContainsFunc(n.host.Statuses(n.w.now), func(p runtime.Status) bool {
 			return p.ID == run && len(p.Containers) > 0 && p.Containers[0].State == runtime.Exited && !alive(&p)
 		})

@@ -8,6 +8,27 @@ import (
 	"holon/p2p"
 )
 
+// edgeFeature: the nodes have the profile for slow links, and take ten times as long to notice a fault.
+var edgeFeature = feature{
+	name: "edge",
+	tune: func(h *history) {
+		h.Edge = true
+		h.slowTo(time.Second)
+		h.calmFor(3 * time.Minute)
+	},
+}
+
+// thinLinkFeature: the last node is behind a line of 128 to 512 kbit/s.
+var thinLinkFeature = feature{
+	name:  "thin-link",
+	needs: []string{"edge"},
+	join: func(w *World) role {
+		rng := w.net.rng
+		w.net.narrow(w.nodes[len(w.nodes)-1], 128_000<<rng.IntN(3), time.Duration(20+rng.IntN(130))*time.Millisecond)
+		return role{}
+	},
+}
+
 // link is a thin line between one node and all others.
 type link struct{ down, up line }
 
@@ -21,7 +42,8 @@ func (n *network) narrow(one *Node, bitsPerSecond int, delay time.Duration) *lin
 const linkPacket = 1200 // bytes
 
 // line is one direction of a link. As on a real mesh, the frames between two nodes keep their order, and the
-// streams of several pairs take turns by the packet. Nothing is compressed, and no frame overtakes another.
+// streams of several pairs take turns by the packet. A status replaces one that still waits. Nothing is compressed, and no other
+// frame overtakes.
 type line struct {
 	net              *network
 	perPacket, delay time.Duration
@@ -45,7 +67,14 @@ func (l *line) add(from, to *Node, frame []byte) {
 	if at < 0 {
 		at, l.streams = len(l.streams), append(l.streams, &queued{from: from, to: to, boot: to.boot})
 	}
-	if l.streams[at].frames = append(l.streams[at].frames, frame); !l.busy {
+	q := l.streams[at]
+	waiting := q.frames[min(len(q.frames), 1):]
+	if older := slices.IndexFunc(waiting, core.IsStatus); older >= 0 && core.IsStatus(frame) {
+		waiting[older] = frame
+		return
+	}
+	q.frames = append(q.frames, frame)
+	if !l.busy {
 		l.next()
 	}
 }

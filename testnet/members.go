@@ -25,6 +25,9 @@ func (mb *members) found() {
 	op.Objects = append(op.Objects, core.Mutate{
 		Key: state.MakeKey(state.Namespaces, "", "default"), Create: true, NewUID: state.DerivedUID("namespace", "default"), New: map[string][]byte{},
 	})
+	if w.cfg.founder != nil {
+		op.Objects = append(op.Objects, w.cfg.founder.record())
+	}
 	first.must(op)
 	first.must(nodeObject(first))
 	secret := [32]byte{1}

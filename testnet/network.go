@@ -19,7 +19,7 @@ type network struct {
 	side  []int // nodes on different sides do not hear each other
 	mute  map[[2]int]bool
 	conns map[[2]int]bool // pairs that think they are connected
-	thin  map[*Node]*link // the nodes that a test has put behind one
+	thin  map[*Node]*link // the nodes that are behind one
 
 	// If they are set, tap sees every frame that is sent, and filter says which get through.
 	tap    func(from, to *Node, frame []byte)

@@ -36,6 +36,7 @@ type operators struct {
 	values  int
 	written map[string]edit // the acknowledged ones
 	known   map[string]bool // those whose end somebody has caused or was told of
+	specs   []writtenSpec
 	doomed  map[crdt.UID]bool
 	// quarantined: a node has set a whole record aside, with any tombstone in it (seed 69).
 	quarantined bool
@@ -46,6 +47,13 @@ type edit struct {
 	key   state.Key
 	field string
 	node  *Node
+}
+
+// writtenSpec is a spec as one write left it.
+type writtenSpec struct {
+	key     state.Key
+	authors []string // what Events may call its node
+	fields  map[string]any
 }
 
 func newOperators(p part) *operators {
@@ -135,6 +143,7 @@ func (o *operators) write(n *Node, key state.Key, whole bool) {
 		return
 	}
 	o.w.did("%s: %s gets %v, whole=%v", n.name, key, fields, whole)
+	o.specs = append(o.specs, writtenSpec{key, []string{n.name, fmt.Sprint("replica ", n.core.Replica())}, fields})
 	n.write(key, op, func(*crdt.Record) { o.written[value] = edit{key, field, n} })
 }
 
@@ -162,7 +171,8 @@ func (o *operators) audit(n *Node, key state.Key, before, after *crdt.Record, fa
 		if f.About == key && f.Warning {
 			o.w.Counts.CustomTold++
 			o.w.did("%s: %s %s: %s", n.name, f.Reason, key, f.Message)
-			if o.tell(f.Message); f.Reason == "Quarantined" { // which keeps the whole record
+			o.tellLost(key, f.Message)
+			if f.Reason == "Quarantined" { // which keeps the whole record
 				o.quarantined = true
 				for _, object := range crdt.Join(before, nil).Objects {
 					o.tell(fmt.Sprint(o.build(object)))
@@ -196,6 +206,23 @@ var valueText = regexp.MustCompile(`x\d+`)
 func (o *operators) tell(text string) {
 	for _, value := range valueText.FindAllString(text, -1) {
 		o.known[value] = true
+	}
+}
+
+var lostText = regexp.MustCompile(`^spec\.?(\w*): the value from (.+?) is lost`)
+
+// tellLost notes the values that an Event stands for. It names a field and its author, and never quotes a value.
+func (o *operators) tellLost(key state.Key, message string) {
+	named := lostText.FindStringSubmatch(message)
+	for _, spec := range o.specs {
+		if named == nil || spec.key != key || !slices.Contains(spec.authors, named[2]) {
+			continue
+		}
+		for field, value := range spec.fields {
+			if named[1] == "" || named[1] == field {
+				o.known[fmt.Sprint(value)] = true
+			}
+		}
 	}
 }
 

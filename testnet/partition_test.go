@@ -169,7 +169,7 @@ func TestANodeThatIsNotHeardStillLearnsOfAnOutage(t *testing.T) {
 	s.deploy(unheard, "db", "web", only(deaf.name, 1, container("web")))
 	s.within(10*time.Second, "a pod", s.ownersAre("ReplicaSet"))
 	s.net.mute[[2]int{unheard.index, deaf.index}] = true
-	s.Run(2 * believedFor)
+	s.Run(2 * s.reach.believedFor())
 	if deaf.core.View().Members[unheard.index].InReach() || !unheard.core.View().Members[deaf.index].InReach() {
 		t.Fatal("the link does not work one way only")
 	}

@@ -19,6 +19,7 @@ const plantedSeeds = 100
 var plantedIn = map[Bug]string{
 	SendFirst:     "basics",
 	AckFirst:      "basics",
+	HastyReceipt:  "basics",
 	ReuseCounters: "basics",
 	DeafSync:      "basics",
 	KeepRuns:      "basics",

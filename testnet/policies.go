@@ -25,7 +25,11 @@ var policiesFeature = feature{
 type policies struct{ part }
 
 // tend takes the taints away if there are claims: a pod that is expelled from the node with its data runs nowhere.
+// It also rebalances, for which a storm hardly ever leaves both a need and a majority.
 func (po *policies) tend() {
+	if n := po.w.randomLive(po.rng); n != nil {
+		po.rebalance(n)
+	}
 	for _, n := range po.w.nodes {
 		if n.up && po.w.volumes.inUse() {
 			n.taint(n.name)
@@ -69,15 +73,18 @@ func (po *policies) retaint(n *Node, name string) {
 
 // shift evicts a pod, rebalances, or asks what would be if.
 func (po *policies) shift(n *Node) {
-	w := po.w
 	switch po.rng.IntN(4) {
 	case 0:
-		n.ask(core.Rebalance{Max: 3}, func(ack core.Ack) { w.Counts.Rebalanced += len(ack.Moves) })
+		po.rebalance(n)
 	case 1:
 		n.ask(core.WhatIf{Lose: []string{po.anyNode().name}}, func(core.Ack) {})
 	default:
 		po.evictSlotPod(n)
 	}
+}
+
+func (po *policies) rebalance(n *Node) {
+	n.ask(core.Rebalance{Max: 3}, func(ack core.Ack) { po.w.Counts.Rebalanced += len(ack.Moves) })
 }
 
 // evictSlotPod evicts a pod from where this node believes that it belongs.

@@ -7,7 +7,13 @@ import (
 
 // believedFor is how long a node may go on believing in a member that it cannot
 // reach any more: detection under loss, on a node that was busy itself.
-const believedFor = 6 * time.Second
+// It is twice what `holon up --help` says of each profile.
+func (r *reach) believedFor() time.Duration {
+	if r.w.cfg.Edge {
+		return time.Minute
+	}
+	return 6 * time.Second
+}
 
 // reach is the world's own truth about whose words could get to whom, and when
 // last. What nodes believe is judged by it. Where a link works in one direction
@@ -87,7 +93,7 @@ func (r *reach) note() {
 // slept says that a node has believed for d what it believed before.
 func (r *reach) slept(n *Node, d time.Duration) {
 	for i, last := range r.last[n.serial] {
-		if r.w.now-d-last <= believedFor {
+		if r.w.now-d-last <= r.believedFor() {
 			r.last[n.serial][i] = r.w.now
 		}
 	}
@@ -98,7 +104,7 @@ func (r *reach) side(n *Node) []bool {
 	r.note()
 	side := make([]bool, len(r.last))
 	for i, last := range r.last[n.serial] {
-		side[i] = i == n.serial || r.w.now-last <= believedFor
+		side[i] = i == n.serial || r.w.now-last <= r.believedFor()
 	}
 	return side
 }

@@ -9,7 +9,6 @@ import (
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
 	"holon/node/core"
-	"holon/runtime"
 )
 
 // replicatedFeature: a database writes to replicated volumes all the time, and faults mostly hit the nodes of their images.
@@ -301,11 +300,6 @@ func (rp *replicated) removeFailed() {
 			}
 		}
 	}
-}
-
-// hasReplicated reports whether a run has a replicated volume.
-func hasReplicated(spec *runtime.Spec) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(runtime.ClaimsOf(spec.Volumes))), state.Replicated)
 }
 
 // leaveDeleted deletes the pod of the database if it goes on with the volume of a claim that was deleted under it.

@@ -114,7 +114,7 @@ func TestARestartThatNeverEnds(t *testing.T) {
 	s.faults.cutPower(gone)
 	s.services.connectAll(nil)
 	s.verdict.greenIsTrue()
-	s.within(believedFor, "its pod leaves the Service", func() bool {
+	s.within(s.reach.believedFor(), "its pod leaves the Service", func() bool {
 		return !slices.ContainsFunc(s.node(1).path.carried(serviceKeys[0]).Endpoints, func(e contract.Endpoint) bool { return e.Node == gone.name && e.Ready })
 	})
 }

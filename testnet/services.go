@@ -31,13 +31,13 @@ func (sv *services) judge() {
 	sv.w.subnets.judge()
 }
 
-const (
-	connectEvery = 200 * time.Millisecond
-	// foundWithin is the detection time: a node may take as long to find a pod as to notice that a member is gone.
-	foundWithin = believedFor
-	// lostWithin is longer, because a node that was paused or hears nobody doubts itself first and suspects others slowly.
-	lostWithin = 3 * believedFor
-)
+const connectEvery = 200 * time.Millisecond
+
+// foundWithin is the detection time: a node may take as long to find a pod as to notice that a member is gone.
+func (sv *services) foundWithin() time.Duration { return sv.w.reach.believedFor() }
+
+// lostWithin is longer, because a node that was paused or hears nobody doubts itself first and suspects others slowly.
+func (sv *services) lostWithin() time.Duration { return 3 * sv.foundWithin() }
 
 // serviceKeys are the Services that clients make.
 var serviceKeys = []state.Key{serviceKey("s0"), serviceKey("s1"), serviceKey("s2"), serviceKey("s3"), serviceKey("s4")}
@@ -106,7 +106,7 @@ func (sv *services) connectAll(before map[route]time.Duration) {
 				if !was {
 					since = w.now
 				}
-				if open[r] = since; w.now-since > foundWithin {
+				if open[r] = since; w.now-since > sv.foundWithin() {
 					sv.auditRoute(r, slices.Contains(reached, r.to))
 				}
 			}
@@ -174,9 +174,9 @@ func (sv *services) auditRoute(r route, taken bool) {
 	w := sv.w
 	switch {
 	case r.ready && !taken:
-		w.violate("anytime: %s does not find %s behind %s, ready and in reach for %v", r.from.name, r.to, r.service, foundWithin)
+		w.violate("anytime: %s does not find %s behind %s, ready and in reach for %v", r.from.name, r.to, r.service, sv.foundWithin())
 	case !r.ready && taken:
-		w.violate("anytime: %s still leads %s to %s, not ready for %v", r.from.name, r.service, r.to, foundWithin)
+		w.violate("anytime: %s still leads %s to %s, not ready for %v", r.from.name, r.service, r.to, sv.foundWithin())
 	case taken:
 		w.Counts.Found++
 	}
@@ -194,13 +194,13 @@ func (sv *services) auditLostEndpoints(n *Node) {
 	}
 	for _, other := range w.nodes {
 		lost := other.name
-		if w.now-max(heard[lost], n.pausedAt) <= lostWithin || w.now <= other.awaitedUntil+believedFor {
+		if w.now-max(heard[lost], n.pausedAt) <= sv.lostWithin() || w.now <= other.awaitedUntil+w.reach.believedFor() {
 			continue
 		}
 		there := func(e contract.Endpoint) bool { return e.Node == lost && e.Ready }
 		for _, key := range serviceKeys {
 			if s := n.path.carried(key); s != nil && slices.ContainsFunc(s.Endpoints, there) {
-				w.violate("anytime: %s still leads %s to %s, out of reach for %v", n.name, key, lost, lostWithin)
+				w.violate("anytime: %s still leads %s to %s, out of reach for %v", n.name, key, lost, sv.lostWithin())
 			}
 		}
 	}

@@ -232,18 +232,3 @@ func (ss *sets) wantsHere(n *Node, wl *state.Workload) bool {
 	key := state.MakeKey(state.Nodes, "", n.name)
 	return check.Hosts(wl, n.newest[key])
 }
-
-// crowded reports whether a node has no room for its pod of a DaemonSet beside what runs
-// there: nobody is stopped for it, and no other node is asked.
-func crowded(wl *state.Workload, replicas []check.Replica) bool {
-	need := state.Requests(&wl.Template.Spec).CPU
-	return slices.ContainsFunc(replicas, func(r check.Replica) bool {
-		used, here := int64(0), false
-		for i := range r.Pods {
-			used += r.Pods[i].Requests.CPU
-			id, _ := state.ParseSlotID(r.Pods[i].Slot)
-			here = here || id.Workload == wl.UID
-		}
-		return !here && used+need > room.CPU
-	})
-}

@@ -88,7 +88,8 @@ type Node struct {
 	stopped map[runtime.RunID]bool // runs that were ever ordered to stop
 	running map[state.SlotID]bool  // slots of bare pods that ran here when last seen
 
-	movedFrom []crdt.ReplicaID // see core.Config
+	movingClaims map[state.Key]bool // whose data this boot is moving away
+	movedFrom    []crdt.ReplicaID   // see core.Config
 }
 
 // room of every node: what a small machine has.
@@ -128,6 +129,9 @@ func (w *World) newNode(i int) *Node {
 	n.recertify()
 	n.replica, n.clock = w.randomReplica(), clocksByTurns[i%len(clocksByTurns)]
 	n.absent = w.absentAfter()
+	if w.cfg.founder != nil {
+		n.level = w.cfg.founder.level
+	}
 	n.host = newHost(w, n.name)
 	return n
 }
@@ -160,6 +164,7 @@ func (n *Node) start() {
 	n.seen, n.newest, n.wakeAt = map[state.Key]*crdt.Record{}, map[state.Key]*crdt.Record{}, 0
 	n.workloads, n.podRefs = map[state.Key]decoded{}, map[state.Key]*core.PodRef{}
 	n.strain.boot()
+	n.movingClaims = map[state.Key]bool{}
 	n.place.anew = map[runtime.RunID]time.Duration{}
 	n.shown, n.why, n.drains, n.leaving = map[state.Key]map[string]any{}, map[state.Key]core.Explanation{}, false, false
 	load := n.disk.load
@@ -237,7 +242,7 @@ func (n *Node) guarded(boot int, do func()) {
 }
 
 func (n *Node) deliver(from p2p.PeerID, frame []byte) {
-	if n.w.cfg.Bug == DeafSync && core.IsChunk(frame) {
+	if n.w.cfg.Bug == DeafSync && core.IsChunk(frame) || isReceipt(frame) { // a receipt is for the shell
 		return
 	}
 	n.hear(core.Received{From: from, Frame: frame})
@@ -287,7 +292,8 @@ func (n *Node) step(ev core.Event) {
 	w := n.w
 	w.Counts.Steps++
 	ready := n.core.Step(w.now, ev)
-	ready.Send = append(ready.Send, n.core.Spread()...)
+	questions := w.receipts.questions(n, &ready)
+	ready.Send = append(append(ready.Send, n.core.Spread()...), questions...)
 	w.note(n, ev, &ready)
 	issued, dropped := n.w.auditor.step(n, &ready), n.counted.Dropped
 	n.w.auditor.accounts(n, &ready)
@@ -296,7 +302,7 @@ func (n *Node) step(ev core.Event) {
 		w.Counts.Repairs++
 	}
 	for _, e := range ready.Send {
-		if e.Early || w.cfg.Bug == SendFirst {
+		if e.Early || w.cfg.Bug == SendFirst || w.cfg.Bug == HastyReceipt && isReceipt(e.Frame) {
 			n.send(e)
 		}
 	}

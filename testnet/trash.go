@@ -45,7 +45,7 @@ func newTrash(p part) *trash {
 
 // keepDeleted sets the cluster's wait.
 func (t *trash) keepDeleted() {
-	t.w.nodes[0].put(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), map[string]any{
+	t.w.nodes[0].put(defaults.ClusterKey, map[string]any{
 		"metadata": map[string]any{"annotations": map[string]any{valid.KeepDeleted: keepFor.String()}},
 	})
 	t.w.Run(3 * time.Second)
@@ -133,10 +133,16 @@ func (t *trash) noteDeleted(uid crdt.UID) {
 // auditDiscard judges a removal by D5: the claim was deleted long enough ago, or the disk was almost full since, or
 // a user has asked for it. A volume that was undeleted stays.
 func (t *trash) auditDiscard(n *Node, volume string) {
-	if !t.played || t.w.volumes.unwanted[volume] {
+	w := t.w
+	if w.volumes.unwanted[volume] {
 		return
 	}
-	w := t.w
+	if !t.played {
+		if n.defaults().Has(defaults.KeepDeletedVolumes) { // no history lasts for its 24 hours
+			w.violate("anytime: %s removes volume %s in a cluster that keeps deleted volumes (D5)", n.name, volume)
+		}
+		return
+	}
 	uid, _ := state.ClaimOfVolume(volume)
 	key, since := w.deletions.keys[uid], t.deleted[uid]
 	for other, at := range t.deleted {

@@ -8,7 +8,6 @@ import (
 	"holon/crdt"
 	"holon/crdt/state"
 	"holon/node/core"
-	"holon/runtime"
 	"holon/testnet/check"
 )
 
@@ -58,89 +57,15 @@ func (vd *verdict) eventually() {
 	if w.Counts.Core.Divergences > 0 && w.Counts.RollbacksUnseen+w.Counts.MemberEvictions == 0 {
 		w.violate("anytime: stores of equal contexts differed although no disk was rolled back in secret and nobody was evicted")
 	}
-	fits := vd.fits(replicas)
-	w.bad = append(w.bad, check.ExactlyOnce(replicas, fits)...)
-	w.bad = append(w.bad, check.Claims(replicas, fits)...)
-	if fits {
-		w.bad = append(w.bad, check.Jobs(replicas)...)
-		w.bad = append(w.bad, check.Deserted(replicas)...)
-		w.bad = append(w.bad, check.Faces(replicas)...)
-	}
-	w.bad = append(w.bad, vd.document(replicas, fits && w.Counts.disksLost() == 0)...)
+	vd.excuse(replicas)
+	w.jobs.count(replicas[0])
+	w.bad = slices.Concat(w.bad, check.ExactlyOnce(replicas, true), check.Claims(replicas, true), check.Jobs(replicas), check.Deserted(replicas),
+		check.Faces(replicas), vd.document(replicas, w.Counts.disksLost() == 0))
 	for _, n := range w.nodes {
 		w.ledger.Survived(n.name, n.disk.record)
 		w.ledger.Everywhere(n.name, n.disk.record)
 		w.auditor.startedOnce(n)
 	}
-}
-
-// fits reports whether the cluster has ample room for everything that is wanted
-// (half of it, so that packing is no question), and nothing crashes by itself.
-func (vd *verdict) fits(replicas []check.Replica) bool {
-	w := vd.w
-	wanted := int64(0)
-	for _, key := range slices.Sorted(maps.Keys(replicas[0].Records)) { // sorted, since Jobs are counted until it returns
-		rec := replicas[0].Records[key]
-		if crashesInSet(key, rec) {
-			return false // a set may run it on, below its partition or until its pod is deleted
-		}
-		if !state.IsWorkload(key.Resource()) {
-			continue
-		}
-		workload, err := state.DecodeWorkload(key, rec)
-		if err != nil || workload == nil {
-			continue
-		}
-		if workload.Job != nil {
-			w.jobs.count(workload.Job)
-			continue // what it takes it gives back
-		}
-		if workload.Daemon() && crowded(workload, replicas) || keepsCrashing(workload, replicas) {
-			return false
-		}
-		wanted += int64(check.Wanted(workload, replicas)) * state.Requests(&workload.Template.Spec).CPU
-		for _, c := range workload.Template.Spec.Containers {
-			if c.Image == check.Crashing {
-				return false
-			}
-		}
-	}
-	return 2*wanted <= room.CPU*int64(len(w.nodes)-w.pressure.squeezed()) && !slices.ContainsFunc(replicas, full)
-}
-
-// full reports whether a node runs as many pods as it takes: what has its data there waits,
-// though others have room (seed 865 of kind returns).
-func full(r check.Replica) bool {
-	count := 0
-	for i := range r.Pods {
-		if alive(&r.Pods[i]) {
-			count++
-		}
-	}
-	return count >= int(room.Pods)
-}
-
-// keepsCrashing reports whether a ReplicaSet or a ReplicationController has a pod that crashes. A new template does not replace it.
-func keepsCrashing(wl *state.Workload, replicas []check.Replica) bool {
-	if r := wl.Key.Resource(); r != state.ReplicaSets && r != state.ReplicationControllers {
-		return false
-	}
-	return slices.ContainsFunc(replicas, func(r check.Replica) bool {
-		return slices.ContainsFunc(r.Pods, func(p runtime.Status) bool {
-			id, _ := state.ParseSlotID(p.Slot)
-			return id.Workload == wl.UID && slices.ContainsFunc(p.Containers, func(c runtime.ContainerStatus) bool { return c.Image == check.Crashing })
-		})
-	})
-}
-
-// crashesInSet reports whether a record is a template of a StatefulSet that crashes.
-func crashesInSet(key state.Key, rec *crdt.Record) bool {
-	live := rec.Live()
-	if key.Resource() != state.Revisions || live == nil {
-		return false
-	}
-	owner := string(live.Registers[state.RevisionOwner].Value)
-	return strings.Contains(owner, state.StatefulSets) && strings.Contains(string(live.Registers[state.RevisionTemplate].Value), `"image":"`+check.Crashing+`"`)
 }
 
 func (vd *verdict) deleteAll() {

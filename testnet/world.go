@@ -40,6 +40,8 @@ type Config struct {
 	Edge bool
 	// Bug plants a known bug, to show that a checker catches it.
 	Bug Bug
+	// founder is nil in a cluster without a record of defaults.
+	founder *version
 }
 
 // World is a cluster in one goroutine.

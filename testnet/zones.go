@@ -12,7 +12,7 @@ import (
 )
 
 // zonesFeature: nodes change their zones, and the voters follow. A vote moves only after a long lull, so the history is slow and
-// is played only when asked for.
+// is drawn rarely.
 var zonesFeature = feature{
 	name:    "zones",
 	without: []string{"ties"},
@@ -23,7 +23,6 @@ var zonesFeature = feature{
 	},
 	join: func(w *World) role {
 		el := w.electorate
-		w.nodes[0].followZones()
 		for i, n := range w.nodes {
 			w.nodes[0].setZone(n.name, simZones[i%len(simZones)])
 		}
@@ -34,9 +33,7 @@ var zonesFeature = feature{
 var simZones = []string{"a", "b", "c"}
 
 // followZones adopts that default.
-func (n *Node) followZones() {
-	n.put(state.MakeKey(state.Namespaces, "", defaults.ClusterRecord), annotated(defaults.FollowZones.Annotation(), string(defaults.Adopted)))
-}
+func (n *Node) followZones() { n.choose(defaults.Adopted, defaults.FollowZones) }
 
 func (n *Node) zoneOf(name string) string {
 	key := state.MakeKey(state.Nodes, "", name)
@@ -88,8 +85,7 @@ func (el *electorate) moveIsDue(n *Node) bool {
 }
 
 func (el *electorate) judgeZones() {
-	n, record := el.w.nodes[0], state.MakeKey(state.Namespaces, "", defaults.ClusterRecord)
-	if n.seen[record].Live() != nil && el.moveIsDue(n) { // the choice may have been lost with a disk
+	if n := el.w.nodes[0]; el.moveIsDue(n) {
 		voting, others := n.zonesOfVoters()
 		el.w.violate("eventually: the voters are in the zones %v, and other members in %v", voting, others)
 	}

@@ -17,11 +17,12 @@ import (
 //
 //   - a dot is issued twice, for different contents
 //   - something that is not on the node's disk is sent, shown or acknowledged
-//   - an acknowledged write is not on a disk that survived
+//   - an acknowledged or confirmed write is not on a disk that survived
 type Ledger struct {
-	dots  map[crdt.Dot]issue
-	acked map[string]map[state.Key]*crdt.Record // node -> what it acknowledged
-	dead  map[crdt.UID]bool                     // objects that were ever seen deleted on a disk
+	dots      map[crdt.Dot]issue
+	acked     map[string]map[state.Key]*crdt.Record // node -> what it acknowledged
+	confirmed map[string]map[state.Key]*crdt.Record // node -> what it sent receipts for
+	dead      map[crdt.UID]bool                     // objects that were ever seen deleted on a disk
 	// forgotten: a disk was rolled back in secret, and what this replica wrote beyond
 	// the counter may be lost, or issued again before a peer tells.
 	forgotten map[crdt.ReplicaID]uint64
@@ -39,7 +40,10 @@ const violationsMax = 20
 
 // NewLedger makes an empty ledger.
 func NewLedger() *Ledger {
-	return &Ledger{dots: map[crdt.Dot]issue{}, acked: map[string]map[state.Key]*crdt.Record{}, dead: map[crdt.UID]bool{}, forgotten: map[crdt.ReplicaID]uint64{}}
+	return &Ledger{
+		dots: map[crdt.Dot]issue{}, dead: map[crdt.UID]bool{}, forgotten: map[crdt.ReplicaID]uint64{},
+		acked: map[string]map[state.Key]*crdt.Record{}, confirmed: map[string]map[state.Key]*crdt.Record{},
+	}
 }
 
 // Violations lists what was noticed.
@@ -125,6 +129,15 @@ func (l *Ledger) Acked(node string, key state.Key, rec *crdt.Record) {
 	l.acked[node][key] = rec
 }
 
+// Confirmed takes a node's receipt for the write of another. That has to be on its disk now, and to last as long as this disk does.
+func (l *Ledger) Confirmed(node string, key state.Key, rec *crdt.Record, disk Durable) {
+	if l.confirmed[node] == nil {
+		l.confirmed[node] = map[state.Key]*crdt.Record{}
+	}
+	l.confirmed[node][key] = rec
+	l.holds(node+" confirmed", map[state.Key]*crdt.Record{key: rec}, node, disk)
+}
+
 // RolledBack says that a disk was rolled back in secret to a state in which the
 // replica had issued no more than last.
 func (l *Ledger) RolledBack(replica crdt.ReplicaID, last uint64) {
@@ -167,23 +180,32 @@ func (l *Ledger) Claims(node string, context *crdt.Context, floor crdt.Floor, re
 }
 
 // DiskLost says that what a node acknowledged may be gone.
-func (l *Ledger) DiskLost(node string) { delete(l.acked, node) }
+func (l *Ledger) DiskLost(node string) {
+	delete(l.acked, node)
+	delete(l.confirmed, node)
+}
 
 // Survived compares a disk with what its node acknowledged.
-func (l *Ledger) Survived(node string, disk Durable) { l.held(node, node, disk) }
+func (l *Ledger) Survived(node string, disk Durable) {
+	l.holds(node+" acknowledged", l.acked[node], node, disk)
+	l.holds(node+" confirmed", l.confirmed[node], node, disk)
+}
 
 // Everywhere compares a disk with what every node acknowledged: after the calm,
 // an acknowledged value has won or was superseded by a later one, on all.
 func (l *Ledger) Everywhere(node string, disk Durable) {
 	for _, writer := range slices.Sorted(maps.Keys(l.acked)) {
-		l.held(writer, node, disk)
+		l.holds(writer+" acknowledged", l.acked[writer], node, disk)
+	}
+	for _, peer := range slices.Sorted(maps.Keys(l.confirmed)) {
+		l.holds(peer+" confirmed", l.confirmed[peer], node, disk)
 	}
 }
 
-func (l *Ledger) held(writer, holder string, disk Durable) {
-	for _, key := range slices.Sorted(maps.Keys(l.acked[writer])) {
-		if why := l.lacks(disk(key), l.acked[writer][key]); why != "" {
-			l.violate("anytime: %s acknowledged a write to %s that the disk of %s does not hold: %s", writer, key, holder, why)
+func (l *Ledger) holds(promise string, records map[state.Key]*crdt.Record, holder string, disk Durable) {
+	for _, key := range slices.Sorted(maps.Keys(records)) {
+		if why := l.lacks(disk(key), records[key]); why != "" {
+			l.violate("anytime: %s a write to %s that the disk of %s does not hold: %s", promise, key, holder, why)
 		}
 	}
 }

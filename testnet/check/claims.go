@@ -31,7 +31,7 @@ func Claims(replicas []Replica, fits bool) []string {
 				switch {
 				case err != nil || claim == nil:
 					bad = append(bad, fmt.Sprintf("eventually: %s, which slot %s uses, is not there: %v", use.Claim, slot, err))
-				case claim.Node == "" && fits && !former(replicas, slot, use.Volume, claim):
+				case claim.Node == "" && fits && !replicas[0].Excused[key] && !former(replicas, slot, use.Volume, claim):
 					bad = append(bad, fmt.Sprintf("eventually: %s, which slot %s uses, has no data anywhere", use.Claim, slot))
 				default:
 					bad = append(bad, misplaced(replicas, slot, use.Volume, claim)...)

@@ -9,7 +9,7 @@ func Document(replicas []Replica, settled bool) []string {
 	var bad []string
 	for _, r := range replicas {
 		for _, f := range state.Check(r.Records) {
-			if settled || f.Severity == state.Broken {
+			if settled && !r.Excused[f.Key] || f.Severity == state.Broken {
 				bad = append(bad, "eventually: "+r.Node+": "+f.String())
 			}
 		}

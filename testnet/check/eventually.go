@@ -18,6 +18,8 @@ type Replica struct {
 	Records map[state.Key]*crdt.Record
 	Shown   map[state.Key]map[string]any // derived objects
 	Pods    []runtime.Status
+	// Excused are the workloads that need not be whole, with their slots and pods. None of them may run twice.
+	Excused map[state.Key]bool
 }
 
 // Equal reports records that differ between live nodes. Vectors may: some nodes
@@ -95,7 +97,7 @@ func ExactlyOnce(replicas []Replica, fits bool) []string {
 		for _, slot := range wantedSlots(w, replicas) {
 			runs := found[slot.String()]
 			delete(found, slot.String())
-			if len(runs) == 1 || len(runs) == 0 && !fits {
+			if len(runs) == 1 || len(runs) == 0 && (!fits || replicas[0].Excused[key]) {
 				continue
 			}
 			bad = append(bad, fmt.Sprintf("eventually: slot %d of %s runs %d times: %v", slot.Index, key, len(runs), runs))

@@ -47,7 +47,7 @@ func ended(p *runtime.Status) bool {
 func (r *Replica) deployments(replicas []Replica) []string {
 	var bad []string
 	for _, key := range slices.Sorted(maps.Keys(r.Records)) {
-		if key.Resource() != state.Deployments {
+		if key.Resource() != state.Deployments || r.Excused[key] {
 			continue
 		}
 		w, err := state.DecodeWorkload(key, r.Records[key])
@@ -73,6 +73,9 @@ func (r *Replica) deployments(replicas []Replica) []string {
 func (r *Replica) pods(truth map[state.Key]host) []string {
 	var bad []string
 	for _, key := range slices.Sorted(maps.Keys(truth)) {
+		if r.Excused[key] {
+			continue
+		}
 		spec, _ := r.Shown[key]["spec"].(map[string]any)
 		status, _ := r.Shown[key]["status"].(map[string]any)
 		if spec["nodeName"] != truth[key].node || status["phase"] != string(state.Running) {
@@ -85,7 +88,7 @@ func (r *Replica) pods(truth map[state.Key]host) []string {
 	for _, key := range slices.Sorted(maps.Keys(r.Shown)) {
 		status, _ := r.Shown[key]["status"].(map[string]any)
 		over := status["phase"] == string(state.Succeeded) || status["phase"] == string(state.Failed)
-		if key.Resource() == state.Pods && truth[key].node == "" && !over {
+		if key.Resource() == state.Pods && truth[key].node == "" && !over && !r.Excused[key] {
 			bad = append(bad, fmt.Sprintf("eventually: %s shows %s, which runs nowhere", r.Node, key))
 		}
 	}

@@ -27,7 +27,7 @@ func Jobs(replicas []Replica) []string {
 			if n, _ := status["succeeded"].(int64); n != int64(w.Job.Succeeded) {
 				bad = append(bad, fmt.Sprintf("eventually: %s shows %s.succeeded=%d of %d", r.Node, key, n, w.Job.Succeeded))
 			}
-			if w.Job.State == state.JobOpen {
+			if w.Job.State == state.JobOpen && !r.Excused[key] {
 				bad = append(bad, fmt.Sprintf("eventually: %s is open on %s: %+v", key, r.Node, w.Job))
 			}
 			for i := range w.Replicas {

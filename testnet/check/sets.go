@@ -52,7 +52,7 @@ func Wanted(w *state.Workload, replicas []Replica) int { return len(wantedSlots(
 func (r *Replica) sets(replicas []Replica) []string {
 	var bad []string
 	for _, key := range slices.Sorted(maps.Keys(r.Records)) {
-		if resource := key.Resource(); resource != state.StatefulSets && resource != state.DaemonSets {
+		if resource := key.Resource(); resource != state.StatefulSets && resource != state.DaemonSets || r.Excused[key] {
 			continue
 		}
 		w, err := state.DecodeWorkload(key, r.Records[key])
