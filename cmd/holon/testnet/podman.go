@@ -18,15 +18,16 @@ import (
 	"holon/runtime/podman"
 )
 
-// podmanTrialTimeout bounds the search for a Podman that works here.
+// podmanTrialTimeout bounds the search for a Podman that works here. A slow machine may need several trials, so the search also gets
+// half of a long --timeout.
 const podmanTrialTimeout = 60 * time.Second
 
 func (t *testnet) podmanDir() string { return filepath.Join(t.dir, podmanDirName) }
 
 // choosePodman finds the Podman that the nodes share: the named service, or a
 // private one with its own storage under the testnet's directory.
-func (t *testnet) choosePodman(ctx context.Context, url string) (words string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, podmanTrialTimeout)
+func (t *testnet) choosePodman(ctx context.Context, url string, timeout time.Duration) (words string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, max(podmanTrialTimeout, timeout/2))
 	defer cancel()
 	if url != "" {
 		if err := podman.TrialContainer(ctx, url); err != nil {

@@ -20,7 +20,7 @@ func (t *testnet) chooseRuntime(ctx context.Context, o upOptions, progress *term
 		return nil
 	}
 	progress.Update("checking whether podman works here")
-	words, err := t.choosePodman(ctx, o.podman)
+	words, err := t.choosePodman(ctx, o.podman, o.timeout)
 	switch {
 	case err == nil:
 		t.state.Runtime = "podman"
