@@ -12,7 +12,6 @@ import (
 	"slices"
 	"time"
 
-	"holon/crdt/state"
 	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
 	"holon/node/core/internal/catalog"
@@ -277,11 +276,11 @@ func (t *Trash) readSetting() {
 }
 
 func (t *Trash) storedSetting() time.Duration {
-	record, _, err := state.DecodeObject(t.env.Records.Record(defaults.ClusterKey))
+	annotations, err := defaults.Read(t.env.Records.Record(defaults.ClusterKey))
 	if err != nil {
 		return standardKeep
 	}
-	text, set := metadata(record.Value, "annotations")[valid.KeepDeleted]
+	text, set := annotations[valid.KeepDeleted]
 	switch keep, err := valid.ParseKeep(text); {
 	case err == nil:
 		return keep
