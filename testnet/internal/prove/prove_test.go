@@ -144,3 +144,17 @@ func TestANamedTestHasToPass(t *testing.T) {
 		}
 	}
 }
+
+func TestFuzzingEndsByItselfAndReportsWhatItFinds(t *testing.T) {
+	testenv.Need(t, testenv.Hours, testenv.Program("go", "timeout"))
+	p := newProject(t)
+	p.commit(`echo module holon >go.mod; for limit in node/1000000000 crdt/1; do echo 'package p; import "testing"
+		func FuzzLength(f *testing.F) { f.Fuzz(func(t *testing.T, s string) { if len(s) > '${limit#*/}' { t.Error("too long") } }) }' >${limit%/*}/a_test.go
+		done`)
+	for dir, wantErr := range map[string]string{"node": "", "crdt": "failed"} {
+		p.table[0] = suites.Suite{Name: "fuzz", Tier: suites.Third, Tests: []suites.Tests{{Packages: dir, Fuzz: true}}}
+		if said := p.expect("run fuzz", "", wantErr); strings.Contains(said, "too long") != (wantErr != "") {
+			t.Error(said)
+		}
+	}
+}

@@ -85,9 +85,10 @@ func (r *runner) fuzzSteps(call suites.Tests) (steps []step) {
 			if !strings.HasPrefix(name, "Fuzz") {
 				continue
 			}
+			// An interrupt ends the search, because Go now and then takes the end of its own -fuzztime for a failure.
 			// By default, the first new input may be minimized for longer than the whole search lasts.
 			s := r.goStep(suites.Tests{Packages: p.Dir}, "test", "-json", "-vet=off", "-run=^$", "-fuzz="+suites.Pattern(name),
-				r.expand("-fuzztime=${FUZZ:-20s}"), "-fuzzminimizetime=100x")
+				r.expand("-exec=timeout --foreground --preserve-status --signal=INT ${FUZZ:-20s}"), "-fuzzminimizetime=100x")
 			s.mustPass = []string{name}
 			steps = append(steps, s)
 		}

@@ -173,6 +173,10 @@ var decoders = map[string]string{
 // fuzzed are the targets that read each format, by package and name; of the API, which reads
 // Kubernetes' formats, one that sends whole requests.
 var fuzzed = map[string]string{
+	"cmd/holon/compose/internal/routes FuzzRule":      "- Traefik's rules",
+	"cmd/holon/compose/internal/source FuzzVariables": "- Compose's variables and env files",
+	"node/ingress FuzzSpeller":                        "- HTTP/1",
+
 	"node/disk/agent/internal/image FuzzLabel":         "disklabel",
 	"node/disk/agent FuzzSaved":                        "diskorders",
 	"node/disk/agent FuzzRequest":                      "diskcontrol",
