@@ -98,7 +98,17 @@ func (es *engines) note(n *Node, ready *core.Ready) {
 	}
 }
 
-// handsOver reports whether a node has announced the move of a run's replicated volume, and not yet its end.
+// noteConversion follows a user's request to convert or repair a volume, which moves its data to a new one.
+func (n *Node) noteConversion(op core.Op) {
+	switch op := op.(type) {
+	case core.ConvertVolume:
+		n.movingClaims[op.Claim] = op.Stop
+	case core.EndConversion:
+		delete(n.movingClaims, op.Claim)
+	}
+}
+
+// handsOver reports whether the move of a run's replicated volume has begun, and not yet ended.
 func (es *engines) handsOver(n *Node, spec *runtime.Spec) bool {
 	for _, volume := range runtime.ClaimsOf(spec.Volumes) {
 		uid, _ := state.ClaimOfVolume(volume)

@@ -281,6 +281,7 @@ func (n *Node) ask(op core.Op, answer func(core.Ack)) {
 		n.w.violate("world: %s is asked and is down", n.name)
 		return
 	}
+	n.noteConversion(op)
 	n.nextAsk++
 	n.askers[n.nextAsk] = answer
 	n.step(core.Asked{ID: n.nextAsk, Op: op})

@@ -15,13 +15,7 @@ import (
 
 // public lists the packages that are newer than the last release and that outsiders need, with the reason. The next release promises
 // to keep their exported names.
-var public = map[string]string{
-	"node/api/holonv1":        "shared by node and cmd, which have no internal folder in common, and other clients of the routes need it too",
-	"node/api/holonv1/onhost": "the part of holonv1 that the pure conversion of Compose files may import",
-	"node/problemstest":       "the simulator judges the list of problems, and testnet has no internal folder in common with node",
-	"node/sitestest":          "the benchmark calls a hub as a site does, and has no internal folder in common with node",
-	"testnet/testenv":         "the tests of every folder and module use it, and those have no internal folder in common",
-}
+var public = map[string]string{}
 
 // exporting returns the packages of the tree that offer a name to other modules.
 func exporting(tree fs.FS) (map[string]bool, error) {
