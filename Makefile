@@ -249,7 +249,7 @@ LINTED := $(CACHE)/lint/tree
 lint: lint-console lint-go ## golangci-lint on every module, tests included; types and eslint of the console
 lint-go: export GOLANGCI_LINT_CACHE := $(CACHE)/lint/results
 lint-go:
-	@mkdir -p $(LINTED) && exec 9>$(LINTED).lock && flock 9 && rm -r $(LINTED) && mkdir $(LINTED); \
+	@mkdir -p $(LINTED); exec 9>$(LINTED).lock; flock 9; rm -r $(LINTED); mkdir $(LINTED); \
 	tar -c --exclude=./bin --exclude=./dist --exclude=./.git --exclude=node_modules . | tar -x -C $(LINTED); \
 	for m in . $(MODULES); do echo "golangci-lint $$m"; (cd $(LINTED)/$$m && go run $(GOLANGCI) run ./...); done
 
@@ -297,4 +297,4 @@ clean: ## remove what the other targets made
 
 .PHONY: clean-cache
 clean-cache: ## remove the images, releases and the linter's results that all clones share
-	$(SUDO) rm -rf --one-file-system "$(CACHE)"
+	$(SUDO) rm -rf --one-file-system "$(CACHE)"/{real-*,released-*,lint}

@@ -16,7 +16,7 @@ gate owed: bin/prove
 # The clone lets editing go on. It gets no variable of make's command line, so that a recorded run always has its full size.
 PROVING := bin/_prove
 prove: ## run what is owed, or SUITES="system cuts", in a clone of HEAD, and record it in testnet/proofs.tsv
-	@mkdir -p bin && exec 9>$(PROVING).lock; \
+	@mkdir -p bin; exec 9>$(PROVING).lock; \
 	flock --nonblock 9 || { echo "prove: another 'make prove' runs in this checkout; wait for it"; exit 1; }; \
 	git diff --quiet HEAD -- ':!testnet/proofs.tsv' || echo "prove: this proves the last commit, without your changes since"; \
 	$(SUDO) rm -rf --one-file-system $(PROVING); \

@@ -3,7 +3,7 @@
 REAL := $(call cached,real,testnet/live/real/images.sh testnet/live/real/testdata/entrypoint)
 .PHONY: bin/_real
 bin/_real:
-	@mkdir -p bin $(CACHE) && exec 9>$(REAL).lock && flock 9; \
+	@mkdir -p bin $(CACHE); exec 9>$(REAL).lock; flock 9; \
 	if [ ! -e $(REAL).done ] || [ ! -d $(REAL) ]; then \
 	  rm -f $(REAL).done; echo "making images of Debian's packages in $(REAL)"; \
 	  testnet/deps.sh "$(REAL_DEBIAN)" mmdebstrap; $(SUDO) testnet/live/real/images.sh $(REAL); touch $(REAL).done; \
