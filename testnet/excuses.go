@@ -98,7 +98,7 @@ func workloadsOf(r check.Replica) (all []*state.Workload) {
 }
 
 // crashes reports whether a workload is meant to run an image that crashes. A new template does not replace the pods of a ReplicaSet or a
-// ReplicationController, nor those of a set below its partition or with OnDelete.
+// ReplicationController, nor a set's pods below its partition or with OnDelete.
 func crashes(wl *state.Workload, replicas []check.Replica) bool {
 	if slices.ContainsFunc(wl.Template.Spec.Containers, func(c corev1.Container) bool { return c.Image == check.Crashing }) {
 		return true

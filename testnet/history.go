@@ -3,10 +3,11 @@ package testnet
 import (
 	"fmt"
 	"hash/fnv"
-	"holon/crdt/state/defaults"
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"holon/crdt/state/defaults"
 )
 
 // history says what is to be played: in which world, at which pace, and with which features.

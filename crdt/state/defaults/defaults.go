@@ -72,8 +72,8 @@ type Default struct {
 	Final bool
 	// Release is the first whose new clusters or projects have it.
 	Release string
-	// Level is what every member must have before the core follows it. It is zero where a default must not lapse
-	// while a member has yet to tell its level, as one that joins has.
+	// Level makes the core wait with the default until every member has reached that format level. Leave it zero
+	// if the default must stay on while a joining member has not yet told its level.
 	Level int
 }
 
@@ -116,7 +116,7 @@ var All = []Default{
 	{Name: ContainerSettings, Scope: Project, Release: "0.4.0", Effect: "dns, a hostname with dots, and the modes and owners of secrets and configs apply as with Docker"},
 }
 
-// Level is the one in the default's row.
+// Level returns the format level that the default needs.
 func (n Name) Level() int {
 	for i := range All {
 		if All[i].Name == n {

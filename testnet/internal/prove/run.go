@@ -43,7 +43,7 @@ func newRunner(table suites.Table, out io.Writer) *runner {
 	}
 }
 
-// outcome is what one suite came to.
+// outcome has the result and the cost of one suite.
 type outcome struct {
 	suite  string
 	result result

@@ -18,7 +18,7 @@ const (
 	Third  Tier = "long"
 )
 
-// Suite is what passes or fails as one, and has one row in the record.
+// Suite is a group of tests with one result, and one row in the record.
 type Suite struct {
 	// Name makes the target test-NAME. The parts of a long suite are NAME.PART, and that target runs them all.
 	Name string

@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// Package is what the suites know about a directory of Go files.
+// Package describes a directory of Go files.
 type Package struct {
 	Dir, Module string // from the top of the tree
 	tests       []test
