@@ -91,7 +91,7 @@ func (in *Input) unaccounted(key state.Key, slot *core.SlotExplanation, pods []*
 			f.cause += " " + p.summary.flaw.slowly
 		}
 	}
-	what := "slot/" + string(key) + "/" + strconv.Itoa(slot.Slot.ID.Index)
+	what := "slot/" + string(key) + "/" + strconv.FormatInt(int64(slot.Slot.ID.Index), 10)
 	if overdue := in.lasted(what, longestStart); !overdue && (patience == longestStart || !in.lasted(what+"/"+f.reason, patience)) {
 		return nil
 	}
