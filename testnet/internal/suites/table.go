@@ -167,7 +167,7 @@ func outside(folders ...string) func(*Package) bool {
 // pure packages start no goroutine, whatever the interfaces do whose types they use. testnet/internal/tidy holds them to that.
 func pure(p *Package) bool {
 	return slices.Contains(strings.Fields("crdt crdt/seal crdt/snapshot p2p/cert p2p/quorum p2p/swim node/disk/mirror node/api/rbac"), p.Dir) ||
-		!outside("crdt/state", "scheduler", "node/core")(p)
+		!outside("crdt/state", "scheduler", "node/core")(p) && p.Dir != "crdt/state/schema/gen"
 }
 
 // ordinary packages have no suite of their own.

@@ -20,6 +20,21 @@ func TestEveryTestBelongsToASuite(t *testing.T) {
 	}
 }
 
+// The second tier runs these packages without the race detector, however concurrent their imports are.
+func TestTheSuiteOfPurePackagesHasNoOthers(t *testing.T) {
+	packages, err := suites.Read(checkout)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, call := range suites.All.Named("pure")[0].Tests {
+		for _, p := range call.In(packages) {
+			if !matches(p.Dir, pure) && !forTests(p.Dir) {
+				t.Errorf("testnet/internal/suites/table.go takes %s for pure, but rules_test.go does not hold it to that", p.Dir)
+			}
+		}
+	}
+}
+
 func TestPlantedFaultsOfTheSuitesAreFound(t *testing.T) {
 	table := suites.Table{
 		{Name: "quick", Tier: suites.Gate, Needs: "build", Tests: []suites.Tests{{Packages: "a", Run: "TestOne/part"}}},
