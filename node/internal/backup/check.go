@@ -155,7 +155,7 @@ func (c *Checker) readBack(
 	}
 	still, err := c.promised(check.Target)
 	for _, b := range before[p] {
-		if !slices.ContainsFunc(there, func(s restic.Snapshot) bool { return s.ID == b.ID }) &&
+		if !slices.ContainsFunc(there, func(s restic.Snapshot) bool { return s.ID == b.ID || s.Original == b.ID }) &&
 			slices.ContainsFunc(still[p], func(other *state.Backup) bool { return other.ID == b.ID }) {
 			return lostError{fmt.Errorf("the backup %.8s of %s is gone from the target; run 'holon backup now'", b.ID, b.Time.UTC().Format(time.RFC3339))}
 		}

@@ -139,7 +139,7 @@ func (s *Saver) perform(node context.Context, q queued, open *session) (a core.B
 	case core.SaveObjects:
 		a.Backup, err = open.saveObjects(q.ctx, o)
 	case core.ListBackups:
-		a.Listed, a.Kept, err = open.list(q.ctx, o)
+		err = open.list(q.ctx, o, &a)
 	case core.ForgetBackups:
 		err = open.forget(q.ctx, o)
 	case core.ReadBackups:

@@ -232,24 +232,28 @@ func (s *session) saveObjects(ctx context.Context, o *core.BackupOrder) (*state.
 }
 
 // list leaves out what others have put into the repository, since that is not holon's to remove.
-func (s *session) list(ctx context.Context, o *core.BackupOrder) (list []state.Backup, kept map[string]state.BackupKeeper, err error) {
+func (s *session) list(ctx context.Context, o *core.BackupOrder, a *core.BackupAnswer) error {
 	s.endBackup()
 	if err := s.open(ctx, o); err != nil {
-		return nil, nil, err
+		return err
 	}
 	snapshots, err := s.repo.Snapshots(ctx)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
+	a.Originals = map[string]string{}
 	for i := range snapshots {
 		if snapshots[i].Writer == s.cfg.Cluster {
-			list = append(list, s.vault.Describe(s.place, &snapshots[i]))
+			a.Listed = append(a.Listed, s.vault.Describe(s.place, &snapshots[i]))
+		}
+		if was := snapshots[i].Original; was != "" {
+			a.Originals[snapshots[i].ID] = was
 		}
 	}
-	if kept, err = restic.Kept[state.BackupKeeper](ctx, s.repo); err != nil {
-		return nil, nil, err
+	if a.Kept, err = restic.Kept[state.BackupKeeper](ctx, s.repo); err != nil {
+		return err
 	}
-	return list, kept, s.repo.Present(ctx) // or the list is short because the disk has just gone
+	return s.repo.Present(ctx) // or the list is short because the disk has just gone
 }
 
 func (s *session) forget(ctx context.Context, o *core.BackupOrder) error {

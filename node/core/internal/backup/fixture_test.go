@@ -49,15 +49,16 @@ type node struct {
 	pods   pods
 	moving bool
 
-	fail    map[OrderKind]Answer // in place of success
-	stopAt  OrderKind            // is not answered
-	pending Order                // the last order of that kind
-	did     []string             // the kinds of the orders for claims
-	stored  map[string][]state.Backup
-	notes   map[string]state.BackupKeeper // of the claim's repository
-	cluster string
-	made    int
-	shown   map[state.Key]map[string]any
+	fail      map[OrderKind]Answer // in place of success
+	stopAt    OrderKind            // is not answered
+	pending   Order                // the last order of that kind
+	did       []string             // the kinds of the orders for claims
+	stored    map[string][]state.Backup
+	notes     map[string]state.BackupKeeper // of the claim's repository
+	originals map[string]string
+	cluster   string
+	made      int
+	shown     map[state.Key]map[string]any
 }
 
 func newNode(t *testing.T, members int) *node {
@@ -183,7 +184,7 @@ func (n *node) carryOut(o Order) {
 			n.notes[a.Backup.ID] = *o.Keeper
 		}
 	case o.Kind == List:
-		a.Kept = maps.Clone(n.notes)
+		a.Kept, a.Originals = maps.Clone(n.notes), n.originals
 		a.Listed = slices.SortedStableFunc(slices.Values(n.stored[repo]), func(a, b state.Backup) int { return a.Time.Compare(b.Time.Time) })
 	case o.Kind == Forget:
 		for _, k := range o.Keep {

@@ -95,6 +95,7 @@ type Answer struct {
 	Listed  []state.Backup // by List, the oldest first
 
 	Kept       map[string]state.BackupKeeper // by List: the repository's notes, by backup
+	Originals  map[string]string             // by List: the former IDs of the backups that restic has rewritten
 	Repository string                        // its ID
 	Found      *state.BackupFinding          // damage, or by ReadBack that recorded damage is mended
 	Next       string                        // by ReadBack, where to go on; empty if it is done

@@ -51,11 +51,13 @@ func (c *Controller) retained(j *job, o *Order, a Answer) {
 		c.endRetention(j, a.Failure == "" && len(o.IDs) > 0)
 		return
 	}
+	c.followRewrites(j, &a)
 	keeping, protected := c.reconcileKept(j, &a)
 	snapshots, pinned := c.snapshotsOf(j), c.pinned(j)
 	for id, is := range protected {
 		pinned[id] = pinned[id] || is
 	}
+	a.pinRewrites(pinned)
 	expired := slices.DeleteFunc(c.expired(t, a.Listed), func(id string) bool { return pinned[id] })
 	listed, shown := map[string]bool{}, 0
 	for i := range a.Listed {

@@ -69,7 +69,7 @@ func TestHolonReadsWhatResticChanged(t *testing.T) {
 	r, restic := got(Init(ctx, target.Dir(repo), options))(t), resticAt(repo)
 	first := save(t, r, dir)
 	change(t, dir, 1)
-	got(backUp(ctx, r, dir, Meta{Manifest: []byte("kind: x")}, nil))(t)
+	untagged := got(backUp(ctx, r, dir, Meta{Manifest: []byte("kind: x")}, nil))(t)
 	ours := listing(t, dir)
 
 	// Tagging rewrites the snapshot, and this prune the packs.
@@ -79,7 +79,7 @@ func TestHolonReadsWhatResticChanged(t *testing.T) {
 	if len(all) != 1 || string(all[0].Manifest) != "kind: x" || all[0].Writer != options.Writer {
 		t.Fatalf("snapshots: %+v", all)
 	}
-	wantRestored(t, r, all[0].ID, ours)
+	wantRestored(t, r, got(r.Successor(ctx, untagged.ID))(t).ID, ours)
 
 	change(t, dir, 2)
 	backup := restic.command("backup", ".")

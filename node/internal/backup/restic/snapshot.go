@@ -1,6 +1,7 @@
 package restic
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 // A Snapshot is one backup.
 type Snapshot struct {
 	ID           string
+	Original     string // the ID that it had before restic tagged, rewrote or repaired it; empty: none
 	Time         time.Time
 	Writer, Host string // Writer is empty if holon did not write it
 	Tags         []string
@@ -80,6 +82,7 @@ type snapshotFile struct {
 	Username string    `json:"username,omitempty"`
 	Tags     []string  `json:"tags,omitempty"`
 	Excludes []string  `json:"excludes,omitempty"`
+	Original string    `json:"original,omitempty"`
 	Summary  summary   `json:"summary"`
 }
 
@@ -91,7 +94,7 @@ type summary struct {
 
 func (f snapshotFile) snapshot(i id) Snapshot {
 	s := Snapshot{
-		ID: i.String(), Time: f.Time, Host: f.Hostname, Tags: f.Tags,
+		ID: i.String(), Original: f.Original, Time: f.Time, Host: f.Hostname, Tags: f.Tags,
 		Files: f.Summary.Files, Bytes: f.Summary.Bytes, Added: f.Summary.Added, tree: f.Tree,
 	}
 	if writer, ok := strings.CutPrefix(f.Username, writerPrefix); ok {
@@ -149,6 +152,19 @@ func (r *Repository) Snapshot(ctx context.Context, snapshotID string) (Snapshot,
 		}
 	}
 	return Snapshot{}, fmt.Errorf("%w: %.64q", ErrNoSnapshot, snapshotID)
+}
+
+// Successor is Snapshot for an ID that restic may have replaced since.
+func (r *Repository) Successor(ctx context.Context, snapshotID string) (Snapshot, error) {
+	s, missing := r.Snapshot(ctx, snapshotID)
+	if !errors.Is(missing, ErrNoSnapshot) {
+		return s, missing
+	}
+	all, err := r.Snapshots(ctx)
+	if at := slices.IndexFunc(all, func(s Snapshot) bool { return s.Original != "" && s.Original == snapshotID }); at >= 0 {
+		return all[at], nil
+	}
+	return Snapshot{}, cmp.Or(err, missing)
 }
 
 // Forget removes snapshots; Prune then frees their data. If one of them is

@@ -47,8 +47,9 @@ func backupsIn(ctx context.Context, v *vault.Vault, p vault.Place, c holonv1.Bac
 	}
 	all, err := r.Snapshots(ctx)
 	var list []found
+	replaced := !slices.ContainsFunc(all, func(s restic.Snapshot) bool { return strings.HasPrefix(s.ID, c.ID) }) // perhaps by restic
 	for _, s := range all {
-		if strings.HasPrefix(s.ID, c.ID) && (c.At.IsZero() || !s.Time.After(c.At)) {
+		if (strings.HasPrefix(s.ID, c.ID) || replaced && strings.HasPrefix(s.Original, c.ID)) && (c.At.IsZero() || !s.Time.After(c.At)) {
 			list = append(list, found{s, valid.BackupRef{Target: v.Name, Cluster: p.Cluster, Namespace: p.Namespace, Claim: p.Name, UID: p.UID, ID: s.ID}})
 		}
 	}

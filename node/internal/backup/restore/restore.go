@@ -111,7 +111,7 @@ func (c *Config) withBackup(ctx context.Context, ref valid.BackupRef, use func(*
 	var backup restic.Snapshot
 	r, err := v.Repository(ctx, placeOf(ref))
 	if err == nil {
-		backup, err = r.Snapshot(ctx, ref.ID)
+		backup, err = r.Successor(ctx, ref.ID)
 	}
 	if gone(err) {
 		return fmt.Errorf("backup %.8s is not at the target %s; if that is on a disk, is it mounted? 'holon backup ls' shows what is there", ref.ID, ref.Target)
