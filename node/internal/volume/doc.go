@@ -3,8 +3,8 @@
 //
 // The packages below it move a volume to another node (move), change its class (convert), export and import its files
 // (archive), bind a claim to other data (rebind), drive the disk process (replicated), mount NFS shares (nfs), look after
-// the bind mounts of Compose projects (hostdata), and read and write the files themselves (tree). Three only look: whether
-// files will fit (room), how full a volume is (gauge), and whether a user's own disk is mounted (ownmount).
+// the bind mounts of Compose projects (hostdata), copy within a node (localcopy), and read and write the files themselves (tree).
+// Three only look: whether files will fit (room), how full a volume is (gauge), and whether a user's own disk is mounted (ownmount).
 //
 // # The life of a replicated volume
 //

@@ -1,30 +1,18 @@
 package convert
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net"
-	"sync"
-	"time"
 
 	"holon/node/api/holonv1"
 	"holon/node/core"
-	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/object"
+	"holon/node/internal/volume/localcopy"
 	"holon/node/internal/volume/rebind"
-	"holon/node/internal/volume/tree"
 )
 
-const (
-	// staged is the name of the copy while it is made.
-	staged = "conversion"
-	// stopMax is how long pods may take to stop before the conversion is given up.
-	stopMax      = 15 * time.Minute
-	stopPoll     = 100 * time.Millisecond
-	releasePause = time.Second
-)
+// staged is the name of the copy while it is made.
+const staged = "conversion"
 
 var errCancelled = errors.New("it was cancelled")
 
@@ -63,7 +51,10 @@ func (c *Converter) run(ctx context.Context, j *job) {
 		work, what = c.repair, "repair"
 	}
 	volume, err := work(ctx, j)
-	c.release(ctx, j)
+	localcopy.Release(ctx, func() error {
+		_, err := c.cfg.Ask(ctx, core.EndConversion{Claim: j.op.Claim})
+		return err
+	}, func() { c.discard(ctx) })
 	if err != nil {
 		c.cfg.Record(core.Fact{Warning: true, About: j.op.Claim, Reason: "VolumeConversionFailed", Message: "its " + what + " has ended: " + words(err)})
 	}
@@ -72,16 +63,6 @@ func (c *Converter) run(ctx context.Context, j *job) {
 			s.Phase, s.Message = holonv1.ConversionFailed, words(err)
 		}
 	})
-}
-
-// release discards the staged copy, and lets the pods run. The core takes no request while the disk is full, which that copy may have caused.
-func (c *Converter) release(ctx context.Context, j *job) {
-	for {
-		_, err := c.cfg.Ask(ctx, core.EndConversion{Claim: j.op.Claim})
-		if c.discard(ctx); err == nil || !host.Sleep(ctx, releasePause) {
-			return
-		}
-	}
 }
 
 func (c *Converter) convert(ctx context.Context, j *job) (string, error) {
@@ -107,47 +88,34 @@ func (c *Converter) stage(ctx context.Context, j *job) error {
 	if err != nil {
 		return err
 	}
-	near, far := net.Pipe()
-	var receiving sync.WaitGroup
-	defer receiving.Wait()
-	defer near.Close()
-	defer context.AfterFunc(ctx, func() { near.Close() })()
-	receiving.Go(func() {
-		defer far.Close()
-		_ = tree.Receive(ctx, far, to) // it tells the sender what has failed
-	})
-	sender := tree.NewSender(near, from, c.cfg.Scratch)
-	defer sender.Close()
-	report := func(p tree.Progress) { c.update(j, func(s *holonv1.VolumeConversion) { s.DoneBytes = p.Bytes }) }
-	if _, err := sender.Pass(ctx, report); err != nil {
-		return cmp.Or(context.Cause(ctx), fmt.Errorf("cannot copy its files: %w", err))
-	}
-	c.enter(j, holonv1.ConversionStopping)
-	if err := c.stopPods(ctx, j.op); err != nil {
-		return cmp.Or(context.Cause(ctx), err)
-	}
-	c.enter(j, holonv1.ConversionFinishing)
-	if _, err := sender.Finish(ctx, report); err != nil {
-		return cmp.Or(context.Cause(ctx), fmt.Errorf("cannot copy its files: %w", err))
-	}
+	err = localcopy.Copy{
+		Pairs: []localcopy.Pair{{Name: "its files", From: from, To: to}}, Scratch: c.cfg.Scratch,
+		Stop: func(ctx context.Context) error {
+			c.enter(j, holonv1.ConversionStopping)
+			return c.stopPods(ctx, j.op)
+		},
+		Report: func(last bool, bytes int64) {
+			c.update(j, func(s *holonv1.VolumeConversion) {
+				s.DoneBytes = bytes
+				if last {
+					s.Phase = holonv1.ConversionFinishing
+				}
+			})
+		},
+	}.Run(ctx)
 	if j.cancelled.Err() != nil {
 		return errCancelled
 	}
-	return nil
+	return err
 }
 
 func (c *Converter) stopPods(ctx context.Context, op core.ConvertVolume) error {
 	op.Stop = true
-	for since := time.Now(); time.Since(since) < stopMax; {
+	return localcopy.StopPods(ctx, func() (bool, error) {
 		ack, err := c.cfg.Ask(ctx, op)
 		if errors.Is(err, core.ErrNotFound) {
-			return errors.New("the claim was deleted")
-		} else if err != nil || ack.Converting.Stopped {
-			return object.EvictionError(err)
+			return false, errors.New("the claim was deleted")
 		}
-		if !host.Sleep(ctx, stopPoll) {
-			return ctx.Err()
-		}
-	}
-	return fmt.Errorf("its pods have not stopped after %v", stopMax)
+		return err == nil && ack.Converting.Stopped, object.EvictionError(err)
+	})
 }

@@ -1,6 +1,7 @@
 package hostdata
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -15,6 +16,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/holonv1/onhost"
 	"holon/node/internal/lib/realpath"
+	"holon/node/internal/volume/localcopy"
 )
 
 func check(t *testing.T, err error) {
@@ -70,15 +72,13 @@ func TestACopyToTheHostReplacesNothingUntilItIsComplete(t *testing.T) {
 	dir := withFiles(t, "from/table", "from/app.db", "to/table", "beside/app.db", "beside/other")
 	k := &Keeper{cfg: Config{DataDir: t.TempDir()}}
 	transfer := func(to, file string, commit bool) {
-		c, err := k.newCopier(t.Context(), "shop", onhost.Copy{From: onhost.Place{Path: dir + "/from"}, To: onhost.Place{Path: dir + to}, File: file}, 0)
+		pair, target, err := k.prepare(t.Context(), "shop", onhost.Copy{From: onhost.Place{Path: dir + "/from"}, To: onhost.Place{Path: dir + to}, File: file}, 0)
 		check(t, err)
-		defer c.close()
-		for _, last := range []bool{false, true} {
-			_, err := c.pass(t.Context(), last, func(int64) {})
-			check(t, err)
-		}
+		defer target.clear()
+		work := localcopy.Copy{Pairs: []localcopy.Pair{pair}, Scratch: t.TempDir(), Stop: func(context.Context) error { return nil }, Report: func(bool, int64) {}}
+		check(t, work.Run(t.Context()))
 		if commit {
-			check(t, c.commit(t.Context()))
+			check(t, target.commit(t.Context()))
 		}
 	}
 	transfer("/to", "", false)
@@ -90,6 +90,12 @@ func TestACopyToTheHostReplacesNothingUntilItIsComplete(t *testing.T) {
 		"to/app.db=from/app.db to/before-holon/table=to/table to/table=from/table")
 }
 
+func TestDataComesBackWithWhatAnEarlierMoveHasSetAsideInIt(t *testing.T) {
+	dir := withFiles(t, "table", incoming+"/table", incoming+"/before-holon/older")
+	check(t, moveUp(filepath.Join(dir, incoming)))
+	expect(t, dir, "before-holon/older="+incoming+"/before-holon/older before-holon.before-holon/table=table table="+incoming+"/table")
+}
+
 func TestACopyFollowsNoLink(t *testing.T) {
 	dir := withFiles(t, "from/table", "private/key")
 	check(t, os.Symlink("private", dir+"/link"))
@@ -99,8 +105,7 @@ func TestACopyFollowsNoLink(t *testing.T) {
 		{From: onhost.Place{Path: dir + "/from"}, To: onhost.Place{Path: dir + "/link"}},
 		{From: onhost.Place{Path: dir + "/from"}, To: onhost.Place{Path: dir + "/to"}, File: "../private/key"},
 	} {
-		if copier, err := k.newCopier(t.Context(), "shop", c, 0); err == nil {
-			copier.close()
+		if _, _, err := k.prepare(t.Context(), "shop", c, 0); err == nil {
 			t.Errorf("it would make %+v", c)
 		}
 	}

@@ -4,24 +4,21 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
 	"holon/node/core"
-	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/peers"
+	"holon/node/internal/volume/localcopy"
 )
 
 const (
 	transferProtocol = "/holon/transfers/1"
 	// patience is how long a transfer goes on without a word from its client.
 	patience = 15 * time.Second
-	// stopMax is how long pods may take to stop.
-	stopMax = 15 * time.Minute
-	poll    = 100 * time.Millisecond
+	poll     = 100 * time.Millisecond
 )
 
 var (
@@ -124,25 +121,50 @@ func (k *Keeper) attend(node context.Context, t *transfer) error {
 }
 
 func (k *Keeper) carryOut(ctx, node context.Context, t *transfer, finish <-chan []string) error {
-	var copiers []*copier
-	defer func() {
-		for _, c := range copiers {
-			c.close()
+	var targets []target
+	var hold core.HoldClaims
+	defer localcopy.Release(node, func() (err error) {
+		if len(hold.Claims) > 0 {
+			_, err = k.cfg.Ask(node, core.HoldClaims{Claims: hold.Claims, Release: true})
+		}
+		return err
+	}, func() {
+		for _, to := range targets {
+			to.clear()
 		}
 		k.discardStaged(node)
-	}()
+	})
+	work := localcopy.Copy{Scratch: k.cfg.DataDir, Report: func(last bool, bytes int64) {
+		status := holonv1.Transfer{Phase: holonv1.TransferCopying, Bytes: bytes}
+		if last {
+			status.Phase = holonv1.TransferFinishing
+		}
+		k.transfers.update(t, status)
+	}}
+	work.Stop = func(ctx context.Context) error { return k.stopWhenAsked(ctx, t, finish, &hold) }
 	for i, wanted := range t.Copies {
-		c, err := k.newCopier(ctx, t.Namespace, wanted, i)
+		pair, to, err := k.prepare(ctx, t.Namespace, wanted, i)
 		if err != nil {
 			return err
 		}
-		copiers = append(copiers, c)
+		work.Pairs, targets = append(work.Pairs, pair), append(targets, to)
 	}
-	if err := k.pass(ctx, t, holonv1.TransferCopying, copiers); err != nil {
+	if err := work.Run(ctx); err != nil {
 		return err
 	}
+	for _, to := range targets {
+		if err := to.commit(ctx); err != nil {
+			return err
+		}
+	}
+	k.transfers.update(t, holonv1.Transfer{Phase: holonv1.TransferDone})
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// stopWhenAsked waits for the client to name the claims, notes those in hold, and stops their pods.
+func (k *Keeper) stopWhenAsked(ctx context.Context, t *transfer, finish <-chan []string, hold *core.HoldClaims) error {
 	k.transfers.update(t, holonv1.Transfer{Phase: holonv1.TransferCopied})
-	var hold core.HoldClaims
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
@@ -152,54 +174,8 @@ func (k *Keeper) carryOut(ctx, node context.Context, t *transfer, finish <-chan 
 		}
 	}
 	k.transfers.update(t, holonv1.Transfer{Phase: holonv1.TransferStopping})
-	defer k.release(node, hold)
-	if err := k.stopPods(ctx, hold); err != nil {
-		return err
-	}
-	if err := k.pass(ctx, t, holonv1.TransferFinishing, copiers); err != nil {
-		return err
-	}
-	for _, c := range copiers {
-		if err := c.commit(ctx); err != nil {
-			return err
-		}
-	}
-	k.transfers.update(t, holonv1.Transfer{Phase: holonv1.TransferDone})
-	<-ctx.Done()
-	return ctx.Err()
-}
-
-func (k *Keeper) pass(ctx context.Context, t *transfer, phase string, copiers []*copier) error {
-	var before int64
-	for _, c := range copiers {
-		bytes, err := c.pass(ctx, phase == holonv1.TransferFinishing, func(bytes int64) {
-			k.transfers.update(t, holonv1.Transfer{Phase: phase, Bytes: before + bytes})
-		})
-		if before += bytes; err != nil {
-			return fmt.Errorf("cannot copy %s: %w", c.name, err)
-		}
-	}
-	return nil
-}
-
-func (k *Keeper) stopPods(ctx context.Context, hold core.HoldClaims) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, stopMax, fmt.Errorf("the containers have not stopped after %v", stopMax))
-	defer cancel()
-	for {
-		if ack, err := k.cfg.Ask(ctx, hold); err != nil || ack.Stopped {
-			return err
-		}
-		if !host.Sleep(ctx, poll) {
-			return context.Cause(ctx)
-		}
-	}
-}
-
-// release lets the pods run. The core takes no request while the disk is full, so it asks until it does.
-func (k *Keeper) release(ctx context.Context, hold core.HoldClaims) {
-	for hold.Release = true; ; {
-		if _, err := k.cfg.Ask(ctx, hold); err == nil || !host.Sleep(ctx, time.Second) {
-			return
-		}
-	}
+	return localcopy.StopPods(ctx, func() (bool, error) {
+		ack, err := k.cfg.Ask(ctx, *hold)
+		return ack.Stopped, err
+	})
 }

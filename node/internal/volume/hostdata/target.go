@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -19,8 +17,8 @@ import (
 	"holon/node/api/holonv1/onhost"
 	"holon/node/internal/lib/realpath"
 	"holon/node/internal/shell/host"
+	"holon/node/internal/volume/localcopy"
 	"holon/node/internal/volume/rebind"
-	"holon/node/internal/volume/tree"
 )
 
 const (
@@ -31,28 +29,19 @@ const (
 	volumeWait = time.Minute
 )
 
-// A copier makes one Copy under a name of its own, in passes, and gives it its real name at the end.
-type copier struct {
-	name   string // of the source, for errors
-	sender *tree.Sender
-	commit func(context.Context) error
-	close  func()
-}
-
-// A target is where a copy is made.
+// A target is where a copy is made. That has a name of its own until commit gives it the real one.
 type target struct {
 	dir    string
 	commit func(context.Context) error
 	clear  func() // removes what is left of it
 }
 
-func (k *Keeper) newCopier(ctx context.Context, namespace string, c onhost.Copy, number int) (*copier, error) {
+// prepare finds the source of a copy, and makes its target.
+func (k *Keeper) prepare(ctx context.Context, namespace string, c onhost.Copy, number int) (localcopy.Pair, target, error) {
 	from, err := k.source(ctx, namespace, c.From)
-	if err != nil {
-		return nil, err
-	}
 	var to target
 	switch {
+	case err != nil:
 	case c.File != "" && c.File != filepath.Base(c.File):
 		err = fmt.Errorf("%q is not the name of a file", c.File)
 	case c.To.Claim == "":
@@ -62,34 +51,7 @@ func (k *Keeper) newCopier(ctx context.Context, namespace string, c onhost.Copy,
 	default:
 		to, err = k.toSubPath(ctx, namespace, c.To)
 	}
-	if err != nil {
-		return nil, err
-	}
-	near, far := net.Pipe()
-	var receiving sync.WaitGroup
-	receiving.Go(func() {
-		defer far.Close()
-		_ = tree.Receive(ctx, far, to.dir) // it tells the sender what has failed
-	})
-	unhook := context.AfterFunc(ctx, func() { _ = near.Close() })
-	sender := tree.NewSender(near, from, k.cfg.DataDir)
-	sender.Part = tree.Part{Only: c.File}
-	return &copier{name: filepath.Join(cmp.Or(c.From.Path, c.From.Claim), c.File), sender: sender, commit: to.commit, close: func() {
-		unhook()
-		sender.Close()
-		_ = near.Close()
-		receiving.Wait()
-		to.clear()
-	}}, nil
-}
-
-func (c *copier) pass(ctx context.Context, last bool, report func(bytes int64)) (int64, error) {
-	pass := c.sender.Pass
-	if last {
-		pass = c.sender.Finish
-	}
-	done, err := pass(ctx, func(p tree.Progress) { report(p.Bytes) })
-	return done.Bytes, err
+	return localcopy.Pair{Name: filepath.Join(cmp.Or(c.From.Path, c.From.Claim), c.File), From: from, To: to.dir, Only: c.File}, to, err
 }
 
 func (k *Keeper) source(ctx context.Context, namespace string, p onhost.Place) (string, error) {
@@ -213,7 +175,10 @@ func (k *Keeper) toHost(dir, file string) (target, error) {
 }
 
 func stage(dir string) (target, error) {
-	if err := cmp.Or(plain(dir), os.MkdirAll(filepath.Dir(dir), 0o755), os.MkdirAll(dir, 0o700)); err != nil {
+	if err := plain(dir); err != nil {
+		return target{}, err
+	}
+	if err := cmp.Or(os.MkdirAll(filepath.Dir(dir), 0o755), os.MkdirAll(dir, 0o700)); err != nil {
 		return target{}, err
 	}
 	return target{dir: dir, clear: func() { _ = os.RemoveAll(dir) }}, nil
@@ -230,13 +195,22 @@ func moveUp(copied string) error {
 		return err
 	}
 	entries, err := os.ReadDir(copied)
-	for _, e := range entries {
-		if to := filepath.Join(dir, e.Name()); err == nil && e.Name() != "lost+found" {
-			err = os.Rename(filepath.Join(copied, e.Name()), to)
-		}
-	}
 	if err != nil {
 		return err
+	}
+	for _, e := range entries {
+		if e.Name() == "lost+found" {
+			continue
+		}
+		to := filepath.Join(dir, e.Name())
+		if _, err := os.Lstat(to); err == nil && e.Name() != noteName { // both have something that an earlier move has set aside
+			if _, err := setAside(to); err != nil {
+				return err
+			}
+		}
+		if err := os.Rename(filepath.Join(copied, e.Name()), to); err != nil {
+			return err
+		}
 	}
 	owner, _ := info.Sys().(*syscall.Stat_t)
 	_ = os.Remove(filepath.Join(dir, noteName)) // it may have had none
