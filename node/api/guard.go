@@ -107,6 +107,10 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(seen, r, err)
 		return
 	}
+	if err := s.checkTurn(r); err != nil {
+		writeError(seen, r, err)
+		return
+	}
 	pool := s.short
 	if about.lasts {
 		pool = s.long

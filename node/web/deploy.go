@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"holon/internal/intent"
 )
 
 // The console deploys by running `holon apply --pasted`, and does a few other things by the commands in verbs.go, so that each means the
@@ -29,6 +31,7 @@ const (
 	deploysMax     = 8
 	userDeploysMax = 2
 	deployTimeout  = 30 * time.Minute // pulling the images, and then starting the services, may each take 15
+	windDownMax    = 2 * time.Minute  // then a node finishes its work, or lists a problem
 	lineBytesMax   = 1 << 20
 	// What a session keeps of the output of its last deployment.
 	keptLinesMax     = 400
@@ -154,10 +157,13 @@ func (d *deployer) serve(w http.ResponseWriter, r *http.Request, s *session) {
 		return
 	}
 	defer d.release(s.user)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), deployTimeout)
+	// A command that is stopped keeps its socket while it winds down. One whose user has lost the right to write does not.
+	allowed, revoke := context.WithCancel(context.WithoutCancel(r.Context()))
+	defer revoke()
+	defer context.AfterFunc(lease, revoke)()
+	ctx, cancel := context.WithTimeout(allowed, deployTimeout)
 	defer cancel()
-	defer context.AfterFunc(lease, cancel)()
-	api, err := s.cluster(ctx, r.PathValue("node"))
+	api, err := s.cluster(allowed, r.PathValue("node"))
 	if err != nil {
 		refuse(w, http.StatusBadGateway, err.Error())
 		return
@@ -167,8 +173,8 @@ func (d *deployer) serve(w http.ResponseWriter, r *http.Request, s *session) {
 		refuse(w, http.StatusConflict, "another command of yours is running; wait for it, or lock the console to stop it")
 		return
 	}
-	setDeadline(w, time.Now().Add(deployTimeout+requestTimeout))
-	switch err := d.run(ctx, asBrowser(r, api), command, run.print); {
+	setDeadline(w, time.Now().Add(deployTimeout+windDownMax+requestTimeout))
+	switch err := d.run(ctx, allowed, asBrowser(r, api), command, run.print); {
 	case err == nil:
 		run.end("")
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
@@ -191,12 +197,13 @@ func asBrowser(browser *http.Request, api http.Handler) http.Handler {
 		out := r.Clone(r.Context())
 		out.Host, out.TLS, out.RemoteAddr = browser.Host, browser.TLS, browser.RemoteAddr
 		out.Header = http.Header{"User-Agent": {userAgent}, "Accept": r.Header["Accept"], "Content-Type": r.Header["Content-Type"]}
+		out.Header[intent.Header] = r.Header[intent.Header]
 		api.ServeHTTP(w, out)
 	})
 }
 
-// run hands over each line that the command prints.
-func (d *deployer) run(ctx context.Context, api http.Handler, c command, print func(string)) error {
+// run hands over each line that the command prints. It interrupts the command when ctx ends, and kills it when allowed does.
+func (d *deployer) run(ctx, allowed context.Context, api http.Handler, c command, print func(string)) error {
 	dir, err := os.MkdirTemp("", "holon-deploy") // only this user can enter it
 	if err != nil {
 		return err
@@ -207,7 +214,7 @@ func (d *deployer) run(ctx context.Context, api http.Handler, c command, print f
 	if err != nil {
 		return err
 	}
-	server := &http.Server{Handler: api, ReadHeaderTimeout: requestTimeout, BaseContext: func(net.Listener) context.Context { return ctx }}
+	server := &http.Server{Handler: api, ReadHeaderTimeout: requestTimeout, BaseContext: func(net.Listener) context.Context { return allowed }}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(listener) }) // if it fails, the command says that nobody answers
 	defer serving.Wait()
@@ -215,6 +222,7 @@ func (d *deployer) run(ctx context.Context, api http.Handler, c command, print f
 
 	cmd := exec.CommandContext(ctx, d.program, append([]string{"--socket=" + socket}, c.args...)...)
 	cmd.Args[0], cmd.Dir, cmd.Env, cmd.Stdin = "holon", dir, []string{}, bytes.NewReader(c.stdin)
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(unix.SIGTERM) }, windDownMax
 	for _, secret := range c.secrets {
 		file, err := inMemory(secret)
 		if err != nil {
@@ -231,6 +239,7 @@ func (d *deployer) run(ctx context.Context, api http.Handler, c command, print f
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+	defer context.AfterFunc(allowed, func() { _ = cmd.Process.Kill() })() // it may have ended
 	lines := bufio.NewScanner(output)
 	for lines.Buffer(nil, lineBytesMax); lines.Scan(); {
 		print(lines.Text())

@@ -8,6 +8,7 @@ const GitSocket = "/holon.sock"
 
 // GitOrder is one checkout to read or to apply.
 type GitOrder struct {
+	Source     string `json:"source,omitempty"` // NAMESPACE/NAME
 	SourceUID  string
 	User       string // as whom every request is sent
 	Namespace  string // as -n

@@ -9,6 +9,7 @@ import (
 	"holon/node/api/view"
 	"holon/node/internal/apps/links"
 	"holon/node/internal/apps/members"
+	"holon/node/internal/apps/resume"
 	"holon/node/internal/kube/route"
 	"holon/node/internal/shell/feature"
 )
@@ -44,6 +45,6 @@ func Build(n *feature.Node, needs Needs) *Parts {
 	w := &watcher{node: n, judge: j, troubles: needs.Troubles}
 	return &Parts{Judge: j, Feature: feature.Feature{
 		Routes: []route.Row{{Method: "GET", Path: holonv1.AppsPath, Serve: route.JSON(list)}},
-		Loops:  []feature.Loop{w.run},
+		Loops:  []feature.Loop{w.run, resume.Loop(n)},
 	}}
 }

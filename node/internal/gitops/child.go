@@ -26,7 +26,9 @@ import (
 const (
 	checkTimeout = 2 * time.Minute
 	applyTimeout = 30 * time.Minute
-	linesMax     = 8 // errors, and warnings, that are kept
+	// windDownMax is how long an interrupted child may take to give its turn back. A daemon that stops waits for that.
+	windDownMax = 5 * time.Second
+	linesMax    = 8 // errors, and warnings, that are kept
 )
 
 func (t *task) order() *holonv1.GitOrder {
@@ -50,7 +52,7 @@ func (t *task) order() *holonv1.GitOrder {
 	return &holonv1.GitOrder{
 		Values: values, ValuesFrom: inNamespace(g.Spec.ValuesFrom), Release: g.Spec.Release != "",
 		EnvSecret: inNamespace(g.Spec.EnvSecretName), Beside: adoption.Cluster(t.cfg.Cache.Now()).Has(defaults.ManifestsBesideCompose),
-		SourceUID: string(g.UID), User: rbac.AccountPrefix + g.Namespace + ":" + g.Spec.ServiceAccountName,
+		Source: inNamespace(g.Name), SourceUID: string(g.UID), User: rbac.AccountPrefix + g.Namespace + ":" + g.Spec.ServiceAccountName,
 		Namespace: g.Spec.TargetNamespace, Root: t.root(), Path: g.Spec.Path, Others: others,
 	}
 }
@@ -81,6 +83,7 @@ func (t *task) child(ctx context.Context, commit string, order *holonv1.GitOrder
 	var output bytes.Buffer
 	cmd.Args[0], cmd.Dir, cmd.Env, cmd.Stdin, cmd.Stdout = "holon", t.jail(commit), []string{}, bytes.NewReader(input), &output
 	cmd.SysProcAttr = confinable()
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, windDownMax
 	complaints, err := cmd.StderrPipe()
 	if err != nil {
 		return done, nil, err

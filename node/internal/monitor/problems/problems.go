@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/internal/intent"
 	"holon/node/api/cache"
 	"holon/node/api/holonv1"
 	"holon/node/api/view"
@@ -28,6 +29,7 @@ var sources = []func(*Input) []view.Problem{
 	troubles,
 	replicated, // before the workloads, which blame volumes
 	workloads,
+	operations,
 	invalidMerges,
 	heldBack,
 	podSecurity,
@@ -116,6 +118,7 @@ type Finder struct {
 	drills      digest[holonv1.Drilled]
 	credentials digest[credential]
 	updates     digest[*holonv1.UpdateRecord]
+	operations  digest[*intent.Record]
 	pools       digest[[]state.FloatingAddress]
 	services    digest[[]string]
 	leased      [len(leasedResources)]digest[bool]

@@ -1,13 +1,18 @@
 package problems
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"holon/crdt/state"
+	"holon/crdt/state/defaults"
+	"holon/internal/power"
 	"holon/node/api/cache"
 	"holon/node/api/view"
 	"holon/node/core"
@@ -26,6 +31,9 @@ type workload struct {
 	invalid string // why an earlier form of it runs
 	refused string // why a quota or admission keeps pods from it
 	skipped string // which webhooks have not seen its pods
+
+	stoppedFor power.Reason
+	app        string // only if a command has stopped it
 }
 
 func workloadOf(o cache.Object) (w workload) {
@@ -43,6 +51,10 @@ func workloadOf(o cache.Object) (w workload) {
 		w.short = count(status, "ready") == 0 && spec["suspend"] != true && !jobOf(o).ended
 	default:
 		w.short = count(status, "readyReplicas") < count(spec, "replicas")
+	}
+	whole := &unstructured.Unstructured{Object: value}
+	if w.stoppedFor = power.StoppedFor(whole); w.stoppedFor != power.ByPerson {
+		w.app = cmp.Or(whole.GetLabels()[defaults.ProjectLabel], whole.GetAnnotations()["meta.helm.sh/release-name"], o.Namespace)
 	}
 	for _, c := range object.List(status["conditions"]) {
 		switch message, _ := c["message"].(string); c["type"] {
