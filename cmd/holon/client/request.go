@@ -18,6 +18,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
+
+	"holon/internal/intent"
 )
 
 const (
@@ -100,6 +102,9 @@ func (c *Client) Open(ctx context.Context, r Request) (io.ReadCloser, error) {
 	}
 	req.Trailer = r.Trailer
 	req.Header.Set("Accept", cmp.Or(r.Accept, AcceptJSON))
+	if turn, has := intent.TurnOf(ctx); has {
+		req.Header.Set(intent.Header, turn.String())
+	}
 	if r.Body != nil {
 		req.Header.Set("Content-Type", cmp.Or(r.ContentType, "application/json"))
 	}

@@ -19,7 +19,9 @@ import (
 
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/compose/internal/source"
+	"holon/cmd/holon/internal/operation"
 	"holon/cmd/holon/term"
+	"holon/internal/intent"
 	"holon/runtime"
 )
 
@@ -63,17 +65,29 @@ func (c *commands) buildForLater(ctx context.Context, p *project) error {
 	if err != nil {
 		return err
 	}
-	s.settings.Built = maps.Collect(maps.All(s.settings.Built))
-	if err := c.buildImages(ctx, p, s.settings.Built, true); err != nil || len(s.settings.Built) == 0 {
+	built := map[string]string{}
+	if err := c.buildImages(ctx, p, built, true); err != nil || len(built) == 0 {
 		return err
 	}
-	if s.New {
-		plan := convert.Project(p.Project, c.options(p, &s.Options, func(string) {}))
-		if err := c.newStarter(k, &convert.Plan{Namespace: plan.Namespace, Record: plan.Record}, nil).begin(ctx, s); err != nil {
+	first := c.newStarter(k, convert.Project(p.Project, c.options(p, &s.Options, func(string) {})), nil)
+	if err := first.applyNamespace(ctx); err != nil {
+		return err
+	}
+	return c.operate(ctx, k, intent.Up, func(ctx context.Context, _ *operation.Operation) error {
+		record, err := k.record(ctx) // again, since an up may have changed the flags during the build
+		var stored settings
+		if record != nil {
+			stored = settingsOf(record.GetAnnotations())
+		} else if err == nil && s.New {
+			err = first.apply(ctx, first.plan.Record)
+		}
+		if err != nil {
 			return err
 		}
-	}
-	return k.remember(ctx, s.remembered())
+		stored.Built = maps.Collect(maps.All(stored.Built))
+		maps.Copy(stored.Built, built)
+		return k.remember(ctx, map[string]string{settingsAnnotation: stored.String()})
+	})
 }
 
 // buildImages adds to built the images that the selected services lack, or all of theirs again.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"github.com/compose-spec/compose-go/v2/types"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -21,8 +22,9 @@ const checkoutWait = 10 * time.Minute
 
 // Checkout is a project in a followed repository. No node has its files, and the caller keeps it from reading any others.
 type Checkout struct {
-	Files []File
-	Node  string // the one that is asked, which an account of one namespace may not find out
+	Source string // NAMESPACE/NAME of the GitSource
+	Files  []File
+	Node   string // the one that is asked, which an account of one namespace may not find out
 	// Prunes reports whether an object that the files no longer have may be deleted.
 	Prunes func(*unstructured.Unstructured) bool
 	// Admit is an optional check that can refuse the project before anything is written. live has the project's existing objects.
@@ -52,7 +54,7 @@ func NamespaceOf(files []File, variables map[string]string, decode func(string, 
 
 // lend gives the loader the variables.
 func (k *Checkout) lend(o *source.Options) {
-	if k == nil || k.Environment() == nil {
+	if k.Environment() == nil {
 		return
 	}
 	o.Environment, o.Borrowed = k.Environment(), func(string) {}
@@ -66,15 +68,26 @@ func (k *Checkout) lend(o *source.Options) {
 
 // ApplyCheckout is Apply for a project in a followed repository.
 func ApplyCheckout(ctx context.Context, app *client.App, verbs Verbs, checkout Checkout, dryRun bool) error {
-	c := &commands{App: app, verbs: verbs, files: checkout.Files, checkout: &checkout}
+	c := newCommands(app, verbs, checkout.Files)
+	c.shelf = &shelf{} // the repository has all files, and the cluster keeps none
+	c.origin = origin{
+		load: func(ctx context.Context, o source.Options) (*types.Project, error) {
+			checkout.lend(&o)
+			return source.Load(ctx, checkout.Files, o)
+		},
+		keep:  func(context.Context, *proposal) error { return nil },
+		place: c.origin.place, admit: checkout.adjust, prunable: checkout.prunable,
+		node: checkout.Node, source: checkout.Source, confined: true, revertible: true,
+	}
 	_, err := c.up(ctx, &upOptions{dryRun: dryRun, timeout: checkoutWait}, nil)
 	return err
 }
 
 // adjust fits an up to a checkout. Removed services go first if they may go at all, because a new one may need their ports.
-func (k *Checkout) adjust(p *project, s *sight, o *upOptions, namespace string) error {
+func (k *Checkout) adjust(u *proposal) error {
+	p, s, o := u.project, u.sight, &u.flags
 	if k.Admit != nil {
-		if err := k.Admit(namespace, p.Name, s.Cluster.Live); err != nil {
+		if err := k.Admit(u.cluster.Namespace, p.Name, s.Cluster.Live); err != nil {
 			return err
 		}
 	}
@@ -90,7 +103,7 @@ func (k *Checkout) adjust(p *project, s *sight, o *upOptions, namespace string) 
 	return errors.Join(errs...)
 }
 
-// prunable selects what may be deleted. Without a checkout, that is all.
+// prunable selects what may be deleted.
 func (k *Checkout) prunable(objects convert.Live) convert.Live {
-	return slices.DeleteFunc(slices.Clone(objects), func(o *unstructured.Unstructured) bool { return k != nil && !k.Prunes(o) })
+	return slices.DeleteFunc(slices.Clone(objects), func(o *unstructured.Unstructured) bool { return !k.Prunes(o) })
 }

@@ -2,9 +2,7 @@ package compose
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"time"
@@ -12,18 +10,17 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/operation"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/defaults"
+	"holon/internal/intent"
 )
 
-const (
-	pollInterval = 300 * time.Millisecond
-	defaultWait  = 15 * time.Minute // enough to pull large images over a slow line
-)
+const defaultWait = 15 * time.Minute // enough to pull large images over a slow line
 
 const policyKind = "networkpolicies"
 
@@ -100,34 +97,22 @@ func (k *cluster) listOfAllProjects(ctx context.Context, kinds []string) (conver
 
 // mark gives a claim an annotation that apply leaves alone.
 func (k *cluster) mark(ctx context.Context, namespace, claim, annotation string) error {
-	return k.annotate(ctx, client.MustResource(claimKinds[0]).Path(namespace, claim), map[string]string{annotation: "true"})
+	return typed.Annotate(ctx, k.Client, client.MustResource(claimKinds[0]).Path(namespace, claim), map[string]string{annotation: "true"})
 }
 
 func (k *cluster) claimPath(name string) string {
 	return client.MustResource(claimKinds[0]).Path(k.Namespace, name)
 }
 
-// annotate changes annotations of the object at a path. An empty value removes one.
-func (k *cluster) annotate(ctx context.Context, path string, annotations map[string]string) error {
-	return k.patch(ctx, path, map[string]any{"metadata": map[string]any{"annotations": nullable(annotations)}})
-}
-
-func (k *cluster) patch(ctx context.Context, path string, change map[string]any) error {
-	body, err := json.Marshal(change)
-	if err == nil {
-		_, err = k.Do(ctx, client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: body})
-	}
-	return err
+// annotate changes annotations of an object that was read, and of no namesake. An empty value removes one.
+func (k *cluster) annotate(ctx context.Context, o *unstructured.Unstructured, annotations map[string]string) error {
+	return typed.Patch(ctx, k.Client, itemOf(o).Path(), typed.Fields{"metadata": typed.Fields{"uid": o.GetUID(), "annotations": typed.Nullable(annotations)}})
 }
 
 // record returns the ConfigMap that says which defaults the project has; nil if there is none.
 func (k *cluster) record(ctx context.Context) (*unstructured.Unstructured, error) {
 	path := client.MustResource("configmaps").Path(k.Namespace, defaults.ProjectRecord(convert.LabelValue(k.project)))
-	record, err := k.DoObject(ctx, client.Request{Path: path})
-	if apierrors.IsNotFound(err) {
-		return nil, nil
-	}
-	return record, err
+	return typed.Find[unstructured.Unstructured](ctx, k.Client, path)
 }
 
 func (k *cluster) selector(operator string) url.Values {
@@ -189,16 +174,7 @@ func servicesOf(objects convert.Live) (names []string) {
 	return slices.Compact(names)
 }
 
-// poll calls look until it is done or fails, or ctx ends.
-func poll(ctx context.Context, look func() (done bool, err error)) error {
-	for {
-		if done, err := look(); done || err != nil {
-			return client.TimeoutCause(ctx, err)
-		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
+// operate calls do while this command has the project's turn.
+func (c *commands) operate(ctx context.Context, k *cluster, verb intent.Verb, do func(context.Context, *operation.Operation) error) error {
+	return operation.Run(ctx, c.App, k.Client, convert.LabelValue(k.project), verb, do)
 }

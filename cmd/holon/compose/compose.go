@@ -36,17 +36,21 @@ type commands struct {
 
 	sources, profiles, envFiles []string
 	name, directory             string
-	files                       []File    // read already, in place of sources
-	pasted                      *Pasted   // nil: the files are this machine's
-	edited                      *edited   // nil: what is pasted is a whole project
-	checkout                    *Checkout // nil: the files are not from a followed repository
-	shelf                       *shelf    // nil until the files are read
+	files                       []File // read already, in place of sources
+	origin                      origin
+	shelf                       *shelf // nil until the files are read
 	warned                      map[string]bool
+}
+
+func newCommands(app *client.App, verbs Verbs, files []File) *commands {
+	c := &commands{App: app, verbs: verbs, files: files}
+	c.origin = c.fromMachine()
+	return c
 }
 
 // NewCommand returns `holon compose`.
 func NewCommand(app *client.App, verbs Verbs) *cobra.Command {
-	c := &commands{App: app, verbs: verbs}
+	c := newCommands(app, verbs, nil)
 	group := term.GroupCommand("compose", "Run a Docker Compose file",
 		`Run the services of a Compose file on the cluster. A project gets a namespace of
 its name. Whatever holon cannot honour is reported with its line.
@@ -81,8 +85,7 @@ which the cluster keeps.`,
 
 // Apply is `holon apply` for Compose files. A dry run builds, deletes and waits for nothing.
 func Apply(ctx context.Context, app *client.App, verbs Verbs, files []File, dryRun bool) error {
-	c := &commands{App: app, verbs: verbs, files: files}
-	_, err := c.up(ctx, &upOptions{dryRun: dryRun, timeout: defaultWait}, nil)
+	_, err := newCommands(app, verbs, files).up(ctx, &upOptions{dryRun: dryRun, timeout: defaultWait}, nil)
 	return err
 }
 

@@ -34,8 +34,9 @@ func (d *docker) names(onlyRunning bool) (names []string) {
 	return names
 }
 
-// meetDocker decides what becomes of what Docker has of the project. It returns nil if holon takes nothing over.
-func (c *commands) meetDocker(ctx context.Context, s *sight, o *upOptions) (*docker, error) {
+// meetDocker decides what becomes of what Docker has of the project.
+func (u *proposal) meetDocker(ctx context.Context) error {
+	c, s, o := u.commands, u.sight, &u.flags
 	d, node := &docker{commands: c, has: s.Surveys[s.Node.Name].Docker}, s.Node.Name
 	running, declined := d.names(true), o.fromDocker != nil && !*o.fromDocker
 	if d.has.Trouble != "" {
@@ -45,15 +46,19 @@ func (c *commands) meetDocker(ctx context.Context, s *sight, o *upOptions) (*doc
 		if len(running) > 0 {
 			c.Warn("Docker on " + node + " runs this project too; stop it with: docker stop " + strings.Join(running, " "))
 		}
-		return nil, nil
+		return nil
 	}
 	for _, other := range d.has.Containers {
 		if other.Running && other.Writes && (other.Service == "" && !declined || other.Service != "" && (declined || s.settings.Moved)) {
-			return nil, fmt.Errorf("Docker's container %s on %s writes to this project's data; stop it with 'docker stop %[1]s'", other.Name, node)
+			return fmt.Errorf("Docker's container %s on %s writes to this project's data; stop it with 'docker stop %[1]s'", other.Name, node)
 		}
 	}
+	if s.settings.Moved && len(running) > 0 && !declined {
+		return fmt.Errorf("Docker on %s runs this project again, and holon has its own data of it; to go on with Docker's, run 'holon compose down -v' "+
+			"and 'up --from-docker', and with holon's, 'docker stop %s'", node, strings.Join(running, " "))
+	}
 	var has []string
-	if volumes := slices.Sorted(maps.Keys(d.has.Volumes)); len(volumes) > 0 && !s.settings.Moved && !hasVolumes(s.Cluster.Live) {
+	if volumes := slices.Sorted(maps.Keys(d.has.Volumes)); len(volumes) > 0 && !s.settings.Moved && !s.hasVolumes() {
 		has = append(has, "has "+term.Plural(len(volumes), "volume")+" of it")
 	}
 	if len(running) > 0 {
@@ -64,30 +69,62 @@ func (c *commands) meetDocker(ctx context.Context, s *sight, o *upOptions) (*doc
 		if names := d.names(false); len(names) > 0 && !declined && !s.settings.Moved {
 			c.Warn("Docker starts containers with 'restart: always' again at boot; to prevent that, run: docker update --restart=no " + strings.Join(names, " "))
 		}
-		return nil, nil
+		return nil
 	}
 	found := "Docker on " + node + " knows this project, and " + cmp.Or(strings.Join(has, " and "), "has stopped it")
-	if err := d.agree(ctx, found, s, o); err != nil {
-		return nil, err
+	if err := u.agree(ctx, found); err != nil {
+		return err
 	}
-	s.FromDocker = true
-	return d, nil
+	u.docker, s.FromDocker, o.fromDocker = d, true, new(true)
+	return nil
 }
 
 // hasVolumes reports whether the project has claims besides those of bind mounts. Docker's volumes are no news to it then.
-func hasVolumes(live convert.Live) bool { return len(live.Claims()) > len(live.PathClaims()) }
+func (s *sight) hasVolumes() bool {
+	live := s.Cluster.Live.Without(s.StaleClaims())
+	return len(live.Claims()) > len(live.PathClaims())
+}
 
-func (d *docker) agree(ctx context.Context, found string, s *sight, o *upOptions) error {
+// reviewTakeover keeps a project from starting in silence without the data that --from-docker has asked for.
+func (u *proposal) reviewTakeover() error {
+	s, node := u.sight, u.sight.Node.Name
+	switch {
+	case u.flags.fromDocker == nil || !*u.flags.fromDocker:
+		return nil
+	case s.settings.Moved || len(u.before.Workloads()) > 0:
+		u.Warn("--from-docker brings nothing along, because holon has this project already")
+		return nil
+	}
+	for _, own := range u.plan.Data.Kept {
+		u.Warn("the volume " + own + " keeps the data that it has in holon, and does not get Docker's")
+	}
+	empty := strings.Join(u.plan.Data.Empty, ", ")
+	why := cmp.Or(s.Unsurveyed[node], s.Surveys[node].Docker.Trouble, "no Docker answers at /var/run/docker.sock, or it knows no project "+u.project.Name)
+	switch {
+	case u.docker == nil && empty != "":
+		return fmt.Errorf("--from-docker finds nothing on %s, so %s would start empty: %s. Start Docker, check the name with 'docker compose ls -a', "+
+			"or use 'holon volume import' for a rootless one; --from-docker=false starts without its data", node, empty, why)
+	case u.docker == nil:
+		u.Warn("--from-docker finds nothing to take over from Docker on " + node)
+	case empty != "":
+		u.Warn("these volumes start empty, because Docker has no data of them: " + empty)
+	}
+	return nil
+}
+
+func (u *proposal) agree(ctx context.Context, found string) error {
+	s, o := u.sight, &u.flags
 	const offer = "holon can stop its containers, and bring its volumes and images along. It deletes nothing of Docker's."
 	_, noClient := exec.LookPath("docker")
 	switch {
 	case o.dryRun:
-		d.Warn(found)
-	case s.remote || noClient != nil || d.checkout != nil || d.pasted != nil:
+		u.Warn(found)
+	case s.remote || noClient != nil || u.origin.confined:
 		return fmt.Errorf("%s; to take it over, run 'holon compose up --from-docker' on %s", found, s.Node.Name)
 	case o.fromDocker != nil || o.yes:
-	case term.IsTerminal(d.In):
-		return term.Confirm(ctx, d.In, d.Err, term.Wrap("", found+". "+offer, term.Width(d.Err))+"\nTake it over? [y/N] ")
+	case term.IsTerminal(u.In):
+		u.asked = true
+		return term.Confirm(ctx, u.In, u.Err, term.Wrap("", found+". "+offer, term.Width(u.Err))+"\nTake it over? [y/N] ")
 	default:
 		return fmt.Errorf("%s, so nothing was changed. With --from-docker, %s With --from-docker=false, the project starts without them", found, offer)
 	}
@@ -102,7 +139,7 @@ func (d *docker) run(ctx context.Context, args ...string) error {
 }
 
 func (d *docker) stop(ctx context.Context) error {
-	if d == nil || len(d.names(true)) == 0 {
+	if len(d.names(true)) == 0 {
 		return nil
 	}
 	term.Fprintf(d.Err, "stopping Docker's containers\n")
@@ -119,15 +156,16 @@ func (d *docker) start(ctx context.Context) error {
 }
 
 // leave keeps Docker from starting the project again at boot, beside holon's.
-func (d *docker) leave(ctx context.Context) {
-	if d == nil || len(d.names(false)) == 0 {
-		return
+func (d *docker) leave(ctx context.Context) error {
+	if len(d.names(false)) == 0 {
+		return nil
 	}
 	if err := d.run(ctx, append([]string{"update", "--restart=no"}, d.names(false)...)...); err != nil {
 		d.Warn(err.Error() + "; Docker may start the project again at boot, so run 'docker compose down'")
-		return
+		return nil
 	}
 	term.PrintWrapped(d.Err, "", "Docker's containers are stopped, and no longer start at boot. They, their volumes and their images are still there.")
+	return nil
 }
 
 // bringImages gives the cluster the images that Docker's containers run, unless it has some of those names. A registry may have

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -14,9 +15,12 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/operation"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
+	"holon/internal/intent"
 )
 
 type downOptions struct {
@@ -47,7 +51,7 @@ all services of the project.`,
 					return err
 				}
 			}
-			return c.down(cmd.Context(), k, o)
+			return c.operate(cmd.Context(), k, intent.Down, func(ctx context.Context, turn *operation.Operation) error { return c.down(ctx, k, turn, o) })
 		},
 	}
 	cmd.Flags().BoolVarP(&o.volumes, "volumes", "v", false, "also delete their volumes; the cluster may keep the data for a day")
@@ -55,8 +59,9 @@ all services of the project.`,
 	return cmd
 }
 
-func (c *commands) down(ctx context.Context, k *cluster, o downOptions) error {
-	if err := k.checkServices(ctx, o.services); err != nil {
+func (c *commands) down(ctx context.Context, k *cluster, turn *operation.Operation, o downOptions) error {
+	earlier := cmp.Or(turn.Found.Find(intent.Down), &intent.Intent{}).Services // these may be gone already
+	if err := k.checkServices(ctx, slices.DeleteFunc(slices.Clone(o.services), func(name string) bool { return slices.Contains(earlier, name) })); err != nil {
 		return err
 	}
 	live, err := k.list(ctx, serviceKinds)
@@ -75,7 +80,12 @@ func (c *commands) down(ctx context.Context, k *cluster, o downOptions) error {
 	if err != nil {
 		return err
 	}
-	if err := c.retire(ctx, k, chosen, adopted); err != nil || len(o.services) > 0 {
+	doomedServices := o.services // none stands for all
+	if len(o.services) == 0 && len(chosen) < len(live) {
+		doomedServices = slices.Concat(o.file.ServiceNames(), servicesOf(chosen.Orphans(o.file.Project)))
+	}
+	err = turn.Intending(ctx, intent.Intent{Verb: intent.Down, Services: doomedServices}, func() error { return c.retire(ctx, k, chosen, adopted) })
+	if err != nil || len(o.services) > 0 {
 		return err
 	}
 	claims, err := k.list(ctx, claimKinds)
@@ -102,7 +112,7 @@ func (c *commands) down(ctx context.Context, k *cluster, o downOptions) error {
 		return err
 	}
 	// While data waits, the record stays: a project that has an undeleted claim and no record would pass for an old one.
-	if err := k.forget(ctx, client.MustResource("secrets").Path(k.Namespace, savedName(k.project))); err != nil || waits {
+	if err := typed.DeleteIfThere(ctx, k.Client, client.MustResource("secrets").Path(k.Namespace, savedName(k.project))); err != nil || waits {
 		return err
 	}
 	if !o.volumes && !maps.Equal(adopted, defaults.New(defaults.Project)) {
@@ -259,6 +269,11 @@ func (c *commands) remove(ctx context.Context, k *cluster, objects convert.Live)
 
 // awaitGone waits until some services have no pods.
 func (c *commands) awaitGone(ctx context.Context, k *cluster, stopping []string) error {
+	return c.awaitPods(ctx, k, stopping, func(*corev1.Pod) bool { return true })
+}
+
+// awaitPods waits until no node in reach has a pod of some services that counts.
+func (c *commands) awaitPods(ctx context.Context, k *cluster, stopping []string, counts func(*corev1.Pod) bool) error {
 	if len(stopping) == 0 {
 		return nil
 	}
@@ -266,13 +281,13 @@ func (c *commands) awaitGone(ctx context.Context, k *cluster, stopping []string)
 	defer cancel()
 	progress := c.StartProgress("waiting for the containers to stop")
 	defer progress.Stop()
-	return poll(ctx, func() (bool, error) {
+	return typed.Await(ctx, func() (bool, error) {
 		pods, err := k.pods(ctx, stopping...)
 		return !slices.ContainsFunc(pods, func(pod corev1.Pod) bool {
 			if pod.Status.Reason == nodeUnreachable {
 				c.Warn(fmt.Sprintf("%s stops when its node %s is reachable again", serviceOf(&pod), pod.Spec.NodeName))
 			}
-			return pod.Status.Reason != nodeUnreachable
+			return pod.Status.Reason != nodeUnreachable && counts(&pod)
 		}), err
 	})
 }

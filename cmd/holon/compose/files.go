@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"path"
 	"path/filepath"
@@ -18,13 +16,12 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/compose/internal/saved"
 	"holon/cmd/holon/compose/internal/source"
+	"holon/cmd/holon/internal/typed"
 )
 
 // This file keeps a project's files in the cluster, and uses them where this machine lacks some or all.
@@ -75,7 +72,7 @@ func (c *commands) openShelf(ctx context.Context, o source.Options) error {
 	}
 	c.shelf = &shelf{read: map[string][]byte{}}
 	name, dir := source.Identify(c.files, o)
-	if name == "" || c.checkout != nil {
+	if name == "" {
 		return nil
 	}
 	k, err := c.connect(name)
@@ -205,7 +202,7 @@ var variableUse = regexp.MustCompile(`\$\{?([A-Za-z_]\w*)`)
 
 // gather collects what a project was made of.
 func (c *commands) gather(p *project, plan *convert.Plan, remote bool) *saved.Project {
-	s, files := c.shelf, c.filesOf(func(string) {})
+	s, files := c.shelf, c.localFiles(func(string) {})
 	next := &saved.Project{
 		Directory: s.onNode(p.WorkingDir), Place: placeOf(p.WorkingDir), Remote: remote, Variables: map[string]string{}, Files: map[string]saved.File{},
 	}
@@ -270,33 +267,13 @@ func (p *project) fillVariables(variables map[string]string) {
 // shelve keeps a project's files in the cluster.
 func (c *commands) shelve(ctx context.Context, k *cluster, next *saved.Project) error {
 	packed := next.Pack()
-	if c.shelf.Project != nil && bytes.Equal(packed, c.shelf.Pack()) {
+	if now, _ := k.fetchSaved(ctx); now != nil && bytes.Equal(packed, now.Pack()) { // files that cannot be read are replaced
 		return nil
 	}
 	secrets, name := client.MustResource("secrets"), savedName(k.project)
 	if len(packed) > saved.PackedMax {
 		c.Warn(fmt.Sprintf("the project's files are not kept in the cluster, because they pack to more than %d KiB; 'up' needs them on its machine", saved.PackedMax>>10))
-		return k.forget(ctx, secrets.Path(k.Namespace, name)) // an older copy would undo this up
+		return typed.DeleteIfThere(ctx, k.Client, secrets.Path(k.Namespace, name)) // an older copy would undo this up
 	}
-	body, _ := json.Marshal(corev1.Secret{ // it has no field that could fail
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, ObjectMeta: metav1.ObjectMeta{Name: name}, Data: map[string][]byte{saved.Key: packed},
-	})
-	return k.upsert(ctx, secrets, name, body)
-}
-
-// upsert merges an object into the one of its name, or creates it. Apply would keep its content a second time, in an annotation.
-func (k *cluster) upsert(ctx context.Context, r client.Resource, name string, body []byte) error {
-	_, err := k.Do(ctx, client.Request{Method: http.MethodPatch, Path: r.Path(k.Namespace, name), ContentType: string(types.MergePatchType), Body: body})
-	if apierrors.IsNotFound(err) {
-		_, err = k.Do(ctx, client.Request{Method: http.MethodPost, Path: r.Path(k.Namespace, ""), ContentType: "application/json", Body: body})
-	}
-	return err
-}
-
-// forget deletes an object, if it is there, without a word.
-func (k *cluster) forget(ctx context.Context, at string) error {
-	if _, err := k.Do(ctx, client.Request{Method: http.MethodDelete, Path: at}); !apierrors.IsNotFound(err) {
-		return err
-	}
-	return nil
+	return typed.Upsert(ctx, k.Client, secrets, k.Namespace, name, typed.Fields{"data": typed.Fields{saved.Key: packed}})
 }

@@ -89,14 +89,15 @@ func (c *commands) read(ctx context.Context, skim bool) (*project, error) {
 	if skim {
 		o.Warn = func(string) {}
 	}
-	if c.edited != nil {
-		loaded, err := source.LoadKept(ctx, c.edited.after, o)
-		return &project{Project: loaded, files: c.files}, err
+	loaded, err := c.origin.load(ctx, o)
+	if err != nil {
+		return nil, err
 	}
-	if c.pasted != nil {
-		loaded, err := source.LoadPasted(ctx, c.pasted.File, c.pasted.Variables, o)
-		return &project{Project: loaded, files: c.files}, err
-	}
+	return &project{Project: loaded, files: c.files}, nil
+}
+
+// loadLocal reads the files of this machine, and takes what that lacks from those that the cluster keeps.
+func (c *commands) loadLocal(ctx context.Context, o source.Options) (*types.Project, error) {
 	if err := c.findFiles(ctx, o); err != nil {
 		return nil, err
 	}
@@ -105,15 +106,10 @@ func (c *commands) read(ctx context.Context, skim bool) (*project, error) {
 	}
 	o.Directory = c.directory
 	c.lend(&o)
-	c.checkout.lend(&o)
 	if len(c.files) == 0 {
 		return nil, errors.New("there is no compose.yaml or docker-compose.yml here or above; name a file with -f")
 	}
-	loaded, err := source.Load(ctx, c.files, o)
-	if err != nil {
-		return nil, err
-	}
-	return &project{Project: loaded, files: c.files}, nil
+	return source.Load(ctx, c.files, o)
 }
 
 // findFiles fills c.files.
@@ -147,21 +143,16 @@ func shortPath(path string) string {
 // notesMax bounds the warnings, and the errors, that are printed.
 const notesMax = 200
 
-// filesOf is what a conversion may read.
-func (c *commands) filesOf(warn func(string)) fs.FS {
-	if c.pasted != nil {
-		return c.pastedFiles()
-	}
+// localFiles is what the conversion of a project on this machine may read.
+func (c *commands) localFiles(warn func(string)) fs.FS {
 	return overlay{c.shelf, func(name string) { c.borrowed(warn, name) }}
 }
 
 // options completes those of a conversion with what this command knows.
 func (c *commands) options(p *project, known *convert.Options, warn func(string)) convert.Options {
 	o := *known
-	o.Files, o.Namespace, o.Selected = c.filesOf(warn), c.namespace(p.Name), p.selected
-	if o.OwnerOf = saved.OwnerOf; c.pasted != nil {
-		c.placePasted(&o)
-	}
+	o.OwnerOf, o.Namespace, o.Selected = saved.OwnerOf, c.namespace(p.Name), p.selected
+	c.origin.place(&o, warn)
 	return o
 }
 

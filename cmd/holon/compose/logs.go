@@ -20,6 +20,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 )
 
@@ -110,7 +111,7 @@ func (c *commands) logs(ctx context.Context, k *cluster, services []string, o lo
 	var streams errgroup.Group
 	streams.SetLimit(logStreamsMax)
 	out, seen := &logPrinter{commands: c}, map[string]int32{} // restarts by container
-	err := poll(ctx, func() (bool, error) {
+	err := typed.Await(ctx, func() (bool, error) {
 		containers, err := k.containers(ctx, services)
 		before, prefixes := seen, logPrefixes(containers, o.noPrefix)
 		seen = map[string]int32{}

@@ -30,6 +30,7 @@ const podmanRange = "10.88.0.0/16"
 // sight is what a conversion needs of the cluster, read once.
 type sight struct {
 	convert.Options
+	basis    string // see basisOf
 	images   *images
 	settings settings
 	pins     convert.Pins
@@ -49,18 +50,19 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 		return nil, err
 	}
 	live := slices.Concat(s.Cluster.Live.Workloads(), s.Cluster.Live.Claims())
-	switch record, err := k.record(ctx); {
-	case err != nil:
+	record, err := k.record(ctx)
+	if err != nil {
 		return nil, err
+	}
+	s.basis = basisOf(s.Cluster.Live, record)
+	switch {
 	case record != nil:
 		s.Defaults, s.Address = record.GetAnnotations(), record.GetAnnotations()[convert.AddressAnnotation]
 		s.settings, s.pins = settingsOf(record.GetAnnotations()), convert.PinsOf(record.GetAnnotations())
 	case len(live) == 0:
 		s.Defaults, s.New = defaults.New(defaults.Project), true
 	}
-	if nodeName = cmp.Or(nodeName, live.Node()); c.checkout != nil {
-		nodeName = cmp.Or(nodeName, c.checkout.Node)
-	}
+	nodeName = cmp.Or(nodeName, live.Node(), c.origin.node)
 	status, err := k.status(ctx)
 	if err != nil {
 		return nil, err
@@ -91,6 +93,10 @@ func (c *commands) look(ctx context.Context, k *cluster, p *project, nodeName st
 	s.readAbilities(&status)
 	s.images = &images{commands: c, cluster: k, known: &s.Cluster, status: status, home: s.Node.Name, latest: map[string][]string{}}
 	return s, nil
+}
+
+func (s *sight) members() []holonv1.MemberInfo {
+	return slices.DeleteFunc(slices.Clone(s.images.status.Members), func(m holonv1.MemberInfo) bool { return m.State == "left" })
 }
 
 // readAbilities notes what the members cannot do.

@@ -1,187 +1,116 @@
 package compose
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
-	"time"
+	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/valid"
+	"holon/internal/intent"
+	"holon/internal/power"
 	"holon/node/api/holonv1"
 )
 
-// Moving a project's data takes these steps. Until the last, the old data is untouched and the old workloads can be put back.
+// A mover carries out a plan that moves data, or takes a project over from Docker.
 //
-//  1. The node copies the data while the containers run.
-//  2. It stops them, copies what has changed, and keeps them stopped for as long as it hears from this command.
-//  3. All workloads are changed at once, so that none writes to the old data while another has the new.
-//  4. When they have started, the node sets the old directories aside.
-
-// undoWait bounds putting things back, which goes on after Ctrl-C.
-const undoWait = 5 * time.Minute
-
-// A transfer is one that a node makes for this command.
-type transfer struct {
-	cluster *cluster
-	total   int64
-
-	mu      sync.Mutex
-	request holonv1.TransferRequest
-	status  holonv1.Transfer
-	err     error
-
-	stop    context.CancelFunc
-	talking sync.WaitGroup
+// Until the switch the old copy counts, and this command or a node starts the services on it again. From the switch on the new
+// copy counts, and the only way back is another move. The stop before it is stored in the workloads, so that not even a power cut lets
+// a container write between the last copy and the switch.
+type mover struct {
+	*proposal
+	transfer *transfer
+	begun    bool // the intent may be stored
 }
 
-// beginTransfer starts one, and keeps telling the node that this command is there until end is called.
-func (k *cluster) beginTransfer(ctx context.Context, moves []convert.Move) (*transfer, error) {
-	t := &transfer{cluster: k, total: convert.SizeOf(moves, "").Bytes, request: holonv1.TransferRequest{Node: moves[0].Node, ID: rand.Text()}}
-	first := t.request
-	first.Namespace = k.Namespace
-	for i := range moves {
-		first.Copies = append(first.Copies, moves[i].Copy)
+// votersLeast is from how many members on a side of a split can have a majority of its own.
+const votersLeast = 3
+
+func (m *mover) copying() []action {
+	d, always := &m.plan.Data, true
+	copies := len(d.Moves) > 0
+	return []action{
+		{"note that the data is about to move", always, m.begin},
+		{"create the volumes", copies, m.prepareClaims},
+		{"copy the data while the containers run", copies, m.copyFirst},
+		m.publishing(),
+		m.hiding(), // early, or a node that has not heard of it would mount the old volume over data that has come back
+		{"stop Docker's containers", m.docker != nil, m.docker.stop},
+		{"stop " + strings.Join(servicesOf(d.Users), ", "), len(d.Users) > 0, m.stopUsers},
+		{"copy the last changes", copies, m.copyLast},
+		{"check that nothing else has changed the data", always, m.check},
 	}
-	if err := k.Post(ctx, holonv1.TransferPath, first, &t.status); err != nil {
-		return nil, err
-	}
-	ctx, t.stop = context.WithCancel(context.WithoutCancel(ctx))
-	t.talking.Go(func() { _ = poll(ctx, func() (bool, error) { return false, t.talk(ctx) }) }) // await reports the error
-	return t, nil
 }
 
-func (t *transfer) talk(ctx context.Context) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.err == nil {
-		t.err = t.cluster.Post(ctx, holonv1.TransferPath, t.request, &t.status)
+// changing has the switch in one write: that of the project's volume, or for Docker's data that of the flags. A restored
+// bind mount that goes back to its path has neither, and there it is the deletion of its claim.
+func (m *mover) changing() []action {
+	d, always := &m.plan.Data, true
+	return []action{
+		{"keep Docker from starting the project at boot", m.docker != nil, m.docker.leave},
+		{"switch to the new copy", always, m.switchOver},
+		{"put into the trash: " + strings.Join(namesOf(m.sources()), ", "), len(m.sources()) > 0, m.trashSources},
+		m.removingOrphans(), m.makingRoom(),
+		{"show the data at its paths", len(d.Arriving) > 0, m.showAll},
+		{"start the services on the new copy", always, m.relaunch},
 	}
-	if t.err == nil && t.status.Phase == holonv1.TransferFailed {
-		t.err = errors.New(t.status.Message)
-	}
-	return t.err
 }
 
-// await shows how the transfer goes until it is in a phase.
-func (t *transfer) await(ctx context.Context, bar *cli.Bar, phase string) error {
-	defer bar.Clear()
-	return poll(ctx, func() (bool, error) {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		switch t.status.Phase {
-		case holonv1.TransferCopying:
-			bar.Show("copying the data", t.status.Bytes, t.total)
-		case holonv1.TransferStopping:
-			bar.Show("stopping the containers", 0, 0)
-		case holonv1.TransferFinishing:
-			bar.Show("copying the last changes", t.status.Bytes, t.total)
-		}
-		return t.status.Phase == phase, t.err
+// targets are the claims of the plan that get data.
+func (m *mover) targets() convert.Live {
+	return slices.DeleteFunc(convert.Live(m.plan.Objects()).Claims(), func(o *unstructured.Unstructured) bool {
+		return !slices.ContainsFunc(m.plan.Data.Moves, func(move convert.Move) bool { return move.To.Claim == o.GetName() })
 	})
 }
 
-func (t *transfer) finish(moves []convert.Move) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.request.Finish = true
-	for i := range moves {
-		if claim := moves[i].Leaves; claim != "" && !slices.Contains(t.request.Hold, claim) {
-			t.request.Hold = append(t.request.Hold, claim)
+// sources are the claims that all data leaves.
+func (m *mover) sources() convert.Live { return m.left(m.plan.Data.Spent) }
+
+func (m *mover) left(claims convert.Live) convert.Live {
+	return slices.DeleteFunc(claims.Claims(), func(o *unstructured.Unstructured) bool {
+		return !slices.ContainsFunc(m.plan.Data.Moves, func(move convert.Move) bool { return move.Leaves == o.GetName() })
+	})
+}
+
+func (m *mover) begin(ctx context.Context) error {
+	if m.turn.Unrecorded != nil {
+		return fmt.Errorf("the move cannot be recorded: %w", m.turn.Unrecorded)
+	}
+	if len(m.sight.members()) >= votersLeast { // or the other side of a split could go on with the old copy
+		if err := m.turn.NeedMajority(ctx); err != nil {
+			return fmt.Errorf("data moves only while most voters are in reach; see 'holon quorum': %w", err)
 		}
 	}
-}
-
-// end lets the stopped containers go. If the node does not hear it, it does so when it has missed this command for a while.
-func (t *transfer) end(ctx context.Context) {
-	if t == nil || t.request.End {
-		return
+	m.begun = true
+	if err := m.intend(ctx, intent.Move); err != nil {
+		return err
 	}
-	t.stop()
-	t.talking.Wait()
-	t.request.End = true
-	_ = t.cluster.Post(context.WithoutCancel(ctx), holonv1.TransferPath, t.request, &t.status)
+	return m.noteDockerCopies(ctx, namesOf(m.targets()))
 }
 
-// A mover starts a plan that moves data, or takes a project over from Docker, and can put everything back.
-type mover struct {
-	*starter
-	docker   *docker // nil: nothing of Docker's is stopped
-	transfer *transfer
-	earlier  convert.Live // the project before this command
-	switched bool         // containers may have written to the new data
-}
-
-// move does what starter.run does, after the data has moved. makeRoom is called just before the containers stop.
-func (m *mover) move(ctx context.Context, makeRoom func() error, o *upOptions) error {
-	err := m.copy(ctx, makeRoom)
-	if err == nil {
-		err = m.run(ctx, o)
-	}
-	if err == nil {
+func (m *mover) noteDockerCopies(ctx context.Context, claims []string) error {
+	if m.docker == nil {
 		return nil
 	}
-	if !errors.Is(err, term.ErrPrinted) {
-		m.PrintError(client.ErrorText(err))
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoWait)
-	defer cancel()
-	if err := m.undo(ctx); err != nil {
-		return fmt.Errorf("the project could not be put back as it was: %w; its old data is untouched, so run 'holon compose up' when that is mended", err)
-	}
-	return errors.New("the project is as it was, on its old data")
-}
-
-func (m *mover) copy(ctx context.Context, makeRoom func() error) (err error) {
-	moves, bar := m.plan.Data.Moves, cli.NewBar(m.Err)
-	if len(moves) == 0 {
-		m.switched = true
-		return firstOf(makeRoom, func() error { return m.showStaying(ctx) }, func() error { return m.docker.stop(ctx) })
-	}
-	if err := m.prepareClaims(ctx); err != nil {
-		return err
-	}
-	if m.transfer, err = m.cluster.beginTransfer(ctx, moves); err != nil {
-		return err
-	}
-	defer m.transfer.end(ctx)
-	if err := m.transfer.await(ctx, bar, holonv1.TransferCopied); err != nil {
-		return err
-	}
-	if err := makeRoom(); err != nil {
-		return err
-	}
-	if err := m.docker.stop(ctx); err != nil {
-		return err
-	}
-	m.transfer.finish(moves)
-	if err := m.transfer.await(ctx, bar, holonv1.TransferDone); err != nil {
-		return err
-	}
-	return m.change(context.WithoutCancel(ctx))
+	stored := settingsOf(m.remembered)
+	stored.Moved, stored.DockerCopies = false, claims
+	return m.cluster.remember(ctx, map[string]string{settingsAnnotation: stored.String()})
 }
 
 // prepareClaims creates the claims that get data, and makes room in the project's volume.
 func (m *mover) prepareClaims(ctx context.Context) error {
 	moves, volume := m.plan.Data.Moves, m.before.ProjectVolume()
-	for _, o := range convert.Live(m.plan.Objects()).Claims() {
-		if slices.ContainsFunc(moves, func(move convert.Move) bool { return move.To.Claim == o.GetName() }) {
-			if err := m.apply(ctx, o); err != nil {
-				return err
-			}
-		}
+	if err := m.apply(ctx, m.targets()...); err != nil {
+		return err
 	}
 	const worthGrowing = 64 << 20 // less fits into the room that the volume keeps free
 	if volume == nil || convert.SizeOf(moves, volume.GetName()).Bytes < worthGrowing {
@@ -193,76 +122,163 @@ func (m *mover) prepareClaims(ctx context.Context) error {
 		return nil
 	}
 	size.Add(*resource.NewQuantity(more, resource.BinarySI))
-	return m.cluster.patch(ctx, itemOf(volume).Path(), map[string]any{"spec": map[string]any{"resources": map[string]any{"requests": map[string]any{"storage": size}}}})
+	return typed.Patch(ctx, m.cluster.Client, itemOf(volume).Path(), map[string]any{"spec": map[string]any{"resources": map[string]any{"requests": map[string]any{"storage": size}}}})
 }
 
-// change gives all services that exist their new workloads, without waiting for those that they depend on. They would not in a failover either.
-func (m *mover) change(ctx context.Context) error {
-	if err := m.transfer.talk(ctx); err != nil { // the containers must have been held all along
+func (m *mover) copyFirst(ctx context.Context) (err error) {
+	if m.transfer, err = m.cluster.beginTransfer(ctx, m.plan.Data.Moves); err != nil {
 		return err
 	}
-	m.switched = true
-	if err := m.showStaying(ctx); err != nil {
-		return err
-	}
-	for i := range m.plan.Services {
-		if service := &m.plan.Services[i]; len(m.before.Workloads().Of(service.Name)) > 0 {
-			if err := m.launch(ctx, service); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return m.transfer.await(ctx, cli.NewBar(m.Err), holonv1.TransferCopied)
 }
 
-// undo puts back the objects that the project had, and Docker's containers.
-func (m *mover) undo(ctx context.Context) error {
-	m.transfer.end(ctx)
-	k := m.cluster
-	touched := m.applied.OfServices()
-	added := slices.DeleteFunc(slices.Clone(touched), func(o *unstructured.Unstructured) bool {
-		old := convert.Find(m.earlier, o)
-		return old != nil && (o.GetKind() != "Job" || convert.SameRevision(old, o))
-	})
-	if err := m.remove(ctx, k, slices.Concat(added.Workloads(), added.Without(added.Workloads()))); err != nil {
+func (m *mover) stopUsers(ctx context.Context) error {
+	if _, err := m.turn.Stop(ctx, m.plan.Data.Users, power.ForMove); err != nil {
 		return err
 	}
-	now, err := k.list(ctx, serviceKinds)
+	return m.awaitStopped(ctx, m.cluster, m.plan.Data.Users)
+}
+
+func (m *mover) copyLast(ctx context.Context) error {
+	m.transfer.finish(m.plan.Data.Moves)
+	return m.transfer.await(ctx, cli.NewBar(m.Err), holonv1.TransferDone)
+}
+
+// check looks for what takes no turn: a failover, a restore, kubectl. After it, no node starts the services on the old copy.
+func (m *mover) check(ctx context.Context) error {
+	if err := m.turn.Note(ctx, func(r *intent.Record) { r.Switching = true }); err != nil || m.transfer == nil {
+		return err
+	}
+	now, err := m.cluster.listIn(ctx, m.cluster.Namespace, slices.Concat(workloadKinds, claimKinds), nil)
 	if err != nil {
 		return err
 	}
-	for _, o := range slices.Backward(m.earlier.OfServices()) { // workloads last
-		if convert.Find(now, o) == nil || convert.Find(touched, o) != nil {
-			if err := m.verbs.Apply(ctx, k.Client, itemOf(lastApplied(o))); err != nil {
-				return err
-			}
+	for _, claim := range m.left(slices.Concat(m.before, m.sight.Cluster.Others)) {
+		if bindingOf(convert.Find(now, claim)) != bindingOf(claim) {
+			return fmt.Errorf("pvc/%s has got other data or another node meanwhile", claim.GetName())
 		}
 	}
-	if m.showed {
-		if _, err := k.show(ctx, m.shown); err != nil {
+	for _, o := range now.Without(now.Without(m.plan.Data.Users)) {
+		if !power.IsStopped(o) && !convert.HasEnded(o) {
+			return fmt.Errorf("somebody has started %s meanwhile", serviceOf(o))
+		}
+	}
+	return m.transfer.talk(ctx) // the node must have kept other pods from the claims all along
+}
+
+func (m *mover) switchOver(ctx context.Context) error {
+	defer m.transfer.end(ctx)
+	if volume := slices.Concat(m.before, m.applied).ProjectVolume(); volume != nil {
+		if err := typed.Annotate(ctx, m.cluster.Client, itemOf(volume).Path(), m.plan.Data.Switch()); err != nil {
 			return err
 		}
 	}
-	claims := m.applied.Claims().Without(m.earlier)
-	for _, claim := range claims {
-		// What a container has written there waits like the data of any deleted claim. A mere copy would only take room.
-		if !m.switched {
-			err = cmp.Or(err, k.annotate(ctx, k.claimPath(claim.GetName()), map[string]string{valid.KeepDeleted: "0"}))
-		}
-	}
-	return errors.Join(err, m.removePathClaims(ctx, k, claims), m.docker.start(ctx))
+	return m.rememberFlags(ctx)
 }
 
-// lastApplied is an object as up has written it.
-func lastApplied(live *unstructured.Unstructured) *unstructured.Unstructured {
-	o := &unstructured.Unstructured{}
-	if json.Unmarshal([]byte(live.GetAnnotations()[corev1.LastAppliedConfigAnnotation]), o) == nil {
-		return o
+// trashSources comes before any service starts, so that nothing can start on the old copy beside it.
+func (m *mover) trashSources(ctx context.Context) error { return m.trash(ctx, m.sources()) }
+
+// relaunch gives all services that exist their new workloads, without waiting for those that they depend on. They would not in a failover either.
+func (m *mover) relaunch(ctx context.Context) (err error) {
+	live, err := m.cluster.list(ctx, workloadKinds) // with the Jobs that this command has suspended, which are replaced
+	if err != nil {
+		return err
 	}
-	o = live.DeepCopy()
-	delete(o.Object, "status")
-	o.Object["metadata"] = map[string]any{"name": live.GetName(), "namespace": live.GetNamespace()}
-	o.SetLabels(live.GetLabels())
-	o.SetAnnotations(live.GetAnnotations())
-	return o
+	m.before = slices.Concat(live, m.before.Without(m.before.Workloads()))
+	complete := true
+	for i := range m.plan.Services {
+		if service := &m.plan.Services[i]; len(live.Of(service.Name)) == 0 {
+			complete = false
+		} else if err := m.launch(ctx, service); err != nil {
+			return err
+		}
+	}
+	if err := m.forgetStops(ctx); err != nil {
+		return err
+	}
+	return m.turn.Note(ctx, func(r *intent.Record) {
+		r.Drop(intent.Move)
+		r.Switching = false
+		if !complete {
+			r.Intend(m.intent(intent.Up))
+		}
+	})
+}
+
+// undo follows a failure before the switch.
+func (m *mover) undo(ctx context.Context, why error) error {
+	if !m.begun {
+		return fmt.Errorf("nothing was moved: %w", why)
+	}
+	m.transfer.end(ctx)
+	// If the turn is lost, another command may have finished the move, and Docker must stay stopped.
+	if err := m.turn.Note(ctx, func(*intent.Record) {}); errors.Is(err, intent.ErrOvertaken) {
+		return err
+	}
+	if !errors.Is(why, term.ErrPrinted) {
+		m.PrintError(client.ErrorText(why))
+	}
+	earlier := m.turn.Found.Switching // an earlier move has left the workloads, so only an up can start them
+	err := perform(ctx, []action{
+		{needed: true, do: m.docker.start},
+		{needed: !earlier, do: m.restartUsers},
+		{needed: m.published, do: m.unpublish},
+		{needed: m.showed, do: func(ctx context.Context) error { _, err := m.cluster.show(ctx, m.shown); return err }},
+		{needed: true, do: m.discardCopies},
+		{needed: !earlier && (m.docker == nil || m.turn.Found.Find(intent.Move) == nil), do: func(ctx context.Context) error {
+			return m.turn.Note(ctx, func(r *intent.Record) { r.Drop(intent.Move); r.Switching = false })
+		}},
+	})
+	if err != nil {
+		return fmt.Errorf("the data stays where it was, but the project could not be put back: %s; see 'holon status'", client.ErrorText(err))
+	}
+	return errors.New("the project is as it was, on its old data")
+}
+
+func (m *mover) restartUsers(ctx context.Context) error {
+	live, err := m.cluster.list(ctx, workloadKinds)
+	if err != nil {
+		return err
+	}
+	stopped := slices.DeleteFunc(live, func(o *unstructured.Unstructured) bool { return power.StoppedFor(o) != power.ForMove })
+	if err := m.awaitStopped(ctx, m.cluster, stopped); err != nil {
+		return err
+	}
+	_, err = m.turn.Change(ctx, stopped, power.Start)
+	return err
+}
+
+// discardCopies frees the room of the claims that this command has made. No program has had them, unless an up of 0.4.0, which takes
+// no turn, has given them to the project meanwhile.
+func (m *mover) discardCopies(ctx context.Context) error {
+	now, err := m.cluster.list(ctx, allKinds)
+	if err != nil {
+		return err
+	}
+	if appliedTo(now.Workloads()) != appliedTo(m.before.Workloads()) {
+		return nil
+	}
+	made := m.applied.Claims().Without(slices.Concat(m.before, m.sight.Cluster.Others))
+	copies := now.Without(now.Without(made))
+	for _, claim := range copies {
+		if err := m.cluster.annotate(ctx, claim, map[string]string{valid.KeepDeleted: "0"}); err != nil {
+			return err
+		}
+	}
+	if err := m.remove(ctx, m.cluster, copies); err != nil || len(made) < len(m.targets()) {
+		return err
+	}
+	return m.noteDockerCopies(ctx, nil)
+}
+
+// sayMoved is for a failure after the switch.
+func (u *proposal) sayMoved() {
+	text := "The data has moved, and stays there, because the services may have written to it. Fix what has failed, and run 'holon compose up'."
+	if u.docker != nil {
+		text += " Docker's volumes lack what is written from now on."
+	} else if u.sight.Replicated {
+		text += " With --replicated=false, that moves it back."
+	}
+	term.PrintWrapped(u.Err, "", text)
 }

@@ -14,6 +14,7 @@ import (
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/compose/internal/source"
 	"holon/cmd/holon/internal/apps"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 	"holon/node/api/holonv1/onhost"
@@ -89,14 +90,6 @@ func fateOf(p *convert.Path) string {
 	return "no claim: " + p.Why
 }
 
-// confirmMoves asks at a terminal before data leaves its place.
-func (c *commands) confirmMoves(ctx context.Context, plan *convert.Plan, o *upOptions) error {
-	if o.yes || !term.IsTerminal(c.In) || !slices.ContainsFunc(plan.Data.Moves, func(m convert.Move) bool { return !m.Docker }) {
-		return nil
-	}
-	return term.Confirm(ctx, c.In, c.Err, "The services stop for a moment. Move the data? [y/N] ")
-}
-
 // holdsOf lists what the file itself has against a failover, with its lines.
 func holdsOf(p *project, plan *convert.Plan) (holds []string) {
 	lines := source.NewLocator(p.files)
@@ -137,9 +130,8 @@ func (c *commands) conclude(ctx context.Context, k *cluster, p *project, s *sigh
 	if slices.ContainsFunc(plan.Routes, func(r convert.Route) bool { return r.Private }) {
 		term.PrintWrapped(c.Err, "", "Devices trust the certificate once they have the cluster's CA, which 'holon ca' prints.")
 	}
-	members := slices.DeleteFunc(slices.Clone(s.images.status.Members), func(m holonv1.MemberInfo) bool { return m.State == "left" })
 	if s.Replicated && len(plan.Data.Contents) > 0 {
-		if err := c.awaitCopies(ctx, k, p, s, len(members) > 1 && (len(plan.Data.Moves) > 0 || plan.Data.Volume != nil)); err != nil {
+		if err := c.awaitCopies(ctx, k, p, s, len(s.members()) > 1 && (len(plan.Data.Moves) > 0 || plan.Data.Volume != nil)); err != nil {
 			return err
 		}
 	}
@@ -169,7 +161,7 @@ func (c *commands) awaitVerdict(ctx context.Context, k *cluster, p *project, pat
 	progress := c.StartProgress("waiting for the project to answer")
 	defer progress.Stop()
 	began := time.Now()
-	err = poll(ctx, func() (bool, error) {
+	err = typed.Await(ctx, func() (bool, error) {
 		list, err := apps.List(ctx, k.Client, k.Namespace+"/"+convert.LabelValue(p.Name), true)
 		if len(list.Items) > 0 {
 			app = list.Items[0]
@@ -185,7 +177,7 @@ func (c *commands) awaitCopies(ctx context.Context, k *cluster, p *project, s *s
 	defer progress.Stop()
 	var volume view.Replicated
 	began := time.Now()
-	err := poll(ctx, func() (bool, error) {
+	err := typed.Await(ctx, func() (bool, error) {
 		list, err := k.Volumes(ctx)
 		if at := slices.IndexFunc(list.Replicated, func(v view.Replicated) bool {
 			return v.Namespace == k.Namespace && v.Claim == convert.ProjectClaim(p.Name)

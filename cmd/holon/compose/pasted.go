@@ -2,8 +2,14 @@ package compose
 
 import (
 	"context"
+	"path"
+
+	"github.com/compose-spec/compose-go/v2/types"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/compose/internal/saved"
+	"holon/cmd/holon/compose/internal/source"
 )
 
 // Pasted is a project that comes from the console. It can read no file or variable of this machine.
@@ -15,7 +21,36 @@ type Pasted struct {
 
 // ApplyPasted is Apply for a pasted project.
 func ApplyPasted(ctx context.Context, app *client.App, verbs Verbs, p Pasted, dryRun bool) error {
-	c := &commands{App: app, verbs: verbs, files: []File{p.File}, name: p.Name, pasted: &p}
+	c := newConsoleCommands(app, verbs, p.Name)
+	c.files = []File{p.File}
+	c.origin.load = func(ctx context.Context, o source.Options) (*types.Project, error) {
+		return source.LoadPasted(ctx, p.File, p.Variables, o)
+	}
+	c.origin.keep = func(ctx context.Context, u *proposal) error { return c.shelvePasted(ctx, u.cluster, &p) }
 	_, err := c.up(ctx, &upOptions{dryRun: dryRun, timeout: defaultWait}, nil)
 	return err
+}
+
+func newConsoleCommands(app *client.App, verbs Verbs, project string) *commands {
+	c := newCommands(app, verbs, nil)
+	c.name, c.origin.confined = project, true
+	c.origin.place = func(o *convert.Options, _ func(string)) { o.Files, o.Node.Remote = source.NoFiles{}, true }
+	return c
+}
+
+func (c *commands) shelvePasted(ctx context.Context, k *cluster, p *Pasted) error {
+	now, err := k.fetchSaved(ctx)
+	if err != nil {
+		return err
+	}
+	next := &saved.Project{Directory: source.PastedDirectory}
+	if now != nil { // a later up may have relative bind mounts again, and they must mean the same directories
+		next.Directory, next.Place, next.Remote = now.Directory, now.Place, now.Remote
+	}
+	next.Compose = []string{path.Join(next.Directory, "compose.yaml")}
+	next.Files = map[string]saved.File{
+		next.Compose[0]:                   saved.FileOf(p.File.Text, nil),
+		path.Join(next.Directory, ".env"): saved.FileOf([]byte(p.Variables), nil),
+	}
+	return c.shelve(ctx, k, next)
 }

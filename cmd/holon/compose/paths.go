@@ -13,6 +13,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
@@ -25,7 +26,7 @@ const (
 	// showWait is how long a node may take to show a volume at its paths.
 	showWait = 15 * time.Second
 	// spentKept is how long the volume of a claim is kept whose data has moved into another.
-	spentKept = "168h"
+	spentKept = 7 * 24 * time.Hour
 )
 
 // preparePaths makes the missing directories, as Docker does, and gives claims the backup modes that --path has chosen.
@@ -38,7 +39,7 @@ func (s *starter) preparePaths(ctx context.Context) error {
 		}
 		if p.Mode != "" {
 			mode := map[string]string{convert.AsLibrary: string(valid.BackupNone)}[p.Mode]
-			if err := s.cluster.annotate(ctx, s.cluster.claimPath(p.Claim), map[string]string{valid.BackupModeAnnotation: mode}); err != nil {
+			if err := typed.Annotate(ctx, s.cluster.Client, s.cluster.claimPath(p.Claim), map[string]string{valid.BackupModeAnnotation: mode}); err != nil {
 				return err
 			}
 		}
@@ -51,7 +52,7 @@ func (s *starter) preparePaths(ctx context.Context) error {
 	// The volume of a claim that was deleted by hand waits for that claim, and would keep its namesake from it.
 	for _, o := range s.plan.Objects() {
 		if o.GetKind() == "PersistentVolume" {
-			if err := s.cluster.forget(ctx, itemOf(o).Path()); err != nil {
+			if err := typed.DeleteIfThere(ctx, s.cluster.Client, itemOf(o).Path()); err != nil {
 				return err
 			}
 		}
@@ -74,7 +75,7 @@ func (k *cluster) show(ctx context.Context, paths []state.ShownPath) (before []s
 	if len(paths) > 0 {
 		text, _ = json.Marshal(paths) // strings cannot fail
 	}
-	err = k.annotate(ctx, at, map[string]string{key: string(text)})
+	err = typed.Annotate(ctx, k.Client, at, map[string]string{key: string(text)})
 	if added := slices.ContainsFunc(paths, func(p state.ShownPath) bool { return !slices.Contains(before, p) }); apierrors.IsForbidden(err) && !added {
 		return before, nil // an entry without a claim does nothing
 	}
@@ -83,38 +84,39 @@ func (k *cluster) show(ctx context.Context, paths []state.ShownPath) (before []s
 
 // showStaying is show for the paths of the plan whose data is not on its way.
 func (s *starter) showStaying(ctx context.Context) (err error) {
-	if d := &s.plan.Data; len(d.Shown)+len(d.Spent) > 0 {
-		s.shown, err = s.cluster.show(ctx, slices.DeleteFunc(slices.Clone(d.Shown), func(p state.ShownPath) bool { return slices.Contains(d.Arriving, p) }))
-		s.showed = err == nil
-	}
+	d := &s.plan.Data
+	s.shown, err = s.cluster.show(ctx, slices.DeleteFunc(slices.Clone(d.Shown), func(p state.ShownPath) bool { return slices.Contains(d.Arriving, p) }))
+	s.showed = err == nil
 	return err
 }
 
-// settleData follows a plan whose services have started: it says where the data is now, and lets go of what had it before.
-func (s *starter) settleData(ctx context.Context) error {
-	d, k := &s.plan.Data, s.cluster
-	volume := slices.Concat(s.before, s.applied).ProjectVolume()
-	if volume != nil {
-		if err := k.noteContents(ctx, volume, d.Contents); err != nil {
-			return err
-		}
-	}
-	if len(d.Shown)+len(d.Spent) > 0 {
-		if _, err := k.show(ctx, d.Shown); err != nil {
-			return err
-		}
-	}
-	spent := s.checkout.prunable(d.Spent)
-	for _, claim := range spent.Without(spent.InPlace()) {
-		if err := k.annotate(ctx, k.claimPath(claim.GetName()), map[string]string{valid.KeepDeleted: spentKept}); err != nil {
-			return err
+func (s *starter) showAll(ctx context.Context) error {
+	_, err := s.cluster.show(ctx, s.plan.Data.Shown)
+	return err
+}
+
+func (s *starter) trashStale(ctx context.Context) error { return s.trash(ctx, s.plan.Data.Stale) }
+
+// trash deletes claims whose data is elsewhere too. Their volumes wait for a week, also in a cluster that keeps no others.
+func (s *starter) trash(ctx context.Context, claims convert.Live) error {
+	for _, claim := range claims.Without(claims.InPlace()) {
+		if own, _ := valid.ParseKeep(claim.GetAnnotations()[valid.KeepDeleted]); own < spentKept { // most have none
+			if err := s.cluster.annotate(ctx, claim, map[string]string{valid.KeepDeleted: fmt.Sprint(spentKept.Hours(), "h")}); err != nil {
+				return err
+			}
 		}
 		term.Fprintf(s.Err, "The old volume of %s is kept for a week; see 'holon volume ls'.\n", claim.GetName())
 	}
-	if err := s.removePathClaims(ctx, k, spent); err != nil {
+	return s.removePathClaims(ctx, s.cluster, claims)
+}
+
+// noteContents tells the project's volume of the directories that the workloads have added.
+func (s *starter) noteContents(ctx context.Context) error {
+	live, err := s.cluster.list(ctx, slices.Concat(workloadKinds, claimKinds))
+	if err != nil || live.ProjectVolume() == nil {
 		return err
 	}
-	return s.awaitShown(ctx)
+	return s.cluster.noteContents(ctx, live.ProjectVolume(), live.Contents())
 }
 
 func (k *cluster) noteContents(ctx context.Context, volume *unstructured.Unstructured, contents []convert.Content) error {
@@ -122,7 +124,7 @@ func (k *cluster) noteContents(ctx context.Context, volume *unstructured.Unstruc
 	if volume.GetAnnotations()[convert.ContentsAnnotation] == string(text) {
 		return nil
 	}
-	return k.annotate(ctx, k.claimPath(volume.GetName()), map[string]string{convert.ContentsAnnotation: string(text)})
+	return k.annotate(ctx, volume, map[string]string{convert.ContentsAnnotation: string(text)})
 }
 
 // removePathClaims deletes claims, and the PersistentVolumes of those that stand for paths. No file goes with those.
@@ -131,7 +133,7 @@ func (c *commands) removePathClaims(ctx context.Context, k *cluster, claims conv
 		return err
 	}
 	for _, claim := range claims.PathClaims() {
-		err := k.forget(ctx, client.MustResource("persistentvolumes").Path("", convert.VolumeOf(k.Namespace, claim.GetName())))
+		err := typed.DeleteIfThere(ctx, k.Client, client.MustResource("persistentvolumes").Path("", convert.VolumeOf(k.Namespace, claim.GetName())))
 		if err != nil && !apierrors.IsForbidden(err) { // the next claim of that name replaces it
 			return err
 		}
@@ -156,7 +158,7 @@ func (s *starter) awaitShown(ctx context.Context) error {
 	waiting, cancel := client.WithTimeout(ctx, showWait)
 	defer cancel()
 	var found onhost.Survey
-	_ = poll(waiting, func() (done bool, err error) { // what is not shown by then is named below
+	_ = typed.Await(waiting, func() (done bool, err error) { // what is not shown by then is named below
 		if now, err := s.cluster.survey(waiting, q); err == nil {
 			found = now
 		}

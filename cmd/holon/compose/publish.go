@@ -15,6 +15,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/typed"
 	"holon/crdt/state"
 )
 
@@ -24,11 +25,9 @@ const assignWait = 30 * time.Second
 // publish gets the ports at floating addresses before any container gives up its own. If one cannot be had, all are put back.
 func (s *starter) publish(ctx context.Context) error {
 	wanted, unused := convert.Live(s.plan.Objects()).OnlyBalancers(), s.before.Unused(s.plan).OnlyBalancers()
-	if len(wanted) == 0 {
-		return nil
-	}
 	// An address follows one service at a time, so those that give that up go first.
 	slices.SortStableFunc(wanted, func(a, b *unstructured.Unstructured) int { return cmp.Compare(trafficPolicy(a), trafficPolicy(b)) })
+	s.published = true
 	err := s.remove(ctx, s.cluster, unused)
 	if err == nil {
 		err = s.apply(ctx, wanted...)
@@ -39,7 +38,14 @@ func (s *starter) publish(ctx context.Context) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	errs := []error{err, s.remove(ctx, s.cluster, wanted.Without(s.before))}
+	return errors.Join(err, s.unpublish(ctx))
+}
+
+// unpublish undoes publish.
+func (s *starter) unpublish(ctx context.Context) error {
+	wanted, unused := convert.Live(s.plan.Objects()).OnlyBalancers(), s.before.Unused(s.plan).OnlyBalancers()
+	s.published = false
+	errs := []error{s.remove(ctx, s.cluster, wanted.Without(s.before))}
 	for _, o := range slices.Concat(wanted, unused) {
 		if was := convert.Find(s.before, o); was != nil {
 			errs = append(errs, s.verbs.Apply(ctx, s.cluster.Client, itemOf(asWritten(was))))
@@ -67,7 +73,7 @@ func asWritten(live *unstructured.Unstructured) *unstructured.Unstructured {
 func (s *starter) awaitAddresses(ctx context.Context, wanted convert.Live) error {
 	ctx, cancel := client.WithTimeout(ctx, assignWait)
 	defer cancel()
-	return poll(ctx, func() (bool, error) {
+	return typed.Await(ctx, func() (bool, error) {
 		live, err := s.cluster.list(ctx, balancerKinds)
 		done := true
 		for _, b := range live.Without(live.Without(wanted)).Balancers() {

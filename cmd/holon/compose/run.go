@@ -17,6 +17,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 )
 
@@ -138,7 +139,7 @@ func (c *commands) runOnce(ctx context.Context, o *upOptions) (err error) {
 			ctx := context.WithoutCancel(ctx)
 			live, failed := k.list(ctx, serviceKinds)
 			for _, object := range live.Of(r.name) {
-				failed = cmp.Or(failed, k.forget(ctx, itemOf(object).Path()))
+				failed = cmp.Or(failed, typed.DeleteIfThere(ctx, k.Client, itemOf(object).Path()))
 			}
 			err = cmp.Or(err, failed)
 		}()
@@ -153,7 +154,7 @@ func (c *commands) runOnce(ctx context.Context, o *upOptions) (err error) {
 	var pod string
 	waiting, cancel := client.WithTimeout(ctx, o.timeout)
 	defer cancel()
-	err = poll(waiting, func() (bool, error) {
+	err = typed.Await(waiting, func() (bool, error) {
 		pods, err := k.pods(waiting, r.name)
 		if len(pods) > 0 {
 			pod = pods[0].Name

@@ -11,6 +11,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/defaults"
 	"holon/internal/privateca"
@@ -28,6 +29,8 @@ type settings struct {
 	Shared     []string          `json:"shared,omitempty"` // paths that every node has; a claim itself says whether it is a library
 	Built      map[string]string `json:"built,omitempty"`  // by service: what `build` has made for the next up
 	Moved      bool              `json:"moved,omitempty"`  // the project has left Docker, whose data is stale from then on
+	// DockerCopies are the claims that a takeover is filling. They count from the write that sets Moved and clears this.
+	DockerCopies []string `json:"dockerCopies,omitempty"`
 }
 
 func settingsOf(annotations map[string]string) (s settings) {
@@ -46,6 +49,7 @@ func (s *sight) choose(o *upOptions, p *project) error {
 		s.Address = ""
 	}
 	next := &s.settings
+	s.DockerCopies, next.DockerCopies = next.DockerCopies, nil
 	if o.replicated != nil {
 		next.Replicated, s.Returns = *o.replicated, !*o.replicated
 	}
@@ -107,21 +111,8 @@ func (s *sight) adopt(names ...defaults.Name) {
 // without choices, which makes no difference to it.
 func (k *cluster) remember(ctx context.Context, annotations map[string]string) error {
 	name := defaults.ProjectRecord(convert.LabelValue(k.project))
-	body, _ := json.Marshal(map[string]any{ // strings cannot fail
-		"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]any{"name": name, "annotations": nullable(annotations)},
-	})
-	return k.upsert(ctx, client.MustResource("configmaps"), name, body)
-}
-
-// nullable turns empty values into null, which removes them in a merge patch.
-func nullable(annotations map[string]string) map[string]any {
-	values := map[string]any{}
-	for key, text := range annotations {
-		if values[key] = text; text == "" {
-			values[key] = nil
-		}
-	}
-	return values
+	change := typed.Fields{"metadata": typed.Fields{"annotations": typed.Nullable(annotations)}}
+	return typed.Upsert(ctx, k.Client, client.MustResource("configmaps"), k.Namespace, name, change)
 }
 
 // remembered is what the project's record has besides its defaults.

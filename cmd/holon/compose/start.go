@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,12 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 )
@@ -19,15 +23,16 @@ import (
 // starter applies the services of a plan, each as soon as its dependencies allow.
 type starter struct {
 	*commands
-	cluster *cluster
-	plan    *convert.Plan
-	before  convert.Live
-	applied convert.Live
-	shown   []state.ShownPath // before this command, if showed
-	showed  bool
-	oneOff  string // the service of `run`, whose command waits for it by itself
-	since   map[trouble]time.Time
-	alive   map[string]life // by service
+	cluster           *cluster
+	plan              *convert.Plan
+	before            convert.Live
+	applied           convert.Live
+	shown             []state.ShownPath // before this command, if showed
+	showed, published bool
+	oneOff            string    // the service of `run`, whose command waits for it by itself
+	began             time.Time // of the wait
+	since             map[trouble]time.Time
+	alive             map[string]life // by service
 
 	// Of the present round:
 	workloads convert.Live
@@ -66,16 +71,29 @@ func (s *starter) trust(pods []corev1.Pod) {
 	}
 }
 
+// launched is a goal that asks only that all workloads are applied.
+const launched = ""
+
+// run waits until the services have started, or are healthy.
 func (s *starter) run(ctx context.Context, o *upOptions) error {
-	ctx, cancel := client.WithTimeout(ctx, o.timeout)
-	defer cancel()
-	goal, status := convert.Running, "the services"
 	if o.wait {
-		goal = convert.Ready
+		return s.await(ctx, o, convert.Ready)
 	}
+	return s.await(ctx, o, convert.Running)
+}
+
+// await counts the timeout from its first call.
+func (s *starter) await(ctx context.Context, o *upOptions, goal string) error {
+	s.began = cmp.Or(s.began, time.Now())
+	if o.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, s.began.Add(o.timeout))
+		defer cancel()
+	}
+	status := "the services"
 	progress := s.StartProgress("waiting for %s", status)
 	defer progress.Stop()
-	err := poll(ctx, func() (bool, error) {
+	err := typed.Await(ctx, func() (bool, error) {
 		done, err := s.round(ctx, goal)
 		if slices.Sort(s.awaited); err == nil && len(s.awaited) > 0 {
 			status = strings.Join(slices.Compact(s.awaited), ", ")
@@ -107,7 +125,7 @@ func (s *starter) round(ctx context.Context, goal string) (done bool, err error)
 	done = true
 	var failures []error
 	for i := range s.plan.Services {
-		if service := &s.plan.Services[i]; service.Name == s.oneOff {
+		if service := &s.plan.Services[i]; service.Name == s.oneOff || goal == launched {
 			done = done && convert.Find(s.applied, service.Workload) != nil
 			continue
 		}
@@ -185,4 +203,28 @@ func (s *starter) meets(service *convert.Service, condition string) (bool, error
 	brief, _, _ := strings.Cut(p.State, ": ")
 	s.awaited = append(s.awaited, service.Name+" ("+brief+")")
 	return false, nil
+}
+
+// applyNamespace leaves an existing namespace alone: it may be somebody else's.
+func (s *starter) applyNamespace(ctx context.Context) error {
+	_, err := s.cluster.Do(ctx, client.Request{Path: itemOf(s.plan.Namespace).Path()})
+	if apierrors.IsNotFound(err) {
+		return s.apply(ctx, s.plan.Namespace)
+	}
+	s.applied = append(s.applied, s.plan.Namespace)
+	return err
+}
+
+// apply applies those of some objects that are not applied yet.
+func (s *starter) apply(ctx context.Context, objects ...*unstructured.Unstructured) error {
+	for _, o := range objects {
+		if convert.Find(s.applied, o) != nil {
+			continue
+		}
+		if err := s.verbs.Apply(ctx, s.cluster.Client, itemOf(o)); err != nil {
+			return err
+		}
+		s.applied = append(s.applied, o)
+	}
+	return nil
 }

@@ -2,59 +2,116 @@ package compose
 
 import (
 	"bytes"
-	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/operation"
 	"holon/cmd/holon/term"
+	"holon/internal/intent"
+	"holon/internal/power"
+	"holon/internal/rollout"
 )
 
-// stoppedAnnotation keeps, on a stopped Deployment, how many replicas it had.
-const stoppedAnnotation = "compose.holon.dev/stopped"
-
 func (c *commands) stopCommand() *cobra.Command {
-	return c.switchCommand("stop", "Stop the services; 'start' or 'up' starts them again", c.stop)
+	return c.switchCommand(intent.Stop, "Stop the services; 'start' or 'up' starts them again")
 }
 
 func (c *commands) startCommand() *cobra.Command {
-	return c.switchCommand("start", "Start stopped services", c.start)
+	return c.switchCommand(intent.Start, "Start stopped services")
 }
 
 func (c *commands) restartCommand() *cobra.Command {
-	return c.switchCommand("restart", "Give the services new containers", c.restart)
+	return c.switchCommand(intent.Restart, "Give the services new containers")
 }
 
-func (c *commands) switchCommand(verb, short string, do func(context.Context, *cluster, convert.Live) error) *cobra.Command {
+func (c *commands) switchCommand(verb intent.Verb, short string) *cobra.Command {
 	return &cobra.Command{
-		Use: verb + " [SERVICE...]", Short: short, Example: "  holon compose " + verb + " web",
+		Use: string(verb) + " [SERVICE...]", Short: short, Example: "  holon compose " + string(verb) + " web",
 		RunE: func(cmd *cobra.Command, services []string) error {
-			k, err := c.openWith(cmd.Context(), services)
-			if err != nil {
-				return err
-			}
-			workloads, err := k.list(cmd.Context(), workloadKinds)
-			if err != nil {
-				return err
-			} else if len(workloads) == 0 {
-				return fmt.Errorf("project %s has no services in namespace %s; 'holon compose up' creates them", k.project, k.Namespace)
-			}
-			return do(cmd.Context(), k, slices.DeleteFunc(workloads, func(o *unstructured.Unstructured) bool {
-				if len(services) == 0 {
-					return convert.HasEnded(o) // a migration runs again only if it is named
-				}
-				return !slices.ContainsFunc(services, func(name string) bool { return slices.Contains(convert.Live{o}.Services(), convert.LabelValue(name)) })
-			}))
+			return c.switchServices(cmd.Context(), verb, services)
 		},
 	}
+}
+
+// Stop is `holon compose -p PROJECT stop`.
+func Stop(ctx context.Context, app *client.App, project string) error {
+	return (&commands{App: app, name: project}).switchServices(ctx, intent.Stop, nil)
+}
+
+// Start is `holon compose -p PROJECT start`.
+func Start(ctx context.Context, app *client.App, project string) error {
+	return (&commands{App: app, name: project}).switchServices(ctx, intent.Start, nil)
+}
+
+// A switcher stops and starts some services during one turn.
+type switcher struct {
+	*commands
+	cluster   *cluster
+	turn      *operation.Operation
+	workloads convert.Live
+	started   []string
+}
+
+func (c *commands) switchServices(ctx context.Context, verb intent.Verb, services []string) error {
+	k, err := c.openWith(ctx, services)
+	if err != nil {
+		return err
+	}
+	s := &switcher{commands: c, cluster: k}
+	if verb == intent.Restart && c.editedCopies(ctx) { // under Docker the container would see the edit now
+		if err := s.choose(ctx, services); err != nil {
+			return err
+		}
+		_, err := c.up(ctx, &upOptions{recreate: true, noDeps: true, timeout: defaultWait}, c.written(ctx, s.workloads))
+		return err
+	}
+	do := map[intent.Verb]func(context.Context) error{intent.Stop: s.stopForGood, intent.Start: s.start, intent.Restart: s.restart}[verb]
+	err = c.operate(ctx, k, verb, func(ctx context.Context, turn *operation.Operation) error {
+		if err := s.choose(ctx, services); err != nil {
+			return err
+		}
+		for _, o := range s.workloads {
+			if err := stoppable(o); err != nil && verb != intent.Start {
+				return err
+			}
+		}
+		s.turn = turn
+		ctx, cancel := client.WithTimeout(context.WithoutCancel(ctx), defaultWait) // Ctrl-C must not leave them stopped, or some of them
+		defer cancel()
+		return turn.Intending(ctx, intent.Intent{Verb: verb, Services: services}, func() error { return do(ctx) })
+	})
+	switch {
+	case err != nil:
+		return err
+	case verb == intent.Stop:
+		return c.awaitStopped(ctx, k, s.workloads)
+	}
+	return c.awaitStarted(ctx, k, s.started)
+}
+
+// choose reads the workloads of some services, or of all.
+func (s *switcher) choose(ctx context.Context, services []string) error {
+	workloads, err := s.cluster.list(ctx, workloadKinds)
+	if err == nil && len(workloads) == 0 {
+		return fmt.Errorf("project %s has no services in namespace %s; 'holon compose up' creates them", s.cluster.project, s.cluster.Namespace)
+	}
+	s.workloads = slices.DeleteFunc(workloads, func(o *unstructured.Unstructured) bool {
+		if len(services) == 0 {
+			return convert.HasEnded(o) // a migration runs again only if it is named
+		}
+		return !slices.ContainsFunc(services, func(name string) bool { return slices.Contains(convert.Live{o}.Services(), convert.LabelValue(name)) })
+	})
+	return err
 }
 
 // stoppable fails for a workload that cannot be stopped, or whose container has data that would go with it.
@@ -64,63 +121,69 @@ func stoppable(o *unstructured.Unstructured) error {
 		return fmt.Errorf("%s is global, and runs as long as it exists; use 'holon compose down %[1]s', or 'up --force-recreate %[1]s'", serviceOf(o))
 	case !known:
 		return fmt.Errorf("%s was started by an earlier version, which did not note where it keeps data; run 'holon compose up' first", serviceOf(o))
-	case len(loose) > 0 && replicasOf(o) == 1 && o.GetKind() == "Deployment":
+	case len(loose) > 0 && power.Replicas(o) == 1 && o.GetKind() == "Deployment":
 		return fmt.Errorf("%s would lose what it has in %s; 'holon compose up' says how to save that", serviceOf(o), strings.Join(loose, ", "))
 	}
 	return nil
 }
 
-func replicasOf(o *unstructured.Unstructured) int64 {
-	replicas, _, _ := unstructured.NestedInt64(o.Object, "spec", "replicas")
-	return replicas
+func (s *switcher) stopForGood(ctx context.Context) error { return s.stop(ctx, power.ByPerson) }
+
+func (s *switcher) stop(ctx context.Context, why power.Reason) error {
+	stopped, err := s.turn.Stop(ctx, s.workloads, why)
+	for _, o := range stopped {
+		term.Fprintf(s.Out, "%s stopped\n", serviceOf(o))
+	}
+	return err
 }
 
-func (c *commands) stop(ctx context.Context, k *cluster, workloads convert.Live) error {
-	for _, o := range workloads {
-		if err := stoppable(o); err != nil {
-			return err
-		}
-	}
-	for _, o := range workloads {
-		change := map[string]any{"spec": map[string]any{"suspend": true}}
-		if o.GetKind() == "Deployment" {
-			had := map[string]any{"annotations": map[string]string{stoppedAnnotation: fmt.Sprint(replicasOf(o))}}
-			change = map[string]any{"metadata": had, "spec": map[string]any{"replicas": 0}}
-		}
-		if o.GetKind() == "Deployment" && replicasOf(o) == 0 || convert.HasEnded(o) {
-			continue
-		}
-		if err := k.patch(ctx, itemOf(o).Path(), change); err != nil {
-			return err
-		}
-		term.Fprintf(c.Out, "%s stopped\n", serviceOf(o))
-	}
-	return c.awaitGone(ctx, k, servicesOf(slices.DeleteFunc(slices.Clone(workloads), convert.HasEnded)))
+// awaitStopped waits until some workloads have no containers.
+func (c *commands) awaitStopped(ctx context.Context, k *cluster, workloads convert.Live) error {
+	return c.awaitPods(ctx, k, servicesOf(workloads), func(pod *corev1.Pod) bool { return !rollout.PodEnded(pod) })
 }
 
-func (c *commands) start(ctx context.Context, k *cluster, workloads convert.Live) error {
-	var started []string
-	for _, o := range workloads {
-		var err error
-		suspended, _, _ := unstructured.NestedBool(o.Object, "spec", "suspend")
-		switch replicas, unmarked := strconv.Atoi(o.GetAnnotations()[stoppedAnnotation]); {
-		case convert.HasEnded(o): // a Job runs only once, so a new one takes its place
-			if err = c.remove(ctx, k, convert.Live{o}); err == nil {
-				err = c.verbs.Apply(ctx, k.Client, itemOf(lastApplied(o)))
-			}
-		case suspended:
-			err = k.patch(ctx, itemOf(o).Path(), map[string]any{"spec": map[string]any{"suspend": nil}})
-		case unmarked == nil && replicasOf(o) == 0:
-			forget := map[string]any{"annotations": map[string]any{stoppedAnnotation: nil}}
-			err = k.patch(ctx, itemOf(o).Path(), map[string]any{"metadata": forget, "spec": map[string]any{"replicas": replicas}})
-		default:
-			continue
-		}
-		if started = append(started, serviceOf(o)); err != nil {
-			return err
+// start waits for the old containers first, so that two databases never share a directory.
+func (s *switcher) start(ctx context.Context) error {
+	stopped := slices.DeleteFunc(slices.Clone(s.workloads), func(o *unstructured.Unstructured) bool { return !power.IsStopped(o) || convert.HasEnded(o) })
+	if err := s.awaitStopped(ctx, s.cluster, stopped); err != nil {
+		return err
+	}
+	started, err := s.turn.Change(ctx, stopped, func(o *unstructured.Unstructured) (power.Change, error) {
+		change, err := power.Start(o)
+		change.Warning = "" // its file may give a service no replicas
+		return change, err
+	})
+	for _, o := range s.workloads {
+		if err == nil && convert.HasEnded(o) {
+			started, err = append(started, o), s.runAgain(ctx, o)
 		}
 	}
-	return c.awaitStarted(ctx, k, started)
+	s.started = servicesOf(started)
+	return err
+}
+
+// runAgain replaces a Job, since one runs only once. If only the deletion is made, it takes the files to bring it back.
+func (s *switcher) runAgain(ctx context.Context, job *unstructured.Unstructured) error {
+	return s.turn.Intending(ctx, intent.Intent{Verb: intent.Up, Services: []string{serviceOf(job)}}, func() error {
+		if err := s.remove(ctx, s.cluster, convert.Live{job}); err != nil {
+			return err
+		}
+		return s.verbs.Apply(ctx, s.cluster.Client, itemOf(lastApplied(job)))
+	})
+}
+
+// lastApplied is an object as up has written it.
+func lastApplied(live *unstructured.Unstructured) *unstructured.Unstructured {
+	o := &unstructured.Unstructured{}
+	if json.Unmarshal([]byte(live.GetAnnotations()[corev1.LastAppliedConfigAnnotation]), o) == nil {
+		return o
+	}
+	o = live.DeepCopy()
+	delete(o.Object, "status")
+	o.Object["metadata"] = map[string]any{"name": live.GetName(), "namespace": live.GetNamespace()}
+	o.SetLabels(live.GetLabels())
+	o.SetAnnotations(live.GetAnnotations())
+	return o
 }
 
 // awaitStarted waits as up does, for services that have been told to run.
@@ -143,22 +206,16 @@ func (c *commands) awaitStarted(ctx context.Context, k *cluster, services []stri
 	return nil
 }
 
-// restart stops before it starts, so that two databases never share a directory.
-func (c *commands) restart(ctx context.Context, k *cluster, workloads convert.Live) error {
-	if c.editedCopies(ctx) { // under Docker the container would see the edit now
-		_, err := c.up(ctx, &upOptions{recreate: true, noDeps: true, timeout: defaultWait}, c.written(ctx, workloads))
+func (s *switcher) restart(ctx context.Context) error {
+	if err := s.stop(ctx, power.ForRestart); err != nil {
 		return err
 	}
-	if err := c.stop(ctx, k, workloads); err != nil && ctx.Err() == nil {
-		return err
-	}
-	starting, cancel := client.WithTimeout(context.WithoutCancel(ctx), undoWait) // Ctrl-C must not leave them stopped
-	defer cancel()
-	now, err := k.list(starting, workloadKinds)
+	now, err := s.cluster.list(ctx, workloadKinds)
 	if err != nil {
 		return err
 	}
-	return cmp.Or(c.start(starting, k, now.Of(servicesOf(workloads)...)), ctx.Err())
+	s.workloads = now.Of(servicesOf(s.workloads)...)
+	return s.start(ctx)
 }
 
 // editedCopies reports whether a file of which containers have a copy has changed here since the last up, while the Compose files have not.

@@ -162,7 +162,7 @@ func (c *converter) findBind(service, node, source string) use {
 		case c.onEachNode(service) || b.store == nil && b.kind != asBorrowed:
 		case gathered != nil && gathered.inVolume() && b.store != gathered:
 		case b.store != nil && b.store.inVolume() && b.store.below(source, info.Real) != "":
-			return use{b, strings.TrimPrefix(b.store.below(source, info.Real), ".")}
+			return use{b, b.store.inside(source, info.Real)}
 		case b.node == node && state.Within(info.Real, b.info.Real) && info.Mount == b.info.Mount && c.Paths[source] == "":
 			return use{b, strings.TrimPrefix(strings.TrimPrefix(info.Real, b.info.Real), "/")}
 		case b.node == node && b.written == source:
@@ -209,7 +209,7 @@ func (c *converter) newBind(service, node, source, local string, writes bool) us
 
 // useStore makes a bind of what the cluster has, which may begin above the path that is mounted.
 func (c *converter) useStore(b *bind, known *store) use {
-	below := strings.TrimPrefix(known.below(b.written, b.info.Real), ".")
+	below := known.inside(b.written, b.info.Real)
 	if below != "" {
 		b.written, b.info = known.Written, c.infoOf(b.node, known.Written)
 		c.ask(b.node, known.Written, c.Replicated)

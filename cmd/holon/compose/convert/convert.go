@@ -65,17 +65,18 @@ type Options struct {
 	Claimed, Lent []PathClaim
 	Mounted       map[string]string
 
-	Paths      map[string]string      // of --path: AsData, AsLibrary or AsShared, by the path on the node
-	Replicated bool                   // the data goes into the project's volume
-	Returns    bool                   // the data that has left its paths and claims goes back there
-	FromDocker bool                   // new volumes get the data of Docker's
-	Hosts      []string               // of --host
-	HTTPS      []string               // of --https
-	Private    func(host string) bool // whether the cluster's private CA signs for it
-	ACME       bool
-	Scaled     []string // the services that --scale names
-	Unchecked  bool     // nothing is refused for what the nodes lack now
-	OneOff     string   // the service that stands for `run`
+	Paths        map[string]string      // of --path: AsData, AsLibrary or AsShared, by the path on the node
+	Replicated   bool                   // the data goes into the project's volume
+	Returns      bool                   // the data that has left its paths and claims goes back there
+	FromDocker   bool                   // new volumes get the data of Docker's
+	DockerCopies []string               // the claims of a takeover that has not come to its switch
+	Hosts        []string               // of --host
+	HTTPS        []string               // of --https
+	Private      func(host string) bool // whether the cluster's private CA signs for it
+	ACME         bool
+	Scaled       []string // the services that --scale names
+	Unchecked    bool     // nothing is refused for what the nodes lack now
+	OneOff       string   // the service that stands for `run`
 }
 
 // Node stands for the one host that a Compose file assumes.
@@ -146,6 +147,8 @@ type converter struct {
 
 // Project converts the active services of a project. A plan with a fatal note must not be applied.
 func Project(project *types.Project, o Options) *Plan {
+	stale := o.StaleClaims()
+	o.Cluster.Live = o.Cluster.Live.Without(stale)
 	c := &converter{
 		Options: o, project: project, all: project.AllServices(), past: o.Cluster.pasts(project),
 		owners: map[string]string{}, claims: map[string]string{}, begun: map[string]bool{}, copies: map[string]*copied{},
@@ -174,7 +177,7 @@ func Project(project *types.Project, o Options) *Plan {
 		c.note(Note{Path: []string{"jobs", name}, Text: "ignored: write a Job or a CronJob"})
 	}
 	plan.Services = slices.DeleteFunc(c.done, func(s Service) bool { return !c.selects(s.Name) })
-	c.finishData(plan)
+	c.finishData(plan, stale)
 	plan.Routes, plan.Hosts, plan.HTTPS = c.listRoutes(), c.hosts, c.https
 	plan.LeftOut = slices.DeleteFunc(project.ServiceNames(), func(name string) bool { return c.leftOut(name) == "" })
 	if plan.Read = slices.Compact(slices.Sorted(slices.Values(c.opened))); !o.Unchecked {

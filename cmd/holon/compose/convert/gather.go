@@ -2,7 +2,6 @@ package convert
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"path"
 	"slices"
@@ -57,29 +56,6 @@ func (l Live) ProjectVolume() *unstructured.Unstructured {
 		return o.GetName() == ProjectClaim(o.GetLabels()[ProjectLabel]) && o.GetAnnotations()[ContentsAnnotation] != ""
 	})
 	return append(claims, nil)[0]
-}
-
-// Contents lists what the project's volume has. Its claim is told only when a move has succeeded, so the workloads have the last word:
-// if up was killed just after it had changed them, the data that they use is the one that counts.
-func (l Live) Contents() (all []Content) {
-	claim := l.ProjectVolume()
-	if claim == nil {
-		return nil
-	}
-	_ = json.Unmarshal([]byte(claim.GetAnnotations()[ContentsAnnotation]), &all) // the workloads know the rest
-	for _, o := range l.Workloads() {
-		m, _ := memoryOf(o)
-		for _, content := range m.Contents {
-			all = slices.DeleteFunc(all, func(known Content) bool { return known.Dir == content.Dir })
-			for i := range all {
-				all[i].Released = all[i].Released || all[i].Volume != "" && all[i].Volume == content.Volume
-			}
-			all = append(all, content)
-		}
-		all = slices.DeleteFunc(all, func(known Content) bool { return slices.Contains(m.Returned, known.Dir) })
-	}
-	slices.SortFunc(all, func(a, b Content) int { return cmp.Compare(a.Dir, b.Dir) })
-	return all
 }
 
 // A Move is data that has to be copied before the plan's workloads are applied.
@@ -172,7 +148,11 @@ func (s *service) gatherVolume(m *mount, at corev1.VolumeMount) bool {
 		c.contents[known].Released, known, own = true, -1, nil
 	}
 	declared := c.project.Volumes[m.Source]
-	switch _, dockers := c.dockerVolume(m); {
+	_, dockers := c.dockerVolume(m)
+	if dockers && (known >= 0 && !c.renewed[key] || own != nil) {
+		c.data.Kept = append(c.data.Kept, m.Source)
+	}
+	switch {
 	case known >= 0 && c.Returns:
 		s.pod.memory.Returned = append(s.pod.memory.Returned, c.contents[known].Dir)
 		return false
@@ -182,6 +162,9 @@ func (s *service) gatherVolume(m *mount, at corev1.VolumeMount) bool {
 	case bool(declared.External) && (own != nil || !dockers):
 		return false
 	default:
+		if claim := c.Cluster.find("PersistentVolumeClaim", key); claim != nil && own == nil && claim.GetAnnotations()[valid.RestoreFrom] != "" {
+			s.refuse("volumes", m.Target, "%s waits for its backup; run 'holon compose up --replicated=false' first", m.Source)
+		}
 		c.renewed[key] = true
 		content := Content{Volume: key}
 		if m.anonymous {
@@ -243,6 +226,9 @@ func (c *converter) bring(m *mount, own *unstructured.Unstructured, to onhost.Pl
 	case own == nil && found:
 		move.From, move.Size, move.Docker = onhost.Place{Path: dockers.Path}, dockers.Size, true
 	default:
+		if slices.ContainsFunc(move.users, c.selects) && !slices.Contains(c.data.Empty, move.Name) {
+			c.data.Empty = append(c.data.Empty, move.Name)
+		}
 		return
 	}
 	c.moves = append(c.moves, move)

@@ -27,12 +27,17 @@ type Data struct {
 	Volume   *unstructured.Unstructured
 	Contents []Content
 	Moves    []Move
-	// Unheld says that a container has data that is to move, but no claim by which it could be stopped.
+	// Empty names the volumes that start without data, and Kept those that have some of their own, although Docker has too.
+	Empty, Kept []string
+	// Users are the workloads that have data which is to move. Unheld says that one of them has no claim for it.
+	Users  Live
 	Unheld bool
 	// Shown are the paths of all stores. Those of Arriving are among them, and must wait until their data has moved.
 	Shown, Arriving []state.ShownPath
 	// Spent are the claims that have served their purpose once the plan is carried out.
 	Spent Live
+	// Stale are the claims whose data does not count. The plan is made as if they were gone, so they must go first.
+	Stale Live
 
 	// Holds are the lines that keep services on their machine under --replicated, and Held all services that they keep.
 	Holds []Note
@@ -83,9 +88,9 @@ func (c *converter) layOut() {
 }
 
 // finishData completes a plan whose services are converted.
-func (c *converter) finishData(plan *Plan) {
+func (c *converter) finishData(plan *Plan, stale Live) {
 	d := &c.data
-	d.Questions, d.Held = c.questions, sortedKeys(c.held)
+	d.Questions, d.Held, d.Stale = c.questions, sortedKeys(c.held), stale
 	d.Moves = slices.DeleteFunc(c.moves, func(m Move) bool { return !slices.ContainsFunc(m.users, c.selects) })
 	var workloads Live // as they will be
 	for i := range plan.Services {
@@ -101,7 +106,7 @@ func (c *converter) finishData(plan *Plan) {
 		volume = d.Volume
 	}
 	if volume != nil {
-		d.Contents = slices.Concat(Live{volume}, others, workloads).Contents()
+		d.Contents = contentsWith(c.Cluster.Live.Contents(), workloads)
 	}
 	c.reviewMoves(others)
 	c.findSpent(slices.Concat(others, workloads))
@@ -125,13 +130,20 @@ func (c *converter) reviewMoves(others Live) {
 		case m.To.Claim == c.projectClaim() && m.Node != node:
 			note("%s is on %s, and the project on %s; first run 'holon volume move %s/%s %[3]s', or add --node %[2]s", m.Name, m.Node, node, c.Namespace, m.Leaves)
 		}
+		if left := c.Cluster.find("PersistentVolumeClaim", m.Leaves); left != nil && c.Cluster.Others.UserOf(left) != "" {
+			note("%s is not of this project, and would stay on the old data of %s; delete it first", c.Cluster.Others.UserOf(left), m.Name)
+		}
 		for _, o := range c.Cluster.Live.Workloads() {
 			template := templateOf(o)
 			direct := m.From.Path != "" && slices.ContainsFunc(template.Spec.Volumes, func(v corev1.Volume) bool {
 				return v.HostPath != nil && state.Within(v.HostPath.Path, path.Join(m.From.Path, m.File))
 			})
 			c.data.Unheld = c.data.Unheld || direct && !m.Docker
-			if (direct || mountsClaim(template, m.Leaves)) && Find(others, o) != nil {
+			if !direct && !mountsClaim(template, m.Leaves) {
+				continue
+			}
+			c.data.Users = append(c.data.Users.Without(Live{o}), o)
+			if Find(others, o) != nil {
 				note("%s would stay on the old data of %s; run this for all services and profiles, or take it down first", o.GetLabels()[ServiceLabel], m.Name)
 			}
 		}

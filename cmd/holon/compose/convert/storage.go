@@ -231,7 +231,9 @@ func (c *converter) renews(m *mount, last *unstructured.Unstructured) bool {
 func (s *service) anonymousClaim(m mount) string {
 	generation, last := s.c.lastGeneration(&m)
 	now := anonymity{m.owner, m.Target, max(generation, 1)}
-	if last != nil && s.c.renews(&m, last) {
+	if last != nil && s.c.contentOf(s.c.volumeKey(&m)) >= 0 { // its data comes back from the project's volume, and is newer than any claim's
+		now.generation++
+	} else if last != nil && s.c.renews(&m, last) {
 		now.generation++
 		s.warn("", "", leftBehind, m.Target, last.GetName())
 	}

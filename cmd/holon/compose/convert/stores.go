@@ -56,6 +56,14 @@ func (st *store) below(written, real string) string {
 	return ""
 }
 
+// inside is below for a path that the store has: it is empty for all of it.
+func (st *store) inside(written, real string) string {
+	if below := st.below(written, real); below != "." {
+		return below
+	}
+	return ""
+}
+
 // kind tells data from a library. Only a new claim is judged, so that a directory which grows stays in the backups.
 func (st *store) kind(c *converter, b *bind) string {
 	choice := c.Paths[b.written]

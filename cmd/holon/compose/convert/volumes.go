@@ -113,7 +113,7 @@ func (s *service) volume(m mount, at corev1.VolumeMount) {
 	default:
 		source.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: s.claim(m, declared)}
 	}
-	if claim := source.PersistentVolumeClaim; claim != nil && s.c.ownClaim(&m) == nil {
+	if claim := source.PersistentVolumeClaim; claim != nil && (s.c.ownClaim(&m) == nil || s.c.contentOf(s.c.volumeKey(&m)) >= 0) {
 		s.c.bring(&m, nil, onhost.Place{Claim: claim.ClaimName})
 	}
 	if name := s.attach(at, source); !valid.Deref(m.Volume).NoCopy {

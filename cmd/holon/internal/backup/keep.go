@@ -132,6 +132,15 @@ func (r *Refill) each(ctx context.Context, do func(*corev1.PersistentVolumeClaim
 	return nil
 }
 
+// Due names the claims that Begin would give other data.
+func (r *Refill) Due(ctx context.Context) (names []string, err error) {
+	err = r.each(ctx, func(pvc *corev1.PersistentVolumeClaim, _ *holonv1.RestorePoint) error {
+		names = append(names, pvc.Name)
+		return nil
+	})
+	return names, err
+}
+
 // Begin gives each claim a new volume, which is filled when a pod needs it.
 func (r *Refill) Begin(ctx context.Context) error {
 	return r.each(ctx, func(pvc *corev1.PersistentVolumeClaim, point *holonv1.RestorePoint) error {

@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"strings"
 
@@ -54,15 +53,15 @@ func (o Object) Into(typed any) error {
 }
 
 // Report prints what happened to one object: "deployment.apps/web created", or
-// the object itself with -o.
+// the object itself with -o. A line that cannot be written fails the command only at its end, and not between two changes.
 func Report(a *client.App, output string, r client.Resource, o *unstructured.Unstructured, verb string) error {
 	switch output {
 	case "":
-		_, err := fmt.Fprintf(a.Out, "%s %s\n", r.Name(o.GetName()), verb)
-		return err
+		term.Fprintf(a.Out, "%s %s\n", r.Name(o.GetName()), verb)
+		return nil
 	case "name":
-		_, err := fmt.Fprintln(a.Out, r.Name(o.GetName()))
-		return err
+		term.Fprintf(a.Out, "%s\n", r.Name(o.GetName()))
+		return nil
 	}
 	return term.Print(a.Out, output, o.Object)
 }

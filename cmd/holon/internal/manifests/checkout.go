@@ -278,7 +278,9 @@ func (run *checkoutRun) projects(ctx context.Context, projects [][]compose.File,
 	}
 	for _, files := range projects {
 		file = files[0].Name
-		checkout := compose.Checkout{Files: files, Node: run.node, Prunes: prunes, Admit: admit, Variables: run.variables, Values: run.order.Values}
+		checkout := compose.Checkout{
+			Source: run.order.Source, Files: files, Node: run.node, Prunes: prunes, Admit: admit, Variables: run.variables, Values: run.order.Values,
+		}
 		err := compose.ApplyCheckout(ctx, run.app, verbs, checkout, dryRun)
 		if err != nil && !errors.Is(err, term.ErrPrinted) {
 			run.app.PrintError(client.ErrorText(err))

@@ -12,6 +12,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/apps"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
@@ -135,7 +136,7 @@ func setSchedule(ctx context.Context, a *client.App, c *client.Client, one []hol
 		data[holonv1.UpdateKeySchedule] = encode(holonv1.UpdateSchedule{Schedule: o.schedule, TimeZone: o.timeZone})
 		done = fmt.Sprintf("the next check of %s is at %s; a new image is a problem, which receivers are told of", whose, shown(next))
 	}
-	if err := upsert(ctx, c, namespace, name, nil, data); apierrors.IsForbidden(err) && len(one) == 0 {
+	if err := typed.Upsert(ctx, c, configMaps, namespace, name, typed.Fields{"data": data}); apierrors.IsForbidden(err) && len(one) == 0 {
 		return fmt.Errorf("%w; name an application to schedule only that", err)
 	} else if err != nil {
 		return err

@@ -5,17 +5,18 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"net/http"
 	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/apps"
+	"holon/cmd/holon/internal/operation"
+	"holon/cmd/holon/internal/typed"
 	"holon/crdt/state/defaults"
+	"holon/internal/intent"
 	"holon/node/api/holonv1"
 )
 
@@ -29,30 +30,6 @@ func encode(value any) string {
 	return string(text)
 }
 
-// upsert merges annotations and data into a ConfigMap, or creates it. A nil value removes a key.
-func upsert(ctx context.Context, c *client.Client, namespace, name string, annotations, data map[string]any) error {
-	object := map[string]any{"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]any{"name": name}}
-	if data != nil {
-		object["data"] = data
-	}
-	if annotations != nil {
-		object["metadata"] = map[string]any{"name": name, "annotations": annotations}
-	}
-	err := mergePatch(ctx, c, configMaps.Path(namespace, name), object)
-	if apierrors.IsNotFound(err) {
-		for _, values := range []map[string]any{annotations, data} {
-			maps.DeleteFunc(values, func(_ string, value any) bool { return value == nil })
-		}
-		_, err = c.Do(ctx, client.Request{Method: http.MethodPost, Path: configMaps.Path(namespace, ""), Body: []byte(encode(object))})
-	}
-	return err
-}
-
-func mergePatch(ctx context.Context, c *client.Client, path string, patch map[string]any) error {
-	_, err := c.Do(ctx, client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: []byte(encode(patch))})
-	return err
-}
-
 // configMap is empty if there is none of that name.
 func (s *session) configMap(ctx context.Context, name string) (*unstructured.Unstructured, error) {
 	o, err := s.client.DoObject(ctx, client.Request{Path: configMaps.Path(s.app.Namespace, name)})
@@ -62,21 +39,51 @@ func (s *session) configMap(ctx context.Context, name string) (*unstructured.Uns
 	return o, err
 }
 
+// operate calls do with the application's turn, provided that the way back and the images are still those of the plan.
+func (s *session) operate(ctx context.Context, verb intent.Verb, steps []*step, do func(context.Context, *operation.Operation) error) error {
+	return operation.Run(ctx, s.App, s.client, s.app.Name, verb, func(ctx context.Context, turn *operation.Operation) error {
+		if _, err := s.knownRecord(ctx); err != nil {
+			return err
+		}
+		now, err := apps.Find(ctx, s.client, s.app.Namespace+"/"+s.app.Name, false)
+		if err != nil {
+			return err
+		}
+		if !slices.Equal(now.Claims, s.app.Claims) || !slices.Equal(now.Workloads, s.app.Workloads) {
+			return fmt.Errorf("%s has got other workloads or claims since this command made its plan, so nothing was changed; run it again", s.app.Name)
+		}
+		if err := s.vet(ctx, steps); err != nil {
+			return fmt.Errorf("nothing was changed: %w", err)
+		}
+		return do(ctx, turn)
+	})
+}
+
+// knownRecord fails unless the way back is still the one that this command knows.
+func (s *session) knownRecord(ctx context.Context) (*unstructured.Unstructured, error) {
+	o, err := s.configMap(ctx, holonv1.UpdateRecordOf(s.app.Name))
+	if err == nil && encode(holonv1.ReadUpdateRecord(o.Object).Rollback) != encode(s.app.Rollback) {
+		err = fmt.Errorf("another command has updated %s or rolled it back meanwhile; see 'holon apps %s'", s.app.Name, s.name)
+	}
+	return o, err
+}
+
 // replaceRollback stores or removes the way back, provided that it is still the one that this command knows.
 func (s *session) replaceRollback(ctx context.Context, next *holonv1.Rollback) error {
-	name := holonv1.UpdateRecordOf(s.app.Name)
-	o, err := s.configMap(ctx, name)
-	if err != nil {
-		return err
-	}
-	if encode(holonv1.ReadUpdateRecord(o.Object).Rollback) != encode(s.app.Rollback) {
-		return fmt.Errorf("another command has updated %s or rolled it back meanwhile; see 'holon apps %s'", s.app.Name, s.name)
-	}
-	data := map[string]any{holonv1.UpdateKeyApp: s.app.Name, holonv1.UpdateKeyRollback: nil}
+	data := typed.Fields{holonv1.UpdateKeyApp: s.app.Name, holonv1.UpdateKeyRollback: nil}
 	if next != nil {
 		data[holonv1.UpdateKeyRollback] = encode(next)
 	}
-	if err := upsert(ctx, s.client, s.app.Namespace, name, nil, data); err != nil {
+	err := typed.AgainOnConflict(ctx, func() error { // a check for new images writes there too
+		o, err := s.knownRecord(ctx)
+		if err != nil {
+			return err
+		}
+		change := &unstructured.Unstructured{Object: typed.Fields{"data": data}}
+		change.SetResourceVersion(o.GetResourceVersion())
+		return typed.Upsert(ctx, s.client, configMaps, s.app.Namespace, holonv1.UpdateRecordOf(s.app.Name), change.Object)
+	})
+	if err != nil {
 		return err
 	}
 	s.app.Rollback = next
@@ -105,7 +112,8 @@ func (s *session) pin(ctx context.Context, steps []*step, back bool) error {
 	for _, t := range steps {
 		pins[t.Container] = nextPin(pins[t.Container], t, back)
 	}
-	return upsert(ctx, s.client, s.app.Namespace, name, map[string]any{convert.PinsAnnotation: pins.String()}, nil)
+	change := typed.Fields{"metadata": typed.Fields{"annotations": typed.Fields{convert.PinsAnnotation: pins.String()}}}
+	return typed.Upsert(ctx, s.client, configMaps, s.app.Namespace, name, change)
 }
 
 // nextPin takes what the file has from the earlier pin. Without one, that is what the workload has.

@@ -2,7 +2,6 @@ package update
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,12 +9,16 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/backup"
-	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/operation"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
+	"holon/internal/intent"
+	"holon/internal/power"
 	"holon/node/api/holonv1"
 )
 
@@ -53,13 +56,22 @@ func (s *session) rollBack(ctx context.Context) error {
 			return fmt.Errorf("nothing was changed: %w; bring back a node that has it, or use 'holon image load'", err)
 		}
 	}
-	if s.data {
-		err = s.backWithData(ctx, steps, refill)
-	} else {
-		err = s.backWithoutData(ctx, steps)
-	}
+	err = s.operate(ctx, intent.Rollback, steps, func(ctx context.Context, turn *operation.Operation) error {
+		if s.data {
+			return s.backWithData(ctx, turn, steps, refill)
+		}
+		return s.backWithoutData(ctx, turn, steps)
+	})
 	if err != nil {
 		return err
+	}
+	if s.data {
+		if err := refill.Await(ctx); err != nil {
+			return err
+		}
+		if err := s.replaceRollback(ctx, nil); err != nil {
+			return err
+		}
 	}
 	return s.awaitBack(ctx, steps, r)
 }
@@ -115,7 +127,7 @@ func (s *session) printPlan(steps []*step) {
 	}
 }
 
-func (s *session) backWithoutData(ctx context.Context, steps []*step) error {
+func (s *session) backWithoutData(ctx context.Context, turn *operation.Operation, steps []*step) error {
 	r := s.app.Rollback
 	if err := s.advance(ctx, holonv1.RollingBack, r.Stopped); err != nil {
 		return err
@@ -123,7 +135,7 @@ func (s *session) backWithoutData(ctx context.Context, steps []*step) error {
 	if err := s.setImages(ctx, steps, true); err != nil {
 		return err
 	}
-	if err := s.scale(ctx, r.Stopped, false); err != nil {
+	if err := s.startAgain(ctx, turn); err != nil {
 		return err
 	}
 	if len(r.Backups) == 0 {
@@ -132,47 +144,49 @@ func (s *session) backWithoutData(ctx context.Context, steps []*step) error {
 	return s.advance(ctx, holonv1.ImagesRolledBack, nil)
 }
 
-// backWithData stops the application first. A pod of the new version would spoil the restored data again.
-func (s *session) backWithData(ctx context.Context, steps []*step, refill *backup.Refill) error {
+// backWithData stops the application first. A pod of the new version would spoil the restored data again. Its intent is the list
+// of stopped workloads in the way back.
+func (s *session) backWithData(ctx context.Context, turn *operation.Operation, steps []*step, refill *backup.Refill) error {
 	r := s.app.Rollback
-	if !s.noBackup && len(r.Stopped) == 0 { // or else the command that was interrupted has done it
-		if err := s.keepPresent(ctx); err != nil {
-			return fmt.Errorf("nothing was changed, because the present data cannot be backed up: %w; mend that, or add --no-backup", err)
-		}
-	}
-	stopped, err := s.replicas(ctx)
+	workloads, err := turn.Read(ctx, s.stoppable())
 	if err != nil {
 		return err
+	}
+	stopped := map[string]int64{}
+	for _, o := range workloads {
+		if !power.IsStopped(o) {
+			stopped[keyOf(o)] = power.Replicas(o)
+		}
+	}
+	if !s.noBackup && (len(r.Stopped) == 0 || len(stopped) > 0) { // or else an interrupted command has done it, and nothing runs
+		if err := s.keepPresent(ctx, refill); err != nil {
+			return fmt.Errorf("nothing was changed, because the present data cannot be backed up: %w; fix that, or add --no-backup", err)
+		}
 	}
 	maps.Copy(stopped, r.Stopped)
 	if err := s.advance(ctx, holonv1.RollingBack, stopped); err != nil {
 		return err
 	}
+	ctx = context.WithoutCancel(ctx) // Ctrl-C must not leave it stopped
 	for _, do := range []func() error{
-		func() error { return s.scale(ctx, stopped, true) },
+		func() error { _, err := turn.Stop(ctx, workloads, power.ForRollback); return err },
 		func() error { return s.setImages(ctx, steps, true) },
-		func() error { return s.awaitGone(ctx, stopped, replaced(steps, r.Changes)) },
+		func() error { return s.awaitGone(ctx, workloads, replaced(steps, r.Changes)) },
 		func() error { return refill.Begin(ctx) },
-		func() error { return s.scale(ctx, stopped, false) },
+		func() error { return s.startAgain(ctx, turn) },
 	} {
 		if err := do(); err != nil {
 			term.Fprintf(s.Err, "%s stays stopped until you repeat this command, with or without --data.\n", s.app.Name)
 			return err
 		}
 	}
-	if err := s.advance(ctx, holonv1.RollingBack, nil); err != nil {
-		return err
-	}
-	if err := refill.Await(ctx); err != nil {
-		return err
-	}
-	return s.replaceRollback(ctx, nil)
+	return s.advance(ctx, holonv1.RollingBack, nil)
 }
 
-func (s *session) keepPresent(ctx context.Context) error {
-	var claims []string
-	for _, b := range s.app.Rollback.Backups {
-		claims = append(claims, b.Claim)
+func (s *session) keepPresent(ctx context.Context, refill *backup.Refill) error {
+	claims, err := refill.Due(ctx)
+	if err != nil {
+		return err
 	}
 	target, err := backup.Target(ctx, s.client)
 	if err == nil {
@@ -181,72 +195,56 @@ func (s *session) keepPresent(ctx context.Context) error {
 	return err
 }
 
-func stoppable(w holonv1.AppWorkload) bool { return w.Kind == "Deployment" || w.Kind == "StatefulSet" }
-
-func keyOf(w holonv1.AppWorkload) string { return w.Kind + "/" + w.Name }
-
-// replicas are those of the workloads that run now and can be stopped.
-func (s *session) replicas(ctx context.Context) (map[string]int64, error) {
-	all := map[string]int64{}
-	for _, w := range s.app.Workloads {
-		if !stoppable(w) {
-			continue
-		}
-		o, err := s.get(ctx, w)
-		if err != nil {
-			return nil, err
-		}
-		if n := (cli.Object{Unstructured: o}).NumberOr(1, "spec", "replicas"); n > 0 {
-			all[keyOf(w)] = n
-		}
-	}
-	return all, nil
+func (s *session) stoppable() []holonv1.AppWorkload {
+	return slices.DeleteFunc(slices.Clone(s.app.Workloads), func(w holonv1.AppWorkload) bool { return w.Kind != "Deployment" && w.Kind != "StatefulSet" })
 }
 
-func (s *session) scale(ctx context.Context, replicas map[string]int64, down bool) error {
-	for _, w := range s.app.Workloads {
-		n, has := replicas[keyOf(w)]
-		if down {
-			n = 0
-		}
-		if has && stoppable(w) {
-			if err := mergePatch(ctx, s.client, s.pathOf(w), map[string]any{"spec": map[string]any{"replicas": n}}); err != nil {
-				return err
-			}
-		}
+func keyOf(o *unstructured.Unstructured) string { return o.GetKind() + "/" + o.GetName() }
+
+// startAgain starts what a rollback has stopped. That of 0.4.0 noted the replicas only in the way back.
+func (s *session) startAgain(ctx context.Context, turn *operation.Operation) error {
+	workloads, err := turn.Read(ctx, s.stoppable())
+	if err != nil {
+		return err
 	}
-	return nil
+	_, err = turn.Change(ctx, workloads, func(o *unstructured.Unstructured) (power.Change, error) {
+		if power.StoppedFor(o) == power.ForRollback {
+			return power.Start(o)
+		}
+		if replicas, listed := s.app.Rollback.Stopped[keyOf(o)]; listed && power.IsStopped(o) {
+			return power.StartWith(o, replicas), nil
+		}
+		return power.Change{}, nil
+	})
+	return err
 }
 
 // awaitGone waits until the stopped workloads have no pod, and no other pod with a claim has an image that was rolled back.
-func (s *session) awaitGone(ctx context.Context, stopped map[string]int64, broken []string) error {
+func (s *session) awaitGone(ctx context.Context, stopped operation.Workloads, broken []string) error {
 	defer s.StartProgress("waiting for the pods of %s to stop", s.app.Name).Stop()
 	ctx, cancel := client.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	for {
+	return typed.Until(ctx, pollInterval, func() error {
 		left, err := s.podsLeft(ctx, stopped, broken)
-		if err == nil && len(left) == 0 {
-			return nil
-		} else if err == nil {
-			err = fmt.Errorf("pod %s has not stopped", left[0].Name)
+		if err == nil && len(left) > 0 {
+			return fmt.Errorf("pod %s has not stopped", left[0].Name)
 		}
-		if end := pause(ctx); end != nil {
-			return errors.Join(err, end)
-		}
-	}
+		return err
+	})
 }
 
-func (s *session) podsLeft(ctx context.Context, stopped map[string]int64, broken []string) (left []corev1.Pod, _ error) {
+func (s *session) podsLeft(ctx context.Context, stopped operation.Workloads, broken []string) (left []corev1.Pod, _ error) {
 	for _, w := range s.app.Workloads {
 		if w.Kind == "DaemonSet" {
 			s.removeStuck(ctx, w, broken)
-		} else if stoppable(w) && stopped[keyOf(w)] > 0 {
-			_, pods, err := s.podsOf(ctx, w)
-			if err != nil {
-				return nil, err
-			}
-			left = append(left, pods...)
 		}
+	}
+	for _, o := range stopped {
+		pods, err := operation.PodsLeft(ctx, s.client, o)
+		if err != nil {
+			return nil, err
+		}
+		left = append(left, slices.DeleteFunc(pods, isOver)...)
 	}
 	var all corev1.PodList
 	err := s.client.Get(ctx, client.MustResource("pods").Path(s.app.Namespace, ""), nil, &all)

@@ -11,7 +11,9 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/apps"
 	"holon/cmd/holon/internal/backup"
+	"holon/cmd/holon/internal/operation"
 	"holon/cmd/holon/term"
+	"holon/internal/intent"
 	"holon/node/api/holonv1"
 )
 
@@ -29,18 +31,28 @@ func (s *session) update(ctx context.Context, images map[string]string) error {
 	if err != nil || len(steps) == 0 {
 		return err
 	}
-	next, err := s.prepare(ctx, steps)
+	prepared, err := s.prepare(ctx, steps)
 	if err != nil {
 		return err
 	}
 	var broken []string
-	if s.app.Rollback != nil && next.Time.Equal(s.app.Rollback.Time) {
-		broken = replaced(steps, s.app.Rollback.Changes)
+	if prepared.earlier != nil {
+		broken = replaced(steps, prepared.earlier.Changes)
 	}
-	if err := s.replaceRollback(ctx, next); err != nil {
-		return fmt.Errorf("nothing was changed, because the way back cannot be stored: %w", err)
+	begun := false
+	err = s.operate(ctx, intent.Update, steps, func(ctx context.Context, _ *operation.Operation) error {
+		if err := s.storeWayBack(ctx, steps, prepared); err != nil {
+			return err
+		}
+		begun = true
+		ctx, cancel := operation.Regardless(ctx)
+		defer cancel()
+		return s.setImages(ctx, steps, false)
+	})
+	if !begun {
+		return err
 	}
-	if err = s.setImages(ctx, steps, false); err == nil {
+	if err == nil {
 		s.printf("%s has the new images", s.app.Name)
 		if term.IsTerminal(s.In) {
 			term.Fprintf(s.Err, "Ctrl-C stops waiting for it, and shows the way back.\n")
@@ -82,8 +94,15 @@ func (s *session) plan(report *holonv1.ImageReport, named bool) (steps []*step, 
 	return steps, nil
 }
 
-// prepare does all that leaves the running application as it is, and returns the way back.
-func (s *session) prepare(ctx context.Context, steps []*step) (*holonv1.Rollback, error) {
+// A preparation is what the way back is made of.
+type preparation struct {
+	claims  []string // to back up
+	target  string
+	earlier *holonv1.Rollback // of an update from which the application has not recovered; nil: none
+}
+
+// prepare asks, and fetches the images. It leaves the running application as it is.
+func (s *session) prepare(ctx context.Context, steps []*step) (*preparation, error) {
 	if err := s.vet(ctx, steps); err != nil {
 		return nil, err
 	}
@@ -106,12 +125,20 @@ func (s *session) prepare(ctx context.Context, steps []*step) (*holonv1.Rollback
 	if err := s.fetchBoth(ctx, steps); err != nil {
 		return nil, fmt.Errorf("nothing was changed: %w", err)
 	}
+	return &preparation{claims, target, earlier}, nil
+}
+
+func (s *session) storeWayBack(ctx context.Context, steps []*step, p *preparation) error {
 	until := time.Now().Add(keptFor).UTC().Truncate(time.Second)
-	backups, err := backup.Keep(ctx, s.App, s.client, target, claims, until)
+	backups, err := backup.Keep(ctx, s.App, s.client, p.target, p.claims, until)
 	if err != nil {
-		return nil, fmt.Errorf("nothing was changed: %w; mend that, or update with --no-backup", err)
+		return fmt.Errorf("nothing was changed: %w; fix that, or update with --no-backup", err)
 	}
-	return wayBack(earlier, steps, holonv1.Rollback{Time: time.Now().UTC().Truncate(time.Second), Until: until, Backups: backups}), nil
+	next := wayBack(p.earlier, steps, holonv1.Rollback{Time: time.Now().UTC().Truncate(time.Second), Until: until, Backups: backups})
+	if err := s.replaceRollback(ctx, next); err != nil {
+		return fmt.Errorf("nothing was changed, because the way back cannot be stored: %w", err)
+	}
+	return nil
 }
 
 func (s *session) planBackups(ctx context.Context) (claims []string, target string, err error) {
