@@ -3,6 +3,7 @@
 package podman
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/containers/podman/v5/pkg/domain/entities/types"
 	"github.com/containers/podman/v5/pkg/specgen"
 	"github.com/opencontainers/runtime-spec/specs-go"
+
 	"holon/runtime"
 )
 
@@ -139,6 +141,10 @@ func (r *Runtime) startSandbox(ctx context.Context, spec runtime.Spec, v *podVie
 	if !v.alive() {
 		op := "start the network of pod " + podName(v.run)
 		err := r.startPublishing(ctx, op, spec, v)
+		if isHalfRemoved(err) { // Podman gives a pod no second sandbox, so the next try makes a new pod
+			_, _, stays := r.removeOwnPod(ctx, v.run)
+			return nil, cmp.Or(stays, err)
+		}
 		if runtime.KindOf(err) == runtime.PortTaken {
 			err = namePorts(err, r.cfg, spec)
 		}
@@ -271,13 +277,16 @@ func (r *Runtime) showOwn(ctx context.Context, s *specgen.SpecGenerator, spec *r
 func (r *Runtime) startMade(ctx context.Context, spec runtime.Spec, index int, box *sandbox, v *podView) error {
 	c := spec.Containers[index]
 	a := v.newest(c.Name)
-	if now, err := r.FindImage(ctx, c.Image); err != nil {
-		return err
-	} else if now.ID != bareID(a.ImageID) || spec.Guard != "" {
+	anew := func() error {
 		if err := r.removeContainer(ctx, a.ID); err != nil {
 			return err
 		}
 		return r.runAttempt(ctx, spec, index, a.number, box, v.before(c.Name))
+	}
+	if now, err := r.FindImage(ctx, c.Image); err != nil {
+		return err
+	} else if now.ID != bareID(a.ImageID) || spec.Guard != "" {
+		return anew()
 	}
 	if err := r.cfg.writeVolumes(spec); err != nil {
 		return typed("write the volumes of pod "+spec.Name, err)
@@ -285,7 +294,10 @@ func (r *Runtime) startMade(ctx context.Context, spec runtime.Spec, index int, b
 	if err := errors.Join(r.cfg.writeHosts(&spec, box.ip), r.cfg.newMessage(spec.ID, c.Name, a.number)); err != nil {
 		return failed("create the files of pod "+spec.Name, err)
 	}
-	return r.startAttempt(ctx, spec, c, a.ID)
+	if err := r.startAttempt(ctx, spec, c, a.ID); !isHalfRemoved(err) {
+		return err
+	}
+	return anew()
 }
 
 func (r *Runtime) startAttempt(ctx context.Context, spec runtime.Spec, c runtime.Container, id string) error {

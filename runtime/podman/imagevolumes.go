@@ -16,6 +16,9 @@ func (r *Runtime) inheritVolumes(ctx context.Context, s *specgen.SpecGenerator, 
 		return nil
 	}
 	data, err := r.inspect(ctx, "read the volumes of container "+first(before.Names), before.ID)
+	if isHalfRemoved(err) { // its volumes were to go with it
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -169,8 +169,8 @@ func (r *Runtime) details(ctx context.Context, a *attempt) (detail, error) {
 		return d, nil
 	}
 	data, err := r.inspect(ctx, "inspect container "+first(a.Names), a.ID)
-	if isGone(err) {
-		return detail{}, nil // removed since the listing; the next one says so
+	if isGone(err) || isHalfRemoved(err) {
+		return detail{}, nil // the next listing says so, or the next start
 	}
 	if err != nil {
 		return detail{}, err
