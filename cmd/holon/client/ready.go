@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"holon/internal/rollout"
 )
 
 // NodeReady reports whether a node's Ready condition is true.
@@ -14,8 +16,4 @@ func NodeReady(n *corev1.Node) bool {
 }
 
 // PodReady reports whether a pod's Ready condition is true.
-func PodReady(p *corev1.Pod) bool {
-	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
-}
+func PodReady(p *corev1.Pod) bool { return rollout.PodReady(p) }

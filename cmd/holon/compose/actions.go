@@ -13,6 +13,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/internal/operation"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/defaults"
@@ -304,7 +305,7 @@ func (u *proposal) prune(ctx context.Context) error {
 		return err
 	}
 	spent := slices.DeleteFunc(slices.Clone(u.plan.Data.Spent), func(claim *unstructured.Unstructured) bool {
-		return bindingOf(convert.Find(live, claim)) != bindingOf(claim) || live.UserOf(claim) != ""
+		return cli.BindingOf(convert.Find(live, claim)) != cli.BindingOf(claim) || live.UserOf(claim) != ""
 	})
 	if err := u.trash(ctx, u.origin.prunable(spent)); err != nil {
 		return err

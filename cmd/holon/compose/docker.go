@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1/onhost"
 	"holon/runtime"
@@ -124,7 +125,7 @@ func (u *proposal) agree(ctx context.Context, found string) error {
 	case o.fromDocker != nil || o.yes:
 	case term.IsTerminal(u.In):
 		u.asked = true
-		return term.Confirm(ctx, u.In, u.Err, term.Wrap("", found+". "+offer, term.Width(u.Err))+"\nTake it over? [y/N] ")
+		return cli.Question{Text: term.Wrap("", found+". "+offer, term.Width(u.Err)) + "\nTake it over?"}.Ask(ctx, u.App)
 	default:
 		return fmt.Errorf("%s, so nothing was changed. With --from-docker, %s With --from-docker=false, the project starts without them", found, offer)
 	}

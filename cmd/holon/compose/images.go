@@ -240,7 +240,7 @@ func (m *images) pullSecrets(ctx context.Context) (configs [][]byte) {
 
 // spread gives the chosen images to the nodes that have others under their names, so that no container starts from an old one.
 // A node that cannot get one is added to the image's Others.
-func (m *images) spread(ctx context.Context, chosen map[string]convert.Image) error {
+func (m *images) spread(ctx context.Context, chosen map[string]convert.Image) (missed bool, _ error) {
 	for _, name := range slices.Sorted(maps.Keys(chosen)) {
 		for _, h := range m.held[name] {
 			id := chosen[name].Spread[h.Node]
@@ -252,14 +252,14 @@ func (m *images) spread(ctx context.Context, chosen map[string]convert.Image) er
 				err = m.askToPull(ctx, holonv1.ImagePull{Name: name, Node: h.Node, DockerConfigs: m.pullSecrets(ctx)})
 			}
 			if err != nil && slices.Contains(m.uses[name].Nodes, h.Node) {
-				return fmt.Errorf("%s runs an old %s, and cannot get the new one: %w", h.Node, name, err)
+				return false, fmt.Errorf("%s runs an old %s, and cannot get the new one: %w", h.Node, name, err)
 			} else if err != nil {
-				chosen[name].Others[h.Node] = h.ID
+				chosen[name].Others[h.Node], missed = h.ID, true
 				m.Warn(fmt.Sprintf("%s keeps another image named %s: %v", h.Node, name, err))
 			}
 		}
 	}
-	return nil
+	return missed, nil
 }
 
 // post makes a node pull or copy an image, and waits for the outcome.

@@ -16,6 +16,7 @@ import (
 	"holon/cmd/holon/compose/convert"
 	"holon/crdt/state/defaults"
 	"holon/node/api/holonv1"
+	"holon/node/api/holonv1/onhost"
 )
 
 // The levels of nodes that matter here; see state.Level.
@@ -33,6 +34,7 @@ type sight struct {
 	basis    string // see basisOf
 	images   *images
 	settings settings
+	ports    []onhost.Port // that it publishes on its node
 	pins     convert.Pins
 	adopted  []defaults.Name // by a flag of this command
 	remote   bool            // this machine is not the project's node

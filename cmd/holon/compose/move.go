@@ -122,14 +122,14 @@ func (m *mover) prepareClaims(ctx context.Context) error {
 		return nil
 	}
 	size.Add(*resource.NewQuantity(more, resource.BinarySI))
-	return typed.Patch(ctx, m.cluster.Client, itemOf(volume).Path(), map[string]any{"spec": map[string]any{"resources": map[string]any{"requests": map[string]any{"storage": size}}}})
+	return typed.Resize(ctx, m.cluster.Client, itemOf(volume).Path(), size.String())
 }
 
 func (m *mover) copyFirst(ctx context.Context) (err error) {
 	if m.transfer, err = m.cluster.beginTransfer(ctx, m.plan.Data.Moves); err != nil {
 		return err
 	}
-	return m.transfer.await(ctx, cli.NewBar(m.Err), holonv1.TransferCopied)
+	return m.transfer.await(ctx, m.Err, holonv1.TransferCopied)
 }
 
 func (m *mover) stopUsers(ctx context.Context) error {
@@ -141,7 +141,7 @@ func (m *mover) stopUsers(ctx context.Context) error {
 
 func (m *mover) copyLast(ctx context.Context) error {
 	m.transfer.finish(m.plan.Data.Moves)
-	return m.transfer.await(ctx, cli.NewBar(m.Err), holonv1.TransferDone)
+	return m.transfer.await(ctx, m.Err, holonv1.TransferDone)
 }
 
 // check looks for what takes no turn: a failover, a restore, kubectl. After it, no node starts the services on the old copy.
@@ -154,7 +154,7 @@ func (m *mover) check(ctx context.Context) error {
 		return err
 	}
 	for _, claim := range m.left(slices.Concat(m.before, m.sight.Cluster.Others)) {
-		if bindingOf(convert.Find(now, claim)) != bindingOf(claim) {
+		if cli.BindingOf(convert.Find(now, claim)) != cli.BindingOf(claim) {
 			return fmt.Errorf("pvc/%s has got other data or another node meanwhile", claim.GetName())
 		}
 	}

@@ -63,7 +63,7 @@ func (s *starter) preparePaths(ctx context.Context) error {
 // show tells the nodes where the project's claims belong, and returns what they were told before.
 func (k *cluster) show(ctx context.Context, paths []state.ShownPath) (before []state.ShownPath, err error) {
 	at, key := client.MustResource("namespaces").Path("", k.Namespace), state.ShownPrefix+convert.LabelValue(k.project)
-	namespace, err := k.DoObject(ctx, client.Request{Path: at})
+	namespace, err := typed.Object(ctx, k.Client, at)
 	if err != nil {
 		return nil, err
 	}

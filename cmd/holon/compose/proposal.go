@@ -92,7 +92,7 @@ func (c *commands) decide(ctx context.Context, k *cluster, p *project, s *sight,
 	if err := k.lookAtPaths(ctx, s); err != nil {
 		return err
 	}
-	return c.survey(ctx, k, p, s, false)
+	return c.glance(ctx, k, p, s)
 }
 
 // prepare makes the plan. It checks the project before it spends time on images, and again before anything is changed.
@@ -148,8 +148,8 @@ func (c *commands) prepare(ctx context.Context, sight *sight, p *project, o *upO
 	if plan, err = c.plan(p, sight.Options, c.Warn); err != nil || o.dryRun {
 		return plan, err
 	}
-	if err := sight.images.spread(ctx, sight.Images); err != nil {
-		return nil, err
+	if missed, err := sight.images.spread(ctx, sight.Images); err != nil || !missed {
+		return plan, err
 	}
 	return c.plan(p, sight.Options, quiet) // it remembers the nodes that did not get an image
 }

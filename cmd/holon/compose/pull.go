@@ -50,7 +50,7 @@ func (c *commands) pull(ctx context.Context, p *project, ignoreFailures, quiet b
 		if policyOf(p, name, users[name], "") != pullNever {
 			image, err := sight.images.findOne(ctx, p, name, users[name], pullAlways)
 			if err == nil {
-				err = sight.images.spread(ctx, map[string]convert.Image{name: image})
+				_, err = sight.images.spread(ctx, map[string]convert.Image{name: image})
 			}
 			if outcome = "pulled"; err != nil && ignoreFailures {
 				c.Warn(client.ErrorText(err))

@@ -10,9 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
-	"holon/crdt/state"
-	"holon/crdt/state/valid"
 )
 
 // confirmMoves asks at a terminal before data leaves its place.
@@ -21,7 +20,7 @@ func (u *proposal) confirmMoves(ctx context.Context) error {
 		return nil
 	}
 	u.asked = true
-	return term.Confirm(ctx, u.In, u.Err, "The services stop for a moment. Move the data? [y/N] ")
+	return cli.Question{Text: "The services stop for a moment. Move the data?"}.Ask(ctx, u.App)
 }
 
 func (u *proposal) needsConsent() bool {
@@ -68,7 +67,7 @@ func basisOf(live convert.Live, record *unstructured.Unstructured) string {
 		fmt.Fprint(&text, o.GetGeneration(), " ")
 	}
 	for _, claim := range live.Claims() {
-		fmt.Fprint(&text, bindingOf(claim), claim.GetAnnotations()[convert.ContentsAnnotation], claim.GetAnnotations()[convert.ReleasedAnnotation])
+		fmt.Fprint(&text, cli.BindingOf(claim), claim.GetAnnotations()[convert.ContentsAnnotation], claim.GetAnnotations()[convert.ReleasedAnnotation])
 	}
 	return text.String() + appliedTo(live)
 }
@@ -80,13 +79,4 @@ func appliedTo(objects convert.Live) string {
 		fmt.Fprint(&text, o.GetUID(), o.GetAnnotations()[corev1.LastAppliedConfigAnnotation])
 	}
 	return text.String()
-}
-
-// bindingOf is a text that changes when a claim gets other data, or its data another node. The claim may be nil.
-func bindingOf(claim *unstructured.Unstructured) string {
-	if claim == nil {
-		return ""
-	}
-	volume, _, _ := unstructured.NestedString(claim.Object, "spec", "volumeName")
-	return fmt.Sprintln(claim.GetUID(), volume, state.DataNode(claim.GetAnnotations()), claim.GetAnnotations()[valid.RestoreFrom])
 }

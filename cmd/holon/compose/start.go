@@ -13,7 +13,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
@@ -207,7 +206,7 @@ func (s *starter) meets(service *convert.Service, condition string) (bool, error
 
 // applyNamespace leaves an existing namespace alone: it may be somebody else's.
 func (s *starter) applyNamespace(ctx context.Context) error {
-	_, err := s.cluster.Do(ctx, client.Request{Path: itemOf(s.plan.Namespace).Path()})
+	_, err := typed.Object(ctx, s.cluster.Client, itemOf(s.plan.Namespace).Path())
 	if apierrors.IsNotFound(err) {
 		return s.apply(ctx, s.plan.Namespace)
 	}

@@ -25,15 +25,22 @@ import (
 // surveyedMax bounds the other nodes that are asked for room for a copy.
 const surveyedMax = 16
 
-// survey asks the nodes what the conversion wants to know of them. Only with measure do they count files, which may take a while.
-func (c *commands) survey(ctx context.Context, k *cluster, p *project, s *sight, measure bool) error {
-	plan := convert.Project(p.Project, c.options(p, &s.Options, func(string) {}))
-	p.leftOut = plan.LeftOut
-	questions := maps.Collect(maps.All(plan.Data.Questions))
-	home := questions[s.Node.Name]
-	for _, port := range plan.HostPorts() {
-		home.Ports = append(home.Ports, onhost.Port{Address: s.Node.Binds(port.HostIP), Port: port.HostPort, UDP: port.Protocol == corev1.ProtocolUDP})
+// glance is the first survey. It counts no files, and a draft of the plan says which ports to try.
+func (c *commands) glance(ctx context.Context, k *cluster, p *project, s *sight) error {
+	draft := convert.Project(p.Project, c.options(p, &s.Options, func(string) {}))
+	p.leftOut = draft.LeftOut
+	for _, port := range draft.HostPorts() {
+		s.ports = append(s.ports, onhost.Port{Address: s.Node.Binds(port.HostIP), Port: port.HostPort, UDP: port.Protocol == corev1.ProtocolUDP})
 	}
+	return c.survey(ctx, k, p, s, false)
+}
+
+// survey asks the nodes what the layout wants to know of them. Only with measure do they count files, which may take a while.
+func (c *commands) survey(ctx context.Context, k *cluster, p *project, s *sight, measure bool) error {
+	questions := maps.Collect(maps.All(convert.Questions(p.Project, c.options(p, &s.Options, func(string) {}))))
+	needsVolume := s.Replicated && s.Cluster.Live.Without(s.StaleClaims()).ProjectVolume() == nil
+	home := questions[s.Node.Name]
+	home.Ports = s.ports
 	if len(s.Cluster.Live.Workloads()) == 0 || s.settings.Moved {
 		home.Project = p.Name
 		for key := range p.Volumes {
@@ -44,7 +51,7 @@ func (c *commands) survey(ctx context.Context, k *cluster, p *project, s *sight,
 	}
 	questions[s.Node.Name] = home
 	for _, m := range s.images.status.Members {
-		if _, asked := questions[m.Name]; !asked && measure && plan.Data.Volume != nil && m.State == "alive" && hasImages(m) && len(questions) <= surveyedMax {
+		if _, asked := questions[m.Name]; !asked && measure && needsVolume && m.State == "alive" && hasImages(m) && len(questions) <= surveyedMax {
 			questions[m.Name] = onhost.SurveyRequest{}
 		}
 	}
@@ -59,7 +66,7 @@ func (c *commands) survey(ctx context.Context, k *cluster, p *project, s *sight,
 			s.hear(ctx, k, &q)
 		}
 	}
-	if why := s.Unsurveyed[s.Node.Name]; why != "" && s.Replicated && s.Cluster.Live.ProjectVolume() == nil {
+	if why := s.Unsurveyed[s.Node.Name]; why != "" && needsVolume {
 		return errors.New("--replicated cannot look at the project's data: " + why)
 	}
 	return ctx.Err()

@@ -1,9 +1,11 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -69,21 +71,16 @@ func (t *transfer) talk(ctx context.Context) error {
 }
 
 // await shows how the transfer goes until it is in a phase.
-func (t *transfer) await(ctx context.Context, bar *cli.Bar, phase string) error {
-	defer bar.Clear()
-	return typed.Await(ctx, func() (bool, error) {
+func (t *transfer) await(ctx context.Context, w io.Writer, phase string) error {
+	var failed error
+	step := func() (cli.CopyStep, bool) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		switch t.status.Phase {
-		case holonv1.TransferCopying:
-			bar.Show("copying the data", t.status.Bytes, t.total)
-		case holonv1.TransferStopping:
-			bar.Show("stopping the containers", 0, 0)
-		case holonv1.TransferFinishing:
-			bar.Show("copying the last changes", t.status.Bytes, t.total)
-		}
-		return t.status.Phase == phase, t.err
-	})
+		failed = t.err
+		return cli.CopyStep{Phase: t.status.Phase, Done: t.status.Bytes, Total: t.total}, failed != nil || t.status.Phase == phase
+	}
+	err := cli.FollowCopy(ctx, w, step, func() error { return nil }) // talk asks all the time
+	return cmp.Or(err, failed)
 }
 
 func (t *transfer) finish(moves []convert.Move) {

@@ -3,11 +3,9 @@ package snapshot
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"os"
 	"strings"
@@ -18,6 +16,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 	"holon/node/api/kinds"
@@ -57,11 +56,7 @@ not against the loss of all disks: for that, save one elsewhere with
 			}
 			s := kinds.Snapshot{ObjectMeta: metav1.ObjectMeta{Name: args[0]}, Spec: kinds.SnapshotSpec{Nodes: nodes}}
 			s.APIVersion, s.Kind = "holon.dev/v1", "Snapshot"
-			body, err := json.Marshal(s)
-			if err != nil {
-				return err
-			}
-			if _, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: snapshotsPath, Body: body}); err != nil {
+			if err := c.Post(cmd.Context(), snapshotsPath, s, nil); err != nil {
 				return err
 			}
 			term.Fprintf(a.Out, "snapshot.holon.dev/%s created\n", args[0])
@@ -170,7 +165,7 @@ func removeCommand(a *app) *cobra.Command {
 			}
 			var failed []error
 			for _, name := range args {
-				if _, err := c.Do(cmd.Context(), client.Request{Method: http.MethodDelete, Path: pathOf(name)}); err != nil {
+				if err := typed.Delete(cmd.Context(), c, pathOf(name)); err != nil {
 					failed = append(failed, err)
 				} else {
 					term.Fprintf(a.Out, "snapshot.holon.dev/%s deleted; each node removes its copy when it hears of this\n", name)

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/internal/putback"
 	"holon/cmd/holon/term"
 	"holon/crdt"
@@ -212,11 +213,10 @@ func (a *app) confirm(ctx context.Context, changes []*change, yes bool) error {
 	for _, i := range changes {
 		count[i.Verb()]++
 	}
-	if yes || count["create"]+count["change"] == 0 || !term.IsTerminal(a.In) {
-		return nil
-	}
-	return term.Confirm(ctx, a.In, a.Err, fmt.Sprintf("%d to create, %d to change, %d unchanged; --dry-run shows each. Continue? [y/N] ",
-		count["create"], count["change"], count["unchanged"]))
+	return cli.Question{
+		Text: fmt.Sprintf("%d to create, %d to change, %d unchanged; --dry-run shows each. Continue?", count["create"], count["change"], count["unchanged"]),
+		Yes:  yes || count["create"]+count["change"] == 0,
+	}.Ask(ctx, a.App)
 }
 
 // perform writes what differs. One that fails does not keep the others back.

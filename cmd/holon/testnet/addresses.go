@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
 )
@@ -183,10 +184,8 @@ func hold(ctx context.Context) error {
 		return err
 	}
 	for {
-		select {
-		case <-ctx.Done():
+		if typed.Pause(ctx, holdCheckInterval) != nil {
 			return nil
-		case <-time.After(holdCheckInterval):
 		}
 		var now state
 		if err := local.ReadJSON(stateFileName, &now); errors.Is(err, fs.ErrNotExist) || err == nil && now.Octet != first.Octet {

@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/local"
 )
 
@@ -111,10 +112,8 @@ func (t *testnet) waitReady(ctx context.Context, n *node, want int) error {
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if typed.Pause(ctx, connectRetryInterval) != nil {
 			return t.notReady(ctx, n, ready, err)
-		case <-time.After(connectRetryInterval):
 		}
 	}
 }

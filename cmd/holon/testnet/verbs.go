@@ -2,10 +2,8 @@ package testnet
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"holon/cmd/holon/client"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
 	"holon/runtime"
@@ -248,11 +245,7 @@ func (t *testnet) applyPartition(ctx context.Context) error {
 
 // block tells one node what the partition hides from it.
 func (t *testnet) block(ctx context.Context, n *node) error {
-	body, err := json.Marshal(map[string]any{"peers": t.state.blockedFor(n.Name)})
-	if err != nil {
-		return err
-	}
-	_, err = t.client(n).Do(ctx, client.Request{Method: http.MethodPost, Path: "/testnet/block", Body: body})
+	err := t.client(n).Post(ctx, "/testnet/block", map[string]any{"peers": t.state.blockedFor(n.Name)}, nil)
 	if err != nil {
 		return nodeError{n, err}
 	}

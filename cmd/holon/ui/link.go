@@ -2,9 +2,7 @@ package ui
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"net/http"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -20,7 +18,7 @@ const dateAndMinute = "2006-01-02 15:04"
 // printCode is --link. Only the link goes to stdout.
 func printCode(ctx context.Context, a *client.App, c *client.Client, o options) error {
 	var code holonv1.Code
-	err := post(ctx, c, holonv1.CodesPath, holonv1.CodeRequest{
+	err := c.Post(ctx, holonv1.CodesPath, holonv1.CodeRequest{
 		TTLSeconds: int32(o.ttl / time.Second), SessionTTLSeconds: int32(o.sessionTTL / time.Second), User: o.user, Groups: o.groups,
 		ThisNode: a.Context != "" && a.Context != access.AnyNode,
 	}, &code)
@@ -49,23 +47,11 @@ func printCode(ctx context.Context, a *client.App, c *client.Client, o options) 
 // printLink asks a node that has no codes.
 func printLink(ctx context.Context, a *client.App, c *client.Client, ttl time.Duration) error {
 	var link holonv1.Link
-	if err := post(ctx, c, holonv1.LinksPath, holonv1.LinkRequest{TTLSeconds: int32(ttl / time.Second)}, &link); err != nil {
+	if err := c.Post(ctx, holonv1.LinksPath, holonv1.LinkRequest{TTLSeconds: int32(ttl / time.Second)}, &link); err != nil {
 		return err
 	}
 	term.Fprintf(a.Out, "%s\n", link.URL)
 	term.Fprintf(a.Err, "The link has your rights and works once, until %s. Browsers warn unless they trust the cluster's CA.\n",
 		link.Expires.Local().Format(time.TimeOnly))
 	return nil
-}
-
-func post(ctx context.Context, c *client.Client, path string, ask, answer any) error {
-	body, err := json.Marshal(ask)
-	if err != nil {
-		return err
-	}
-	data, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: path, Body: body})
-	if err != nil {
-		return err
-	}
-	return c.Decode(data, answer)
 }

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 )
 
 // It is the turn of the node that a Lease names. The Lease does not expire: a node that never came back is the reason to stop.
@@ -49,7 +50,7 @@ func (u *updater) takeTurn(ctx context.Context, self string) error {
 				"run 'holon update' there, or use --force here", holder, u.timeout)
 		default:
 			progress.Update("waiting for %s to finish its update", holder)
-			err = sleep(ctx, pollInterval)
+			err = typed.Pause(ctx, pollInterval)
 		}
 		if ctx.Err() != nil { // an interrupted wait must not hold up the others
 			return errors.Join(ctx.Err(), u.endTurn(context.WithoutCancel(ctx), self))
@@ -90,7 +91,7 @@ func (u *updater) claim(ctx context.Context, self string) error {
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		return err
 	}
-	return sleep(ctx, mergeDelay)
+	return typed.Pause(ctx, mergeDelay)
 }
 
 // endTurn deletes the Lease if it names that node.

@@ -11,7 +11,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
+	"holon/internal/rollout"
 	"holon/node/api/holonv1"
 )
 
@@ -111,7 +113,7 @@ func (u *updater) awaitRecovery(ctx context.Context, before *health) (*health, e
 			return nil, fmt.Errorf("not ready after %v: %s; see 'journalctl -u holon', then run 'holon update' again "+
 				"or install the previous version", u.timeout, client.ErrorText(err))
 		}
-		if err := sleep(ctx, pollInterval); err != nil {
+		if err := typed.Pause(ctx, pollInterval); err != nil {
 			return nil, err
 		}
 	}
@@ -123,7 +125,7 @@ func (h *health) recovered(before *health) error {
 		return errors.New("the node is NotReady")
 	}
 	for _, pod := range h.pods.Items {
-		ended := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+		ended := pod.DeletionTimestamp != nil || rollout.PodEnded(&pod)
 		wasReady := func(was corev1.Pod) bool {
 			return was.Namespace == pod.Namespace && was.Name == pod.Name && client.PodReady(&was)
 		}
@@ -132,13 +134,4 @@ func (h *health) recovered(before *health) error {
 		}
 	}
 	return nil
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

@@ -67,7 +67,7 @@ var pure = []string{
 	"node/names", "node/network/float", "node/network/policy",
 	"node/internal/lib/localnames", "node/internal/lib/quota", "node/internal/lib/reserve",
 	"node/internal/gitops/plan", "node/internal/images/unused", "node/internal/monitor/alerts", "node/internal/sites/waves",
-	"cmd/holon/compose/convert", "cmd/holon/compose/internal/routes", "node/api/holonv1/onhost",
+	"cmd/holon/compose/convert", "cmd/holon/compose/internal/layout", "cmd/holon/compose/internal/routes", "internal/power", "node/api/holonv1/onhost",
 }
 
 // interfaces are not pure, but pure packages may use their data types, so that nothing has to be translated.

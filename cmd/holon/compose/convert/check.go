@@ -123,7 +123,7 @@ func (c *converter) findNodes(s *candidate) bool {
 	for _, name := range claimsOf(&s.spec) {
 		if claim := c.Cluster.find("PersistentVolumeClaim", name); claim != nil && nodeOfClaim(claim) != "" {
 			required = append(required, labelIs(corev1.LabelHostname, nodeOfClaim(claim)))
-			what := cmp.Or(c.short(claim.GetAnnotations()[state.PathAnnotation]), "the volume "+name)
+			what := cmp.Or(c.layout.Short(claim.GetAnnotations()[state.PathAnnotation]), "the volume "+name)
 			reasons = append(reasons, what+", which is on "+nodeOfClaim(claim))
 		}
 	}

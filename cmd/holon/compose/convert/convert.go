@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"holon/cmd/holon/compose/internal/layout"
 	"holon/cmd/holon/compose/internal/routes"
 	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
@@ -142,17 +143,27 @@ type converter struct {
 	routes  []routes.Route
 	hosts   []string // see Plan.Hosts
 	https   []string
-	layout
+
+	contents []Content // of the project's volume, before this plan
+	stores   []*layout.Store
+	layout   *layout.Layout
+	policy   map[string]string // for the backups of the project's volume
+	data     Data
+}
+
+func newConverter(project *types.Project, o Options) *converter {
+	stale := o.StaleClaims()
+	o.Cluster.Live = o.Cluster.Live.Without(stale)
+	return &converter{
+		Options: o, project: project, all: project.AllServices(), past: o.Cluster.pasts(project),
+		owners: map[string]string{}, claims: map[string]string{}, begun: map[string]bool{}, copies: map[string]*copied{}, policy: map[string]string{},
+		contents: o.Cluster.Live.Contents(), stores: storesOf(o.Cluster.Live, o.Surveys), layout: &layout.Layout{}, data: Data{Stale: stale},
+	}
 }
 
 // Project converts the active services of a project. A plan with a fatal note must not be applied.
 func Project(project *types.Project, o Options) *Plan {
-	stale := o.StaleClaims()
-	o.Cluster.Live = o.Cluster.Live.Without(stale)
-	c := &converter{
-		Options: o, project: project, all: project.AllServices(), past: o.Cluster.pasts(project),
-		owners: map[string]string{}, claims: map[string]string{}, begun: map[string]bool{}, copies: map[string]*copied{},
-	}
+	c := newConverter(project, o)
 	plan := &Plan{Namespace: &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": o.Namespace},
 	}}}
@@ -166,6 +177,7 @@ func Project(project *types.Project, o Options) *Plan {
 	if c.withinBounds() {
 		c.reviewDocker()
 		c.layOut()
+		c.reviewPaths()
 		c.findRoutes()
 		for _, name := range project.ServiceNames() {
 			c.convert(name)
@@ -177,7 +189,7 @@ func Project(project *types.Project, o Options) *Plan {
 		c.note(Note{Path: []string{"jobs", name}, Text: "ignored: write a Job or a CronJob"})
 	}
 	plan.Services = slices.DeleteFunc(c.done, func(s Service) bool { return !c.selects(s.Name) })
-	c.finishData(plan, stale)
+	c.finishData(plan)
 	plan.Routes, plan.Hosts, plan.HTTPS = c.listRoutes(), c.hosts, c.https
 	plan.LeftOut = slices.DeleteFunc(project.ServiceNames(), func(name string) bool { return c.leftOut(name) == "" })
 	if plan.Read = slices.Compact(slices.Sorted(slices.Values(c.opened))); !o.Unchecked {

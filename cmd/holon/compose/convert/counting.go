@@ -77,7 +77,7 @@ func contentsWith(all []Content, workloads Live) []Content {
 func (l Live) twinsOf(content Content) Live {
 	return l.Claims().where(func(o *unstructured.Unstructured) bool {
 		if content.Path != "" {
-			return o.GetAnnotations()[state.PathAnnotation] == content.Path
+			return o.GetAnnotations()[state.PathAnnotation] == content.Path && (!liesInPlace(o) || cmp.Or(nodeOfClaim(o), content.Node) == content.Node)
 		}
 		return o.GetName() == content.Volume && content.Owner == "" && !content.Released
 	})

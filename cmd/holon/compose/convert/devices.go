@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"holon/cmd/holon/compose/internal/layout"
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
 	"holon/crdt/state/valid"
@@ -29,7 +30,7 @@ func (s *service) devices() {
 	for _, d := range s.Devices {
 		target := cmp.Or(d.Target, d.Source)
 		if s.Privileged && d.Source == target && path.IsAbs(d.Source) { // it has all of the host's anyway
-			s.pod.usesHost = s.pod.usesHost || !s.c.Replicated || !portable(d.Source)
+			s.pod.usesHost = s.pod.usesHost || !s.c.Replicated || !layout.Portable(d.Source)
 			continue
 		}
 		entry := d.Source

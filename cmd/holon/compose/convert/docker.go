@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"holon/cmd/holon/compose/internal/layout"
 	"holon/crdt/state/defaults"
 	"holon/node/api/holonv1/onhost"
 	"holon/runtime"
@@ -13,7 +14,7 @@ import (
 
 // This file has what a project brings along from Docker, and what of it cannot work without Docker.
 
-const dockerSocket = "docker.sock"
+const dockerSocket = layout.DockerSocket
 
 // dockerVolume finds the volume that Docker has for a mount, if that has anything in it and the project takes Docker's data.
 func (c *converter) dockerVolume(m *mount) (v onhost.DockerVolume, found bool) {

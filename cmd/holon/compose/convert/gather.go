@@ -6,40 +6,24 @@ import (
 	"path"
 	"slices"
 
-	"github.com/compose-spec/compose-go/v2/types"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"holon/cmd/holon/compose/internal/layout"
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
 	"holon/node/api/holonv1/onhost"
 )
 
-// With --replicated, a project's directories and volumes are gathered in one replicated volume, each in a directory of its own.
-// So a database and its uploads fail over together and are backed up at one instant, and a node's few images serve many projects.
+// This file makes the project's volume, in which --replicated gathers its data, and mounts its directories.
 
 // ContentsAnnotation lists, on the claim of that volume, the Contents that it has.
 const ContentsAnnotation = "compose.holon.dev/contents"
 
 // takeOverAfter is how long the primary may be silent. A client has to wait for that, and for the containers to start again.
 const takeOverAfter = "5s"
-
-// Content is one directory in the project's volume. It holds the data of either a bind mount or a Compose volume.
-type Content struct {
-	Dir string `json:"dir"`
-
-	Path    string `json:"path,omitempty"`
-	Written string `json:"written,omitempty"` // the path as the file has it
-	File    bool   `json:"file,omitempty"`
-	Node    string `json:"node,omitempty"` // that had the path
-
-	Volume string `json:"volume,omitempty"` // the name that its own claim would have
-	Owner  string `json:"owner,omitempty"`  // the service of an anonymous one
-	// Released says that the next container starts on a new directory. This one is not deleted.
-	Released bool `json:"released,omitempty"`
-}
 
 // ProjectClaim names the claim of a project's volume.
 func ProjectClaim(project string) string { return Name(project + "-replicated") }
@@ -58,17 +42,6 @@ func (l Live) ProjectVolume() *unstructured.Unstructured {
 	return append(claims, nil)[0]
 }
 
-// A Move is data that has to be copied before the plan's workloads are applied.
-type Move struct {
-	onhost.Copy
-	onhost.Size
-	Name   string // as the file calls it
-	Node   string
-	Leaves string // the claim that has it now; empty: none
-	Docker bool   // it is a volume of Docker's
-	users  []string
-}
-
 // gatherNode is where the project's volume is mounted, or will be.
 func (c *converter) gatherNode() string {
 	if claim := c.projectVolume(); claim != nil && nodeOfClaim(claim) != "" {
@@ -77,102 +50,17 @@ func (c *converter) gatherNode() string {
 	return c.Node.Name
 }
 
-func (c *converter) addContent(content Content, name string) Content {
-	content.Dir = unusedName(name, func(dir string) bool {
-		return slices.ContainsFunc(c.contents, func(other Content) bool { return other.Dir == dir })
-	})
-	c.contents = append(c.contents, content)
-	return content
-}
-
-// destination is the store that a bind is to have. If that is another than it has, its data moves.
-func (c *converter) destination(b *bind) *store {
-	if next := c.destinations[b]; next != nil {
-		return next
-	}
-	from, next := b.store, b.store
-	switch {
-	case c.Returns && from.inVolume():
-		returned := *b
-		returned.node, returned.info.Kind = cmp.Or(nodeOfClaim(from.claim), b.node), map[bool]string{true: onhost.PathFile}[from.File]
-		next = c.newStore(&returned)
-	case c.Replicated && !from.gathered && b.kind == AsData && !c.stays(b.users):
-		next = &store{Content: c.addContent(from.Content, pathName(from.Path)), name: c.projectClaim(), claim: c.projectVolume(), gathered: true}
-	}
-	c.destinations[b] = next
-	if next == from {
-		return next
-	}
-	m := Move{Copy: onhost.Copy{From: from.place(), To: next.place()}, Size: b.info.Size, Name: c.short(b.written), Node: b.node, users: b.users}
-	if from.claim != nil {
-		m.Leaves, m.Node = from.name, cmp.Or(nodeOfClaim(from.claim), b.node)
-	}
-	if from.File {
-		m.File = path.Base(from.Path)
-	}
-	if from.inVolume() && !from.gathered {
-		m.Size = c.sizeOfClaim(m.Node, from.name)
-	}
-	// An empty directory is copied too, for its owner and mode, unless that would need the volume to move.
-	if from.claim != nil || b.info.Kind != onhost.PathMissing && (!b.info.Empty || m.Node == c.gatherNode()) {
-		c.moves = append(c.moves, m)
-	}
-	return next
-}
-
-func (c *converter) sizeOfClaim(node, claim string) onhost.Size {
-	if q := c.questions[node]; !slices.Contains(q.Claims, claim) {
-		q.Claims = append(q.Claims, claim)
-		c.questions[node] = q
-	}
-	return c.Surveys[node].Claims[claim]
-}
-
-// volumeKey returns the name under which a mount's volume is recorded in Content.Volume.
-func (c *converter) volumeKey(m *mount) string {
-	if m.anonymous {
-		return claimName(c.project, m.Source)
-	}
-	return claimName(c.project, cmp.Or(c.project.Volumes[m.Source].Name, m.Source))
-}
-
-func (c *converter) contentOf(key string) int {
-	return slices.IndexFunc(c.contents, func(content Content) bool { return content.Volume == key && !content.Released })
-}
-
 // gatherVolume mounts a volume from the project's, and reports whether it has. Otherwise it gets a claim of its own.
 func (s *service) gatherVolume(m *mount, at corev1.VolumeMount) bool {
-	c, key := s.c, s.c.volumeKey(m)
-	known, own := c.contentOf(key), c.ownClaim(m)
-	if known >= 0 && m.anonymous && slices.Contains(c.Renew, m.owner) && !c.renewed[key] {
-		c.contents[known].Released, known, own = true, -1, nil
+	c, declared, placed := s.c, s.c.project.Volumes[m.Source], s.c.layout.Volumes[layout.At{Service: s.Name, Target: m.Target}]
+	if placed.Returned {
+		s.pod.memory.Returned = append(s.pod.memory.Returned, placed.Content.Dir)
 	}
-	declared := c.project.Volumes[m.Source]
-	_, dockers := c.dockerVolume(m)
-	if dockers && (known >= 0 && !c.renewed[key] || own != nil) {
-		c.data.Kept = append(c.data.Kept, m.Source)
+	if !placed.Gathered {
+		return false
 	}
-	switch {
-	case known >= 0 && c.Returns:
-		s.pod.memory.Returned = append(s.pod.memory.Returned, c.contents[known].Dir)
-		return false
-	case known >= 0:
-	case !c.Replicated || wantsCopies(declared) || own != nil && hasCopies(own) || c.stays(c.usersOf(m.Source)):
-		return false
-	case bool(declared.External) && (own != nil || !dockers):
-		return false
-	default:
-		if claim := c.Cluster.find("PersistentVolumeClaim", key); claim != nil && own == nil && claim.GetAnnotations()[valid.RestoreFrom] != "" {
-			s.refuse("volumes", m.Target, "%s waits for its backup; run 'holon compose up --replicated=false' first", m.Source)
-		}
-		c.renewed[key] = true
-		content := Content{Volume: key}
-		if m.anonymous {
-			content.Owner = m.owner
-		}
-		content = c.addContent(content, key)
-		known = len(c.contents) - 1
-		c.bring(m, own, onhost.Place{Claim: c.projectClaim(), SubPath: content.Dir})
+	if own := c.Cluster.find("PersistentVolumeClaim", placed.Content.Volume); own != nil && nodeOfClaim(own) == "" && own.GetAnnotations()[valid.RestoreFrom] != "" {
+		s.refuse("volumes", m.Target, "%s waits for its backup; run 'holon compose up --replicated=false' first", m.Source)
 	}
 	for name, text := range c.backupPolicy(m.Source, declared) {
 		if text == string(valid.BackupNone) {
@@ -181,57 +69,9 @@ func (s *service) gatherVolume(m *mount, at corev1.VolumeMount) bool {
 			c.policy[name] = text
 		}
 	}
-	s.pod.hasClaims, at.SubPath = true, path.Join(c.contents[known].Dir, at.SubPath)
-	s.mountGathered(c.contents[known], at, !valid.Deref(m.Volume).NoCopy)
+	s.pod.hasClaims, at.SubPath = true, path.Join(placed.Content.Dir, at.SubPath)
+	s.mountGathered(placed.Content, at, !valid.Deref(m.Volume).NoCopy)
 	return true
-}
-
-// ownClaim is the claim that has the data of a volume now; nil if there is none.
-func (c *converter) ownClaim(m *mount) *unstructured.Unstructured {
-	claim := c.Cluster.find("PersistentVolumeClaim", c.volumeKey(m))
-	if m.anonymous {
-		if _, claim = c.lastGeneration(m); claim != nil && c.renews(m, claim) {
-			return nil
-		}
-	}
-	if claim == nil || nodeOfClaim(claim) == "" {
-		return nil
-	}
-	return claim
-}
-
-// usersOf lists the services that mount a volume.
-func (c *converter) usersOf(volume string) []string {
-	return slices.DeleteFunc(c.project.ServiceNames(), func(name string) bool {
-		return !slices.ContainsFunc(c.mountsOf(name), func(m mount) bool { return m.Type == types.VolumeTypeVolume && m.Source == volume })
-	})
-}
-
-// bring fills a new place for a volume with the data that it has so far: in a claim, in the project's volume, or under Docker.
-func (c *converter) bring(m *mount, own *unstructured.Unstructured, to onhost.Place) {
-	move := Move{Copy: onhost.Copy{To: to}, Name: m.Source, Node: c.Node.Name, users: c.usersOf(m.Source)}
-	if m.anonymous {
-		move.Name = m.owner + ":" + m.Target
-	}
-	known := c.contentOf(c.volumeKey(m))
-	dockers, found := c.dockerVolume(m)
-	switch {
-	case slices.ContainsFunc(c.moves, func(other Move) bool { return other.To == to }):
-		return
-	case own != nil && own.GetName() != to.Claim:
-		move.From, move.Leaves, move.Node = onhost.Place{Claim: own.GetName()}, own.GetName(), nodeOfClaim(own)
-		move.Size = c.sizeOfClaim(move.Node, own.GetName())
-	case known >= 0 && c.Returns:
-		move.From, move.Leaves, move.Node = onhost.Place{Claim: c.projectClaim(), SubPath: c.contents[known].Dir}, c.projectClaim(), c.gatherNode()
-	case own == nil && found:
-		move.From, move.Size, move.Docker = onhost.Place{Path: dockers.Path}, dockers.Size, true
-	default:
-		if slices.ContainsFunc(move.users, c.selects) && !slices.Contains(c.data.Empty, move.Name) {
-			c.data.Empty = append(c.data.Empty, move.Name)
-		}
-		return
-	}
-	c.moves = append(c.moves, move)
 }
 
 // mountGathered mounts a directory of the project's volume. Whether an empty one gets the image's files is said of a

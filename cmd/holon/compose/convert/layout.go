@@ -1,7 +1,6 @@
 package convert
 
 import (
-	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -10,10 +9,26 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"holon/cmd/holon/compose/internal/layout"
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
-	"holon/crdt/state/valid"
 	"holon/node/api/holonv1/onhost"
+)
+
+// Package layout has these.
+type (
+	Content   = layout.Content
+	Move      = layout.Move
+	Path      = layout.Path
+	PathClaim = layout.PathClaim
+)
+
+// What --path takes, and the size from which a directory is taken for a library.
+const (
+	AsData       = layout.AsData
+	AsLibrary    = layout.AsLibrary
+	AsShared     = layout.AsShared
+	LibraryBytes = layout.LibraryBytes
 )
 
 // Data describes what a plan does with the project's data: which paths it has, what has to be copied, and which claims can go.
@@ -44,54 +59,16 @@ type Data struct {
 	Held  []string
 }
 
-// Path is a bind mount, for users.
-type Path struct {
-	Name     string // as the file has it
-	Node     string
-	Path     string // on that node
-	Kind     string // AsData, AsLibrary or AsShared; else it has no claim
-	Why      string
-	Claim    string
-	New      bool // this plan is the first to have it
-	Missing  bool
-	Gathered bool // it is in the project's volume
-	// Mode is set if the claim exists, and has to get this backup mode; AsData stands for none in particular.
-	Mode string
-	onhost.Size
-}
-
-// layout is the state of binds.go, stores.go, gather.go and holds.go during a conversion.
-type layout struct {
-	stores       []*store
-	contents     []Content
-	binds        []*bind
-	uses         map[[2]string]use // by service and target
-	destinations map[*bind]*store
-	renewed      map[string]bool   // the volumes that this plan has given a directory
-	held         map[string]bool   // by service
-	policy       map[string]string // for the backups of the project's volume
-	moves        []Move
-	questions    map[string]onhost.SurveyRequest
-	data         Data
-}
-
-// layOut decides about all data before the first service is converted, because services share it.
-func (c *converter) layOut() {
-	c.layout = layout{
-		contents: c.Cluster.Live.Contents(), uses: map[[2]string]use{}, destinations: map[*bind]*store{}, renewed: map[string]bool{},
-		held: map[string]bool{}, policy: map[string]string{}, questions: map[string]onhost.SurveyRequest{},
-	}
-	c.readStores()
-	c.sortBinds()
-	c.reviewPaths()
-	c.findHolds()
-}
-
 // finishData completes a plan whose services are converted.
-func (c *converter) finishData(plan *Plan, stale Live) {
+func (c *converter) finishData(plan *Plan) {
 	d := &c.data
-	d.Questions, d.Held, d.Stale = c.questions, sortedKeys(c.held), stale
-	d.Moves = slices.DeleteFunc(c.moves, func(m Move) bool { return !slices.ContainsFunc(m.users, c.selects) })
+	l := c.layout
+	d.Questions, d.Held, d.Paths = l.Questions, sortedKeys(l.Held), l.Paths(c.selects)
+	d.Moves = slices.DeleteFunc(slices.Clone(l.Moves), func(m Move) bool { return !slices.ContainsFunc(m.Users, c.selects) })
+	d.Empty, d.Kept = namesFor(l.Empty, c.selects), namesFor(l.Kept, c.selects)
+	for _, h := range l.Holds {
+		d.Holds = append(d.Holds, Note{Path: append([]string{"services", h.Service}, strings.Split(h.Field, ".")...), Item: h.Item, Text: h.Why})
+	}
 	var workloads Live // as they will be
 	for i := range plan.Services {
 		workloads = append(workloads, plan.Services[i].Workload)
@@ -106,12 +83,26 @@ func (c *converter) finishData(plan *Plan, stale Live) {
 		volume = d.Volume
 	}
 	if volume != nil {
-		d.Contents = contentsWith(c.Cluster.Live.Contents(), workloads)
+		d.Contents = contentsWith(slices.Clone(c.contents), workloads)
 	}
 	c.reviewMoves(others)
 	c.findSpent(slices.Concat(others, workloads))
-	c.listPaths()
+	var spent []string
+	for _, claim := range d.Spent {
+		spent = append(spent, claim.GetName())
+	}
+	d.Shown, d.Arriving = l.Shown(c.selects, d.Contents, spent)
 	plan.Data = *d
+}
+
+// namesFor names the volumes that some services mount, each once.
+func namesFor(volumes []*layout.Volume, selects func(service string) bool) (names []string) {
+	for _, v := range volumes {
+		if slices.ContainsFunc(v.Users, selects) && !slices.Contains(names, v.Name) {
+			names = append(names, v.Name)
+		}
+	}
+	return names
 }
 
 // reviewMoves refuses the moves that one transfer cannot make, or that would leave a container behind on the old data.
@@ -119,7 +110,7 @@ func (c *converter) reviewMoves(others Live) {
 	for i := range c.data.Moves {
 		m := &c.data.Moves[i]
 		note := func(format string, args ...any) {
-			c.note(Note{Path: []string{"services", m.users[0], "volumes"}, Text: fmt.Sprintf(format, args...), Fatal: true})
+			c.note(Note{Path: []string{"services", m.Users[0], "volumes"}, Text: fmt.Sprintf(format, args...), Fatal: true})
 		}
 		volume := c.Namespace + "/" + c.projectClaim()
 		switch node := c.gatherNode(); {
@@ -157,7 +148,7 @@ func (c *converter) findSpent(workloads Live) {
 		if claim == c.projectVolume() {
 			left = c.Returns && !slices.ContainsFunc(c.data.Contents, func(content Content) bool { return !content.Released })
 		}
-		if at := slices.IndexFunc(c.stores, func(st *store) bool { return st.claim == claim }); at >= 0 && !c.stores[at].inVolume() {
+		if at := slices.IndexFunc(c.stores, func(st *layout.Store) bool { return st.Claim == claim.GetName() }); at >= 0 && !c.stores[at].InVolume {
 			left = left || !c.mayNeed(c.stores[at])
 		}
 		if left && workloads.UserOf(claim) == "" {
@@ -167,57 +158,14 @@ func (c *converter) findSpent(workloads Live) {
 }
 
 // mayNeed reports whether a service of the file, in any profile, would mount a store that lies at its path.
-func (c *converter) mayNeed(st *store) bool {
-	if !c.Defaults.Has(defaults.ClaimBindMounts) || slices.ContainsFunc(c.binds, func(b *bind) bool { return b.store == st }) {
+func (c *converter) mayNeed(st *layout.Store) bool {
+	if !c.Defaults.Has(defaults.ClaimBindMounts) || slices.ContainsFunc(c.layout.Binds, func(b *layout.Bind) bool { return b.Store == st }) {
 		return true
 	}
 	for name := range c.project.DisabledServices {
-		if slices.ContainsFunc(c.writtenMounts(name), func(m mount) bool { return st.below(c.bindSource(&m), c.bindSource(&m)) != "" }) {
+		if slices.ContainsFunc(c.writtenMounts(name), func(m mount) bool { return st.Below(c.bindSource(&m), c.bindSource(&m)) != "" }) {
 			return true
 		}
 	}
 	return false
-}
-
-func (c *converter) listPaths() {
-	d := &c.data
-	show := func(st *store) state.ShownPath {
-		return state.ShownPath{Path: st.Path, Claim: st.name, SubPath: st.subPath(""), Node: st.Node}
-	}
-	for _, content := range d.Contents {
-		if shown := show(&store{Content: content, name: c.projectClaim()}); content.Path != "" {
-			if d.Shown = append(d.Shown, shown); !slices.ContainsFunc(c.stores, func(st *store) bool { return st.Dir == content.Dir }) {
-				d.Arriving = append(d.Arriving, shown)
-			}
-		}
-	}
-	for _, st := range c.stores {
-		if !st.gathered && Find(d.Spent, st.claim) == nil {
-			d.Shown = append(d.Shown, show(st))
-		}
-	}
-	for _, b := range c.binds {
-		if b.kind == asSystem || !slices.ContainsFunc(b.users, c.selects) {
-			continue
-		}
-		p := Path{Name: c.short(b.written), Node: b.node, Path: b.written, Kind: b.kind, Why: b.why, Size: b.info.Size}
-		if st := c.destinations[b]; st != nil {
-			p.Claim, p.New, p.Gathered = st.name, st != b.store || st.claim == nil, st.gathered
-			p.Missing = b.info.Kind == onhost.PathMissing && !b.store.inVolume()
-			if st.claim == nil && !st.gathered {
-				d.Shown = append(d.Shown, show(st))
-			} else if !st.gathered && (b.kind == AsLibrary) != (valid.BackupPolicyOf(st.claim.GetAnnotations()).Mode == valid.BackupNone) {
-				p.Mode = b.kind
-			}
-		}
-		d.Paths = append(d.Paths, p)
-	}
-	slices.SortFunc(d.Paths, func(a, b Path) int { return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Node, b.Node)) })
-	d.Paths = slices.Compact(d.Paths)
-	slices.SortFunc(d.Shown, func(a, b state.ShownPath) int { return strings.Compare(a.Path, b.Path) })
-}
-
-// hasData reports whether the project has anything that lies on its node.
-func (c *converter) hasData() bool {
-	return c.Defaults.Has(defaults.ClaimBindMounts) && slices.ContainsFunc(c.binds, func(b *bind) bool { return b.store != nil })
 }

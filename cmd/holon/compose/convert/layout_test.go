@@ -45,7 +45,7 @@ func carriedOut(before Live, plan *Plan) Live {
 			after = append(after, o.DeepCopy())
 		}
 	}
-	after = append(after, before.Claims().Without(after)...).Without(plan.Data.Spent)
+	after = append(after, before.Without(plan.Data.Stale).Claims().Without(after)...).Without(plan.Data.Spent)
 	for _, claim := range after.Claims() {
 		_ = unstructured.SetNestedField(claim.Object, "n1", "metadata", "annotations", state.SelectedNode)
 	}
@@ -55,8 +55,34 @@ func carriedOut(before Live, plan *Plan) Live {
 	return after
 }
 
+// cutShort is carriedOut for an up that ends before its switch, just after that, or as one of 0.4.0 did while it waited for the services.
+func cutShort(before Live, plan *Plan, where string) Live {
+	after := carriedOut(before, plan)
+	for _, o := range after.Workloads() {
+		o.SetUID("stored")
+	}
+	if where == "" {
+		return after
+	}
+	before = before.Without(plan.Data.Stale)
+	made := after.Claims().Without(before)
+	if volume := made.ProjectVolume(); volume != nil {
+		_ = unstructured.SetNestedField(volume.Object, "[]", "metadata", "annotations", ContentsAnnotation)
+	}
+	if where == "waiting" {
+		return slices.Concat(after.Workloads(), before.Claims(), made)
+	}
+	live := slices.Concat(before, made.Without(made.PathClaims()))
+	for key, text := range plan.Data.Switch() {
+		if where == "switched" {
+			_ = unstructured.SetNestedField(live.ProjectVolume().Object, text, "metadata", "annotations", key)
+		}
+	}
+	return live
+}
+
 // TestLayout shows what becomes of a project's data. "up" starts in an empty cluster, and "again" where the last one ended, with
-// the same file unless it has another. The arguments are the flags of up.
+// the same file unless it has another. The arguments are the flags of up, and where it is cut short.
 func TestLayout(t *testing.T) {
 	var live Live
 	var file string
@@ -82,7 +108,11 @@ func TestLayout(t *testing.T) {
 			checkHonoured(t, object)
 		}
 		out := layoutOf(plan, live)
-		live = carriedOut(live, plan)
+		var cut string
+		if d.HasArg("cut") {
+			d.ScanArgs(t, "cut", &cut)
+		}
+		live = cutShort(live, plan, cut)
 		return out
 	})
 }
@@ -101,6 +131,9 @@ func layoutOf(plan *Plan, before Live) string {
 	var out strings.Builder
 	for _, note := range plan.Notes {
 		fmt.Fprintf(&out, "%s %v\n", map[bool]string{false: "warning:", true: "error:"}[note.Fatal], note)
+	}
+	for _, claim := range plan.Data.Stale {
+		fmt.Fprintln(&out, "stale", claim.GetName())
 	}
 	for _, p := range plan.Data.Paths {
 		fmt.Fprintln(&out, strings.TrimSpace(fmt.Sprint(p.Name, ": ", p.Kind, " ", p.Claim)))

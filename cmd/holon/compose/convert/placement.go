@@ -41,7 +41,7 @@ func (s *service) placement() {
 	case tied:
 		required = append(required, home)
 	case s.publishes() || s.pod.hasClaims || s.pod.hasDevices,
-		s.c.hasData() && !s.c.replicated(s.Name): // or the project would need two machines to be up
+		s.c.layout.HasStores() && !s.c.replicated(s.Name): // or the project would need two machines to be up
 		term := corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{home}}
 		nodes.PreferredDuringSchedulingIgnoredDuringExecution = []corev1.PreferredSchedulingTerm{{Weight: 100, Preference: term}}
 		s.pod.Spec.Affinity = &corev1.Affinity{NodeAffinity: &nodes}

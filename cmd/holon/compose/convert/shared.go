@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"holon/cmd/holon/compose/internal/layout"
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
 )
@@ -73,51 +74,55 @@ func nodeOfClaim(claim *unstructured.Unstructured) string {
 	return state.DataNode(claim.GetAnnotations())
 }
 
-// borrow mounts the volume of another project in place of one of this project, and reports whether it has.
-func (s *service) borrow(key string, at corev1.VolumeMount) bool {
-	c := s.c
-	name := c.project.Volumes[key].Name
+// lender finds the claim of another project that a service mounts in place of one of this project. If there is none, notes may say why.
+func (c *converter) lender(service string, m *mount) (_ *Elsewhere, notes []Note) {
+	key, name := m.Source, c.project.Volumes[m.Source].Name
 	e, found := c.Elsewhere[key]
-	last, borrowed := c.past[s.Name].memory.Borrowed[key]
+	last, borrowed := c.past[service].memory.Borrowed[key]
 	note := func(fatal bool, format string, args ...any) {
-		c.note(Note{Path: []string{"volumes", key}, Text: fmt.Sprintf(format, args...), Fatal: fatal})
+		notes = append(notes, Note{Path: []string{"volumes", key}, Text: fmt.Sprintf(format, args...), Fatal: fatal})
 	}
 	switch {
+	case m.anonymous || layout.Counting(c.contents, c.volumeKey(m)) >= 0:
 	case borrowed && last.Volume == name && e.Path == "": // nothing starts empty because a node is away
-		e = last
+		return &last, nil
 	case !found:
-		return false
 	case e.Unknown != "":
 		// An external volume is never made, so it cannot start empty.
 		if !c.Cluster.has("PersistentVolumeClaim", claimName(c.project, name)) && c.Defaults.Has(defaults.ShareNamedVolumes) {
 			note(!bool(c.project.Volumes[key].External), "another project may have the data of %s, and to find it you need the right to %s; "+
 				"for a volume of this project's own, remove its name", name, e.Unknown)
 		}
-		return false
 	case c.Cluster.has("PersistentVolumeClaim", claimName(c.project, name)) && !(borrowed && last.Volume == name):
 		note(false, "%s has its own data here, which is not shared with %s", name, e)
-		return false
 	case e.Unsure:
 		note(false, "%s is not shared with %s; if that is the same volume, run 'holon compose up' for its project first", name, e)
-		return false
 	case !c.Defaults.Has(defaults.ShareNamedVolumes):
 		note(false, "%s is not shared with %s; for that, first run %s", name, e, c.adoption(defaults.ShareNamedVolumes))
-		return false
 	case e.Replicated:
 		note(true, "%s is %s, which is replicated, so another project cannot share it; put the services into one project", name, e)
-		return false
 	case e.Away:
 		note(true, "%s is %s, whose node %s does not answer; try again when it does", name, e, e.Node)
-		return false
 	case e.Path == "":
 		note(false, "%s is not shared with %s, which has no data yet or is on a node with an older holon or without Podman", name, e)
+	default:
+		e.Volume = name
+		return &e, nil
+	}
+	return nil, notes
+}
+
+// borrow mounts that claim, and reports whether there is one.
+func (s *service) borrow(m *mount, at corev1.VolumeMount) bool {
+	e, notes := s.c.lender(s.Name, m)
+	s.c.notes = append(s.c.notes, notes...)
+	if e == nil {
 		return false
 	}
 	if s.pod.memory.Borrowed == nil {
 		s.pod.memory.Borrowed = map[string]Elsewhere{}
 	}
-	e.Volume = name
-	s.pod.memory.Borrowed[key], s.pod.lenders = e, append(s.pod.lenders, e.Node)
+	s.pod.memory.Borrowed[m.Source], s.pod.lenders = *e, append(s.pod.lenders, e.Node)
 	s.attach(at, corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: e.Path, Type: new(corev1.HostPathDirectory)}})
 	return true
 }

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"holon/cmd/holon/compose/internal/layout"
 	"holon/crdt/state/defaults"
 )
 
@@ -141,6 +142,7 @@ func (c *converter) holds(service string) bool { return len(c.loose(service)) > 
 func (c *converter) release(service string) {
 	if len(c.unclaimed(service)) > 0 {
 		c.storage = storage{released: append(c.storage.released, service)}
+		c.layOut()
 	}
 }
 
@@ -198,7 +200,7 @@ const leftBehind = "%s starts on a new volume; the old one is kept as pvc/%s"
 func (s *service) warnLeftBehind() {
 	for _, claim := range s.c.Cluster.Live.Claims() {
 		a, ok := anonymityOf(claim)
-		moves := slices.ContainsFunc(s.c.moves, func(m Move) bool { return m.Leaves == claim.GetName() })
+		moves := slices.ContainsFunc(s.c.layout.Moves, func(m Move) bool { return m.Leaves == claim.GetName() })
 		if ok && !moves && a.service == s.Name && mountsClaim(s.c.past[s.Name].template, claim.GetName()) && !mountsClaim(s.pod.PodTemplateSpec, claim.GetName()) {
 			s.warn("", "", leftBehind, a.target, claim.GetName())
 		}
@@ -227,15 +229,25 @@ func (c *converter) renews(m *mount, last *unstructured.Unstructured) bool {
 	return released && c.Defaults.Has(defaults.RenewAnonymousVolumes) || slices.Contains(c.Renew, m.owner)
 }
 
+// nextGeneration is the one that the next container gets. left is the claim whose data that goes without, if any.
+func (c *converter) nextGeneration(m *mount) (next anonymity, left *unstructured.Unstructured) {
+	generation, last := c.lastGeneration(m)
+	next = anonymity{m.owner, m.Target, max(generation, 1)}
+	switch {
+	case last == nil:
+	case layout.Counting(c.contents, c.volumeKey(m)) >= 0: // its data comes back from the project's volume, and is newer than any claim's
+		next.generation++
+	case c.renews(m, last):
+		next.generation, left = next.generation+1, last
+	}
+	return next, left
+}
+
 // anonymousClaim adds the claim of an anonymous volume, and returns its name.
 func (s *service) anonymousClaim(m mount) string {
-	generation, last := s.c.lastGeneration(&m)
-	now := anonymity{m.owner, m.Target, max(generation, 1)}
-	if last != nil && s.c.contentOf(s.c.volumeKey(&m)) >= 0 { // its data comes back from the project's volume, and is newer than any claim's
-		now.generation++
-	} else if last != nil && s.c.renews(&m, last) {
-		now.generation++
-		s.warn("", "", leftBehind, m.Target, last.GetName())
+	now, left := s.c.nextGeneration(&m)
+	if left != nil {
+		s.warn("", "", leftBehind, m.Target, left.GetName())
 	}
 	name := claimName(s.c.project, now.claim())
 	s.pod.hasClaims = true

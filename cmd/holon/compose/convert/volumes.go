@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"holon/cmd/holon/compose/internal/layout"
 	"holon/crdt/state/valid"
-	"holon/node/api/holonv1/onhost"
 )
 
 // claimSize is there because a claim must have one. It is enforced only for a replicated volume.
@@ -33,7 +33,7 @@ func (s *service) mounts() {
 	}
 	for _, m := range s.c.mountsOf(s.Name) {
 		at := corev1.VolumeMount{MountPath: m.Target, ReadOnly: m.ReadOnly, SubPath: subPathOf(&m)}
-		if _, sorted := s.c.uses[[2]string{s.Name, m.Target}]; sorted {
+		if _, sorted := s.c.layout.Uses[layout.At{Service: s.Name, Target: m.Target}]; sorted {
 			s.c.refuseClass(m.Source, "the volume is a directory of the host")
 			s.mountBind(&m, at)
 			continue
@@ -94,16 +94,16 @@ func (s *service) volume(m mount, at corev1.VolumeMount) {
 		s.c.refuseClass(m.Source, "the volume is on NFS")
 		s.share(m.Source, declared, at)
 		return
-	case len(options) > 0 || cmp.Or(declared.Driver, "local") != "local":
+	case !isDirectory(declared):
 		text := "a volume is a directory of a node or on NFS; mount this storage on the node, and use a bind mount"
 		s.c.note(Note{Path: []string{"volumes", m.Source}, Text: text, Fatal: true})
 		return
-	case m.anonymous && (s.c.replicated(s.Name) || m.owner == s.c.OneOff): // each container has its own
+	case s.c.isScratch(s.Name, &m):
 		source.EmptyDir = &corev1.EmptyDirVolumeSource{}
 	case s.c.global(s.Name):
 		s.refuse("volumes", m.Target, "the volume %s is on one node, and a global service on all; use a bind mount", m.Source)
 		return
-	case !m.anonymous && s.c.contentOf(s.c.volumeKey(&m)) < 0 && s.borrow(m.Source, at):
+	case s.borrow(&m, at):
 		s.c.refuseClass(m.Source, "the volume belongs to another project")
 		return
 	case s.gatherVolume(&m, at):
@@ -113,12 +113,19 @@ func (s *service) volume(m mount, at corev1.VolumeMount) {
 	default:
 		source.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: s.claim(m, declared)}
 	}
-	if claim := source.PersistentVolumeClaim; claim != nil && (s.c.ownClaim(&m) == nil || s.c.contentOf(s.c.volumeKey(&m)) >= 0) {
-		s.c.bring(&m, nil, onhost.Place{Claim: claim.ClaimName})
-	}
 	if name := s.attach(at, source); !valid.Deref(m.Volume).NoCopy {
 		s.populate(name)
 	}
+}
+
+// isDirectory reports whether a volume is one that Docker would keep itself.
+func isDirectory(v types.VolumeConfig) bool {
+	return len(v.DriverOpts) == 0 && cmp.Or(v.Driver, "local") == "local"
+}
+
+// isScratch reports whether each container of a service has its own volume at a mount.
+func (c *converter) isScratch(service string, m *mount) bool {
+	return m.anonymous && (c.replicated(service) || m.owner == c.OneOff)
 }
 
 // populate has a volume of the pod filled from the image while it is empty.
@@ -131,7 +138,7 @@ func (s *service) populate(volume string) {
 func (s *service) claim(m mount, declared types.VolumeConfig) string {
 	key := m.Source
 	_, dockers := s.c.dockerVolume(&m)
-	comes := dockers || s.c.contentOf(s.c.volumeKey(&m)) >= 0
+	comes := dockers || layout.Counting(s.c.contents, s.c.volumeKey(&m)) >= 0
 	s.pod.hasClaims = true
 	written := cmp.Or(declared.Name, key)
 	name := claimName(s.c.project, written)

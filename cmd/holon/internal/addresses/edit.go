@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 )
@@ -119,7 +120,7 @@ func add(ctx context.Context, c *client.Client, name string, wanted []netip.Addr
 		pool := &pools[at]
 		return rewrite(ctx, c, pool, append(pool.Spec.Addresses, spans(without(wanted, pool.Spec.Floats()))...))
 	}
-	return c.Send(ctx, client.Request{Method: http.MethodPost, Path: poolsPath}, &state.AddressPool{
+	return typed.Create(ctx, c, poolsPath, &state.AddressPool{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "holon.dev/v1", Kind: "AddressPool"},
 		ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: state.AddressPoolSpec{Addresses: spans(wanted)},
 	})
@@ -154,7 +155,7 @@ func remove(ctx context.Context, c *client.Client, unwanted []netip.Addr, force 
 func rewrite(ctx context.Context, c *client.Client, pool *state.AddressPool, entries []string) error {
 	path := poolsPath + "/" + pool.Name
 	if len(entries) == 0 {
-		_, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: path})
+		err := typed.Delete(ctx, c, path)
 		return err
 	}
 	return c.Send(ctx, client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.JSONPatchType)}, []map[string]any{
@@ -181,10 +182,8 @@ func await(ctx context.Context, a *client.App, c *client.Client, wanted []netip.
 		if time.Now().After(end) {
 			return fmt.Errorf("%s was added, but is not held yet: %s", rows[unheld].Address, rows[unheld].Message)
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(lookEvery):
+		if err := typed.Pause(ctx, lookEvery); err != nil {
+			return err
 		}
 	}
 }

@@ -3,15 +3,14 @@ package adopt
 import (
 	"cmp"
 	"context"
-	"net/http"
 	"net/url"
 	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/crdt/state/defaults"
 )
 
@@ -86,12 +85,12 @@ func (o owner) write(ctx context.Context, c *client.Client, names []defaults.Nam
 	for _, name := range names {
 		annotations[name.Annotation()] = choice
 	}
-	err := c.Send(ctx, client.Request{Method: http.MethodPatch, Path: o.recordPath(), ContentType: string(types.MergePatchType)},
+	err := typed.Patch(ctx, c, o.recordPath(),
 		map[string]any{"metadata": map[string]any{"annotations": annotations}})
 	if o.project == "" || !apierrors.IsNotFound(err) {
 		return err
 	}
-	return c.Send(ctx, client.Request{Method: http.MethodPost, Path: client.MustResource("configmaps").Path(o.namespace, "")}, map[string]any{
+	return typed.Create(ctx, c, client.MustResource("configmaps").Path(o.namespace, ""), map[string]any{
 		"apiVersion": "v1", "kind": "ConfigMap",
 		"metadata": map[string]any{"name": defaults.ProjectRecord(o.project), "annotations": annotations},
 	})

@@ -3,9 +3,7 @@ package apps
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -13,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/defaults"
 	"holon/node/api/holonv1"
@@ -146,12 +144,9 @@ minute. It is watched again once it survives again.`,
 			if app.Survives.Answer == holonv1.Yes {
 				return fmt.Errorf("%s survives the loss of any one machine, so there is nothing to accept", app.Name)
 			}
-			patch, err := json.Marshal(map[string]any{"data": map[string]any{holonv1.SurvivorKey(app.Namespace, app.Name): nil}})
-			if err != nil {
-				return err
-			}
+			patch := map[string]any{"data": map[string]any{holonv1.SurvivorKey(app.Namespace, app.Name): nil}}
 			path := "/api/v1/namespaces/" + defaults.ClusterRecord + "/configmaps/" + holonv1.SurvivorsRecord
-			_, err = c.Do(cmd.Context(), client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: patch})
+			err = typed.Patch(cmd.Context(), c, path, patch)
 			if err != nil && !apierrors.IsNotFound(err) {
 				return err
 			}

@@ -15,6 +15,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 )
@@ -80,7 +81,7 @@ func (o *options) run(ctx context.Context, a *client.App, args []string, inNames
 	}
 	var list holonv1.AuditList
 	if err := c.Get(ctx, holonv1.AuditPath, query, &list); apierrors.IsNotFound(err) {
-		return fmt.Errorf("%s runs a version of holon that keeps no such record; update it", c.Server)
+		return typed.TooOld(c, "that keeps no such record")
 	} else if err != nil {
 		return err
 	}

@@ -6,14 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 )
@@ -78,7 +77,7 @@ func list[T any](ctx context.Context, c *client.Client, r client.Resource, names
 }
 
 func patchTarget(ctx context.Context, c *client.Client, name string, patch map[string]any) error {
-	return c.Send(ctx, client.Request{Method: http.MethodPatch, Path: targets.Path("", name), ContentType: string(types.MergePatchType)}, patch)
+	return typed.Patch(ctx, c, targets.Path("", name), patch)
 }
 
 // findTargets returns the target with a name or URL, or all if which is empty. There is at least one.

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
@@ -146,27 +146,12 @@ func (r *round) objects(ctx context.Context, name string) error {
 }
 
 func (r *round) awaitTarget(ctx context.Context, name string, done func(*state.BackupTarget) bool) (t *state.BackupTarget, err error) {
-	err = poll(ctx, func() (bool, error) {
+	err = typed.AwaitEvery(ctx, pollInterval, func() (bool, error) {
 		t = new(state.BackupTarget)
 		err := r.client.Get(ctx, targets.Path("", name), nil, t)
 		return done(t), err
 	})
 	return t, err
-}
-
-func poll(ctx context.Context, look func() (done bool, err error)) error {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
-	for {
-		if done, err := look(); done || err != nil {
-			return err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
 }
 
 func (r *round) claims(ctx context.Context, target string, due []claim) error {
@@ -239,7 +224,7 @@ func onNFS(ctx context.Context, c *client.Client, pvc *corev1.PersistentVolumeCl
 
 func (r *round) await(ctx context.Context, q request, step string) error {
 	defer r.bar.Clear()
-	return poll(ctx, func() (bool, error) {
+	return typed.AwaitEvery(ctx, pollInterval, func() (bool, error) {
 		var s state.VolumeSnapshot
 		switch err := r.client.Get(ctx, q.path, nil, &s); {
 		case apierrors.IsNotFound(err):
@@ -265,10 +250,7 @@ func (r *round) await(ctx context.Context, q request, step string) error {
 // giveUp also deletes the VolumeSnapshot, which stands for no backup.
 func (r *round) giveUp(ctx context.Context, q request, why string) error {
 	r.fail(q.claim, why)
-	if _, err := r.client.Do(ctx, client.Request{Method: http.MethodDelete, Path: q.path}); !apierrors.IsNotFound(err) {
-		return err
-	}
-	return nil
+	return typed.DeleteIfThere(ctx, r.client, q.path)
 }
 
 // show gives a terminal a bar where there is one to be had, and else says what the backup waits for.

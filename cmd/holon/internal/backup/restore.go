@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/internal/offsite"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/valid"
@@ -213,8 +214,5 @@ func (a *app) recover(ctx context.Context, what restored, o recoverOptions) erro
 
 // ask has a person at a terminal confirm; a script has said what it wants.
 func (a *app) ask(ctx context.Context, o recoverOptions, question string) error {
-	if o.yes || !term.IsTerminal(a.In) {
-		return nil
-	}
-	return term.Confirm(ctx, a.In, a.Err, question+" [y/N] ")
+	return cli.Question{Text: question, Yes: o.yes}.Ask(ctx, a.App)
 }

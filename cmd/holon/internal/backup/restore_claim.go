@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"net/url"
 	"os"
 	"path"
@@ -18,9 +17,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/local"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
@@ -44,7 +44,7 @@ func (a *app) findBackup(ctx context.Context, c *client.Client, namespace, claim
 
 func withoutBackups(c *client.Client, err error) error {
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("%s runs a version of holon without backups; update it", c.Server)
+		return typed.TooOld(c, "without backups")
 	}
 	return err
 }
@@ -82,7 +82,10 @@ func (a *app) recoverClaim(ctx context.Context, c *client.Client, claim string, 
 		term.Fprintf(a.Out, "%s would be filled from %s (dry run)\n", claims.Name(name), describePoint(&point))
 		return nil
 	case exists:
-		err = a.ask(ctx, o, fmt.Sprintf("Stop the pods of %s/%s, and replace its data with %s? The present data is kept.", c.Namespace, name, describePoint(&point)))
+		err = cli.Question{
+			Text: fmt.Sprintf("Stop the pods of %s/%s, and replace its data with %s? The present data is kept.", c.Namespace, name, describePoint(&point)),
+			Yes:  o.yes, Basis: cli.ClaimBasis(c, c.Namespace+"/"+name),
+		}.Ask(ctx, a.App)
 		if err == nil {
 			err = a.refill(ctx, c, &now, &point, o)
 		}
@@ -110,11 +113,7 @@ func createClaim(ctx context.Context, c *client.Client, name string, copied bool
 		}
 		claim.SetAnnotations(notes)
 	}
-	body, err := claim.MarshalJSON()
-	if err == nil {
-		_, err = c.Do(ctx, client.Request{Method: http.MethodPost, Path: claims.Path(c.Namespace, ""), Body: body})
-	}
-	return err
+	return typed.Create(ctx, c, claims.Path(c.Namespace, ""), claim)
 }
 
 // shape gives the manifest of a new claim the size and the class that were asked for.
@@ -127,14 +126,6 @@ func (o *recoverOptions) shape(claim map[string]any) {
 	}
 }
 
-func resize(ctx context.Context, c *client.Client, claim *corev1.PersistentVolumeClaim, size string, query url.Values) error {
-	_, err := c.Do(ctx, client.Request{
-		Method: http.MethodPatch, Path: claims.Path(claim.Namespace, claim.Name), Query: query, ContentType: string(types.MergePatchType),
-		Body: fmt.Appendf(nil, `{"spec":{"resources":{"requests":{"storage":%q}}}}`, size),
-	})
-	return err
-}
-
 // checkRefill fails if a restore in place would, as far as that can be known while the pods run.
 func checkRefill(ctx context.Context, c *client.Client, claim *corev1.PersistentVolumeClaim, point *holonv1.RestorePoint, o recoverOptions) error {
 	if size := o.request(); size != nil {
@@ -142,7 +133,7 @@ func checkRefill(ctx context.Context, c *client.Client, claim *corev1.Persistent
 		if request := claim.Spec.Resources.Requests.Storage(); size.Cmp(*request) < 0 {
 			size = request
 		}
-		if err := resize(ctx, c, claim, size.String(), url.Values{"dryRun": {"All"}}); err != nil {
+		if err := typed.Resize(ctx, c, claims.Path(claim.Namespace, claim.Name), size.String(), typed.DryRun(true)); err != nil {
 			return err
 		}
 	}
@@ -151,19 +142,14 @@ func checkRefill(ctx context.Context, c *client.Client, claim *corev1.Persistent
 
 func askRefill(ctx context.Context, c *client.Client, claim *corev1.PersistentVolumeClaim, r holonv1.VolumeRestore) error {
 	post := func(path string) error {
-		body, err := json.Marshal(r)
-		if err != nil {
-			return err
-		}
-		_, err = c.Do(ctx, client.Request{Method: http.MethodPost, Path: restoresPath(path, claim.Namespace, claim.Name), Body: body})
-		return err
+		return c.Post(ctx, restoresPath(path, claim.Namespace, claim.Name), r, nil)
 	}
 	// An earlier release has only the other route, which checks no room and would ignore all but Ref.
 	switch err := post(holonv1.RestoreVolumePath); {
 	case !apierrors.IsNotFound(err):
 		return err
 	case r.Class != "" || r.Size != nil:
-		return fmt.Errorf("%s runs a version of holon that takes no --size or --class for a restore in place; update it", c.Server)
+		return typed.TooOld(c, "that takes no --size or --class for a restore in place")
 	case r.DryRun:
 		return nil
 	}
@@ -183,7 +169,7 @@ func (a *app) refill(ctx context.Context, c *client.Client, claim *corev1.Persis
 	}
 	// Only now, or the old volume would grow as well.
 	if o.size != "" {
-		if err := resize(ctx, c, claim, o.size, nil); err != nil {
+		if err := typed.Resize(ctx, c, claims.Path(claim.Namespace, claim.Name), o.size); err != nil {
 			return fmt.Errorf("the restore has begun, but the claim has not got its size; repeat the command: %w", err)
 		}
 	}

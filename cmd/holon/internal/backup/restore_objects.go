@@ -12,10 +12,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/putback"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 )
@@ -44,7 +44,7 @@ func (a *app) recoverObjects(ctx context.Context, c *client.Client, what restore
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(plan.Labels)) {
-		if err := mergePatch(ctx, c, client.MustResource("nodes").Path("", node), map[string]any{"metadata": map[string]any{"labels": plan.Labels[node]}}); err != nil {
+		if err := typed.Patch(ctx, c, client.MustResource("nodes").Path("", node), map[string]any{"metadata": map[string]any{"labels": plan.Labels[node]}}); err != nil {
 			return fmt.Errorf("node %s did not get its labels: %w", node, err)
 		}
 	}
@@ -197,19 +197,11 @@ func (a *app) resumeBackups(ctx context.Context, c *client.Client, target string
 		a.Warn("the backups to " + target + " stay suspended until all objects are restored")
 		return nil
 	}
-	if err := mergePatch(ctx, c, client.MustResource("backuptargets").Path("", target), map[string]any{
+	if err := typed.Patch(ctx, c, client.MustResource("backuptargets").Path("", target), map[string]any{
 		"metadata": map[string]any{"labels": map[string]any{holonv1.RestoringLabel: nil}}, "spec": map[string]any{"suspend": nil},
 	}); err != nil {
 		return fmt.Errorf("the backups to %s are still suspended; repeat the command: %w", target, err)
 	}
 	term.Fprintf(a.Out, "backups to %s go on, under this cluster's own ID\n", target)
 	return nil
-}
-
-func mergePatch(ctx context.Context, c *client.Client, path string, patch map[string]any) error {
-	body, err := json.Marshal(patch)
-	if err == nil {
-		_, err = c.Do(ctx, client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: body})
-	}
-	return err
 }

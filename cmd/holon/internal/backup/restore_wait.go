@@ -12,8 +12,10 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
+	"holon/internal/rollout"
 	"holon/node/api/holonv1"
 )
 
@@ -85,10 +87,7 @@ func (a *app) awaitVolumes(ctx context.Context, c *client.Client, open []filling
 		}
 		if open = still; len(open) > 0 {
 			showFilling(bar, open, progress)
-			select {
-			case <-ctx.Done(): // the next request says why
-			case <-time.After(fillPollInterval):
-			}
+			_ = typed.Pause(ctx, fillPollInterval) // the next request says why
 		}
 	}
 	return failed
@@ -142,7 +141,7 @@ func (f *filling) podOf(pods []corev1.Pod) (doing, message string) {
 		uses := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == f.name
 		})
-		if !uses || pod.Namespace != f.namespace || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
+		if !uses || pod.Namespace != f.namespace || rollout.PodEnded(&pod) {
 			continue
 		}
 		for _, s := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {

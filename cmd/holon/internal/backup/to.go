@@ -23,6 +23,8 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/internal/offsite"
+	"holon/cmd/holon/internal/operation"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
@@ -147,7 +149,9 @@ func replaceTarget(ctx context.Context, c *client.Client, t *state.BackupTarget,
 	if len(t.Finalizers) > 0 {
 		return fmt.Errorf("the target %s has finalizers, so it cannot be made anew; remove them first", t.Name)
 	}
-	if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: targets.Path("", t.Name)}); err != nil {
+	ctx, cancel := operation.Regardless(ctx) // or Ctrl-C would leave no target
+	defer cancel()
+	if err := typed.Delete(ctx, c, targets.Path("", t.Name)); err != nil {
 		return err
 	}
 	t.ObjectMeta = metav1.ObjectMeta{Name: t.Name, Labels: t.Labels, Annotations: t.Annotations, OwnerReferences: t.OwnerReferences}

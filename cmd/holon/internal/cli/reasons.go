@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
@@ -40,12 +41,7 @@ func WithReasons(ctx context.Context, c *client.Client, r client.Resource, name 
 // TellReasons prints what holds a workload up whenever that changes, until ctx ends.
 func TellReasons(ctx context.Context, a *client.App, c *client.Client, r client.Resource, name string) {
 	var told []string
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(reasonsInterval):
-		}
+	for typed.Pause(ctx, reasonsInterval) == nil {
 		reasons := AskReasons(ctx, c, r, name)
 		for _, reason := range reasons {
 			if !slices.Contains(told, reason) {
@@ -66,7 +62,7 @@ func AskReasons(ctx context.Context, c *client.Client, r client.Resource, name s
 	}
 	var reasons []string
 	var pods []corev1.Pod
-	if o, err := c.DoObject(ctx, client.Request{Path: r.Path(c.Namespace, name)}); err == nil {
+	if o, err := typed.Object(ctx, c, r.Path(c.Namespace, name)); err == nil {
 		if spec, _ := o.Object["spec"].(map[string]any); spec["paused"] == true {
 			reasons = []string{fmt.Sprintf("the rollout is paused; see 'holon rollout resume %s'", r.Name(name))}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 )
@@ -163,17 +164,16 @@ func recoverQuorum(ctx context.Context, a *client.App, dryRun, accepted bool) er
 		return err
 	}
 	printRecoveryPlan(a.Out, &plan)
-	switch {
-	case dryRun:
+	if dryRun {
 		term.Fprintf(a.Out, "nothing was changed (dry run)\n")
 		return nil
-	case accepted:
-	case !term.IsTerminal(a.In):
-		return term.Usagef("nothing was done; to go on without a terminal, add --%s", acceptFlag)
-	default:
-		if err := term.Confirm(ctx, a.In, a.Err, "Are the former voters gone for good, and shall these replace them? [y/N] "); err != nil {
-			return err
-		}
+	}
+	question := cli.Question{
+		Text: "Are the former voters gone for good, and shall these replace them?", Yes: accepted,
+		Script: term.Usagef("nothing was done; to go on without a terminal, add --%s", acceptFlag),
+	}
+	if err := question.Ask(ctx, a); err != nil {
+		return err
 	}
 	if err := c.Post(ctx, holonv1.RecoverQuorumPath, holonv1.QuorumRecovery{AcceptTwoCopies: true}, &done); err != nil {
 		return err

@@ -2,9 +2,7 @@ package cluster
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 
@@ -41,16 +39,8 @@ the majority.`,
 			if err != nil {
 				return err
 			}
-			body, err := json.Marshal(req)
-			if err != nil {
-				return err
-			}
-			data, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: holonv1.RebalancePath, Body: body})
-			if err != nil {
-				return err
-			}
 			var answer holonv1.Rebalanced
-			if err := json.Unmarshal(data, &answer); err != nil {
+			if err := c.Post(cmd.Context(), holonv1.RebalancePath, req, &answer); err != nil {
 				return fmt.Errorf("cannot read the answer: %w", err)
 			}
 			if output != "" {

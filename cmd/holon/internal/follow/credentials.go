@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 )
@@ -132,8 +133,5 @@ func (k *Credentials) pin(ctx context.Context, a *client.App, remote state.GitRe
 	}
 	best := max(0, slices.IndexFunc(keys, func(key string) bool { return strings.HasPrefix(key, "ssh-ed25519 ") }))
 	term.Fprintf(a.Err, "The host key of %s is %s %s\n", remote.Host, strings.Fields(keys[best])[0], fingerprints[best])
-	if term.IsTerminal(a.In) {
-		return keys[best], term.Confirm(ctx, a.In, a.Err, "Trust it, and no other from now on? [y/N] ")
-	}
-	return keys[best], nil
+	return keys[best], cli.Question{Text: "Trust it, and no other from now on?"}.Ask(ctx, a)
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"path"
 	"regexp"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 )
@@ -189,8 +189,7 @@ func describe(g *state.GitSource) string {
 func Request() string { return time.Now().UTC().Format(time.RFC3339Nano) }
 
 func patchSpec(ctx context.Context, c *client.Client, name string, spec map[string]any) error {
-	r := client.Request{Method: http.MethodPatch, Path: sources.Path(c.Namespace, name), ContentType: "application/merge-patch+json"}
-	return explainMissing(c.Send(ctx, r, map[string]any{"spec": spec}), c, name)
+	return explainMissing(typed.Patch(ctx, c, sources.Path(c.Namespace, name), map[string]any{"spec": spec}), c, name)
 }
 
 func explainMissing(err error, c *client.Client, name string) error {
@@ -238,10 +237,8 @@ func await(ctx context.Context, a *client.App, c *client.Client, name string) er
 				s.Node, s.Run.Commit.Short(), s.Run.Commit.Subject, term.Plural(int(s.Run.Objects), "object"), unpruned(&s))
 			return nil
 		}
-		select {
-		case <-time.After(pollEvery):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := typed.Pause(ctx, pollEvery); err != nil {
+			return err
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 )
@@ -97,10 +98,10 @@ func setUp(ctx context.Context, a *client.App, c *client.Client, g *state.GitSou
 
 func ensureNamespace(ctx context.Context, c *client.Client) error {
 	namespaces := client.MustResource("namespaces")
-	if _, err := c.Do(ctx, client.Request{Path: namespaces.Path("", c.Namespace)}); !apierrors.IsNotFound(err) {
+	if _, err := typed.Object(ctx, c, namespaces.Path("", c.Namespace)); !apierrors.IsNotFound(err) {
 		return nil // one who may not read it may still write into it
 	}
-	return c.Send(ctx, client.Request{Method: http.MethodPost, Path: namespaces.Path("", "")},
+	return typed.Create(ctx, c, namespaces.Path("", ""),
 		map[string]any{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]string{"name": c.Namespace}})
 }
 
@@ -117,13 +118,13 @@ func (h helper) put(ctx context.Context, c *client.Client, g *state.GitSource, f
 	fields["metadata"] = metav1.ObjectMeta{Namespace: h.namespace, Name: h.name, Labels: map[string]string{madeForLabel: g.Name}}
 	switch ours, err := h.isFor(ctx, c, g); {
 	case apierrors.IsNotFound(err):
-		return c.Send(ctx, client.Request{Method: http.MethodPost, Path: h.Path(h.namespace, "")}, fields)
+		return typed.Create(ctx, c, h.Path(h.namespace, ""), fields)
 	case err != nil:
 		return err
 	case !ours:
 		return fmt.Errorf("there is a %s %s already; choose another --name", h.Kind, h.name)
 	}
-	return c.Send(ctx, client.Request{Method: http.MethodPut, Path: h.path()}, fields)
+	return typed.Replace(ctx, c, h.path(), fields)
 }
 
 // tearDown deletes a source, and then what was made for it.
@@ -133,7 +134,7 @@ func tearDown(ctx context.Context, c *client.Client, name string) error {
 	if err := c.Get(ctx, path, nil, &g); err != nil {
 		return explainMissing(err, c, name)
 	}
-	if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: path}); err != nil {
+	if err := typed.Delete(ctx, c, path); err != nil {
 		return err
 	}
 	account, binding, secret := helpersOf(&g)
@@ -141,7 +142,7 @@ func tearDown(ctx context.Context, c *client.Client, name string) error {
 		if ours, _ := h.isFor(ctx, c, &g); !ours { // if we can't read it, we didn't create it, so leave it alone
 			continue
 		}
-		if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: h.path()}); err != nil {
+		if err := typed.Delete(ctx, c, h.path()); err != nil {
 			return fmt.Errorf("%s is no longer followed, but its %s %s is left: %w", name, h.Kind, h.name, err)
 		}
 	}

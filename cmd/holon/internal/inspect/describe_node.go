@@ -16,6 +16,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/crdt/state"
+	"holon/internal/rollout"
 )
 
 func describeNode(ctx context.Context, c *client.Client, d *description, o cli.Object) error {
@@ -86,7 +87,7 @@ func describeNodePods(ctx context.Context, c *client.Client, d *description, n *
 		return err
 	}
 	pods.Items = slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool {
-		return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+		return rollout.PodEnded(&p)
 	})
 	sort.Slice(pods.Items, func(i, j int) bool {
 		a, b := pods.Items[i], pods.Items[j]

@@ -17,6 +17,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 )
 
@@ -248,7 +249,7 @@ func applyOnce(
 	ctx context.Context, c *client.Client, o *Options, r client.Resource, obj *unstructured.Unstructured,
 ) (*unstructured.Unstructured, string, error) {
 	path := r.Path(obj.GetNamespace(), obj.GetName())
-	current, err := c.DoObject(ctx, client.Request{Path: path})
+	current, err := typed.Object(ctx, c, path)
 	if apierrors.IsNotFound(err) {
 		return Create(ctx, c, o, r, obj, fieldManager)
 	}

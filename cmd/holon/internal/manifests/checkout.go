@@ -19,6 +19,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
@@ -312,7 +313,7 @@ func (run *checkoutRun) pruneOne(ctx context.Context, c *client.Client, o *holon
 		return err
 	}
 	name := strings.TrimPrefix(o.Namespace+"/"+r.Name(o.Name), "/")
-	live, err := c.DoObject(ctx, client.Request{Path: r.Path(o.Namespace, o.Name)})
+	live, err := typed.Object(ctx, c, r.Path(o.Namespace, o.Name))
 	if apierrors.IsNotFound(err) { // Compose has removed it
 		run.outcome.Pruned = append(run.outcome.Pruned, name)
 		return nil

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/crdt/state"
 	"holon/crdt/state/defaults"
 )
@@ -26,7 +27,7 @@ func (run *checkoutRun) admitManifests(ctx context.Context, c *client.Client, do
 		if len(run.order.Others) == 0 || !usesData(r.GroupResource()) || run.earlier[run.mark(r, d.object)] != nil {
 			continue
 		}
-		live, err := c.DoObject(ctx, client.Request{Path: r.Path(d.object.GetNamespace(), d.object.GetName())})
+		live, err := typed.Object(ctx, c, r.Path(d.object.GetNamespace(), d.object.GetName()))
 		switch {
 		case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // apply reads it too, and will report the missing right
 		case err != nil:

@@ -13,6 +13,7 @@ import (
 	"holon/cmd/holon/compose"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/internal/images"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 )
 
@@ -119,7 +120,7 @@ func composeVerbs(a *client.App, o *Options, write writer) compose.Verbs {
 func createIfAbsent(
 	ctx context.Context, c *client.Client, o *Options, r client.Resource, obj *unstructured.Unstructured,
 ) (*unstructured.Unstructured, string, error) {
-	current, err := c.DoObject(ctx, client.Request{Path: r.Path(obj.GetNamespace(), obj.GetName())})
+	current, err := typed.Object(ctx, c, r.Path(obj.GetNamespace(), obj.GetName()))
 	if apierrors.IsNotFound(err) {
 		return createOne(ctx, c, o, r, obj)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 )
 
@@ -70,7 +71,7 @@ func diff(ctx context.Context, a *client.App, o *Options, write writer) (verdict
 	namespaces := map[string]bool{} // that the files create, but a dry run does not
 	for i, d := range docs {
 		r, namespace, name := resources[i], d.object.GetNamespace(), d.object.GetName()
-		live, err := c.DoObject(ctx, client.Request{Path: r.Path(namespace, name)})
+		live, err := typed.Object(ctx, c, r.Path(namespace, name))
 		if err != nil && !apierrors.IsNotFound(err) {
 			return err
 		}

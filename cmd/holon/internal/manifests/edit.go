@@ -25,6 +25,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 )
 
@@ -59,7 +60,7 @@ func edit(ctx context.Context, a *client.App, args []string) error {
 		return err
 	}
 	item := client.Item{Resource: r}
-	if item.Object, err = c.DoObject(ctx, client.Request{Path: r.Path(c.NamespaceOf(r), name)}); err != nil {
+	if item.Object, err = typed.Object(ctx, c, r.Path(c.NamespaceOf(r), name)); err != nil {
 		return err
 	}
 	original, err := yaml.Marshal(writtenFields(item.Object).Object)
@@ -153,7 +154,7 @@ func saveEdit(ctx context.Context, c *client.Client, item client.Item, file stri
 
 // patchUnlessChanged sends a merge patch, unless others have changed its fields since item was read.
 func patchUnlessChanged(ctx context.Context, c *client.Client, item client.Item, patch map[string]any) error {
-	current, err := c.DoObject(ctx, client.Request{Path: item.Path()})
+	current, err := typed.Object(ctx, c, item.Path())
 	if err != nil {
 		return err
 	}

@@ -3,9 +3,7 @@ package nodes
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -41,15 +39,7 @@ func kubeconfigFor(ctx context.Context, c *client.Client, ask access.CredentialR
 	if current == "" {
 		current = endpoints[0].Name
 	}
-	body, err := json.Marshal(ask)
-	if err != nil {
-		return nil, made, err
-	}
-	answer, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: holonv1.CredentialsPath, Body: body})
-	if err != nil {
-		return nil, made, err
-	}
-	if err := json.Unmarshal(answer, &made); err != nil {
+	if err := c.Post(ctx, holonv1.CredentialsPath, ask, &made); err != nil {
 		return nil, made, fmt.Errorf("%s did not return a credential: %w", c.Server, err)
 	}
 	config, err = access.Kubeconfig(made, endpoints, current)
@@ -123,11 +113,7 @@ of each node, which 'holon get issuedcredentials' shows.`,
 				}
 				revocation.Spec.Reason = cmp.Or(reason, revocation.Spec.Reason)
 			}
-			body, err := json.Marshal(revocation)
-			if err != nil {
-				return err
-			}
-			if _, err := c.Do(cmd.Context(), client.Request{Method: http.MethodPost, Path: revocationsPath, Body: body}); err != nil {
+			if err := c.Post(cmd.Context(), revocationsPath, revocation, nil); err != nil {
 				return err
 			}
 			term.Fprintf(a.Out, "revoked; nodes that are cut off accept it until they hear of this\n")

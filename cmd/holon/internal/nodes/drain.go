@@ -2,11 +2,9 @@ package nodes
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -14,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
-	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/internal/volume"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
@@ -148,13 +146,7 @@ func (d *drain) cordon(ctx context.Context, c *client.Client, node client.Item) 
 		"spec":     map[string]any{"unschedulable": true},
 		"metadata": map[string]any{"annotations": map[string]any{state.DrainAnnotation: "true"}},
 	}
-	body, err := json.Marshal(patch)
-	if err != nil {
-		return err
-	}
-	if _, err := c.DoObject(ctx, client.Request{
-		Method: http.MethodPatch, Path: node.Path(), ContentType: string(types.MergePatchType), Body: body,
-	}); err != nil {
+	if err := typed.Patch(ctx, c, node.Path(), patch); err != nil {
 		return err
 	}
 	d.say("node/%s cordoned", d.report.Node)

@@ -16,6 +16,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/node/api/holonv1"
 )
 
@@ -133,10 +134,8 @@ var errStuck = errors.New("no pod can move")
 // awaitStuck returns errStuck once waiting is pointless, or nil when ctx ends.
 func (d *drain) awaitStuck(ctx context.Context, c *client.Client) error {
 	for looks := 0; looks < stuckLooks; {
-		select {
-		case <-ctx.Done():
+		if typed.Pause(ctx, stuckInterval) != nil {
 			return nil
-		case <-time.After(stuckInterval):
 		}
 		looks++
 		if idle := d.idle.Load(); !noneHasAPlace(ctx, c, *idle) || len(*d.idle.Load()) != len(*idle) {

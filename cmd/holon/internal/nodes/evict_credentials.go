@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 )
@@ -24,8 +25,7 @@ func agreedToRevoke(ctx context.Context, a *client.App, c *client.Client, member
 	if wider := err == nil && m.State != "" && !ledger.Knows(m.Peer) && len(status.NotUpdated(ledger, m.Peer)) == 0; !wider {
 		return nil
 	}
-	return term.Confirm(ctx, a.In, a.Err, fmt.Sprintf("%s was never updated, so its kubeconfig can only be revoked together with %s. Continue? [y/N] ",
-		member, unlistedWords))
+	return cli.Question{Text: member + " was never updated, so its kubeconfig can only be revoked together with " + unlistedWords + ". Continue?"}.Ask(ctx, a)
 }
 
 const unlistedWords = "the copies of other nodes' kubeconfigs that were made before their last start on an earlier version"

@@ -54,10 +54,8 @@ func acceptMove(ctx context.Context, a *client.App, node string, yes bool) error
 	}
 	if !yes {
 		term.Fprintf(a.Err, "If the data directory of %s is its newest, and the old one stays out of use:\n  %s\n", node, strings.Join(movedWords(plan), "\n  "))
-		if !term.IsTerminal(a.In) {
-			return term.Usagef("nothing was changed; add --yes to confirm that")
-		}
-		if err := term.Confirm(ctx, a.In, a.Err, "Was it moved, and not restored from a backup or cloned? [y/N] "); err != nil {
+		question := cli.Question{Text: "Was it moved, and not restored from a backup or cloned?", Script: term.Usagef("nothing was changed; add --yes to confirm that")}
+		if err := question.Ask(ctx, a); err != nil {
 			return err
 		}
 	}

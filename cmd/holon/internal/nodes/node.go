@@ -120,14 +120,12 @@ func leaveHere(ctx context.Context, a *client.App, n *daemon.LocalNode, o leaveO
 	if o.move.Yes {
 		return fmt.Errorf("%s is not running, so its volumes cannot move; start it with 'holon up' first", n.Name)
 	}
-	if !o.yes && term.IsTerminal(a.In) {
-		question := "%s is not running, so its pods will be stopped, not moved. Leave the cluster for good? [y/N] "
-		if n.Alone {
-			question = "%s is the only member, so its cluster ends and its pods stop. Continue? [y/N] "
-		}
-		if err := term.Confirm(ctx, a.In, a.Err, fmt.Sprintf(question, n.Name)); err != nil {
-			return err
-		}
+	question := cli.Question{Text: n.Name + " is not running, so its pods will be stopped, not moved. Leave the cluster for good?", Yes: o.yes}
+	if n.Alone {
+		question.Text = n.Name + " is the only member, so its cluster ends and its pods stop. Continue?"
+	}
+	if err := question.Ask(ctx, a); err != nil {
+		return err
 	}
 	if err := n.Leave(ctx); err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"holon/cmd/holon/internal/volume"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
+	"holon/internal/rollout"
 	"holon/node/api/access"
 	"holon/node/api/holonv1"
 	"holon/p2p"
@@ -94,14 +95,9 @@ func evictAndRotate(ctx context.Context, a *client.App, names []string, yes bool
 		}
 	}
 	r.announce(ctx, a, c, ledger)
-	switch {
-	case yes:
-	case !term.IsTerminal(a.In):
-		return term.Usagef("nothing was done; to go on without a terminal, add --yes")
-	default:
-		if err := term.Confirm(ctx, a.In, a.Err, "Continue? [y/N] "); err != nil {
-			return err
-		}
+	question := cli.Question{Text: "Continue?", Yes: yes, Script: term.Usagef("nothing was done; to go on without a terminal, add --yes")}
+	if err := question.Ask(ctx, a); err != nil {
+		return err
 	}
 	if plan, err = r.carryOut(ctx, a, c, plan.Key); err != nil {
 		return fmt.Errorf("the rotation is not finished, so the old keys may still open some nodes: %s; run the same command again", client.ErrorText(err))
@@ -154,7 +150,7 @@ func usesAPI(p *corev1.Pod) bool {
 		return v.Projected != nil && !strings.HasPrefix(v.Name, "kube-api-access") &&
 			slices.ContainsFunc(v.Projected.Sources, func(s corev1.VolumeProjection) bool { return s.ServiceAccountToken != nil })
 	})
-	over := p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+	over := rollout.PodEnded(p)
 	return !over && (asks || cmp.Or(p.Spec.ServiceAccountName, state.DefaultAccount) != state.DefaultAccount)
 }
 

@@ -2,7 +2,6 @@ package nodes
 
 import (
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 	"holon/p2p/cert"
@@ -123,7 +123,7 @@ func tokenRevokeCommand(a *client.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, err = c.Do(cmd.Context(), client.Request{Method: http.MethodDelete, Path: holonv1.TokensPath + "/" + url.PathEscape(id)})
+			err = typed.Delete(cmd.Context(), c, holonv1.TokensPath+"/"+url.PathEscape(id))
 			if err != nil {
 				return err
 			}

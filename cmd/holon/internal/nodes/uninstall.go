@@ -132,13 +132,12 @@ func agreedToDelete(ctx context.Context, a *client.App, n *daemon.LocalNode, mov
 		lost = append(lost, what)
 	}
 	term.Fprintf(a.Err, "This stops the pods on this machine and deletes from %s:\n  %s\n", n.Dir, strings.Join(lost, "\n  "))
-	switch {
-	case yes:
-		return nil
-	case !term.IsTerminal(a.In):
-		return term.Usagef("nothing was changed; add --yes to delete this data, or --keep-data to keep it")
-	}
-	return term.Confirm(ctx, a.In, a.Err, "This cannot be undone. Continue? [y/N] ")
+	c := a.SocketClient(n.Socket())
+	c.Timeout = ownNodeTimeout
+	return cli.Question{
+		Text: "This cannot be undone. Continue?", Yes: yes, Basis: volume.NodeBasis(c, n.Name),
+		Script: term.Usagef("nothing was changed; add --yes to delete this data, or --keep-data to keep it"),
+	}.Ask(ctx, a)
 }
 
 // uninstall removes the service's files last: a second attempt finds the node by them.

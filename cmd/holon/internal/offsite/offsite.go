@@ -17,6 +17,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
@@ -99,7 +101,7 @@ func Locate(ctx context.Context, c *client.Client, url string) (place holonv1.Ba
 func Post(ctx context.Context, c *client.Client, path string, request, answer any) error {
 	err := c.Post(ctx, path, request, answer)
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("%s runs a version of holon without backups; update it", c.Server)
+		return typed.TooOld(c, "without backups")
 	}
 	return err
 }
@@ -220,10 +222,7 @@ func (f *Flags) pin(ctx context.Context, a *client.App, place holonv1.BackupPlac
 		return pinned, nil
 	}
 	term.Fprintf(a.Err, "The host key of %s is %s %s\n", place.Name, keyType(place.HostKey), place.Fingerprint)
-	if term.IsTerminal(a.In) {
-		return place.HostKey, term.Confirm(ctx, a.In, a.Err, "Trust it, and no other from now on? [y/N] ")
-	}
-	return place.HostKey, nil
+	return place.HostKey, cli.Question{Text: "Trust it, and no other from now on?"}.Ask(ctx, a)
 }
 
 func keyType(key string) string {

@@ -14,6 +14,7 @@ import (
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/internal/typed"
 	"holon/internal/power"
+	"holon/internal/rollout"
 	"holon/node/api/holonv1"
 )
 
@@ -83,6 +84,6 @@ func PodsLeft(ctx context.Context, c *client.Client, workload *unstructured.Unst
 		if workload.GetKind() == "Deployment" { // through a ReplicaSet
 			name += "-" + pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
 		}
-		return owner == nil || owner.Name != name || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+		return owner == nil || owner.Name != name || rollout.PodEnded(&pod)
 	}), err
 }

@@ -19,6 +19,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 )
 
@@ -287,7 +288,7 @@ func (l *lineWriter) copy(prefix string, r io.Reader) error {
 
 // selectorOf reads the label selector of a workload.
 func selectorOf(ctx context.Context, c *client.Client, r client.Resource, name string) (string, error) {
-	o, err := c.DoObject(ctx, client.Request{Path: r.Path(c.NamespaceOf(r), name)})
+	o, err := typed.Object(ctx, c, r.Path(c.NamespaceOf(r), name))
 	if err != nil {
 		return "", err
 	}

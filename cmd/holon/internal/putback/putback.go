@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 )
 
 // Change is what a restore does to one object.
@@ -45,7 +46,7 @@ func (c *Change) FullName(namespace string) string {
 
 // Compare compares an object of the snapshot with the cluster's.
 func Compare(ctx context.Context, c *client.Client, p client.Item) (*Change, error) {
-	current, err := c.DoObject(ctx, client.Request{Path: p.Path()})
+	current, err := typed.Object(ctx, c, p.Path())
 	if apierrors.IsNotFound(err) {
 		return &Change{Item: p, Desired: p.Object}, nil
 	}

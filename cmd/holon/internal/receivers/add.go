@@ -20,6 +20,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
@@ -207,9 +208,9 @@ func storeSecret(ctx context.Context, c *client.Client, ref corev1.SecretReferen
 	secret := &corev1.Secret{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, ObjectMeta: metav1.ObjectMeta{Namespace: ref.Namespace, Name: ref.Name}, Data: data,
 	}
-	err := c.Send(ctx, client.Request{Method: http.MethodPost, Path: secretsPath}, secret)
+	err := typed.Create(ctx, c, secretsPath, secret)
 	if apierrors.IsAlreadyExists(err) {
-		err = c.Send(ctx, client.Request{Method: http.MethodPut, Path: secretsPath + "/" + ref.Name}, secret)
+		err = typed.Replace(ctx, c, secretsPath+"/"+ref.Name, secret)
 	}
 	return err
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
@@ -47,7 +47,7 @@ func list(ctx context.Context, c *client.Client) ([]state.Receiver, error) {
 	}
 	err := c.Get(ctx, receiversPath, nil, &all)
 	if apierrors.IsNotFound(err) {
-		err = fmt.Errorf("%s runs a version of holon without receivers; update it", c.Server)
+		err = typed.TooOld(c, "without receivers")
 	}
 	return all.Items, err
 }
@@ -226,7 +226,7 @@ func newRemoveCommand(a *client.App) *cobra.Command {
 }
 
 func remove(ctx context.Context, c *client.Client, r *state.Receiver) error {
-	if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: receiversPath + "/" + r.Name}); err != nil {
+	if err := typed.Delete(ctx, c, receiversPath+"/"+r.Name); err != nil {
 		return err
 	}
 	ref := r.Spec.SecretRef
@@ -234,8 +234,5 @@ func remove(ctx context.Context, c *client.Client, r *state.Receiver) error {
 	if err != nil || ref != ownSecret(r.Name) || slices.ContainsFunc(rest, func(o state.Receiver) bool { return o.Spec.SecretRef == ref }) {
 		return err
 	}
-	if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: secretsPath + "/" + ref.Name}); !apierrors.IsNotFound(err) {
-		return err
-	}
-	return nil
+	return typed.DeleteIfThere(ctx, c, secretsPath+"/"+ref.Name)
 }

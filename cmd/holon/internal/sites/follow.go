@@ -14,6 +14,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/follow"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 )
@@ -169,10 +170,8 @@ func awaitHead(ctx context.Context, a *client.App, c *client.Client, name string
 			term.Fprintf(a.Out, "commit %s goes to the wave %q first; see 'holon release ls'\n", short(head.Commit), r.Spec.Waves[0].Name())
 			return nil
 		}
-		select {
-		case <-time.After(pollEvery):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := typed.Pause(ctx, pollEvery); err != nil {
+			return err
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
@@ -105,10 +106,8 @@ func firstCall(ctx context.Context, a *client.App, c *client.Client) error {
 		if err := call(ctx, a, c); err == nil || last || !strings.Contains(err.Error(), "connection refused") {
 			return err
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := typed.Pause(ctx, time.Second); err != nil {
+			return err
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 )
 
@@ -77,8 +78,7 @@ func holdCommand(a *client.App, r client.Resource, hold bool, short string) *cob
 }
 
 func patchSpec(ctx context.Context, c *client.Client, r client.Resource, name string, spec map[string]any) error {
-	request := client.Request{Method: http.MethodPatch, Path: r.Path("", name), ContentType: "application/merge-patch+json"}
-	return explainMissing(c.Send(ctx, request, map[string]any{"spec": spec}), r, name)
+	return explainMissing(typed.Patch(ctx, c, r.Path("", name), map[string]any{"spec": spec}), r, name)
 }
 
 func explainMissing(err error, r client.Resource, name string) error {
@@ -93,7 +93,7 @@ func errNoSuch(r client.Resource, name string) error {
 }
 
 func remove(ctx context.Context, c *client.Client, path string) error {
-	_, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: path})
+	err := typed.Delete(ctx, c, path)
 	return err
 }
 

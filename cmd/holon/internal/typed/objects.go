@@ -4,6 +4,7 @@ package typed
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 
@@ -60,9 +61,19 @@ func Create(ctx context.Context, c *client.Client, path string, object any, opti
 	return send(ctx, c, client.Request{Method: http.MethodPost, Path: path}, object, options)
 }
 
+// Replace writes the whole object at a path.
+func Replace(ctx context.Context, c *client.Client, path string, object any) error {
+	return send(ctx, c, client.Request{Method: http.MethodPut, Path: path}, object, nil)
+}
+
 // Patch merges a change into the object at a path.
 func Patch(ctx context.Context, c *client.Client, path string, change any, options ...Option) error {
 	return send(ctx, c, client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType)}, change, options)
+}
+
+// Resize sets the request of storage of the claim at a path.
+func Resize(ctx context.Context, c *client.Client, path, size string, options ...Option) error {
+	return Patch(ctx, c, path, Fields{"spec": Fields{"resources": Fields{"requests": Fields{"storage": size}}}}, options...)
 }
 
 // Annotate changes annotations of the object at a path. An empty value removes one.
@@ -121,6 +132,11 @@ func DeleteIfThere(ctx context.Context, c *client.Client, path string) error {
 func DeleteUnchanged(ctx context.Context, c *client.Client, path string, read metav1.Object) error {
 	options := metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: new(read.GetUID()), ResourceVersion: new(read.GetResourceVersion())}}
 	return c.Send(ctx, client.Request{Method: http.MethodDelete, Path: path}, options)
+}
+
+// TooOld is the error for a node that lacks a route. The words follow "a version of holon".
+func TooOld(c *client.Client, words string) error {
+	return fmt.Errorf("%s runs a version of holon %s; update it", c.Server, words)
 }
 
 func send(ctx context.Context, c *client.Client, r client.Request, body any, options []Option) error {

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
-	"k8s.io/apimachinery/pkg/types"
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/valid"
 	"holon/node/api/holonv1"
@@ -78,16 +78,12 @@ Otherwise the old volume stays as an unused one, until you remove it.`,
 
 func growClaim(ctx context.Context, c *client.Client, claim, size string) error {
 	namespace, name, _ := strings.Cut(claim, "/")
-	_, err := c.Do(ctx, client.Request{
-		Method: http.MethodPatch, Path: client.MustResource("persistentvolumeclaims").Path(namespace, name), ContentType: string(types.MergePatchType),
-		Body: fmt.Appendf(nil, `{"spec":{"resources":{"requests":{"storage":%q}}}}`, size),
-	})
-	return err
+	return typed.Resize(ctx, c, client.MustResource("persistentvolumeclaims").Path(namespace, name), size)
 }
 
 // convertVolume returns when the claim, given as NAMESPACE/NAME, is bound to its new volume.
 func convertVolume(ctx context.Context, a *client.App, c *client.Client, claim string, request holonv1.VolumeConversionRequest) (now holonv1.VolumeConversion, err error) {
-	if err := post(ctx, c, holonv1.ConversionsPath+"/"+claim, request, &now); err != nil || request.DryRun {
+	if err := c.Post(ctx, holonv1.ConversionsPath+"/"+claim, request, &now); err != nil || request.DryRun {
 		return now, err
 	}
 	return followConversion(ctx, a, c, now)
@@ -106,26 +102,17 @@ func followConversion(ctx context.Context, a *client.App, c *client.Client, now 
 		}
 		return c.Decode(data, &now)
 	}
-	bar := cli.NewBar(a.Err)
-	defer bar.Clear()
 	const unknown = "'holon volume ls' shows which volume the claim has"
-	for heard := time.Now(); !now.Over(); {
-		showConversion(bar, now)
-		if pause(ctx, movePoll) != nil {
-			bar.Clear()
-			a.Warn(cancelConversion(ctx, &now, ask))
-			return now, ctx.Err()
-		}
-		switch err := ask(ctx, http.MethodGet); {
-		case err == nil:
-			heard = time.Now()
-		case apierrors.IsNotFound(err):
-			return now, fmt.Errorf("holon on %s was restarted, which has ended the %s; %s", now.Node, what, unknown)
-		case time.Since(heard) > moveSilence:
-			return now, fmt.Errorf("cannot tell how the %s goes on: %w; %s", what, err, unknown)
-		}
-	}
-	if now.Phase == holonv1.ConversionFailed {
+	step := func() (cli.CopyStep, bool) { return conversionStep(&now), now.Over() }
+	switch err := cli.FollowCopy(ctx, a.Err, step, func() error { return ask(ctx, http.MethodGet) }); {
+	case err != nil && ctx.Err() != nil:
+		a.Warn(cancelConversion(ctx, &now, ask))
+		return now, ctx.Err()
+	case apierrors.IsNotFound(err):
+		return now, fmt.Errorf("holon on %s was restarted, which has ended the %s; %s", now.Node, what, unknown)
+	case err != nil:
+		return now, fmt.Errorf("cannot tell how the %s goes on: %w; %s", what, err, unknown)
+	case now.Phase == holonv1.ConversionFailed:
 		return now, fmt.Errorf("%s was not %s: %s", claim, done, now.Message)
 	}
 	return now, nil
@@ -137,7 +124,7 @@ func cancelConversion(ctx context.Context, now *holonv1.VolumeConversion, ask fu
 	defer stop()
 	err := ask(ctx, http.MethodDelete)
 	for err == nil && !now.Over() && now.Phase != holonv1.ConversionBinding {
-		if err = pause(ctx, movePoll); err == nil {
+		if err = typed.Pause(ctx, cli.CopyPoll); err == nil {
 			err = ask(ctx, http.MethodGet)
 		}
 	}
@@ -152,21 +139,17 @@ func cancelConversion(ctx context.Context, now *holonv1.VolumeConversion, ask fu
 	return "too late to cancel: " + now.Claim + " gets its " + now.Class + " volume"
 }
 
-func showConversion(bar *cli.Bar, c holonv1.VolumeConversion) {
-	switch {
-	case c.Phase == holonv1.ConversionCopying:
-		bar.Show("copying the files", c.DoneBytes, c.TotalBytes)
-	case c.Phase == holonv1.ConversionStopping:
-		bar.Show("stopping the pods", 0, 0)
-	case c.Phase == holonv1.ConversionFinishing && c.Repair != nil && c.DoneBytes < c.TotalBytes:
-		bar.Show("copying the image", c.DoneBytes, c.TotalBytes)
-	case c.Phase == holonv1.ConversionFinishing && c.Repair != nil:
-		bar.Show("running e2fsck on the copy", 0, 0)
-	case c.Phase == holonv1.ConversionFinishing:
-		bar.Show("copying the last changes", c.DoneBytes, c.TotalBytes)
-	default:
-		bar.Show("making the new volume", 0, 0)
+func conversionStep(c *holonv1.VolumeConversion) cli.CopyStep {
+	step := cli.CopyStep{Phase: c.Phase, Done: c.DoneBytes, Total: c.TotalBytes}
+	switch repairing := c.Phase == holonv1.ConversionFinishing && c.Repair != nil; {
+	case repairing && c.DoneBytes < c.TotalBytes:
+		step.Words = "copying the image"
+	case repairing:
+		step = cli.CopyStep{Words: "running e2fsck on the copy"}
+	case c.Phase == holonv1.ConversionBinding:
+		step.Words = "making the new volume"
 	}
+	return step
 }
 
 // formerImages lists the volume that a claim had as NODE/VOLUME, for each node that has it.

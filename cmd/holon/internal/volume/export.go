@@ -209,7 +209,7 @@ type meter struct {
 
 func (m *meter) Read(p []byte) (int, error) {
 	n, err := m.Reader.Read(p)
-	if m.done += int64(n); m.drawn && time.Since(m.shown) >= movePoll {
+	if m.done += int64(n); m.drawn && time.Since(m.shown) >= cli.CopyPoll {
 		if m.shown = time.Now(); m.total > 0 {
 			m.bar.Show(m.step, m.done, m.total)
 		} else {

@@ -19,6 +19,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 )
@@ -135,7 +136,7 @@ func (m *importer) run(ctx context.Context, source io.Reader, size int64) error 
 func (m *importer) missing(ctx context.Context) ([]creation, error) {
 	namespace, name, _ := strings.Cut(m.claim, "/")
 	claims, namespaces := client.MustResource("persistentvolumeclaims"), client.MustResource("namespaces")
-	if _, err := m.c.Do(ctx, client.Request{Path: claims.Path(namespace, name)}); !apierrors.IsNotFound(err) {
+	if _, err := typed.Object(ctx, m.c, claims.Path(namespace, name)); !apierrors.IsNotFound(err) {
 		return nil, err
 	}
 	missing := []creation{{claims.Name(name), client.Request{Method: http.MethodPost, Path: claims.Path(namespace, ""), Body: fmt.Appendf(nil,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -15,16 +16,11 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
 	"holon/node/core"
-)
-
-const (
-	movePoll = 200 * time.Millisecond
-	// moveSilence is how long a command waits for a node that does not answer, or for the target to learn of the handover.
-	moveSilence = time.Minute
 )
 
 func moveCommand(a *client.App) *cobra.Command {
@@ -95,10 +91,8 @@ func moveVolume(ctx context.Context, a *client.App, c *client.Client, claim stri
 	if move, err = askMove(ctx, c, client.Request{Method: http.MethodPost, Path: holonv1.MovesPath + "/" + claim, Body: body}); err != nil || request.DryRun {
 		return move, err
 	}
-	f := &moveFollower{c: c, claim: claim, move: move, bar: cli.NewBar(a.Err)}
-	defer f.bar.Clear()
-	if err = f.follow(ctx); ctx.Err() != nil {
-		f.bar.Clear()
+	f := &moveFollower{c: c, claim: claim, move: move}
+	if err = f.follow(ctx, a.Err); ctx.Err() != nil {
 		a.Warn(f.cancel(ctx))
 	}
 	return f.move, err
@@ -117,7 +111,6 @@ type moveFollower struct {
 	c     *client.Client
 	claim string
 	move  holonv1.VolumeMove // as last seen
-	bar   *cli.Bar
 }
 
 func (f *moveFollower) ask(ctx context.Context, method string) error {
@@ -128,33 +121,29 @@ func (f *moveFollower) ask(ctx context.Context, method string) error {
 	return err
 }
 
-func (f *moveFollower) follow(ctx context.Context) error {
+func (f *moveFollower) follow(ctx context.Context, w io.Writer) error {
 	m := &f.move
-	for heard := time.Now(); m.Phase != string(core.MoveDone); {
-		if m.Phase == string(core.MoveFailed) {
-			return f.stayed(m.Message)
+	err := cli.FollowCopy(ctx, w, f.step, func() error {
+		err := f.ask(ctx, http.MethodGet)
+		if err != nil && f.arrived(ctx) { // the source has handed it over, and gone down before it could say so
+			m.Phase, err = string(core.MoveDone), nil
 		}
-		f.show()
-		if err := pause(ctx, movePoll); err != nil {
-			return err
-		}
-		switch err := f.ask(ctx, http.MethodGet); {
-		case err == nil:
-			heard = time.Now()
-		case f.arrived(ctx): // the source has handed it over, and gone down before it could say so
-			m.Phase = string(core.MoveDone)
-		case apierrors.IsNotFound(err):
-			return f.stayed("holon on " + m.From + " was restarted")
-		case time.Since(heard) > moveSilence:
-			return fmt.Errorf("cannot tell how the move goes on: %w; 'holon volume ls' shows where the data is", err)
-		}
+		return err
+	})
+	switch {
+	case apierrors.IsNotFound(err):
+		return f.stayed("holon on " + m.From + " was restarted")
+	case err != nil:
+		return client.TimeoutCause(ctx, fmt.Errorf("cannot tell how the move goes on: %w; 'holon volume ls' shows where the data is", err))
+	case m.Phase == string(core.MoveFailed):
+		return f.stayed(m.Message)
 	}
 	for since := time.Now(); !f.arrived(ctx); {
-		if time.Since(since) > moveSilence {
+		if time.Since(since) > cli.CopySilence {
 			return fmt.Errorf("%s has a complete copy of %s, but has not confirmed the handover; keep %s running until 'holon volume ls' shows it as bound there",
 				m.To, f.claim, m.From)
 		}
-		if err := pause(ctx, movePoll); err != nil {
+		if err := typed.Pause(ctx, cli.CopyPoll); err != nil {
 			return err
 		}
 	}
@@ -165,23 +154,22 @@ func (f *moveFollower) stayed(why string) error {
 	return fmt.Errorf("the data of %s stays on %s, and so do its pods: %s; run the command again to go on", f.claim, f.move.From, why)
 }
 
-func (f *moveFollower) show() {
-	switch m := f.move; {
+func (f *moveFollower) step() (step cli.CopyStep, over bool) {
+	m := &f.move
+	step = cli.CopyStep{Phase: m.Phase, Done: m.DoneBytes, Total: m.TotalBytes}
+	switch {
 	case m.Message != "" && m.Replicated:
-		f.bar.Show("waiting for the copy on "+m.To+": "+m.Message, 0, 0)
+		step = cli.CopyStep{Words: "waiting for the copy on " + m.To + ": " + m.Message}
 	case m.Replicated && m.Phase == string(core.MoveCopying):
-		f.bar.Show("bringing the copy on "+m.To+" in step", m.DoneBytes, m.TotalBytes)
+		step.Words = "bringing the copy on " + m.To + " in step"
 	case m.Replicated && m.Phase == string(core.MoveFinishing):
-		f.bar.Show("handing over to "+m.To, 0, 0)
+		step = cli.CopyStep{Words: "handing over to " + m.To}
 	case m.Message != "":
-		f.bar.Show("trying again", 0, 0)
+		step = cli.CopyStep{Words: "trying again"}
 	case m.Phase == string(core.MoveCopying):
-		f.bar.Show(fmt.Sprintf("copying to %s, pass %d", m.To, m.Pass), m.DoneBytes, m.TotalBytes)
-	case m.Phase == string(core.MoveStopping):
-		f.bar.Show("stopping the pods", 0, 0)
-	default:
-		f.bar.Show("copying the last changes", m.DoneBytes, m.TotalBytes)
+		step.Words = fmt.Sprintf("copying to %s, pass %d", m.To, m.Pass)
 	}
+	return step, m.Phase == string(core.MoveDone) || m.Phase == string(core.MoveFailed)
 }
 
 // arrived reports whether the target has answered that it has the data of all claims of the move.
@@ -211,13 +199,4 @@ func (f *moveFollower) cancel(ctx context.Context) string {
 		return "too late to cancel: " + MovedText(f.move)
 	}
 	return f.stayed(f.move.Message).Error()
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

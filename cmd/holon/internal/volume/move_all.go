@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 	"holon/node/core"
@@ -56,8 +57,8 @@ func (m *MoveChoice) choose(ctx context.Context, a *client.App, c *client.Client
 		_, err := moveVolume(ctx, a, c, claimOf(v), holonv1.VolumeMoveRequest{DryRun: true})
 		return err != nil
 	})
-	question := fmt.Sprintf("%s has the data of %s. Move it to other nodes? Its pods stop for a moment. [y/N] ", node, ClaimsText(volumes))
-	if len(volumes) == 0 || term.Confirm(ctx, a.In, a.Err, question) != nil {
+	question := fmt.Sprintf("%s has the data of %s. Move it to other nodes? Its pods stop for a moment.", node, ClaimsText(volumes))
+	if len(volumes) == 0 || (cli.Question{Text: question}).Ask(ctx, a) != nil {
 		return nil, ctx.Err()
 	}
 	return volumes, nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
@@ -28,12 +29,36 @@ func AgreedToPart(ctx context.Context, a *client.App, c *client.Client, member s
 		a.Warn(words)
 	}
 	if len(grave) > 0 && !yes && term.IsTerminal(a.In) {
-		return term.Confirm(ctx, a.In, a.Err, strings.Join(grave, ".\n")+". Continue? [y/N] ")
+		return cli.Question{Text: strings.Join(grave, ".\n") + ". Continue?", Basis: NodeBasis(c, node)}.Ask(ctx, a)
 	}
 	for _, words := range grave {
 		a.Warn(words)
 	}
 	return nil
+}
+
+// NodeBasis is the basis of a question about all data on a node.
+func NodeBasis(c *client.Client, node string) func(context.Context) (string, error) {
+	return basisOf(c, func(v holonv1.VolumeInfo) bool { return v.Node == node })
+}
+
+// claimBasis also changes when a node with data of the claim comes back.
+func claimBasis(c *client.Client, claim string) func(context.Context) (string, error) {
+	return basisOf(c, func(v holonv1.VolumeInfo) bool { return claimOf(v) == claim })
+}
+
+func basisOf(c *client.Client, matters func(holonv1.VolumeInfo) bool) func(context.Context) (string, error) {
+	return func(ctx context.Context) (string, error) {
+		list, err := c.Volumes(ctx)
+		var lines []string
+		for _, v := range list.Items {
+			if matters(v) && v.HoldsClaim() {
+				lines = append(lines, fmt.Sprintln(v.Node, v.Volume, v.State))
+			}
+		}
+		slices.Sort(lines)
+		return strings.Join(lines, ""), err
+	}
 }
 
 // partingWords says what the cluster loses with a node. With the grave losses, pods wait for a person.

@@ -2,10 +2,8 @@ package volume
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"time"
 
@@ -13,6 +11,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
@@ -62,19 +61,6 @@ While the primary works, use 'holon volume move' instead.`,
 	return c
 }
 
-// post sends a request as JSON, and decodes the answer.
-func post(ctx context.Context, c *client.Client, path string, request, answer any) error {
-	body, err := json.Marshal(request)
-	if err != nil {
-		return err
-	}
-	data, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: path, Body: body})
-	if err != nil {
-		return err
-	}
-	return c.Decode(data, answer)
-}
-
 func promote(ctx context.Context, a *client.App, c *client.Client, claim string, o promoteOptions) error {
 	plan, err := planPromotion(ctx, a, c, claim, o)
 	if err != nil {
@@ -115,7 +101,7 @@ func planPromotion(ctx context.Context, a *client.App, c *client.Client, claim s
 	ask := holonv1.VolumePromotionRequest{Node: o.Node, DryRun: true}
 	for claims, i := []string{claim}, 0; i < len(claims); i++ {
 		var p holonv1.VolumePromotion
-		switch err := post(ctx, c, holonv1.PromotionsPath+"/"+claims[i], ask, &p); {
+		switch err := c.Post(ctx, holonv1.PromotionsPath+"/"+claims[i], ask, &p); {
 		case err == nil:
 			plan, ask.Node = append(plan, p), p.Node
 		case i == 0:
@@ -148,19 +134,19 @@ func describePromotion(w io.Writer, p holonv1.VolumePromotion) {
 }
 
 func carryOut(ctx context.Context, a *client.App, c *client.Client, plan []holonv1.VolumePromotion, o promoteOptions) error {
-	question := "Go on from the copy on " + plan[0].Node + ", and set the other images aside? [y/N] "
+	question := cli.Question{
+		Text: "Go on from the copy on " + plan[0].Node + ", and set the other images aside?", Yes: o.yes || !o.Force, Basis: claimBasis(c, plan[0].Claim),
+	}
 	if safe := !slices.ContainsFunc(plan, func(p holonv1.VolumePromotion) bool { return !p.Safe }); safe {
-		question = "This should work without --force, and then no copy has to be built again. " + question
+		question.Text = "This should work without --force, and then no copy has to be built again. " + question.Text
 	} else if !o.Force {
 		return fmt.Errorf("nothing was changed; bring %s back, or accept the loss with --force", plan[0].From)
 	}
-	if o.Force && !o.yes && term.IsTerminal(a.In) {
-		if err := term.Confirm(ctx, a.In, a.Err, question); err != nil {
-			return err
-		}
+	if err := question.Ask(ctx, a); err != nil {
+		return err
 	}
 	for _, p := range plan {
-		if err := post(ctx, c, holonv1.PromotionsPath+"/"+p.Claim, holonv1.VolumePromotionRequest{Node: p.Node, Force: o.Force}, new(holonv1.VolumePromotion)); err != nil {
+		if err := c.Post(ctx, holonv1.PromotionsPath+"/"+p.Claim, holonv1.VolumePromotionRequest{Node: p.Node, Force: o.Force}, new(holonv1.VolumePromotion)); err != nil {
 			return fmt.Errorf("cannot promote %s: %s", p.Claim, client.ErrorText(err))
 		}
 	}
@@ -175,7 +161,7 @@ func carryOut(ctx context.Context, a *client.App, c *client.Client, plan []holon
 			}
 			progress.Update("%s", why)
 		}
-		if err := pause(waiting, movePoll); ctx.Err() != nil {
+		if err := typed.Pause(waiting, cli.CopyPoll); ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
 			return fmt.Errorf("the promotion has not ended after %v: %s; see 'holon volume ls'", o.timeout, why)

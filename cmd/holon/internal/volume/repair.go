@@ -35,7 +35,7 @@ its volume, which is mounted again.`,
 				return err
 			}
 			var done holonv1.VolumeConversion
-			if err = post(cmd.Context(), c, holonv1.RepairsPath+"/"+claim, request, &done); err == nil && !request.DryRun {
+			if err = c.Post(cmd.Context(), holonv1.RepairsPath+"/"+claim, request, &done); err == nil && !request.DryRun {
 				done, err = followConversion(cmd.Context(), a, c, done)
 			}
 			switch {

@@ -2,10 +2,8 @@ package volume
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/crdt/state/valid"
@@ -78,11 +77,12 @@ func undeleteVolume(ctx context.Context, a *client.App, c *client.Client, u holo
 		a.Warn("no answer from " + strings.Join(list.Missing, ", ") + ", where newer data of " + claim + " may wait")
 	}
 	hasData := slices.ContainsFunc(list.Items, func(v holonv1.VolumeInfo) bool { return claimOf(v) == claim && v.HoldsClaim() })
-	if hasData && !yes && term.IsTerminal(a.In) {
-		question := "Claim " + claim + " has data now. That is kept as an unused volume, and its pods restart with the other data. Continue? [y/N] "
-		if err := term.Confirm(ctx, a.In, a.Err, question); err != nil {
-			return err
-		}
+	question := cli.Question{
+		Text: "Claim " + claim + " has data now. That is kept as an unused volume, and its pods restart with the other data. Continue?",
+		Yes:  yes || !hasData, Basis: claimBasis(c, claim),
+	}
+	if err := question.Ask(ctx, a); err != nil {
+		return err
 	}
 	u.Node, u.Volume = v.Node, v.Volume
 	done, err := c.UndeleteVolume(ctx, u)
@@ -178,11 +178,7 @@ func lacksNamespace(err error) bool {
 }
 
 func createNamespace(ctx context.Context, a *client.App, c *client.Client, name string) error {
-	body, err := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": name}})
-	if err != nil {
-		return err
-	}
-	_, err = c.Do(ctx, client.Request{Method: http.MethodPost, Path: client.MustResource("namespaces").Path("", ""), Body: body})
+	err := c.Post(ctx, client.MustResource("namespaces").Path("", ""), map[string]any{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": name}}, nil)
 	if apierrors.IsAlreadyExists(err) {
 		return nil
 	}

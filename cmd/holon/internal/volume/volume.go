@@ -3,10 +3,8 @@ package volume
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"path"
 	"slices"
 	"strings"
@@ -15,6 +13,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state"
 	"holon/node/api/holonv1"
@@ -146,19 +145,11 @@ func abandonVolume(ctx context.Context, a *client.App, namespace, claim string, 
 			break
 		}
 	}
-	if !yes && term.IsTerminal(a.In) {
-		question := "This gives up " + what + "; its pods will start with an empty volume. Continue? [y/N] "
-		if err := term.Confirm(ctx, a.In, a.Err, question); err != nil {
-			return err
-		}
-	}
-	body, err := json.Marshal(holonv1.VolumeAbandonment{Force: force})
-	if err != nil {
+	question := cli.Question{Text: "This gives up " + what + "; its pods will start with an empty volume. Continue?", Yes: yes, Basis: claimBasis(c, namespace+"/"+claim)}
+	if err := question.Ask(ctx, a); err != nil {
 		return err
 	}
-	if _, err := c.Do(ctx, client.Request{
-		Method: http.MethodPost, Path: holonv1.AbandonPath + "/" + namespace + "/" + claim, Body: body,
-	}); err != nil {
+	if err := c.Post(ctx, holonv1.AbandonPath+"/"+namespace+"/"+claim, holonv1.VolumeAbandonment{Force: force}, nil); err != nil {
 		return err
 	}
 	term.Fprintf(a.Out, "gave up %s; the next pod that uses the claim starts with an empty volume\n", what)
@@ -187,7 +178,7 @@ removed while its primary works, and is then built again.`,
 			for _, arg := range args {
 				if node, volume, ok := strings.Cut(arg, "/"); !ok || node == "" || volume == "" {
 					failed = append(failed, term.Usagef("%q is not NODE/VOLUME", arg))
-				} else if _, err := c.Do(cmd.Context(), client.Request{Method: http.MethodDelete, Path: holonv1.VolumesPath + "/" + arg}); err != nil {
+				} else if err := typed.Delete(cmd.Context(), c, holonv1.VolumesPath+"/"+arg); err != nil {
 					failed = append(failed, fmt.Errorf("%s: %w", arg, err))
 				} else {
 					term.Fprintf(a.Out, "volume %s removed\n", arg)

@@ -18,6 +18,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/internal/manifests"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 )
 
@@ -294,7 +295,7 @@ func patchNamed(ctx context.Context, a *client.App, c *client.Client, r client.R
 	if kind == "strategic" && r.NewObject() == nil {
 		return term.Usagef("%s do not support strategic merge patches; use --type merge", r.Plural)
 	}
-	before, err := c.DoObject(ctx, client.Request{Path: path})
+	before, err := typed.Object(ctx, c, path)
 	if err != nil {
 		return err
 	}

@@ -108,10 +108,7 @@ func (d *command) words() io.Writer {
 }
 
 func (d *command) confirm(ctx context.Context) error {
-	if d.yes || !term.IsTerminal(d.In) {
-		return nil
-	}
-	return term.Confirm(ctx, d.In, d.Err, "Start the drill? [y/N] ")
+	return cli.Question{Text: "Start the drill?", Yes: d.yes}.Ask(ctx, d.App)
 }
 
 // print writes the result if a program has asked for it.

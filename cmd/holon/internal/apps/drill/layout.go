@@ -11,6 +11,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/crdt/state"
+	"holon/internal/rollout"
 	"holon/node/api/holonv1"
 	"holon/node/api/view"
 )
@@ -44,7 +45,7 @@ func workloadOf(pod *corev1.Pod) holonv1.AppWorkload {
 }
 
 func alive(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp == nil && pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed
+	return pod.DeletionTimestamp == nil && !rollout.PodEnded(pod)
 }
 
 func (l *layout) owns(pod *corev1.Pod) bool { return slices.Contains(l.app.Workloads, workloadOf(pod)) }

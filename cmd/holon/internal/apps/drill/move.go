@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -18,6 +16,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/apps"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/internal/volume"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/valid"
@@ -284,20 +283,14 @@ func (m *mover) take(ctx context.Context, s step, dryRun bool) (what string, err
 }
 
 func (m *mover) evict(ctx context.Context, pod *corev1.Pod, dryRun bool) error {
-	request := client.Request{
-		Method: http.MethodPost, Path: pods.Path(pod.Namespace, pod.Name) + "/eviction", Body: []byte(`{"apiVersion":"policy/v1","kind":"Eviction"}`),
-	}
-	if dryRun {
-		request.Query = url.Values{"dryRun": {"All"}}
-	}
-	for began := time.Now(); ; {
-		if _, err := m.client.Do(ctx, request); !apierrors.IsTooManyRequests(err) || time.Since(began) > refusedFor {
-			return err
+	began, eviction := time.Now(), typed.Fields{"apiVersion": "policy/v1", "kind": "Eviction"}
+	return typed.Await(ctx, func() (bool, error) {
+		err := typed.Create(ctx, m.client, pods.Path(pod.Namespace, pod.Name)+"/eviction", eviction, typed.DryRun(dryRun))
+		if apierrors.IsTooManyRequests(err) && time.Since(began) <= refusedFor {
+			return false, nil
 		}
-		if err := pause(ctx); err != nil {
-			return err
-		}
-	}
+		return true, err
+	})
 }
 
 // settle waits until some pods have left, and the application has been well for a while with all its copies in step.
@@ -322,7 +315,7 @@ func (m *mover) settle(ctx context.Context, leaving []*corev1.Pod, steady time.D
 				term.Fprintf(m.Err, "still waiting: %s\n", why)
 			}
 		}
-		if err := pause(ctx); err != nil {
+		if err := typed.Pause(ctx, 2*askEvery); err != nil {
 			return nil, err
 		}
 	}
@@ -335,13 +328,4 @@ func (m *mover) silent() string {
 		}
 	}
 	return ""
-}
-
-func pause(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(2 * askEvery):
-		return nil
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"holon/cmd/holon/client"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 )
@@ -141,7 +142,7 @@ func (d *command) endSchedule(ctx context.Context, name string) error {
 	} else if len(found) > 1 {
 		return fmt.Errorf("several namespaces have a schedule for %s; name one, as in %s/%[1]s", name, found[0].Namespace)
 	}
-	if _, err := d.client.Do(ctx, client.Request{Method: http.MethodDelete, Path: pathOf(holonv1.DrillSchedulesPath, found[0].Namespace, rest)}); err != nil {
+	if err := typed.Delete(ctx, d.client, pathOf(holonv1.DrillSchedulesPath, found[0].Namespace, rest)); err != nil {
 		return err
 	}
 	term.Fprintf(d.words(), "%s has no more scheduled drills\n", rest)

@@ -16,6 +16,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/apps"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/internal/rollout"
 	"holon/node/api/holonv1"
 )
@@ -81,7 +82,7 @@ func (s *session) podsOf(ctx context.Context, w holonv1.AppWorkload) (cli.Object
 }
 
 func isOver(p corev1.Pod) bool {
-	return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed || p.Status.Reason == "NodeUnreachable"
+	return rollout.PodEnded(&p) || p.Status.Reason == "NodeUnreachable"
 }
 
 // A trial follows the looks at an application until they decide.
@@ -131,7 +132,7 @@ func (s *session) await(ctx context.Context, steps []*step, broken []string) err
 		}
 		why, _, _ := strings.Cut(h.why, "\n")
 		progress.Update("waiting for %s: %s", s.app.Name, cmp.Or(why, "it answers, and must go on doing so"))
-		if err := pause(ctx); err != nil {
+		if err := typed.Pause(ctx, pollInterval); err != nil {
 			return err
 		}
 	}
@@ -207,13 +208,4 @@ func (s *session) deletePod(ctx context.Context, p *corev1.Pod) error {
 		Body: []byte(encode(map[string]any{"preconditions": map[string]any{"uid": p.UID}})),
 	})
 	return err
-}
-
-func pause(ctx context.Context) error {
-	select {
-	case <-time.After(pollInterval):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

@@ -17,6 +17,7 @@ import (
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/internal/apps"
 	"holon/cmd/holon/internal/cli"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/node/api/holonv1"
 )
@@ -186,7 +187,7 @@ func ask(ctx context.Context, c *client.Client, path string, app *holonv1.App, q
 		Method: http.MethodPost, Path: path + "/" + url.PathEscape(app.Namespace) + "/" + url.PathEscape(app.Name), Body: body,
 	})
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("%s runs a version of holon that cannot update applications; update it", c.Server)
+		return typed.TooOld(c, "that cannot update applications")
 	} else if err != nil {
 		return err
 	}
@@ -211,10 +212,7 @@ func (s *session) fetch(ctx context.Context, q holonv1.ImageFetch) (got holonv1.
 
 // confirm asks a person at a terminal; a script has said what it wants.
 func (s *session) confirm(ctx context.Context, question string) error {
-	if !s.asks() {
-		return nil
-	}
-	return term.Confirm(ctx, s.In, s.Err, question+" [y/N] ")
+	return cli.Question{Text: question, Yes: s.yes}.Ask(ctx, s.App)
 }
 
 func (s *session) asks() bool { return !s.yes && term.IsTerminal(s.In) }

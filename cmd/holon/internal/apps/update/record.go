@@ -32,7 +32,7 @@ func encode(value any) string {
 
 // configMap is empty if there is none of that name.
 func (s *session) configMap(ctx context.Context, name string) (*unstructured.Unstructured, error) {
-	o, err := s.client.DoObject(ctx, client.Request{Path: configMaps.Path(s.app.Namespace, name)})
+	o, err := typed.Object(ctx, s.client, configMaps.Path(s.app.Namespace, name))
 	if apierrors.IsNotFound(err) {
 		return &unstructured.Unstructured{}, nil
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"path"
 	"slices"
 	"strings"
@@ -17,6 +15,7 @@ import (
 
 	"holon/cmd/holon/client"
 	"holon/cmd/holon/compose/convert"
+	"holon/cmd/holon/internal/typed"
 	"holon/node/api/holonv1"
 )
 
@@ -41,7 +40,7 @@ func (s *session) pathOf(w holonv1.AppWorkload) string {
 }
 
 func (s *session) get(ctx context.Context, w holonv1.AppWorkload) (*unstructured.Unstructured, error) {
-	return s.client.DoObject(ctx, client.Request{Path: s.pathOf(w)})
+	return typed.Object(ctx, s.client, s.pathOf(w))
 }
 
 // workloadsOf lists each once.
@@ -71,7 +70,7 @@ func (s *session) vet(ctx context.Context, steps []*step) (err error) {
 				t.Name, strings.Join(paths, ", "))
 		}
 	}
-	return s.patch(ctx, steps, url.Values{"dryRun": {"All"}})
+	return s.patch(ctx, steps, true)
 }
 
 // setImages changes the workloads.
@@ -79,10 +78,10 @@ func (s *session) setImages(ctx context.Context, steps []*step, back bool) error
 	if err := s.pin(ctx, steps, back); err != nil {
 		return err
 	}
-	return s.patch(ctx, steps, nil)
+	return s.patch(ctx, steps, false)
 }
 
-func (s *session) patch(ctx context.Context, steps []*step, query url.Values) error {
+func (s *session) patch(ctx context.Context, steps []*step, dryRun bool) error {
 	for _, w := range workloadsOf(steps) {
 		var patch []map[string]any
 		for _, t := range steps {
@@ -90,10 +89,7 @@ func (s *session) patch(ctx context.Context, steps []*step, query url.Values) er
 				patch = append(patch, t.patch()...)
 			}
 		}
-		_, err := s.client.Do(ctx, client.Request{
-			Method: http.MethodPatch, Path: s.pathOf(w), Query: query, ContentType: string(types.JSONPatchType), Body: []byte(encode(patch)),
-		})
-		if err != nil {
+		if err := typed.Patch(ctx, s.client, s.pathOf(w), patch, typed.As(types.JSONPatchType), typed.DryRun(dryRun)); err != nil {
 			return fmt.Errorf("cannot change %s: %w", refOf(w), err)
 		}
 	}
