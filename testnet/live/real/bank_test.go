@@ -47,20 +47,24 @@ func newBank(t *testing.T, nodes int, speak dialect, imageStore string) *bank {
 	return b
 }
 
-// newSQLiteBank gives the hosts an image with this machine's sqlite3.
 func newSQLiteBank(t *testing.T, nodes int) *bank {
 	b := newBank(t, nodes, sqlite, "")
-	image := filepath.Join(b.dir, "sqlite.tar")
+	b.loadSQLite()
+	return b
+}
+
+// loadSQLite gives the nodes an image with this machine's sqlite3.
+func (s *site) loadSQLite() {
+	image := filepath.Join(s.dir, "sqlite.tar")
 	const pack = `cd "$(dirname "$0")"; mkdir -p root/bin; cp "$(command -v sqlite3)" "$(command -v busybox)" root/bin
 		cp --parents --dereference $(ldd root/bin/sqlite3 | grep -o '/[^ ]*') root; tar -cf "$0" -C root .`
 	if out, err := exec.Command("sh", "-ec", pack, image).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s; 'make deps' installs sqlite3 and busybox", err, out)
+		s.t.Fatalf("%v: %s; 'make deps' installs sqlite3 and busybox", err, out)
 	}
-	b.check(hosts.Each(b.nodes, func(h *hosts.Host) error {
-		_, err := h.Podman(t.Context(), "", "import", "--quiet", image, "localhost/sqlite:test")
+	s.check(hosts.Each(s.nodes, func(h *hosts.Host) error {
+		_, err := h.Podman(s.t.Context(), "", "import", "--quiet", image, "localhost/sqlite:test")
 		return err
 	}))
-	return b
 }
 
 // openSQLite is a cluster of three in which the ledger is being written.

@@ -33,6 +33,7 @@ type ledger struct {
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 	doors   []string
 	speak   dialect
+	pause   time.Duration // between the commits of a writer
 	writers sync.WaitGroup
 	broken  atomic.Int64 // commits that a writer has sent in vain
 
@@ -50,7 +51,7 @@ type (
 )
 
 func newLedger(t *testing.T, from *hosts.Host, nodes []*hosts.Host, speak dialect) *ledger {
-	l := &ledger{dial: from.Dial, speak: speak}
+	l := &ledger{dial: from.Dial, speak: speak, pause: commitPause}
 	for _, h := range nodes {
 		l.doors = append(l.doors, netip.AddrPortFrom(h.Address(), ledgerPort).String())
 	}
@@ -114,7 +115,7 @@ func (l *ledger) write(ctx context.Context) {
 		l.writers.Go(func() {
 			for ; ctx.Err() == nil; time.Sleep(knockEvery) {
 				err := l.connect(ctx, door, commitPatience, func(query session) error {
-					for ; ; time.Sleep(commitPause) {
+					for ; ; time.Sleep(l.pause) {
 						if err := l.commit(query); err != nil {
 							l.broken.Add(1)
 							return err
