@@ -32,6 +32,7 @@ func TestAPodRunsAgainThatWasHalfRemoved(t *testing.T) {
 	check(err)
 	defer r.Close()
 	var specs []runtime.Spec
+	var cgroups litter             // which a real reboot would take
 	entryGone := map[string]bool{} // by container
 	for _, name := range []string{"created-layer", "created-entry", "exited-layer", "exited-entry", "infra-layer", "infra-entry"} {
 		spec := runtime.Spec{ID: runtime.RunID(strings.ReplaceAll(name, "-", "")), Name: name, Containers: []runtime.Container{{Name: "main", Image: testImage, Command: []string{"/bin/sleep", "999"}}}}
@@ -44,6 +45,7 @@ func TestAPodRunsAgainThatWasHalfRemoved(t *testing.T) {
 		}
 		v, err := r.view(t.Context(), spec.ID)
 		check(err)
+		cgroups.add("/libpod_parent/" + v.pod)
 		victim := v.newest("main")
 		if strings.HasPrefix(name, "infra") {
 			victim = v.infra
@@ -52,6 +54,7 @@ func TestAPodRunsAgainThatWasHalfRemoved(t *testing.T) {
 	}
 	check(s.run(t.Context(), "pod", "stop", "--all", "--time", "0"))
 	check(errors.Join(s.Stop(t.Context()), os.Remove(s.path("tmp/alive")), os.RemoveAll(s.path("tmp/locks"))))
+	cgroups.sweepAll()
 	check(halfRemove(s.path(storageName), entryGone))
 	_, err = StartService(context.Background(), cfg)
 	check(err)
