@@ -15,6 +15,7 @@ import (
 	"holon/cmd/holon/compose/convert"
 	"holon/cmd/holon/internal/cli"
 	"holon/cmd/holon/internal/operation"
+	"holon/cmd/holon/internal/typed"
 	"holon/cmd/holon/term"
 	"holon/crdt/state/defaults"
 	"holon/internal/intent"
@@ -269,8 +270,12 @@ func (u *proposal) makeRoom(ctx context.Context) error {
 	if err := u.apply(ctx, objects.OnlyNames()...); err != nil {
 		return err
 	}
-	if volume := u.plan.Data.Volume; volume != nil {
+	if volume := u.plan.Data.Volume; volume != nil && convert.Find(u.applied, volume) == nil {
 		if err := u.apply(ctx, volume); err != nil {
+			return err
+		}
+		// Nothing moves into it, so it counts at once. Without its contents it could pass for the copy of an interrupted move.
+		if err := typed.Annotate(ctx, u.cluster.Client, itemOf(volume).Path(), u.plan.Data.Switch()); err != nil {
 			return err
 		}
 	}

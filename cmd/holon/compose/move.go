@@ -32,9 +32,6 @@ type mover struct {
 	begun    bool // the intent may be stored
 }
 
-// votersLeast is from how many members on a side of a split can have a majority of its own.
-const votersLeast = 3
-
 func (m *mover) copying() []action {
 	d, always := &m.plan.Data, true
 	copies := len(d.Moves) > 0
@@ -85,7 +82,7 @@ func (m *mover) begin(ctx context.Context) error {
 	if m.turn.Unrecorded != nil {
 		return fmt.Errorf("the move cannot be recorded: %w", m.turn.Unrecorded)
 	}
-	if len(m.sight.members()) >= votersLeast { // or the other side of a split could go on with the old copy
+	if len(m.sight.members()) > 1 { // or the other side of a split could go on with the old copy
 		if err := m.turn.NeedMajority(ctx); err != nil {
 			return fmt.Errorf("data moves only while most voters are in reach; see 'holon quorum': %w", err)
 		}
@@ -118,9 +115,6 @@ func (m *mover) prepareClaims(ctx context.Context) error {
 	}
 	_, more := convert.VolumeSize(convert.SizeOf(moves, volume.GetName()))
 	size := convert.RequestOf(volume)
-	if len(m.before.Contents()) == 0 && size.Value() >= more { // an earlier attempt has made it for this data
-		return nil
-	}
 	size.Add(*resource.NewQuantity(more, resource.BinarySI))
 	return typed.Resize(ctx, m.cluster.Client, itemOf(volume).Path(), size.String())
 }
@@ -213,8 +207,9 @@ func (m *mover) undo(ctx context.Context, why error) error {
 	}
 	m.transfer.end(ctx)
 	// If the turn is lost, another command may have finished the move, and Docker must stay stopped.
-	if err := m.turn.Note(ctx, func(*intent.Record) {}); errors.Is(err, intent.ErrOvertaken) {
-		return err
+	unconfirmed := m.turn.Note(ctx, func(*intent.Record) {})
+	if errors.Is(unconfirmed, intent.ErrOvertaken) {
+		return unconfirmed
 	}
 	if !errors.Is(why, term.ErrPrinted) {
 		m.PrintError(client.ErrorText(why))
@@ -223,6 +218,7 @@ func (m *mover) undo(ctx context.Context, why error) error {
 	err := perform(ctx, []action{
 		{needed: true, do: m.docker.start},
 		{needed: !earlier, do: m.restartUsers},
+		{needed: true, do: func(context.Context) error { return unconfirmed }}, // the smaller side of a split deletes nothing
 		{needed: m.published, do: m.unpublish},
 		{needed: m.showed, do: func(ctx context.Context) error { _, err := m.cluster.show(ctx, m.shown); return err }},
 		{needed: true, do: m.discardCopies},
@@ -230,7 +226,9 @@ func (m *mover) undo(ctx context.Context, why error) error {
 			return m.turn.Note(ctx, func(r *intent.Record) { r.Drop(intent.Move); r.Switching = false })
 		}},
 	})
-	if err != nil {
+	if unconfirmed != nil {
+		return errors.New("the data stays where it was; 'holon status' says how to go on")
+	} else if err != nil {
 		return fmt.Errorf("the data stays where it was, but the project could not be put back: %s; see 'holon status'", client.ErrorText(err))
 	}
 	return errors.New("the project is as it was, on its old data")

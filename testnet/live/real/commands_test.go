@@ -61,6 +61,10 @@ var commandTrials = []commandTrial{
 	{name: "down", command: "compose down -v", reverse: undelete, revive: undelete},
 	{name: "restore", once: backUp, before: "holon backup now", command: "restore -n tally pvc/data --yes", reverse: "holon compose up", replaces: true},
 	{
+		name: "import", before: "holon compose stop && rm -f data.tar && holon volume export tally/data data.tar && holon compose start",
+		command: "volume import tally/data data.tar --replace", reverse: "holon compose up", replaces: true,
+	},
+	{
 		name: "convert", before: "until holon volume convert tally/data local 2>&1 | grep -q 'local already'; do sleep 1; done",
 		command: "volume convert tally/data replicated", reverse: "holon volume convert tally/data local", refusal: "already",
 	},

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"testing"
 
+	"holon/internal/intent"
 	"holon/testnet/live/hosts"
 )
 
@@ -35,7 +36,10 @@ type cutter struct {
 // A plant changes the body of a write, as a bug of the command would.
 type plant func(body string) string
 
-var renewal = regexp.MustCompile(`"resourceVersion":"[^"]*",?|,\\"renewed\\":\d+`)
+var (
+	operationRecord = regexp.MustCompile(`"operation":".*`)
+	renewals        = regexp.MustCompile(`,\\"renewed\\":\d+`)
+)
 
 func newCutter(t *testing.T, h *hosts.Host, socket string, writes int, bug plant) *cutter {
 	c := &cutter{socket: socket, left: writes, reached: make(chan struct{}), resumed: make(chan struct{}), previous: map[string]string{}}
@@ -74,13 +78,16 @@ func newCutter(t *testing.T, h *hosts.Host, socket string, writes int, bug plant
 func (c *cutter) count(r *http.Request, body string) (isLast, cut bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	body = r.Method + renewal.ReplaceAllString(body, "")
+	subject, body := r.URL.Path, r.Method+body
+	if record := operationRecord.FindString(body); record != "" {
+		subject, body = intent.Key, renewals.ReplaceAllString(record, "")
+	}
 	asks := r.Method == http.MethodGet || r.URL.Query().Has("dryRun") || strings.Contains(r.URL.Path, "/survey/")
-	if c.left == 0 || asks || c.previous[r.URL.Path] == body {
+	if c.left == 0 || asks || c.previous[subject] == body {
 		return false, c.left == 0
 	}
 	c.left--
-	c.previous[r.URL.Path], c.last = body, r.Method+" "+path.Base(path.Dir(r.URL.Path))+"/"+path.Base(r.URL.Path)
+	c.previous[subject], c.last = body, r.Method+" "+path.Base(path.Dir(r.URL.Path))+"/"+path.Base(r.URL.Path)
 	return c.left == 0, false
 }
 

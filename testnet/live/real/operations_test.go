@@ -1,6 +1,7 @@
 package real
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -31,8 +32,10 @@ func TestPostgreSQLOutlivesStruckCommands(t *testing.T) {
 	s.nodes, s.visitor = s.fabric.Hosts[:3], s.fabric.Hosts[3]
 	b := &bank{site: s, namespace: "till", claim: "till-replicated"}
 	b.ledger = newLedger(t, s.visitor, nil, func(conn net.Conn) (session, error) { return postgresWith(conn, "sesame") })
-	b.doors = slices.Repeat([]string{fmt.Sprint(address, ":", ledgerPort)}, 3)
-	b.check(os.CopyFS(b.dir, os.DirFS("testdata/till")))
+	b.doors = slices.Repeat([]string{address + ":5432"}, 3)
+	file, err := os.ReadFile("testdata/till/compose.yaml")
+	b.check(err)
+	b.check(os.WriteFile(filepath.Join(b.dir, "compose.yaml"), bytes.ReplaceAll(file, []byte("30432:"), []byte("5432:")), 0o600))
 	b.check(os.WriteFile(filepath.Join(b.dir, ".env"), []byte("PASSWORD=sesame\nSHOP=one\nCLASS=local\n"), 0o600))
 	b.found()
 	b.run(b.nodes[0], "address", "add", address)

@@ -28,9 +28,12 @@ type tally struct {
 // tallyPause leaves the processor to the commands.
 const tallyPause = 200 * time.Millisecond
 
-func newTally(t *testing.T) *tally {
-	s := newSiteOf(t, hosts.Config{Hosts: 2})
-	s.nodes, s.visitor = s.fabric.Hosts[:1], s.fabric.Hosts[1]
+func newTally(t *testing.T) *tally { return newTallyOf(t, 1) }
+
+// newTallyOf is for the first of several nodes.
+func newTallyOf(t *testing.T, nodes int) *tally {
+	s := newSiteOf(t, hosts.Config{Hosts: nodes + 1})
+	s.nodes, s.visitor = s.fabric.Hosts[:nodes], s.fabric.Hosts[nodes]
 	y := &tally{site: s, host: s.nodes[0], ledgers: map[string]*ledger{}}
 	s.loadSQLite()
 	s.found()

@@ -97,8 +97,8 @@ func (o *Options) StaleClaims() (stale Live) {
 	if volume == nil || live.current().UserOf(volume) != "" || slices.ContainsFunc(contents, func(content Content) bool { return !content.Released }) {
 		return stale
 	}
-	// The next move can fill an empty one, unless that has failed over meanwhile.
-	if !o.Replicated || len(contents) == 0 && cmp.Or(nodeOfClaim(volume), o.Node.Name) != o.Node.Name {
+	// No move fills a claim that an earlier one has made. That one may be deleting it on the other side of a split.
+	if !o.Replicated || len(contents) == 0 {
 		stale = append(stale, volume)
 	}
 	return stale

@@ -115,6 +115,8 @@ func (c *converter) projectVolumeClaim(moves []Move) *unstructured.Unstructured 
 		switch room := min(survey.Spare, cmp.Or(copies, survey.Spare)); {
 		case survey.Unable != "":
 			c.refuseData("%s cannot have a replicated volume: %s", c.Node.Name, survey.Unable)
+		case room < least && c.data.Stale.ProjectVolume() != nil:
+			c.refuseData("%s has no room beside the copy that an earlier move has left; run 'holon compose up --replicated=false', and remove that with 'holon volume rm'", c.Node.Name)
 		case room < least:
 			c.refuseData("a replicated volume for this data takes at least %d MiB, and %s can spare %d MiB; make room, or leave something out with --path PATH=%s",
 				least>>20, c.Node.Name, room>>20, AsLibrary)

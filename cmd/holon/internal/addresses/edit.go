@@ -155,8 +155,7 @@ func remove(ctx context.Context, c *client.Client, unwanted []netip.Addr, force 
 func rewrite(ctx context.Context, c *client.Client, pool *state.AddressPool, entries []string) error {
 	path := poolsPath + "/" + pool.Name
 	if len(entries) == 0 {
-		err := typed.Delete(ctx, c, path)
-		return err
+		return typed.Delete(ctx, c, path)
 	}
 	return c.Send(ctx, client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.JSONPatchType)}, []map[string]any{
 		{"op": "test", "path": "/spec/addresses", "value": pool.Spec.Addresses},

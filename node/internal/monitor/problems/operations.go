@@ -19,14 +19,21 @@ func operations(in *Input) (list []view.Problem) {
 		p.ID, p.Reason, p.Object = "app/"+about.Namespace+"/"+app+"/unfinished", "OperationUnfinished", view.RefOf(about)
 		list, covered[[2]string{about.Namespace, app}] = append(list, p), true
 	}
+	var stopped []*item[workload]
+	in.eachWorkload(func(w *item[workload]) {
+		if w.summary.stoppedFor != power.ByPerson && intent.IsName(w.summary.app) {
+			stopped = append(stopped, w)
+		}
+	})
 	read := func(o cache.Object) *intent.Record { return intent.Read(o.Name, o.Value) }
-	for _, item := range in.finder.operations.of(in.Cache, state.ConfigMaps, read) {
-		switch r := item.summary; {
+	for _, stored := range in.finder.operations.of(in.Cache, state.ConfigMaps, read) {
+		switch r := stored.summary; {
 		case r == nil:
-		case r.Attended() && !in.lasted(fmt.Sprint(idOf(item.Key), "@", item.rv), 2*intent.Patience): // a node may be unable to mark it as silent
-			covered[[2]string{item.Namespace, r.App}] = true
+		case r.Attended() && !in.lasted(fmt.Sprint(idOf(stored.Key), "@", stored.rv), 2*intent.Patience): // a node may be unable to mark it as silent
+			covered[[2]string{stored.Namespace, r.App}] = true
 		case len(r.Unfinished) > 0:
-			add(item.Key, r.App, unfinished(item.Namespace, r))
+			down := slices.ContainsFunc(stopped, func(w *item[workload]) bool { return w.Namespace == stored.Namespace && w.summary.app == r.App })
+			add(stored.Key, r.App, unfinished(stored.Namespace, r, down))
 		}
 	}
 	for _, item := range in.finder.updates.of(in.Cache, state.ConfigMaps, updaterecord.Read) {
@@ -41,10 +48,10 @@ func operations(in *Input) (list []view.Problem) {
 			Next:  "Finish it. Without --data, the application starts on the data as it is.", Command: "holon apps rollback " + name + " --data --yes",
 		})
 	}
-	in.eachWorkload(func(w *item[workload]) { // its user could store no record, or that is gone
+	for _, w := range stopped { // its user could store no record, or that is gone
 		app := w.summary.app
-		if w.summary.stoppedFor == power.ByPerson || !intent.IsName(app) || covered[[2]string{w.Namespace, app}] || !in.lasted(idOf(w.Key)+"/stopped", intent.Patience) {
-			return
+		if covered[[2]string{w.Namespace, app}] || !in.lasted(idOf(w.Key)+"/stopped", intent.Patience) {
+			continue
 		}
 		finish := intent.Intent{Verb: intent.Start}
 		if w.summary.stoppedFor == power.ForMove {
@@ -54,12 +61,12 @@ func operations(in *Input) (list []view.Problem) {
 			Severity: view.Critical, Summary: fmt.Sprintf("%s/%s is still stopped for a %s", w.Namespace, w.Name, w.summary.stoppedFor),
 			Cause: "No command is known that would start it.", Next: "Start it.", Command: finish.Command(w.Namespace, app),
 		})
-	})
+	}
 	return list
 }
 
-// unfinished tells of the latest intent, unless a move has to come first.
-func unfinished(namespace string, r *intent.Record) view.Problem {
+// unfinished tells of the latest intent, unless a move has to come first. down says that a command has left workloads stopped.
+func unfinished(namespace string, r *intent.Record, down bool) view.Problem {
 	i, name := &r.Unfinished[len(r.Unfinished)-1], namespace+"/"+r.App
 	if move := r.Find(intent.Move); move != nil && r.Switching {
 		i = move
@@ -72,10 +79,10 @@ func unfinished(namespace string, r *intent.Record) view.Problem {
 	case intent.Stop, intent.Down:
 		p.Severity, p.Cause = view.Warning, "Its command has ended early, so some services may still run."
 	case intent.Restart:
-		p.Severity, p.Next = view.Warning, "A node starts them when their old containers have ended, and so does this."
+		p.Next = "A node starts them when their old containers have ended, and so does this."
 	case intent.Move:
 		p.Summary = "The move of the data of " + name + " has not finished"
-		if !r.Switching && !slices.Contains(i.Flags, "--from-docker") {
+		if !down && !r.Switching && !slices.Contains(i.Flags, "--from-docker") {
 			p.Severity, p.Cause = view.Warning, "Its command has ended before the switch, so the project goes on with the data where it was."
 			p.Next = "Run this to move it, or a plain 'up' to leave it there."
 		}
