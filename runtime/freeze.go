@@ -26,3 +26,16 @@ type Thawer interface {
 	// and dismiss after Thaw. It waits for the process of an earlier daemon, so that none can end the coming freeze early.
 	ThawLater(ctx context.Context, ids []RunID, after time.Duration) (dismiss func(), err error)
 }
+
+// Suspension lists the pods that must not run. Frozen ones may go on later. Killed ones end without running again.
+type Suspension struct{ Frozen, Killed []RunID }
+
+// A Suspender is a Runtime that can reach the processes of its pods through the kernel alone. Its methods wait neither for a
+// disk nor for a container engine, and go by the last successful call of Pods.
+type Suspender interface {
+	// Suspend puts a Suspension in force, and lets the pods go on that are no longer in it. A suspended pod outlasts the daemon.
+	// Freeze and Thaw refuse it, and StopPod and StopContainer kill it.
+	Suspend(Suspension) error
+	// Exited lists the pods that have lost a container since Pods listed it as running.
+	Exited() []RunID
+}

@@ -122,6 +122,8 @@ type Info struct {
 	Secluded bool
 	// Guards says that it honours Spec.Guard.
 	Guards bool
+	// Suspends says that it is a Suspender, and that this host has the means.
+	Suspends bool `json:",omitempty"`
 	// Storage is where images and what containers write lie on this host; empty: beside the
 	// node's own data, or nobody knows.
 	Storage string
@@ -394,6 +396,8 @@ type Status struct {
 	// volumes have.
 	Claims     map[string]string
 	Containers []ContainerStatus
+	// Suspended says that a Suspender holds the pod frozen, also on the order of an earlier daemon.
+	Suspended bool `json:",omitempty"`
 }
 
 // ClaimsOf lists the kept volumes of a pod as Status.Claims does; nil: none.

@@ -91,6 +91,11 @@ const (
 	MissWrites   Bug = "miss-writes"   // those during a comparison
 	KeepName     Bug = "keep-name"     // a forced promotion stays the same volume, so the diverged image is overwritten
 	HastyDiscard Bug = "hasty-discard" // an image goes as soon as it is not listed
+
+	// These are caught by the rules of sickness.
+	KeepSick      Bug = "keep-sick"       // a node keeps a volume that it cannot serve
+	NoFirstChance Bug = "no-first-chance" // a copy takes over as soon as the switch is back
+	HastyThaw     Bug = "hasty-thaw"      // frozen pods go on as soon as the voters are in reach
 )
 
 // ablates is the core's rule that a bug switches off.
@@ -104,6 +109,7 @@ func (b Bug) ablates() core.Rule {
 		AnyEpoch: core.Rule(quorum.EpochRule), NoCarryWait: core.Rule(quorum.CarryRule), NoWriteBack: core.Rule(quorum.WriteBackRule),
 		DropFirst: core.DropRule, ListFirst: core.PinRule, AnyCopy: core.CurrentRule, AnyTerm: core.TermRule, KeepName: core.ForkRule, HastyDiscard: core.SpareRule,
 		BreakWaiver: core.WaiverRule, HastyWaiver: core.AttemptRule, StayStranded: core.HostRule,
+		KeepSick: core.SickRule, NoFirstChance: core.FirstChanceRule, HastyThaw: core.FreezeRule,
 		ForgetWaits:  core.WaitRule,
 		KeepGrant:    core.GrantRule,
 		NoOrphanRule: core.OrphanRule, KeepReplica: core.ReplicaRule, TwoNames: core.CronRule, StrayRuns: core.ClaimRule,
@@ -129,6 +135,7 @@ func (b Bug) Rule() string {
 		AnyEpoch: "two holders", NoCarryWait: "runs twice", NoWriteBack: "two holders",
 		NoCopyWait: "(D1)", DropFirst: "(D1)", ListFirst: "(D1)", AnyCopy: "(D1)", NoSeal: "(D5)", AnyTerm: "(D2)", NoCopySync: "(D1)",
 		NoMark: "(D3)", MissWrites: "(D1)", KeepName: "(D1)", HastyDiscard: "(D5)", BreakWaiver: "(D1)", HastyWaiver: "(D1)",
+		KeepSick: "(H1)", NoFirstChance: "(H2)", HastyThaw: "(H3)",
 		StayStranded: "get its data there", LoseReasons: "lists no problem",
 		DeafSync:     "differs between",
 		EvictEagerly: "MiB left", EvictAll: "after another pod", TakeBack: "that it has evicted",

@@ -70,6 +70,7 @@ type cast struct {
 	archive    *archive
 	replicated *replicated
 	ties       *ties
+	sickness   *sickness
 	engines    *engines // nil without Config.Disks
 }
 
@@ -118,6 +119,7 @@ func newCast(w *World, as func(name string) part) cast {
 		archive:    newArchive(as("archive")),
 		replicated: &replicated{part: as("replicated")},
 		ties:       &ties{part: as("ties")},
+		sickness:   &sickness{part: as("sickness")},
 	}
 	if w.cfg.LAN {
 		c.lan = newLAN(as("lan"))

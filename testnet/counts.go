@@ -25,6 +25,7 @@ type Counts struct {
 	ClaimStarts, RunsAway, Abandoned                                            int // where there are claims
 	VolumesRemoved, VolumesUnused, DataLost                                     int
 	Terms, Flushes, CatchUps, Failovers, HandedOver, VolumesForked, EngineKills int // of replicated volumes
+	SickParts, SickPrimaries, Hiccups, CutOffFreezes, CutOffThaws               int
 	ReplicatedBackups, ReplicatedRestores                                       int // where they meet other features
 	ReplicatedUndeleted, ReplicatedConnections                                  int
 	Hindered, Islands                                                           int // databases that had to run although some node was closed to them; sites without an uplink
@@ -99,6 +100,10 @@ func (c *Counts) fact(f core.Fact) {
 		c.SubnetsMoved++
 	case "VolumeFailedOver":
 		c.Failovers++
+	case "VolumeFrozen":
+		c.CutOffFreezes++
+	case "VolumeThawed":
+		c.CutOffThaws++
 	case "VolumeMoved":
 		c.HandedOver++
 	case "OrphanRemoved":

@@ -275,10 +275,18 @@ func (e *engine) kill() {
 	w := e.n.w
 	w.did("kill the disk process of %s", e.n.name)
 	w.Counts.EngineKills++
+	w.after(time.Duration(w.engines.rng.Int64N(int64(300*time.Millisecond))), e.stop())
+}
+
+// stop leaves the volumes without a process until resume is called.
+func (e *engine) stop() (resume func()) {
+	if !e.on || e.killed {
+		return func() {}
+	}
 	e.disconnect()
 	e.killed = true
-	cuts := e.n.powerCuts
-	w.after(time.Duration(w.engines.rng.Int64N(int64(300*time.Millisecond))), func() {
+	w, cuts := e.n.w, e.n.powerCuts
+	return func() {
 		if e.n.powerCuts != cuts {
 			return
 		}
@@ -292,7 +300,7 @@ func (e *engine) kill() {
 			}
 		}
 		e.do(func() {})
-	})
+	}
 }
 
 func (e *engine) disconnect() {

@@ -158,22 +158,28 @@ func (ft *faults) recover() {
 	}
 }
 
-// pause stops a daemon for a while, as SIGSTOP does.
+// pause stops a daemon for a while.
 func (ft *faults) pause(n *Node) {
-	w := ft.w
+	if n.up && !n.paused {
+		ft.w.after(time.Duration(ft.rng.Int64N(int64(8*time.Second))), ft.stopDaemon(n))
+	}
+}
+
+// stopDaemon does what SIGSTOP does.
+func (ft *faults) stopDaemon(n *Node) (resume func()) {
+	w, boot := ft.w, n.boot
 	if !n.up || n.paused {
-		return
+		return func() {}
 	}
 	w.Counts.Pauses++
 	w.reach.note()
 	w.did("pause %s", n.name)
 	n.paused, n.pausedAt = true, w.now
-	boot := n.boot
-	w.after(time.Duration(ft.rng.Int64N(int64(8*time.Second))), func() {
+	return func() {
 		if n.boot == boot && n.paused {
 			n.resume()
 		}
-	})
+	}
 }
 
 func (n *Node) resume() {

@@ -38,7 +38,8 @@ var always = []*feature{&basicsFeature, &votesFeature, &defaultsFeature}
 // features are those from which a history draws. They take their turns in this order, which matters where time passes: CronJobs
 // wait last, for a moment between two minutes, and who lets time pass while judging comes after those who only look.
 var features = []*feature{
-	&tiesFeature, &replicatedFeature, &volumesFeature, &writtenFeature, &relocationsFeature, &trashFeature, &restoresFeature, &backupsFeature, &returnsFeature,
+	&tiesFeature, &replicatedFeature, &sicknessFeature,
+	&volumesFeature, &writtenFeature, &relocationsFeature, &trashFeature, &restoresFeature, &backupsFeature, &returnsFeature,
 	&replicaSetsFeature, &policiesFeature, &standbysFeature, &setsFeature, &jobsFeature, &probesFeature, &initsFeature, &pressureFeature,
 	&scalesFeature, &handoversFeature, &snapshotsFeature, &customFeature, &movesFeature, &servicesFeature, &balancersFeature,
 	&lanFeature, &livesFeature, &agreementFeature, &cronsFeature,
@@ -74,7 +75,7 @@ var allFeatures = slices.Concat(always, features, weathers, []*feature{large}, s
 var keepers = []*feature{&backupsFeature, &restoresFeature, &trashFeature, &servicesFeature}
 
 // drawFeatures names up to four features, for every other seed a weather, and now and then a setting. One history in five has a
-// replicated volume, and half of those have ties.
+// replicated volume, half of those have ties, and half sickness.
 func drawFeatures(seed uint64) (names []string) {
 	rng := randomStream(seed, "features")
 	draw := func(among []*feature, count int) {
@@ -88,6 +89,7 @@ func drawFeatures(seed uint64) (names []string) {
 	if rng.IntN(5) == 0 {
 		names = append(names, replicatedFeature.name)
 		draw([]*feature{&tiesFeature}, rng.IntN(2))
+		draw([]*feature{&sicknessFeature}, rng.IntN(2))
 		draw(keepers, 1+rng.IntN(2))
 		draw(features, rng.IntN(2))
 	} else {

@@ -18,7 +18,8 @@ import (
 func (n *Node) tellHost() {
 	n.step(core.HostChanged{Host: core.Host{
 		Wall: n.clock.reads(n.w.now), Spare: n.w.pressure.spare(n), Enforcement: state.Enforcement{Able: n.enforces},
-		Runtime: runtime.Info{Name: "sim", Guards: true}, RuntimeError: n.down, Allocatable: n.room(), HostIP: n.hostIP(), Addresses: n.addresses(), Devices: n.devices,
+		Runtime: runtime.Info{Name: "sim", Guards: true, Suspends: true}, RuntimeError: n.down, NetworkError: n.condition.noNetwork,
+		Allocatable: n.room(), HostIP: n.hostIP(), Addresses: n.addresses(), Devices: n.devices,
 	}})
 }
 
@@ -96,6 +97,9 @@ func (n *Node) execute(o core.Order) {
 
 func (n *Node) carryOut(o core.Order) {
 	err := n.w.engines.carryOut(n, &o)
+	if n.condition.cannotStart && (o.Kind == core.Ensure || o.Kind == core.Restart) {
+		err = errors.New("the OCI runtime has failed")
+	}
 	if err != nil {
 		n.step(core.Ordered{Order: o, Err: typed(err)})
 		return

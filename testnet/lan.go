@@ -47,6 +47,7 @@ type lanHost struct {
 	on       map[netip.Addr]time.Duration // the addresses on its card, and when they lapse
 	down     bool                         // its cable is out
 	wakeAt   time.Duration
+	attended time.Duration // when it was last seen to have a daemon
 	report   state.Floating
 	reported int // the boot of the daemon that has heard the report
 }
@@ -204,6 +205,10 @@ func (h *lanHost) receive(p float.Packet, kernel func()) {
 		return
 	}
 	h.after(time.Duration(h.lan.rng.Int64N(int64(time.Millisecond))), func() {
+		if n := h.node; n.up && !n.paused {
+			h.attended = w.now
+		}
+		h.machine.Unattended = w.now > h.attended+float.UnattendedAfter
 		if kernel(); h.machine.Hear(w.now, p) {
 			h.step()
 		}

@@ -58,6 +58,7 @@ var plantedIn = map[Bug]string{
 	NoMark:        "replicated",
 	MissWrites:    "replicated",
 	KeepName:      "replicated",
+	KeepSick:      "sickness",
 	StayStranded:  "ties",
 	LoseReasons:   "ties",
 	KeepSubnet:    "services",

@@ -41,7 +41,7 @@ func (vd *verdict) greenIsTrue() {
 
 func (vd *verdict) untold() (untold []outage) {
 	for _, n := range vd.w.nodes {
-		if !n.up || n.paused || n.evicted != "" {
+		if !n.up || n.paused || n.evicted != "" || n.condition.diskStuck { // which shows nothing new
 			continue
 		}
 		var problems []view.Problem

@@ -93,7 +93,7 @@ func TestAReplicatedVolumeFailsOver(t *testing.T) {
 			volume := v.volume(spare).Name
 			fault(v, primary)
 			v.commits(valid.DefaultFailoverDelay+3*time.Second, spare)
-			if v.engines.on(primary).written(volume) {
+			if v.engines.on(primary).written(volume) && !v.frozenOn(primary) {
 				t.Error("the old pod still runs")
 			}
 			v.net.heal()
@@ -122,12 +122,18 @@ func TestNoRestartOfHolonDisturbsAReplicatedVolume(t *testing.T) {
 	v := newVault(t, 3, map[string]any{valid.StandInDelayAnnotation: "2s"})
 	primary, _, _ := v.cast()
 	before := v.Counts
-	for _, n := range v.nodes {
+	restart := func(n *Node, away time.Duration) {
 		v.crash(n, false)
 		v.engines.on(n).kill()
-		v.Run(30 * time.Second)
+		v.Run(away)
 		n.start()
 		v.Run(5 * time.Second)
+	}
+	for _, n := range v.nodes {
+		restart(n, 18*time.Second)
+		v.announceRestart(n)
+		v.Run(time.Second)
+		restart(n, 45*time.Second)
 	}
 	if v.commits(time.Second*3, primary); v.Counts.Terms != before.Terms || v.Counts.CatchUps != before.CatchUps || v.Counts.ClaimStarts != before.ClaimStarts {
 		t.Errorf("before: %+v\nafter: %+v", before, v.Counts)
@@ -418,7 +424,7 @@ func TestANewClusterOnALANFailsOverSooner(t *testing.T) {
 			v.net.isolate(primary)
 			v.always(c.delay-mirror.PingEvery, "no copy takes over early", func() bool { return v.Counts.Terms == 1 })
 			v.within(time.Second, "a copy takes over", func() bool { return v.Counts.Terms == 2 })
-			if v.engines.on(primary).served[volume.Name].term != nil {
+			if v.engines.on(primary).served[volume.Name].term != nil && !v.frozenOn(primary) {
 				t.Error("the old primary can still be read")
 			}
 			v.commits(2*time.Second, spare)

@@ -2,6 +2,7 @@ package testnet
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -162,6 +163,11 @@ func (ss *sets) auditStart(n *Node, o core.Order, s *state.Slot) {
 	for _, m := range n.core.View().Members {
 		if m.Name == n.name || m.State != "alive" || m.Status == nil {
 			continue
+		}
+		if slices.ContainsFunc(slices.Collect(maps.Values(runtime.ClaimsOf(o.Spec.Volumes))), func(volume string) bool {
+			return state.Replicated(volume) && m.Status.Disowns(volume)
+		}) {
+			continue // that pod has lost its volume, and the chronicle sees that it commits nothing
 		}
 		for i := range m.Status.Runs {
 			if r := &m.Status.Runs[i]; r.Slot == s.ID && r.Refused == "" {

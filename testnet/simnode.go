@@ -74,6 +74,7 @@ type Node struct {
 	powerCuts int
 	clock     wallClock
 	strain    strain
+	condition condition
 	place     whereabouts
 	path      dataPath
 	// awaitedUntil is the end of the restart that it announced last. Until then the others take its pods to run.
@@ -209,6 +210,9 @@ func (n *Node) start() {
 	n.w.clusterIPs.recall(n)
 	n.w.snapshots.keepFiles(n)
 	n.tellHost()
+	if h := n.condition.health; h.Disk+h.Volumes != "" {
+		n.tellHealth()
+	}
 	n.observe()
 	n.pollHost(n.boot)
 	n.w.engines.started(n)
@@ -307,6 +311,9 @@ func (n *Node) step(ev core.Event) {
 			n.send(e)
 		}
 	}
+	if ready.Suspend != nil {
+		w.sickness.suspend(n, *ready.Suspend)
+	}
 	if ready.Measure != nil {
 		n.w.pressure.measure(n, *ready.Measure)
 	}
@@ -331,7 +338,7 @@ func (n *Node) step(ev core.Event) {
 	}
 	n.disk.freeAt = synced
 	boot := n.boot
-	w.after(synced-w.now, func() {
+	n.afterSync(synced-w.now, len(ready.Persist) > 0, func() {
 		if n.boot != boot || !n.up {
 			if len(ready.Persist) > 0 {
 				w.Counts.Unsynced++

@@ -189,6 +189,13 @@ type Image struct {
 	Waits  string      `cbor:"10,keyasint,omitempty"`
 	Copies []ImageCopy `cbor:"11,keyasint,omitempty"`
 	Flaw   Flaw        `cbor:"20,keyasint,omitzero"`
+
+	// Frozen says that a primary has frozen the volume's pods, because it is cut off.
+	Frozen bool `cbor:"31,keyasint,omitempty" json:",omitempty"`
+	// Yields says why a primary asks a current copy to take over. It goes on until one does.
+	Yields string `cbor:"32,keyasint,omitempty" json:",omitempty"`
+	// Tried says that the volume or its pods have failed to start on this node, and have not run anywhere since.
+	Tried bool `cbor:"33,keyasint,omitempty" json:",omitempty"`
 }
 
 // Flaw is what is wrong with the file system in a primary's image: NearlyFull, Full, ReadOnly or Damaged. It is zero if nothing is.

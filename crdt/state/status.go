@@ -75,6 +75,19 @@ type Condition struct {
 	Message string `cbor:"4,keyasint,omitempty"`
 }
 
+// Sick reports whether a node says that its disk, its runtime or its network for Services does not work. s may be nil.
+func (s *NodeStatus) Sick() bool {
+	return s != nil && slices.ContainsFunc(s.Conditions, func(c Condition) bool {
+		return c.Reason == DiskFailure || c.Reason == RuntimeUnavailable || c.True && c.Type == string(corev1.NodeNetworkUnavailable)
+	})
+}
+
+// Disowns reports whether a node says that it may be unable to remove the pods of a replicated volume that it has lost. s may be nil.
+func (s *NodeStatus) Disowns(volume string) bool {
+	image := s.Image(volume)
+	return s.Sick() || image != nil && (image.Failed || image.Tried)
+}
+
 // Cloned is the condition of a node of which two machines have the identity.
 const Cloned = "Cloned"
 

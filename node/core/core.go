@@ -126,7 +126,7 @@ func (c *Core) assemble(cfg *Config, load replica.Load) (err error) {
 	if c.trash, err = trash.New(c.env, c.roster, c.catalog, c.storage, c.run, load); err != nil {
 		return err
 	}
-	c.floats = floats.New(c.cluster, c.services, c.show.Board())
+	c.floats = floats.New(c.cluster, c.plan, c.services, c.show.Board())
 	c.scale = scale.New(c.cluster, c.plan, c.show.Board())
 	c.snapshots = snapshot.New(c.env, c.roster, c.show.Board())
 	if c.backups, err = backup.New(c.env, c.roster, c.catalog, c.storage, c.run, c.relocate.Moving, c.show.Board(), load); err != nil {
@@ -198,7 +198,7 @@ func (c *Core) ready() Ready {
 	r := Ready{
 		Persist: shared.Persist, Members: c.roster.TakeSpeakers(), Send: shared.Send, Changed: c.changed,
 		Services: c.floats.Take(c.services.Take()), View: c.report.Take(), Acks: c.acks,
-		Run: ordered.Orders, Probe: ordered.Probes, Measure: ordered.Measure, Hook: ordered.Hooks,
+		Run: ordered.Orders, Probe: ordered.Probes, Measure: ordered.Measure, Hook: ordered.Hooks, Suspend: ordered.Suspend,
 		Copies: c.snapshots.Take(), Relocate: c.relocate.Take(), Backups: c.backups.Take(), Facts: shared.Facts, Wake: shared.Wake,
 	}
 	if r.Derived, r.Explained = c.show.Take(); c.scale.TakeSurvey() {

@@ -45,6 +45,8 @@ type (
 	Arrived struct{ Run runtime.RunID }
 	// HostChanged tells what the shell knows of its host.
 	HostChanged struct{ Host Host }
+	// HealthChanged tells which parts of the node make no progress.
+	HealthChanged struct{ Health Health }
 	// Floated tells of this host's network cards, and the floating addresses on them.
 	Floated struct{ Report state.Floating }
 	// DisksReported tells what the engine of replicated volumes has. The first one is needed before any of them is used.
@@ -111,6 +113,7 @@ func (Observed) event()      {}
 func (Ordered) event()       {}
 func (Arrived) event()       {}
 func (HostChanged) event()   {}
+func (HealthChanged) event() {}
 func (Floated) event()       {}
 func (DisksReported) event() {}
 func (Asked) event()         {}
@@ -144,6 +147,9 @@ func (c *Core) handle(ev Event) {
 		c.roster.Cloned(ev.At)
 	case HostChanged:
 		c.hostChanged(ev.Host)
+	case HealthChanged:
+		c.env.Health = ev.Health
+		c.env.Journal.Note(step.HostChanged)
 	case Floated:
 		c.env.Floating = ev.Report
 		c.env.Journal.Note(step.ReportChanged)

@@ -7,6 +7,7 @@ import (
 	"holon/node/disk"
 	"holon/node/network"
 	"holon/p2p"
+	"holon/runtime"
 )
 
 // Ready is what must happen next, in field order:
@@ -23,6 +24,7 @@ import (
 //	Acks     answers to Asked
 //	Run      idempotent orders to the runtime
 //	Probe    attempts to be made at once: they change nothing and need not wait for Persist
+//	Suspend  the pods that must not run, if it is not nil: it must not wait for Persist, since the disk may be the cause
 //	Measure  what pods use is asked for, if it is not nil: it need not wait either
 //	Survey   what pods of all nodes use is asked for, likewise
 //	Hook     what containers are told that have started
@@ -49,6 +51,7 @@ type Ready struct {
 	Acks      []Ack
 	Run       []Order
 	Probe     []Probe
+	Suspend   *runtime.Suspension
 	Measure   *Measure
 	Survey    *Survey
 	Hook      []Hook

@@ -66,6 +66,7 @@ type (
 	Probe        = run.Probe
 	Guard        = fences.Guard
 	Hook         = run.Hook
+	Health       = step.Health
 	Measure      = run.Measure
 	Dirs         = run.Dirs
 	BackupOrder  = backup.Order
@@ -252,4 +253,8 @@ const (
 	WaiverRule   = step.WaiverRule
 	AttemptRule  = step.AttemptRule
 	HostRule     = step.HostRule
+
+	SickRule        = step.SickRule
+	FreezeRule      = step.FreezeRule
+	FirstChanceRule = step.FirstChanceRule
 )

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"os"
 	"slices"
 	"time"
 
@@ -81,6 +82,7 @@ func (r *Runtime) description(s session) *description {
 			if err == nil {
 				d.info = describe(host, isLocal(ctx))
 				d.info.Guards = isLocal(ctx) && r.cfg.GuardProgram != nil // another host has another clock
+				d.info.Suspends = d.info.Routable && os.Geteuid() == 0 && r.suspended.Memory != "" && hasFreezer()
 			}
 			return err
 		})

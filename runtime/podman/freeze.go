@@ -45,6 +45,9 @@ func (r *Runtime) Freeze(ctx context.Context, run runtime.RunID) error {
 	if v == nil {
 		return &runtime.Error{Kind: runtime.NotFound, Op: "freeze pod " + string(run), Err: errors.New("no such pod")}
 	}
+	if err := r.suspended.Refuse("freeze", run); err != nil {
+		return err
+	}
 	// Podman goes on with a request that was abandoned, and might then pause a container after it was thawed.
 	steady := context.WithoutCancel(ctx)
 	if err = r.setPaused(steady, v, true); err == nil && ctx.Err() != nil {
@@ -60,6 +63,9 @@ func (r *Runtime) Freeze(ctx context.Context, run runtime.RunID) error {
 func (r *Runtime) Thaw(ctx context.Context, run runtime.RunID) error {
 	v, err := r.view(ctx, run)
 	if err != nil {
+		return err
+	}
+	if err := r.suspended.Refuse("thaw", run); err != nil {
 		return err
 	}
 	return r.setPaused(ctx, v, false)
@@ -130,7 +136,8 @@ func (r *Runtime) setPaused(ctx context.Context, v *podView, paused bool) error 
 
 // thawToStop lets the programs of a pod handle their SIGTERM. If that fails, the stop says what is wrong.
 func (r *Runtime) thawToStop(ctx context.Context, v *podView) {
-	if err := r.setPaused(ctx, v, false); err != nil {
+	pod := runningOf(map[runtime.RunID]*podView{v.run: v})[0]
+	if err := errors.Join(r.suspended.KillIfSuspended(v.run, pod.freezers), r.setPaused(ctx, v, false)); err != nil {
 		r.cfg.Logger.Warn("cannot thaw a pod that is to stop", "run", v.run, "err", err)
 	}
 }

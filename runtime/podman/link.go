@@ -114,7 +114,13 @@ func connect(uri string) (context.Context, error) {
 		}
 		_ = c.Close()
 	}
-	return bindings.NewConnection(context.Background(), uri)
+	ctx, cancel := context.WithTimeout(context.Background(), lookLimit) // a service that hangs takes connections, too
+	defer cancel()
+	conn, err := bindings.NewConnection(ctx, uri)
+	if err != nil {
+		return nil, err
+	}
+	return context.WithoutCancel(conn), nil
 }
 
 func closeIdle(conn context.Context) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"holon/runtime"
+	"holon/runtime/internal/freezer"
 )
 
 const (
@@ -26,16 +27,17 @@ const (
 
 // Runtime is a runtime.Runtime on one Podman service.
 type Runtime struct {
-	cfg     Config
-	link    *link
-	locks   keyedLocks
-	seen    memory
-	pulse   pulse // fired together with changes, for followers of logs
-	litter  litter
-	changes chan struct{}
-	life    context.Context
-	stop    context.CancelFunc
-	done    sync.WaitGroup
+	cfg       Config
+	link      *link
+	locks     keyedLocks
+	seen      memory
+	pulse     pulse // fired together with changes, for followers of logs
+	litter    litter
+	suspended freezer.Pods
+	changes   chan struct{}
+	life      context.Context
+	stop      context.CancelFunc
+	done      sync.WaitGroup
 
 	running atomic.Pointer[[]runningPod] // at the last call of Pods
 
@@ -78,6 +80,7 @@ func New(_ context.Context, cfg Config) (*Runtime, error) {
 		life:    life,
 		stop:    stop,
 	}
+	r.suspended.Memory = cfg.memory()
 	r.done.Go(func() { r.watch(life) })
 	_ = os.MkdirAll(logLinksIn(cfg.Dir), 0o700) // keepLog reports it if this fails
 	r.done.Go(func() { KeepLogs(life, cfg.Dir, cfg.Logger) })

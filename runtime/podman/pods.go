@@ -54,6 +54,7 @@ func (r *Runtime) status(ctx context.Context, v *podView) (runtime.Status, error
 		Devices:   v.labels[labelDevices],
 		Requests:  runtime.Requests{CPU: number(v.labels[labelCPU]), Memory: number(v.labels[labelMemory])},
 		Claims:    claimsIn(v.labels[labelClaims]),
+		Suspended: r.suspended.Suspended(v.run),
 	}
 	if v.alive() {
 		infra, err := r.details(ctx, v.infra)

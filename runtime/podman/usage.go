@@ -44,12 +44,7 @@ func (r *Runtime) Usage(ctx context.Context) ([]runtime.PodUsage, error) {
 
 // Sample implements runtime.Sampler. A process that has ended, or that is on another host, is in no group of its
 // container's name here, and so is left out.
-func (r *Runtime) Sample(details bool) []runtime.PodUsage {
-	if pods := r.running.Load(); pods != nil {
-		return measure(*pods, details)
-	}
-	return nil
-}
+func (r *Runtime) Sample(details bool) []runtime.PodUsage { return measure(r.lastRunning(), details) }
 
 func runningOf(views map[runtime.RunID]*podView) (pods []runningPod) {
 	for run, v := range views {

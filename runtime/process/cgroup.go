@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
+	"holon/runtime/internal/freezer"
 	"holon/runtime/process/proc"
 	"holon/runtime/process/shim"
 )
@@ -118,7 +119,7 @@ func (c *cgroups) prepare() {
 		c.v2, c.limits = false, false
 	}
 	// A missing freezer gets no note: Freeze says so to the few who need it.
-	if _, ok := freezableAt(c.track); ok || c.freezer != "" && os.MkdirAll(c.freezer, 0o755) != nil {
+	if _, ok := freezer.Among(c.track); ok || c.freezer != "" && os.MkdirAll(c.freezer, 0o755) != nil {
 		c.freezer = ""
 	}
 	if c.limits {

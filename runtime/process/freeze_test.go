@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
+	"holon/runtime/internal/freezer"
 	"holon/runtime/runtimetest"
 	"holon/testnet/testenv"
 )
@@ -16,7 +17,7 @@ import (
 func hasFreezer(dir string) bool {
 	c := findCgroups(dir)
 	c.prepare()
-	_, ok := freezableAt(c.track)
+	_, ok := freezer.Among(c.track)
 	return c.track != "" && ok || c.freezer != ""
 }
 

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holon/runtime"
+	"holon/runtime/internal/freezer"
 	"holon/runtime/process/proc"
 	"holon/runtime/process/shim"
 	"holon/runtime/process/statefile"
@@ -26,15 +27,16 @@ import (
 
 // Runtime runs pods as host processes. See the package comment.
 type Runtime struct {
-	cfg     Config
-	program *shimProgram
-	cgroups cgroups
-	private bool   // containers get mount namespaces
-	memory  string // directory for the files of Secrets; empty: they lie on disk
-	notes   []string
-	locks   podLocks
-	watch   *watcher
-	changes chan struct{}
+	cfg       Config
+	program   *shimProgram
+	cgroups   cgroups
+	private   bool // containers get mount namespaces
+	suspended freezer.Pods
+	memory    string // directory for the files of Secrets; empty: they lie on disk
+	notes     []string
+	locks     podLocks
+	watch     *watcher
+	changes   chan struct{}
 
 	mu     sync.Mutex // guards what follows and the fields of every *pod; never held over IO
 	pods   map[runtime.RunID]*pod
@@ -112,6 +114,7 @@ func New(ctx context.Context, cfg Config) (*Runtime, error) {
 		r.memory = ""
 		r.notes = append(r.notes, "files of Secrets are on disk while their pod exists: this host has no tmpfs that holon can write to")
 	}
+	r.suspended.Memory = r.memory
 	if !cfg.withoutCgroups {
 		r.cgroups = findCgroups(dir)
 	}
@@ -187,6 +190,7 @@ func (r *Runtime) Info(context.Context) (runtime.Info, error) {
 		Version:       cmp.Or(r.cfg.Version, version()),
 		HostPortsOnly: !r.cfg.Subnet.IsValid(),
 		Guards:        true,
+		Suspends:      r.memory != "" && r.cgroups.canFreeze(),
 		Notes:         r.notes,
 	}, nil
 }
@@ -206,7 +210,9 @@ func (r *Runtime) Pods(context.Context) ([]runtime.Status, error) {
 	out := make([]runtime.Status, 0, len(r.pods))
 	for _, p := range r.pods {
 		if p.ready {
-			out = append(out, p.status())
+			s := p.status()
+			s.Suspended = r.suspended.Suspended(p.id)
+			out = append(out, s)
 		}
 	}
 	slices.SortFunc(out, func(a, b runtime.Status) int { return strings.Compare(string(a.ID), string(b.ID)) })

@@ -116,6 +116,7 @@ type simPod struct {
 	stopAt     time.Duration
 	written    map[string]int64 // bytes in its volumes
 	frozen     bool
+	suspended  bool
 	heldTo     time.Duration // how far a frozen pod has been put off
 }
 
@@ -401,7 +402,7 @@ func (h *Host) Stop(now time.Duration, id runtime.RunID, grace time.Duration) er
 	if pod == nil {
 		return nil
 	}
-	pod.frozen = false
+	pod.thawToStop(now)
 	first := !pod.stopping
 	if first {
 		pod.stopping, pod.stopAt = true, now
@@ -425,7 +426,7 @@ func (h *Host) StopContainer(now time.Duration, id runtime.RunID, container stri
 		return err
 	}
 	if pod, c := h.find(id, container); c != nil && c.attempt == attempt && c.state == runtime.Running {
-		pod.frozen = false
+		pod.thawToStop(now)
 		h.terminate(c, now, grace, true)
 	}
 	h.advance(now)
@@ -503,11 +504,11 @@ func (h *Host) Next(now time.Duration) time.Duration {
 	for _, pod := range h.pods {
 		for _, c := range pod.containers {
 			switch {
-			case c.state == runtime.Running && pod.frozen:
+			case c.state == runtime.Running && (pod.frozen || pod.suspended):
 				next = min(next, c.killAt)
 			case c.state == runtime.Running:
 				next = min(next, c.exitAt, c.killAt)
-			case c.state == runtime.Created && !pod.frozen:
+			case c.state == runtime.Created && !pod.frozen && !pod.suspended:
 				next = min(next, c.startAt)
 			}
 		}
@@ -520,7 +521,7 @@ func (h *Host) Next(now time.Duration) time.Duration {
 // each other, so their order does not matter.
 func (h *Host) advance(now time.Duration) {
 	for id, pod := range h.pods {
-		if pod.frozen {
+		if pod.frozen || pod.suspended {
 			pod.hold(now)
 		}
 		for _, c := range pod.containers {
@@ -580,7 +581,8 @@ func (h *Host) goneAt(pod *simPod) time.Duration {
 
 func (p *simPod) status() runtime.Status {
 	s := runtime.Status{
-		ID: p.spec.ID, Namespace: p.spec.Namespace, Name: p.spec.Name, UID: p.spec.UID, Slot: p.spec.Slot, CreatedAt: p.spec.CreatedAt, IP: p.ip, HostIPs: p.hostIPs, Requests: p.spec.Requests, Devices: p.spec.Devices, Claims: runtime.ClaimsOf(p.spec.Volumes),
+		Suspended: p.suspended,
+		ID:        p.spec.ID, Namespace: p.spec.Namespace, Name: p.spec.Name, UID: p.spec.UID, Slot: p.spec.Slot, CreatedAt: p.spec.CreatedAt, IP: p.ip, HostIPs: p.hostIPs, Requests: p.spec.Requests, Devices: p.spec.Devices, Claims: runtime.ClaimsOf(p.spec.Volumes),
 		Subnet: p.spec.Network.Subnet,
 	}
 	for _, c := range p.containers {

@@ -46,7 +46,7 @@ func (h *Host) Kill(now time.Duration, id runtime.RunID, container string) bool 
 func (h *Host) Crash(now time.Duration) {
 	h.CrashDaemon(now)
 	for _, pod := range h.pods {
-		pod.frozen = false
+		pod.frozen, pod.suspended = false, false
 		for _, c := range pod.containers {
 			switch c.state {
 			case runtime.Running:

@@ -2,6 +2,7 @@ package runtimetest
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -22,6 +23,8 @@ func (h *Host) Freeze(now time.Duration, id runtime.RunID) error {
 	switch {
 	case pod == nil:
 		return h.refused(runtime.NotFound, op, "no such pod")
+	case pod.suspended:
+		return h.refused(runtime.Failed, op, "the pod is suspended")
 	case h.cannotFreeze:
 		return h.refused(runtime.CannotFreeze, op, "this host has no freezer")
 	case pod.stopping:
@@ -38,9 +41,40 @@ func (h *Host) Thaw(now time.Duration, id runtime.RunID) error {
 		return err
 	}
 	if pod := h.pods[id]; pod != nil {
+		if pod.suspended {
+			return h.refused(runtime.Failed, "thaw pod "+string(id), "the pod is suspended")
+		}
 		pod.frozen = false
 	}
 	return nil
+}
+
+// Suspend is that of a runtime.Suspender, and so works while the runtime is down.
+func (h *Host) Suspend(now time.Duration, s runtime.Suspension) {
+	h.advance(now)
+	for _, id := range slices.Sorted(maps.Keys(h.pods)) {
+		pod := h.pods[id]
+		pod.suspended, pod.heldTo = slices.Contains(s.Frozen, id), now
+		if slices.Contains(s.Killed, id) {
+			pod.kill(now)
+		}
+	}
+	h.advance(now)
+}
+
+func (p *simPod) kill(now time.Duration) {
+	for _, c := range p.containers {
+		if c.state == runtime.Running {
+			c.killAt = now
+		}
+	}
+}
+
+func (p *simPod) thawToStop(now time.Duration) {
+	if p.suspended {
+		p.kill(now)
+	}
+	p.frozen, p.suspended = false, false
 }
 
 // IsFrozen is the truth about a pod, also while the runtime is down.

@@ -71,6 +71,9 @@ type claim struct {
 	defended  time.Duration // 0: never
 
 	retry, pace time.Duration // when a handover may begin, and the pause after the next one that fails
+
+	seizing            bool          // it has passed over the answer of a failed holder
+	seized, seizePause time.Duration // when it last took the address from one, and how long it waits before it does again
 }
 
 func (c *claim) do(verb Verb) {
@@ -95,7 +98,15 @@ func (c *claim) advise(now time.Duration, f network.Float) {
 
 func (c *claim) offered(now time.Duration) bool { return len(c.advice.From) > 0 && now < c.fromUntil }
 
+func (c *claim) yields() bool { return c.advice.Yields || c.machine.Unattended }
+
 func (c *claim) hold(now time.Duration) {
+	if c.seizing { // a holder that does not yield wins it back, which disturbs its clients each time
+		if now > c.seized+2*c.seizePause {
+			c.seizePause = 0
+		}
+		c.seizing, c.seized, c.seizePause = false, now, min(max(2*c.seizePause, retryMin), retryMax)
+	}
 	c.enter(now, holding)
 	c.other, c.defended = "", 0
 	c.beat, c.announce, c.announced = now+beatEvery, now, 0
@@ -108,7 +119,7 @@ func (c *claim) release(now time.Duration, to network.MAC) {
 		c.do(Drop)
 	}
 	c.enter(now, waiting)
-	c.other, c.fromUntil = to, min(c.fromUntil, now)
+	c.other, c.fromUntil, c.seizing = to, min(c.fromUntil, now), false
 }
 
 func (c *claim) hear(now time.Duration, p Packet) {
@@ -119,6 +130,8 @@ func (c *claim) hear(now time.Duration, p Packet) {
 			c.announce = min(c.announce, max(now, c.answered+answerEvery))
 		}
 	case c.offered(now) && slices.Contains(c.advice.From, p.From):
+	case c.phase < holding && slices.Contains(c.advice.Failed, p.From) && !c.yields() && now >= c.seized+c.seizePause:
+		c.seizing = true
 	case c.phase < holding:
 		c.release(now, p.From)
 	case c.phase == holding:
@@ -129,12 +142,13 @@ func (c *claim) hear(now time.Duration, p Packet) {
 	}
 }
 
-// contest settles a conflict. Of two holon nodes the one with the lower MAC stays. Any other device stays by not giving way.
+// contest settles a conflict. Of two holon nodes the one with the lower MAC stays, unless it has failed.
+// Any other device stays by not giving way.
 func (c *claim) contest(now time.Duration, other network.MAC) {
 	lately := c.defended != 0 && now < c.defended+defendEvery
 	switch {
 	case c.machine.Stubborn:
-	case other < c.card.MAC, lately && now >= c.defended+defendGrace:
+	case c.yields(), other < c.card.MAC && !slices.Contains(c.advice.Failed, other), lately && now >= c.defended+defendGrace:
 		c.release(now, other)
 	case !lately:
 		c.defended, c.announce = now, now

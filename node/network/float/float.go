@@ -19,6 +19,9 @@ import (
 // Lifetime is how long the kernel keeps an address after a Put. It frees the address for other nodes if all of holon is killed here.
 const Lifetime = 15 * time.Second
 
+// UnattendedAfter is how long a daemon is silent before its Machine is Unattended. Other nodes wait longer before they take an address.
+const UnattendedAfter = 12 * time.Second
+
 // Card is a network card of this host.
 type Card struct {
 	Index   int
@@ -59,6 +62,8 @@ type Action struct {
 type Machine struct {
 	// Stubborn makes holders ignore each other. It is a planted bug for tests.
 	Stubborn bool
+	// Unattended says that no daemon keeps the advice and the Services up to date, so that holders yield.
+	Unattended bool
 
 	cards  []Card
 	own    []network.MAC

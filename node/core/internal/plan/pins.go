@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
@@ -117,4 +118,18 @@ func (pl *Planner) UnheardUser(claim state.Key) string {
 		}
 	}
 	return ""
+}
+
+// ServesAlone reports whether a node, by its last status, has a ready pod that no other node could take over.
+func (pl *Planner) ServesAlone(status *state.NodeStatus) bool {
+	return slices.ContainsFunc(status.Runs, func(r state.RunStatus) bool {
+		w := pl.catalog.Workload(r.Slot.Workload)
+		if w == nil || !r.Ready || w.Daemon() || w.Job != nil {
+			return false
+		}
+		if pin := pl.Pin(w, r.Slot); pin.Node != "" {
+			return pin.Node == status.Node && !pin.Copied
+		}
+		return !pl.statuses.Served(r.Slot)
+	})
 }

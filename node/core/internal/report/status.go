@@ -77,7 +77,7 @@ func (rp *Reporter) describe() *state.NodeStatus {
 		Disks: rp.custody.Report(),
 	}
 	s.Troubles = rp.troubles()
-	s.Conditions = rp.since(slices.Concat(rp.run.Conditions(), rp.roster.Conditions(), rp.custody.Conditions(), networkConditions(h), []state.Condition{ready(h, runner.ShuttingDown)}))
+	s.Conditions = rp.since(slices.Concat(rp.run.Conditions(), rp.roster.Conditions(), rp.custody.Conditions(), networkConditions(h), []state.Condition{ready(rp.env, runner.ShuttingDown)}))
 	if rp.cfg.ServiceRange != state.ServiceRange {
 		s.Range = rp.cfg.ServiceRange.String()
 	}
@@ -99,20 +99,20 @@ func (rp *Reporter) noteBehind() {
 
 // troubles are those of the shell and of the core. Each has half of the room at least.
 func (rp *Reporter) troubles() []state.Trouble {
-	host, own := rp.env.Host.Troubles, slices.Concat(rp.behind, rp.env.Troubles(), rp.storage.Unused())
+	host, own := rp.env.Host.Troubles, slices.Concat(rp.behind, rp.custody.Troubles(), rp.env.Troubles(), rp.storage.Unused())
 	all := slices.Concat(host[:min(len(host), max(state.TroublesMax/2, state.TroublesMax-len(own)))], own)
 	return all[:min(len(all), state.TroublesMax)]
 }
 
-func ready(h *step.Host, shuttingDown bool) state.Condition {
+func ready(env *step.Env, shuttingDown bool) state.Condition {
 	switch {
 	case shuttingDown:
 		return state.Condition{Type: "Ready", Reason: NodeShutdown, Message: "the machine is shutting down"}
-	case h.DiskError != "":
-		return state.Condition{Type: "Ready", Reason: state.DiskFailure, Message: h.DiskError}
-	case h.RuntimeError != "":
-		return state.Condition{Type: "Ready", Reason: state.RuntimeUnavailable, Message: h.RuntimeError}
-	case h.Runtime.Name == "":
+	case env.DiskError() != "":
+		return state.Condition{Type: "Ready", Reason: state.DiskFailure, Message: env.DiskError()}
+	case env.RuntimeError() != "":
+		return state.Condition{Type: "Ready", Reason: state.RuntimeUnavailable, Message: env.RuntimeError()}
+	case env.Host.Runtime.Name == "":
 		return state.Condition{Type: "Ready", Reason: "Starting", Message: "the container runtime has not responded yet"}
 	}
 	return state.Condition{Type: "Ready", True: true, Reason: "HolonReady", Message: "holon is ready to run pods"}

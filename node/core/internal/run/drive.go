@@ -111,6 +111,9 @@ func (rn *Runner) Ordered(o Order, err *runtime.Error) {
 	}
 	if err == nil {
 		r.failed, r.pulling, r.reason, r.message, r.retryAt = 0, 0, "", "", 0
+		if o.Kind == Ensure && rn.starter.passedOn[r.slot.ID] == r.revision {
+			delete(rn.starter.passedOn, r.slot.ID)
+		}
 		if o.Kind == Stop {
 			rn.reporter.podEnded(r, rn.stopper.halting())
 			rn.fences.Release(r.id)

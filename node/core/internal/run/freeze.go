@@ -1,11 +1,15 @@
 package run
 
 import (
+	"reflect"
+	"slices"
+
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
+	"holon/runtime"
 )
 
-// freeze knows which runs are frozen for a backup.
+// freeze knows which runs are frozen: for a backup, or because their volume is cut off.
 type freeze struct {
 	env    *step.Env
 	agenda *agenda
@@ -13,10 +17,13 @@ type freeze struct {
 	writes func(*record, *state.Claim) bool
 
 	claim *state.Claim // whose writers those are; nil: none
+
+	suspension *runtime.Suspension // nil: this daemon has decided none yet
+	untold     *runtime.Suspension // for the next Ready
 }
 
 func (fz *freeze) holds(r *record) bool {
-	return fz.claim != nil && fz.writes(r, fz.claim)
+	return fz.claim != nil && fz.writes(r, fz.claim) || fz.suspension != nil && slices.Contains(fz.suspension.Frozen, runtime.RunID(r.id))
 }
 
 // heldSince reports whether a run has been paused at any time since an instant.
@@ -25,16 +32,28 @@ func (fz *freeze) heldSince(r *record, since step.Instant) bool {
 }
 
 func (fz *freeze) thaw() {
-	if fz.claim == nil {
-		return
+	if fz.claim != nil {
+		fz.release()
+		fz.claim = nil
 	}
+}
+
+func (fz *freeze) suspend(next *runtime.Suspension) {
+	if !reflect.DeepEqual(next, fz.suspension) {
+		fz.release()
+		fz.suspension, fz.untold = next, next
+	}
+}
+
+// release has the runs that are held looked at again. It comes before any change of which those are.
+func (fz *freeze) release() {
 	for _, r := range fz.table.runs {
 		if fz.holds(r) {
 			r.thawed = fz.env.Now
 		}
 	}
 	fz.agenda.unblock()
-	fz.claim, fz.agenda.pending = nil, true
+	fz.agenda.pending = true
 	fz.env.Wake(fz.env.Now)
 }
 

@@ -128,11 +128,10 @@ func (g *gate) takenElsewhere(c *candidate, s *state.Slot) bool {
 	return false
 }
 
-// writtenOff reports whether a run need not wait for a node whose disk has failed. That node cannot remove its pod, which has lost
+// writtenOff reports whether a run need not wait for a sick node. That node may be unable to remove its pod, which has lost
 // its replicated volume to this one. So it counts as one that is out of reach.
 func (g *gate) writtenOff(node string, c *candidate) bool {
-	return g.statuses.Of(node).DiskFails() && c.template != nil &&
-		g.storage.HasTakenOver(storage.Mounts{Uses: c.workload.Claims(c.template, c.slot.Index), Has: c.pod.Claims})
+	return c.template != nil && g.storage.HasTakenOver(node, storage.Mounts{Uses: c.workload.Claims(c.template, c.slot.Index), Has: c.pod.Claims})
 }
 
 // handsOver reports whether a run goes on although its slot belongs elsewhere: nobody stops before the

@@ -45,14 +45,15 @@ type record struct {
 	heldUp step.Instant // since when it has waited for them; 0: it has not
 
 	// starter
-	ensured step.Instant      // when Ensure was ordered last
-	asked   []bool            // which of its containers were to begin by that
-	due     map[string]bool   // those that have not been seen to begin since
-	claims  map[string]string // as it was ordered, see runtime.Status.Claims
-	patient step.Instant      // until then they may take to start; 0: nobody waits for that
-	failed  int               // orders failed in a row
-	pulling time.Duration     // the wait for its image before this one; 0: it has not waited
-	arrived bool              // while an order is under way, which may not have seen it
+	ensured  step.Instant      // when Ensure was ordered last
+	asked    []bool            // which of its containers were to begin by that
+	due      map[string]bool   // those that have not been seen to begin since
+	claims   map[string]string // as it was ordered, see runtime.Status.Claims
+	patient  step.Instant      // until then they may take to start; 0: nobody waits for that
+	failed   int               // orders failed in a row
+	passesOn step.Instant      // until then it asks for another node, see passOn
+	pulling  time.Duration     // the wait for its image before this one; 0: it has not waited
+	arrived  bool              // while an order is under way, which may not have seen it
 
 	// files
 	stale   bool         // its files may not be what its ConfigMaps and Secrets say
@@ -70,7 +71,7 @@ type record struct {
 	given struct{ from, made *corev1.PodTemplateSpec } // see madeFrom
 
 	// freeze
-	thawed step.Instant // when its last pause for a backup ended
+	thawed step.Instant // when it was last frozen
 
 	// drive, and any part that it gives a turn
 	busy     bool // an order is under way

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"holon/node/core/internal/step"
 	"holon/node/core/internal/workload"
 	"holon/node/core/pod"
+	"holon/runtime"
 )
 
 // Summary is the state of the runner in a few figures. core.View explains those that it shows.
@@ -91,7 +93,10 @@ func (rp *reporter) status(r *record, halting bool) state.RunStatus {
 	s, alive := p.Report(rp.env.Now, r.wanted && !r.evicted && !halting, &pod.Trouble{Refused: r.refused, Reason: r.reason, Message: r.message, Failed: r.failed})
 	s.Slot, s.Run, s.Revision, s.Refused, s.Message = r.slot.ID, r.id, r.revision, r.refused, r.message
 	s.IP, s.Stopping, s.Fence = rp.table.addressOf(r), !r.wanted, rp.fences.Of(r.id).Fence
-	s.Ready = s.Ready && rp.gatesOpen(r)
+	s.Ready = s.Ready && rp.gatesOpen(r) && !slices.Contains(rp.env.Health.Exited, runtime.RunID(r.id))
+	if r.failed > 0 && rp.env.Now < r.passesOn {
+		s.Refused = cmp.Or(s.Refused, cannotStart)
+	}
 	if s.Ready != r.ready {
 		r.ready, r.since = s.Ready, rp.env.Timestamp()
 	}

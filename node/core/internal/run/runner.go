@@ -18,6 +18,7 @@ import (
 	"holon/node/core/internal/storage"
 	"holon/node/core/internal/workload"
 	"holon/node/network"
+	"holon/runtime"
 )
 
 // Config is what the runner needs of core.Config, which explains the fields.
@@ -45,6 +46,7 @@ type Output struct {
 	Probes  []Probe
 	Hooks   []Hook
 	Measure *Measure
+	Suspend *runtime.Suspension
 }
 
 // Runner holds the runs of this node. It hands each event to the part that it concerns, and drive decides which part has its
@@ -61,7 +63,7 @@ type Runner struct {
 	table     *table     // the runs, and the pods that the runtime has listed
 	outbox    *outbox    // the orders
 	gate      *gate      // whether a run may be here
-	freeze    *freeze    // the runs that a backup holds still
+	freeze    *freeze    // the runs that are frozen
 	specs     *specs     // what a pod is made from
 	reporter  *reporter  // how a run stands, and how it ended
 	prober    *prober    // probes, and hooks after a start
@@ -95,6 +97,7 @@ func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, fs *fences.
 	}
 	rn.files = &files{env: env, agenda: ag, table: tb, outbox: ob, specs: rn.specs}
 	rn.starter = &starter{env: env, roster: c.Roster, storage: st, agenda: ag, table: tb, outbox: ob, specs: rn.specs, admission: rn.admission, files: rn.files}
+	rn.starter.passedOn = map[state.SlotID]string{}
 	rn.starter.after = &dependencies{env: env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, plan: pl, table: tb}
 	rn.stopper = &stopper{env: env, storage: st, services: services, table: tb, outbox: ob}
 	rn.leases = &leases{env: env, fences: fs, agenda: ag, table: tb, stopper: rn.stopper}
@@ -115,6 +118,7 @@ func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, fs *fences.
 func (rn *Runner) Take() Output {
 	out := Output{Orders: rn.outbox.orders, Probes: rn.prober.probes, Hooks: rn.prober.hooks, Measure: rn.evictor.measure}
 	rn.outbox.orders, rn.prober.probes, rn.prober.hooks, rn.evictor.measure = nil, nil, nil, nil
+	out.Suspend, rn.freeze.untold = rn.freeze.untold, nil
 	return out
 }
 

@@ -40,6 +40,8 @@ type starter struct {
 	admission *admission
 	files     *files
 	after     *dependencies
+
+	passedOn map[state.SlotID]string // see passOn
 }
 
 // incomplete reports whether a container whose turn it is is missing or has never
@@ -167,6 +169,9 @@ func (sr *starter) failed(r *record, o *Order, err *runtime.Error, arrived bool)
 	if kind := err.Kind; (o.Kind == Ensure || o.Kind == Provision) && elsewhere(kind, r) {
 		r.refused = string(kind)
 		sr.admission.turnOut(r)
+	}
+	if o.Kind == Ensure || o.Kind == Restart {
+		sr.passOn(r)
 	}
 	if o.Kind == Stop {
 		r.stopped = false

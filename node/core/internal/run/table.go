@@ -149,7 +149,7 @@ func (tb *table) leaving(slot state.SlotID) bool {
 func (tb *table) begun(s *state.Slot) bool {
 	id := s.RunID(s.Run.Revision, tb.env.Node)
 	r := tb.runs[id]
-	return tb.seen[id].ID != "" || r != nil && r.ensured != 0 && !r.stopped
+	return tb.seen[id].ID != "" || r != nil && r.ensured != 0 && !r.stopped && (r.busy || !r.blamesNode())
 }
 
 // createdAt is when a run came to be here: what its pod was made with, if there is one.

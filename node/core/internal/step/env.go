@@ -28,6 +28,7 @@ type Env struct {
 	Now, Booted Instant
 	Clocks      clock.Clocks
 	Host        Host
+	Health      Health
 	// Floating is what the network process reports. It is not part of Host, which waits for the runtime.
 	Floating state.Floating
 

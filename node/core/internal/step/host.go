@@ -1,7 +1,9 @@
 package step
 
 import (
+	"cmp"
 	"net/netip"
+	"time"
 
 	"holon/crdt/state"
 	"holon/node/core/pressure"
@@ -40,3 +42,22 @@ type Host struct {
 
 // NodeShutdown is why a node is not Ready whose machine shuts down.
 const NodeShutdown = "NodeShutdown"
+
+// Health says which parts of a node have stopped making progress, and why. It is apart from Host, which is measured by asking them.
+type Health struct {
+	Disk    string // the one with the data directory
+	Volumes string // the disk process, or the disk with the images of replicated volumes
+	Runtime string
+	// Exited are the pods that have lost a container while the runtime lists none.
+	Exited []runtime.RunID
+}
+
+// DiskError says why this node cannot store anything; empty if it can.
+func (e *Env) DiskError() string { return cmp.Or(e.Health.Disk, e.Host.DiskError) }
+
+// RuntimeError says why the runtime cannot be used now; empty if it can.
+func (e *Env) RuntimeError() string { return cmp.Or(e.Host.RuntimeError, e.Health.Runtime) }
+
+// SilentDaemonPatience is how long a machine keeps its volumes and floating addresses while its daemon is out of reach, and its
+// other processes go on. systemd restarts a daemon that has crashed well within that.
+const SilentDaemonPatience = 20 * time.Second

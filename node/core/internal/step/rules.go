@@ -58,4 +58,8 @@ const (
 	HostRule     Rule = "host"     // a replicated volume moves to where its pods can run
 	ForkRule     Rule = "fork"     // a forced promotion begins another volume
 	SpareRule    Rule = "spare"    // an image that is no copy any more stays until its volume is healthy
+
+	SickRule        Rule = "sick"         // a node gives up the volumes that it cannot serve
+	FreezeRule      Rule = "freeze"       // frozen pods go on only once nobody can have taken over
+	FirstChanceRule Rule = "first-chance" // after a common outage, copies wait for their primary
 )

@@ -47,6 +47,16 @@ func (st *Storage) unmounted(volume string) bool {
 	return st.images != nil && state.Replicated(volume) && !st.images[volume].Mounted
 }
 
+// LostMount reports whether one of the volumes with which a pod was made has been unmounted under it.
+func (st *Storage) LostMount(has map[string]string) bool {
+	for _, volume := range has {
+		if st.unmounted(volume) {
+			return true
+		}
+	}
+	return false
+}
+
 // Unmounted says why a pod has to wait for one of its replicated volumes; empty if it need not.
 func (st *Storage) Unmounted(m Mounts) string {
 	for _, use := range m.Uses {
@@ -59,10 +69,11 @@ func (st *Storage) Unmounted(m Mounts) string {
 	return ""
 }
 
-// HasTakenOver reports whether one of a pod's volumes is replicated and mounted here, so that no pod elsewhere can write to it.
-func (st *Storage) HasTakenOver(m Mounts) bool {
+// HasTakenOver reports whether one of a pod's volumes is replicated and mounted here, so that no pod elsewhere can write to it,
+// and a node disowns what it has left of such a pod.
+func (st *Storage) HasTakenOver(from string, m Mounts) bool {
 	for _, use := range m.Uses {
-		if volume, _ := st.VolumeOf(m, &use); st.images[volume].Mounted {
+		if volume, _ := st.VolumeOf(m, &use); st.images[volume].Mounted && st.statuses.Of(from).Disowns(volume) {
 			return true
 		}
 	}

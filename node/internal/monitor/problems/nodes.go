@@ -118,7 +118,7 @@ func (in *Input) ofCondition(node string, c state.Condition) (p view.Problem, is
 		return p, false
 	case c.Reason == state.DiskFailure:
 		p = ofNode(node, "disk", view.Critical, c.Reason, "cannot store anything, so it accepts no writes")
-		p.Next, p.Command = freeSpace(node), "holon volume ls"
+		p.Next, p.Command = freeSpace(node)+" If it has room, read 'dmesg' there: the disk or its cable may be broken.", "holon volume ls"
 	case ready:
 		p = ofNode(node, "runtime", view.Warning, "NodeNotReady", "is waiting for its container runtime")
 		p.Next = "Read 'journalctl -u holon -u podman' on " + node + "."

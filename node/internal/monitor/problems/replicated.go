@@ -112,6 +112,11 @@ func (in *Input) stalled(v *core.ReplicatedVolume) []view.Problem {
 			p.Next = "The image on " + primary.Node + " comes back by itself once its disk works and has room; see 'dmesg' and 'df -h' there. " + p.Next
 		}
 		overdue = overdue || away && broken
+	case v.Frozen: // likewise
+		p.Reason, p.Summary = "VolumeFrozen", "The pods of volume "+claimName(v)+" are frozen"
+		p.Cause = sentence(fmt.Sprintf("%s cannot tell whether the other machines are off, or go on with the volume beyond a broken link", primary.Node))
+		p.Next = "Bring one of them back, and the pods go on by themselves. If you are sure that they are off, this command goes on without them."
+		p.Command, overdue = "holon volume promote "+claimName(v)+" "+primary.Node+" --force", true
 	case v.Tied:
 		p.Next = "Bring " + primary.Node + " back, or let its pods run on another node."
 		p.CausedBy, overdue = blamed, overdue || broken
@@ -119,7 +124,7 @@ func (in *Input) stalled(v *core.ReplicatedVolume) []view.Problem {
 		p.Next = "Bring " + primary.Node + " back, or a node with a copy. If they are gone for good, restore a backup."
 		p.CausedBy, overdue = blamed, overdue || broken
 	case away:
-		p.Next = fmt.Sprintf("A copy waits for %v of silence. If %s is cut off but goes on feeding it, the copy waits for 5 minutes.", v.Policy.Delay, primary.Node)
+		p.Next = fmt.Sprintf("A copy waits for %v of silence. If only the daemon of %s is away, the copy waits longer.", v.Policy.Delay, primary.Node)
 		p.CausedBy = blamed
 	case primary.State == state.ReplicaFailed:
 		p.Next = "Check the disk of " + primary.Node + " with 'dmesg' and 'df -h'. The image comes back by itself once that works and has room. " +

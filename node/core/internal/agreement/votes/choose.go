@@ -121,8 +121,9 @@ func (v *Votes) judge(seat quorum.Seat) candidate {
 	case v.roster.Statuses.Believed(name):
 		c.Lost, c.resigns, c.witness = s.Replica.String() != seat.Disk, s.Votes.Resigns, s.Witness
 	}
-	c.InReach = !c.Lost && v.roster.Live(name)
-	c.silent = !c.InReach && v.env.Now >= m.Since+replaceAfter
+	there := !c.Lost && v.roster.Live(name)
+	c.InReach = there && (peer == v.cfg.Peer || !s.DiskFails()) // a vote has to be stored
+	c.silent = !there && v.env.Now >= m.Since+replaceAfter
 	return c
 }
 

@@ -83,6 +83,12 @@ func (p peers) Answers(id quorum.ID) bool {
 	return m.Peer == p2p.PeerID(id) && m.State == swim.Alive && !p.roster.Statuses.Of(name).DiskFails()
 }
 
+// Answering reports whether a majority of the voters is not even suspected. It notices an outage sooner than View does.
+func (v *Votes) Answering() bool {
+	return v.env.DiskError() == "" &&
+		v.machine.Config().Quorum(func(s quorum.Seat) bool { return s.Node == quorum.ID(v.cfg.Peer) || peers{v.roster}.Answers(s.Node) })
+}
+
 // Machine is for holding leases. What it has to say is passed on by the next call of Collect.
 func (v *Votes) Machine() *quorum.Machine { return v.machine }
 

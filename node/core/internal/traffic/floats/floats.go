@@ -8,6 +8,7 @@ import (
 
 	"holon/crdt/state"
 	"holon/node/core/internal/catalog"
+	"holon/node/core/internal/plan"
 	"holon/node/core/internal/roster"
 	"holon/node/core/internal/show"
 	"holon/node/core/internal/step"
@@ -22,6 +23,7 @@ type Adviser struct {
 	roster   *roster.Roster
 	statuses *roster.Statuses
 	catalog  *catalog.Catalog
+	plan     *plan.Planner
 	services *services.Controller
 	board    *show.Board
 	changes  step.Cursor
@@ -29,6 +31,7 @@ type Adviser struct {
 	balanced map[state.Key]bool // the Services that have floating addresses
 	gone     map[state.Key]bool // pools that may have to be retracted
 	due      bool
+	failures failures
 
 	told *network.Floats // nil: nothing since this node booted
 	out  *network.Floats
@@ -36,9 +39,9 @@ type Adviser struct {
 }
 
 // New makes an adviser that has said nothing.
-func New(c *workload.Cluster, sv *services.Controller, board *show.Board) *Adviser {
+func New(c *workload.Cluster, pl *plan.Planner, sv *services.Controller, board *show.Board) *Adviser {
 	return &Adviser{
-		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, services: sv, board: board,
+		env: c.Env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, plan: pl, services: sv, board: board,
 		balanced: map[state.Key]bool{}, gone: map[state.Key]bool{},
 	}
 }
@@ -66,12 +69,14 @@ func (ad *Adviser) Follow() {
 // it could not serve them yet, and a network process that has outlived the last daemon knows better.
 func (ad *Adviser) Step() {
 	ad.Follow()
+	ad.due = ad.due || ad.failures.dueAt != 0 && ad.env.Now >= ad.failures.dueAt // a core steps often enough for that
 	ready := ad.services.Told()
 	if !ad.due && (ad.told != nil || !ready) {
 		return
 	}
 	ad.due = false
 	all := ad.survey()
+	ad.findFailures(all)
 	ad.show(all)
 	if next := ad.advice(all); ready && (ad.told == nil || !slices.EqualFunc(next.Addresses, ad.told.Addresses, network.Float.Equal)) {
 		ad.told, ad.out = next, next
@@ -103,7 +108,9 @@ func (ad *Adviser) Audit(say step.Say) {
 func (ad *Adviser) advice(all map[netip.Addr]*standing) *network.Floats {
 	floats := &network.Floats{}
 	for _, s := range all {
-		floats.Addresses = append(floats.Addresses, s.adviceFor(ad.env.Node))
+		f := s.adviceFor(ad.env.Node)
+		f.Failed, f.Yields = ad.failures.cards, ad.failures.yields
+		floats.Addresses = append(floats.Addresses, f)
 	}
 	slices.SortFunc(floats.Addresses, func(a, b network.Float) int { return a.Address.Compare(b.Address) })
 	return floats

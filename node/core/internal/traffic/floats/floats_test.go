@@ -36,7 +36,7 @@ func newCluster(t *testing.T) *cluster {
 	pl := plan.New(c.Cluster, collector, st, plan.Config{LostAfter: time.Hour})
 	pr := show.New(c.Cluster, collector, st, pl)
 	sv := services.New(c.Cluster, pl, pr, services.Config{ServiceRange: state.ServiceRange})
-	c.ad = New(c.Cluster, sv, pr.Board())
+	c.ad = New(c.Cluster, pl, sv, pr.Board())
 	c.Readers[state.AddressPools], c.Parts = sv.ReadPool, []parttest.Part{st, pl, pr, sv, c.ad}
 	c.Apply(pool, "spec: {addresses: ["+address.String()+"]}")
 	for _, name := range []string{"n0", "n1", "n2"} {

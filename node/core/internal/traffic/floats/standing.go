@@ -19,7 +19,7 @@ import (
 type node struct {
 	name   string
 	says   *state.Floating
-	broken bool // its data path does not work
+	broken bool
 	avoid  bool // it is cordoned, drained, shutting down, or labelled to carry no load balancer
 }
 
@@ -86,10 +86,9 @@ func (ad *Adviser) nodes() (nodes []*node) {
 		}
 		object := ad.catalog.Node(name)
 		_, excluded := object.Labels[corev1.LabelNodeExcludeBalancers]
-		n := &node{name: name, says: &status.Floating, avoid: excluded || object.Unschedulable || object.Drain || status.Draining}
+		n := &node{name: name, says: &status.Floating, broken: broken(status), avoid: excluded || object.Unschedulable || object.Drain || status.Draining}
 		for _, c := range status.Conditions {
 			n.avoid = n.avoid || c.Reason == step.NodeShutdown
-			n.broken = n.broken || c.True && c.Type == string(corev1.NodeNetworkUnavailable)
 		}
 		nodes = append(nodes, n)
 	}

@@ -58,7 +58,7 @@ func (k *Keeper) chooseCopies(v *volume, claim *state.Claim, g *group) []string 
 	if complete {
 		spare = nil
 	}
-	wish := k.betterPrimary(g)
+	wish := cmp.Or(k.refuge(v, claim, g), k.betterPrimary(g))
 	if wish.node == "" && complete {
 		wish = k.betterCopy(claim, g, kept)
 	}

@@ -75,12 +75,13 @@ type volume struct {
 	waits       string
 	cramped     string // why it does not grow
 
-	asking  bool // the voters
-	retryAt step.Instant
-	lead    lead
-	watch   watch
-	mending mending
-	survey  survey
+	asking   bool // the voters
+	retryAt  step.Instant
+	lead     lead
+	watch    watch
+	mending  mending
+	sickness sickness
+	survey   survey
 }
 
 // New reads the notes. seed is another one at every start.
@@ -114,7 +115,8 @@ func (k *Keeper) Reported(r disk.Report) {
 
 // Follow reads the journal.
 func (k *Keeper) Follow() {
-	const concerns = step.StatusHeard | step.ReachChanged | step.MemberChanged | step.VotersChanged | step.PodsListed | step.ReportChanged | step.ContextGrew | step.PlanMade
+	const concerns = step.StatusHeard | step.ReachChanged | step.MemberChanged | step.VotersChanged | step.PodsListed | step.ReportChanged | step.ContextGrew | step.PlanMade |
+		step.HostChanged
 	for ch := range k.env.Journal.Read(&k.changes) {
 		k.stale = k.stale || ch.Is(step.StorageChanged)
 		k.plans += uint64(step.Count(ch.Is(step.PlanMade | step.StorageChanged)))
@@ -161,9 +163,16 @@ func (k *Keeper) review() {
 	}
 	k.due, k.dueAt = false, 0
 	images := map[string]storage.Image{}
+	var cutOff []*state.Claim
 	for _, name := range step.SortedKeys(k.volumes) {
 		v := k.volumes[name]
 		k.look(v)
+		if claim := k.storage.ClaimOf(name); claim != nil && claim.Volume == name {
+			k.remember(v, claim)
+			if v.lead.hold.frozen {
+				cutOff = append(cutOff, claim)
+			}
+		}
 		mounted := v.state.Mount == disk.Mounted && (v.order.Mount || v.order.Volume == "")
 		images[name] = storage.Image{Usable: v.state.Usable(), Mounted: mounted, Waits: v.waits, Renamed: v.watch.forced}
 		if v.state.Volume == "" && v.note.isZero() && v.waived == 0 && v.order.Role == disk.Idle && !v.asking && !v.watch.forced {
@@ -171,6 +180,7 @@ func (k *Keeper) review() {
 		}
 	}
 	k.storage.SetImages(images)
+	k.run.Suspend(cutOff)
 	if disks := k.describe(); !reflect.DeepEqual(disks, k.disks) {
 		k.disks = disks
 		k.env.Journal.Note(step.ReportChanged)

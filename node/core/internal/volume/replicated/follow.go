@@ -16,7 +16,7 @@ import (
 const (
 	// unfitAfter is how long a primary in reach has to say that it is none. Its status may lag behind its Custody.
 	unfitAfter = 2 * time.Second
-	// deafAfter is when a copy takes over although the stream goes on: no client finds a pod whose daemon stays away.
+	// deafAfter is the longest that a copy waits for the daemon of a primary whose stream goes on, see daemonPatience.
 	deafAfter = 5 * time.Minute
 	// turnPause is how long each copy leaves the takeover to the one before it.
 	turnPause = 2 * time.Second
@@ -28,9 +28,11 @@ const (
 type watch struct {
 	quietSince step.Instant // the stream has been; 0: it is not
 	unfitSince step.Instant // the primary has said that it is none
-	refused    bool         // by the voters, since the primary was last well
-	asked      bool         // a user wants this copy promoted, if the voters allow it
-	forced     bool         // or whatever they say
+	aloneSince step.Instant // the voters have not answered, see firstChance
+	chanceEnds step.Instant
+	refused    bool // by the voters, since the primary was last well
+	asked      bool // a user wants this copy promoted, if the voters allow it
+	forced     bool // or whatever they say
 }
 
 // follow does what is due on a node that is not the primary.
@@ -58,7 +60,7 @@ func (k *Keeper) follow(v *volume, claim *state.Claim) {
 		k.takeOver(v, claim)
 	case !listed:
 		k.discard(v, claim)
-	case since == 0 || !s.Usable() || k.run.Ending() || !k.informed():
+	case since == 0 || !s.Usable() || k.env.Health.Volumes != "" || k.run.Ending() || !k.informed():
 	case v.watch.asked:
 		k.takeOver(v, claim)
 	default:
@@ -68,13 +70,22 @@ func (k *Keeper) follow(v *volume, claim *state.Claim) {
 
 // orphanedSince is from when on a copy may replace the primary; 0: the primary is well.
 func (k *Keeper) orphanedSince(v *volume, claim *state.Claim) step.Instant {
+	since := k.primaryLostAt(v, claim)
+	chanceEnds := k.firstChance(v, since == 0 && v.state.Follows)
+	if since == 0 {
+		return 0
+	}
+	return max(since, chanceEnds)
+}
+
+func (k *Keeper) primaryLostAt(v *volume, claim *state.Claim) step.Instant {
 	w, now, primary := &v.watch, k.env.Now, claim.Custody.Primary
 	if v.state.Follows {
 		w.quietSince = 0
 	} else if w.quietSince == 0 {
 		w.quietSince = max(now-mirror.FollowsFor, 1)
 	}
-	if !k.unfit(claim) {
+	if !k.unfit(claim) && !k.yielded(v, claim) {
 		w.unfitSince = 0
 	} else {
 		w.unfitSince = cmp.Or(w.unfitSince, now)
@@ -84,9 +95,18 @@ func (k *Keeper) orphanedSince(v *volume, claim *state.Claim) step.Instant {
 	case k.roster.Live(primary):
 		return 0
 	case w.quietSince == 0:
-		return m.Since + deafAfter
+		return m.Since + max(k.daemonPatience(primary), k.policy(claim).Delay)
 	}
 	return w.quietSince + k.policy(claim).Delay
+}
+
+// daemonPatience is how long a copy waits for the daemon of a primary whose stream goes on. Other nodes lead no clients to its pods
+// meanwhile. A floating address on that machine still does, but would have to follow the volume and leave its other pods behind.
+func (k *Keeper) daemonPatience(primary string) time.Duration {
+	if s := k.statuses.Of(primary); s != nil && len(s.Floating.Held) > 0 && k.plan.ServesAlone(s) {
+		return deafAfter
+	}
+	return step.SilentDaemonPatience
 }
 
 // unfit reports whether the node that a Custody names as the primary says that it is not.
@@ -116,6 +136,7 @@ func (k *Keeper) succeed(v *volume, claim *state.Claim, since step.Instant) {
 	case turn >= 0 || !k.reached(since+time.Duration(len(line))*turnPause):
 	case len(group) == 0 && policy.Failover == valid.FailoverSafe && len(k.votes.View().Voters) >= votersLeast:
 		k.takeOver(v, claim)
+	case v.state.Follows && !k.unfit(claim) && !k.reached(since+deafAfter): // a daemon that is merely away is not worth lost writes
 	case len(line) == 0 && policy.Failover == valid.FailoverLossy && k.roster.Majority() && k.newest(claim, group) == k.env.Node:
 		k.beginForce(v, claim)
 	}
@@ -160,10 +181,10 @@ func (k *Keeper) takeOver(v *volume, claim *state.Claim) {
 		k.serial++
 		k.keep(v, note{Seat: seat, Floor: term, Attempt: k.serial})
 	}
-	attempt := v.note.Attempt
+	attempt, listed := v.note.Attempt, false
 	k.ask(v, func(r register) register {
-		listed := slices.Contains(r.Current, seat) && r.Term == term || k.env.Ablate == step.CurrentRule
-		if now := k.storage.ClaimOf(v.name); r.Attempt != attempt && listed && now != nil && k.orphanedSince(v, now) != 0 {
+		listed = slices.Contains(r.Current, seat) && r.Term == term || k.env.Ablate == step.CurrentRule
+		if r.Attempt != attempt && listed && k.stillOrphaned(v) {
 			return register{Term: r.Term + 1, Attempt: attempt, Taken: true}
 		}
 		return r
@@ -173,11 +194,23 @@ func (k *Keeper) takeOver(v *volume, claim *state.Claim) {
 		case r.Attempt == attempt:
 			k.keep(v, note{Term: r.Term, Seat: seat, Floor: v.note.Floor, Origin: k.origin()})
 			k.env.Warn(claim.Key, "VolumeFailedOver", "%s has taken over its volume from %s, with every write that was acknowledged", k.env.Node, claim.Node)
+		case listed: // it has withdrawn
+			k.keep(v, note{})
 		default:
 			k.keep(v, note{})
 			v.watch.refused, v.retryAt = true, k.env.Now+refusedPause
 		}
 	})
+}
+
+// stillOrphaned is asked when the voters answer, which may be after an outage that the primary has survived.
+func (k *Keeper) stillOrphaned(v *volume) bool {
+	claim := k.storage.ClaimOf(v.name)
+	if claim == nil {
+		return false
+	}
+	since := k.orphanedSince(v, claim)
+	return since != 0 && (v.watch.asked || k.env.Now >= since)
 }
 
 // discard removes an image that is no longer needed as a copy, once the volume has all its copies elsewhere.

@@ -14,7 +14,6 @@ import (
 	"holon/node/core/internal/run"
 	"holon/node/core/internal/step"
 	"holon/node/disk"
-	"holon/node/disk/mirror"
 )
 
 const (
@@ -22,20 +21,18 @@ const (
 	votersLeast = 3
 	// beatEvery is how often a primary writes its Custody again, so that the others can tell when its whole disk was put back.
 	beatEvery = 10 * time.Minute
-	// endPatience is how long a node that goes down lets writes wait before it fails them.
-	endPatience = 2 * time.Second
 )
 
 // lead is what a primary remembers until its daemon ends.
 type lead struct {
-	agreed    map[string]string // the seats in the register, by node; nil: not known
-	doubted   bool              // the voters were recovered, and a pinned copy may have taken over before that
-	heldSince step.Instant
-	beaten    step.Instant
-	away      map[string]step.Instant // since when each copy is
-	going     map[string]step.Instant // since when each copy says that it goes down
-	searched  step.Instant            // for further copies, in vain
-	told      map[string]bool         // the copies whose differences have been reported
+	agreed   map[string]string // the seats in the register, by node; nil: not known
+	doubted  bool              // the voters were recovered, and a pinned copy may have taken over before that
+	hold     hold
+	beaten   step.Instant
+	away     map[string]step.Instant // since when each copy is
+	going    map[string]step.Instant // since when each copy says that it goes down
+	searched step.Instant            // for further copies, in vain
+	told     map[string]bool         // the copies whose differences have been reported
 
 	wish     wish         // a better place for it or for a copy
 	wishedAt step.Instant // since when
@@ -71,6 +68,7 @@ func (k *Keeper) resign(v *volume, claim state.Key) {
 // lead does what is due on the primary.
 func (k *Keeper) lead(v *volume, claim *state.Claim) {
 	v.primary, v.watch = true, watch{}
+	k.examine(v, claim)
 	if s := &v.state; !s.Leads && s.Term >= v.note.Term && !k.beginTerm(v, claim) {
 		k.order(v, disk.Order{})
 		return
@@ -81,7 +79,7 @@ func (k *Keeper) lead(v *volume, claim *state.Claim) {
 	k.pin(v, claim.Key, slices.DeleteFunc(slices.Clone(copies), g.bars), policy)
 	k.publish(v, claim, copies)
 	k.tellDifferences(v, claim.Key)
-	if k.givesUp(v, policy) {
+	if k.givesUp(v, claim, policy) {
 		if v.order.Role == disk.Primary {
 			k.env.Warn(claim.Key, "VolumeStopped", "%s has stopped using its volume: %s", k.env.Node, v.waits)
 		}
@@ -129,7 +127,7 @@ func (k *Keeper) beginTerm(v *volume, claim *state.Claim) bool {
 		n := v.note
 		n.Term, n.Floor, n.Pinned = v.state.Term+1, v.state.Term, nil
 		k.keep(v, n)
-		v.lead.agreed, v.lead.heldSince = nil, 0
+		v.lead.agreed, v.lead.hold = nil, hold{}
 		return true
 	}
 	return false
@@ -142,28 +140,6 @@ func (k *Keeper) consent(v *volume) string {
 		return fmt.Sprintf("the voters were recovered, so nobody knows whether %s has taken over; if it is gone, 'holon volume promote --force' goes on here", pinned)
 	}
 	return fmt.Sprintf("to be sure that %s does not take over, %s needs %s", pinned, k.env.Node, k.votes.View().Lacks())
-}
-
-// givesUp reports whether writes have waited for so long that they are to fail, which ends the pods. A primary that is cut off
-// does that a little before a copy takes over, since its pods could still answer with old data. One that reaches its copies does it
-// to begin a new term with their waivers.
-func (k *Keeper) givesUp(v *volume, policy valid.ReplicaPolicy) bool {
-	s, l := &v.state, &v.lead
-	stuck := slices.ContainsFunc(v.note.Pinned, func(node string) bool { return v.copyOn(node).Phase < disk.Connecting })
-	switch {
-	case !s.Leads || !s.Held:
-		if l.heldSince = 0; s.Mount != disk.Mounted {
-			v.waits = cmp.Or(s.Problem, "it is being mounted on "+k.env.Node)
-		}
-		return false
-	case stuck:
-		v.waits = k.consent(v)
-	default:
-		v.waits = fmt.Sprintf("%s asks for %d copies of each write, and fewer are in step", valid.MinCopiesAnnotation, policy.MinCopies)
-	}
-	l.heldSince = cmp.Or(l.heldSince, k.env.Now)
-	cutOff := stuck && !k.votes.View().InReach && (policy.Failover != valid.FailoverManual || k.pinnedInReach(v)) && k.informed()
-	return k.run.Ending() && k.reached(l.heldSince+endPatience) || cutOff && k.reached(l.heldSince+policy.Delay*4/5-mirror.Silence)
 }
 
 // copyOn is what the engine says of a copy; Away if nothing.

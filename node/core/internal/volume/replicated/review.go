@@ -33,7 +33,7 @@ func (k *Keeper) betterPrimary(g *group) wish {
 	case home == "" || home == me || k.env.Ablate == step.HostRule:
 	case health == scheduler.Unfit || health == scheduler.Draining: // nobody could stop its pods, or the shutdown sees to it
 	case slices.ContainsFunc(g.claims, func(c *state.Claim) bool { return !k.roster.Live(c.Node) }): // that one may yet fail over
-	case g.hosts[home].Runs > g.hosts[me].Runs || g.primaries(me) < len(g.claims):
+	case g.hosts[home].Runs > g.hosts[me].Runs && !k.hasTried(home, g) || g.primaries(me) < len(g.claims):
 		return wish{home, true, reviewAfter}
 	}
 	return wish{}

@@ -41,6 +41,10 @@ func (k *Keeper) describe() state.Disks {
 			Position: s.Position, Refused: v.watch.refused || k.hasWaived(v), Primary: v.primary || v.watch.forced || v.note.Attempt != 0, Mounted: k.stillMounted(s), Waits: short(v.waits),
 		}
 		image.AsksWaivers, image.Waived = v.asksWaivers, v.waived
+		image.Frozen, image.Tried = v.primary && v.lead.hold.frozen, v.sickness.tried != ""
+		if v.primary && v.sickness.yields {
+			image.Yields = short(v.sickness.why)
+		}
 		image.Flaw = state.Flaw{Kind: s.Flaw.Kind, Why: short(s.Flaw.Why)}
 		if image.Size = s.Size; !s.Written.IsZero() {
 			image.Written = s.Written.Unix()
@@ -51,6 +55,9 @@ func (k *Keeper) describe() state.Disks {
 			})
 		}
 		d.Images = append(d.Images, image)
+	}
+	if why := k.env.Health.Volumes; why != "" && k.env.Ablate != step.SickRule {
+		failAll(&d, k.env.Node, why)
 	}
 	return d
 }
@@ -91,6 +98,8 @@ type Volume struct {
 	Why string
 	// Tied says that it waits for its primary because no other node could run its pods.
 	Tied bool
+	// Frozen says that its primary is cut off, and has frozen its pods.
+	Frozen bool
 	// Flaw is that of its file system, which Health leaves out.
 	Flaw state.Flaw
 	// Images has the primary first.
@@ -120,7 +129,7 @@ func (k *Keeper) judge(claim *state.Claim) Volume {
 		primary = nil
 	}
 	if primary != nil {
-		v.Flaw = primary.Flaw
+		v.Flaw, v.Frozen = primary.Flaw, primary.Frozen
 	}
 	inStep := 0
 	for _, node := range claim.Custody.Nodes() {
@@ -131,6 +140,8 @@ func (k *Keeper) judge(claim *state.Claim) Volume {
 	switch {
 	case primary == nil:
 		v.Health, v.Why = k.judgeOrphan(claim, &v)
+	case primary.Frozen:
+		v.Health, v.Why = Waiting, "its pods are frozen: "+primary.Waits
 	case primary.Waits != "" || !primary.Mounted:
 		v.Health, v.Why = Waiting, cmp.Or(primary.Waits, "it is being mounted on "+claim.Node)
 	case inStep < v.Policy.Copies:

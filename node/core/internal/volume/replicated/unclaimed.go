@@ -31,7 +31,7 @@ func (k *Keeper) awaitClaim(v *volume) {
 // asked, the writes fail.
 func (k *Keeper) serveLastPods(v *volume) bool {
 	switch used := k.run.InUse(v.name) || !k.run.Observed(); {
-	case v.note.Term == 0 || !v.state.Leads || v.state.Mount == disk.Unmounted:
+	case v.note.Term == 0 || !v.state.Leads || v.state.Mount == disk.Unmounted || v.lead.hold.frozen:
 	case len(v.note.Pinned) == 0:
 		k.order(v, disk.Order{Role: disk.Primary, Term: v.state.Term, Size: v.state.Size, Mount: used && !k.run.Ending()})
 		return true

@@ -65,7 +65,7 @@ func (l *loss) fate(v *Volume, s succession, usable func(node string) bool) plan
 	case f.Left[0] == f.From && pinnedGone && !l.quorum:
 		f.State, f.Why = plan.VolumeHeld, "writes would wait, because "+f.From+" needs a majority of the voters to go on without a copy"
 		if v.Policy.Failover != valid.FailoverManual {
-			f.Why += ", and its pods would be stopped"
+			f.Why += ", and its pods would be frozen"
 		}
 	case f.Left[0] == f.From && len(inStep) < v.Policy.MinCopies:
 		f.State, f.Why = plan.VolumeHeld, few
