@@ -35,8 +35,8 @@ func (a asker) wantsReceipts(ack *core.Ack) bool {
 
 // ask hands a request to the core and waits until it is durable here. A client's write also waits for the nodes in step.
 func (n *Node) ask(ctx context.Context, op core.Op) (core.Ack, error) {
-	if failing := n.disk.failing.Load(); failing != nil {
-		return core.Ack{}, fmt.Errorf("%w: %s", errNotDurable, *failing)
+	if failing := n.disk.failure(); failing != "" {
+		return core.Ack{}, fmt.Errorf("%w: %s", errNotDurable, failing)
 	}
 	write := route.WriteIn(ctx)
 	id, answers, err := n.asks.open(write != nil && n.receipts.Wanted())

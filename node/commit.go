@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -89,12 +90,13 @@ func (b *batch) empty() bool {
 // diskState says whether the store takes writes. While it does not, nothing is
 // acknowledged and no new write is taken; liveness goes on.
 type diskState struct {
-	failing atomic.Pointer[string]
+	failing atomic.Pointer[string] // the error of the last commit
+	sick    atomic.Pointer[string] // the verdict of the health watch
 }
 
 // failure says why the store takes no writes; empty if it does.
 func (d *diskState) failure() string {
-	if why := d.failing.Load(); why != nil {
+	if why := cmp.Or(d.failing.Load(), d.sick.Load()); why != nil {
 		return *why
 	}
 	return ""
@@ -102,7 +104,7 @@ func (d *diskState) failure() string {
 
 // admits reports whether an event may be stepped now.
 func (d *diskState) admits(ev core.Event, pending *batch) bool {
-	if d.failing.Load() == nil {
+	if d.failure() == "" {
 		return true
 	}
 	if received, ok := ev.(core.Received); ok {
@@ -147,7 +149,9 @@ func (n *Node) persist(ctx context.Context, b batch) bool {
 	reshow := func() {}
 	for {
 		began := n.now()
+		n.health.Data.Waiting("commit", true)
 		err := n.host.TimeSync(n.now, func() error { return datadir.CommitParts(n.cfg.Store, &b.persist) })
+		n.health.Data.Waiting("commit", false)
 		n.monitor.Metrics.CountCommit(len(b.changed), n.now()-began, err)
 		if err == nil {
 			reshow()
@@ -215,7 +219,7 @@ func (n *Node) release(ctx context.Context, b batch) {
 	n.monitor.Explainer.NoteMembers(b.view)
 	before := n.cfg.Cache.Now()
 	n.projection.Apply(b.changed, b.derived)
-	n.traffic.Carrier.Tell(b.carry)
+	n.held.release(n.traffic.Carrier)
 	if b.view != nil {
 		n.view.Store(b.view)
 		n.noteEviction(b.view)

@@ -67,6 +67,8 @@ type Config struct {
 	Volumes runtime.VolumeStore
 	// Disks serves replicated volumes; nil: this node has none.
 	Disks *DiskEngine
+	// ProbeDisks has the disks under DataDir tried every few seconds. Without it, one that hangs is found by the next write.
+	ProbeDisks bool
 	// Network carries connections to Services, where Host.Network says; nil: nothing does.
 	Network network.Network
 	// NetworkProblems are shown beside those that it reports: what it was not asked for, as it cannot.
@@ -119,6 +121,8 @@ type Node struct {
 	heard  chan core.Event // the mesh's own inbox, so that a flood of frames holds up no request
 	asks   asks
 	disk   diskState
+	held   heldUpdate
+	steps  atomic.Uint64
 	view   atomic.Pointer[core.View]
 	tokens tokenBook
 	door   sync.Mutex // held while the door is opened or closed
@@ -241,7 +245,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	defer func() { _ = n.mesh.Close() }()
 	n.peers.Connect(n.mesh)
 	close(n.ready)
-	loops := []feature.Loop{n.loop, n.commit, n.watchTokens, n.watchEviction, n.host.Run, n.merged.Run, n.renewals.Run, n.catchUpOnce}
+	loops := []feature.Loop{n.loop, n.commit, n.watchTokens, n.watchEviction, n.host.Run, n.health.Run, n.merged.Run, n.renewals.Run, n.catchUpOnce}
 	for _, f := range n.features {
 		loops = append(loops, f.Loops...)
 	}
@@ -346,6 +350,7 @@ func (n *Node) handOver(ctx context.Context) bool {
 		n.pending.confirm = n.core.Unspread()
 	}
 	n.pending.send = append(n.pending.send, n.core.Spread()...)
+	n.held.hold(n.pending.carry)
 	select {
 	case n.commits <- n.pending:
 		n.pending = batch{}
@@ -393,7 +398,16 @@ func (n *Node) step(ctx context.Context, ev core.Event) {
 	if ready.Survey != nil {
 		n.group.Go(func() { n.meter.Survey(ctx) })
 	}
+	if ready.Suspend != nil {
+		n.pods.Worker.Suspend(ready.Suspend)
+	}
 	n.pending.add(ready)
+	if n.disk.failure() != "" {
+		n.held.hold(n.pending.carry)
+		n.held.release(n.traffic.Carrier)
+		n.pending.carry = nil
+	}
+	n.steps.Add(1)
 	n.wake = ready.Wake
 	if n.wake == 0 {
 		n.wake = n.now() + wakeMax

@@ -24,6 +24,7 @@ import (
 	"holon/node/internal/shell/datadir"
 	"holon/node/internal/shell/events"
 	"holon/node/internal/shell/feature"
+	"holon/node/internal/shell/health"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/peers"
 	"holon/node/internal/shell/projection"
@@ -41,6 +42,7 @@ type parts struct {
 	events     *events.Journal
 	host       *host.Monitor
 	meter      *host.Meter
+	health     *health.Watch
 	merged     *custom.Merged
 	projection *projection.Projection
 	receipts   *agreement.Receipts
@@ -141,9 +143,10 @@ func (n *Node) makeShell() *feature.Node {
 	})
 	n.templates = templates{n.ask, make(chan []holonv1.Unadmitted, 1)}
 	n.projection = projection.New(cfg.Cache, n.log, n.follow)
+	n.health = n.newHealth()
 	return &feature.Node{
 		Name: name, Cluster: cfg.Identity.Cluster, DataDir: cfg.DataDir, Log: n.log, Runtime: cfg.Runtime, Cache: cfg.Cache, Peers: n.peers,
-		Now: cfg.Clock, ClusterTime: n.ClusterTime, View: n.view.Load, DiskFree: cfg.DiskFree, DiskError: n.disk.failure,
+		Now: cfg.Clock, ClusterTime: n.ClusterTime, View: n.view.Load, DiskFree: cfg.DiskFree, DiskError: n.disk.failure, Health: n.health,
 		Ask: n.ask, Tell: n.tell, Offer: (*meshEvents)(n).offer, Mutate: n.Mutate, Record: n.events.Record, Go: n.group.Go,
 	}
 }

@@ -196,7 +196,7 @@ func (d *daemon) run(ctx context.Context) error {
 		Host: d.hostFacts(), NetworkProblems: d.networkProblems, Devices: devices, Socket: filepath.Join(d.options.dataDir, local.SocketName),
 		Introduce: !d.options.noIntroduce, Blocked: d.options.blocked, Disks: disks, Dial: new(net.Dialer).DialContext, Listen: d.listenBesideAPI,
 		SaveDataKeys: stored.saveDataKeys, SaveClusterKey: stored.saveClusterKey,
-		Left: func() { d.left.Store(true); stop(nil) }, Restart: restart,
+		Left: func() { d.left.Store(true); stop(nil) }, Restart: restart, ProbeDisks: true,
 	})
 	if err != nil {
 		return err
@@ -257,6 +257,7 @@ func (d *daemon) serve(ctx context.Context, restart func()) error {
 	all, life := errgroup.WithContext(life)
 	all.Go(func() error { return d.node.Run(life) })
 	all.Go(func() error { return d.api.Run(life) })
+	all.Go(func() error { d.keepWatchdog(life); return nil })
 	all.Go(func() error { d.followAddresses(life); return nil })
 	all.Go(func() error { d.yieldToRejoin(life, restart); return nil })
 	all.Go(func() error {

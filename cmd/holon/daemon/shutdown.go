@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -157,16 +156,10 @@ func (s systemd) removeOrder() (err error) {
 	return err
 }
 
-// extendTimeout keeps systemd waiting for this process until ctx ends, see sd_notify(3). It does not go by $NOTIFY_SOCKET,
-// which a process lacks that was started before orderFiles were read.
+// extendTimeout keeps systemd waiting for this process until ctx ends, see sd_notify(3).
 func (s systemd) extendTimeout(ctx context.Context) error {
-	conn, err := net.Dial("unixgram", filepath.Join(s.root, "run/systemd/notify"))
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
 	for {
-		if _, err := fmt.Fprintf(conn, "EXTEND_TIMEOUT_USEC=%d", extendBy.Microseconds()); err != nil {
+		if err := s.notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", extendBy.Microseconds())); err != nil {
 			return err
 		}
 		select {

@@ -12,6 +12,7 @@ import (
 
 	"holon/node/disk"
 	"holon/node/internal/lib/pinned"
+	"holon/node/internal/lib/pulse"
 )
 
 const (
@@ -30,7 +31,11 @@ type Conn struct {
 	// Answers is closed when the connection has ended.
 	Answers <-chan Answer
 	conn    net.Conn
+	err     error
 }
+
+// Err says why the connection has ended, once Answers is closed.
+func (c *Conn) Err() error { return c.err }
 
 // Connect finds the process of a node. If there is none, it calls start, which runs a program with Verb and the data directory.
 func (d Dirs) Connect(ctx context.Context, start func() error) (*Conn, error) {
@@ -62,17 +67,19 @@ func (d Dirs) Connect(ctx context.Context, start func() error) (*Conn, error) {
 
 func newConn(conn net.Conn) *Conn {
 	answers := make(chan Answer)
+	c, process := &Conn{Answers: answers, conn: conn}, &pulse.Reader{Conn: conn}
 	go func() { // Close waits for it
 		defer close(answers)
-		for in := json.NewDecoder(conn); ; {
+		for in := json.NewDecoder(process); ; {
 			var a Answer
-			if in.Decode(&a) != nil {
+			if c.err = in.Decode(&a); c.err != nil {
 				return
 			}
+			process.Off = !a.Pulse
 			answers <- a
 		}
 	}()
-	return &Conn{Answers: answers, conn: conn}
+	return c
 }
 
 // Send ends the connection if it fails.

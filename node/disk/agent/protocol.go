@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"net/netip"
+	"time"
 
 	"holon/node/disk"
 )
@@ -46,6 +47,10 @@ type Answer struct {
 	Port    uint16       `json:"port"`
 	Volumes []disk.State `json:"volumes,omitempty"`
 	Changed *Outcome     `json:"changed,omitempty"` // answers a Change
+	// Pulse says that the process writes empty lines between its answers, see package pulse.
+	Pulse bool `json:"pulse,omitempty"`
+	// Waited is how long a call has been waiting for the disk, once that is a second or more.
+	Waited time.Duration `json:"waited,omitempty"`
 }
 
 // Outcome is that of a Change.

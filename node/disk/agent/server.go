@@ -11,10 +11,12 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"holon/node/disk"
 	"holon/node/disk/agent/internal/holder"
 	"holon/node/disk/agent/internal/volume"
+	"holon/node/internal/lib/pulse"
 	"holon/runtime"
 )
 
@@ -131,7 +133,16 @@ func (s *server) answer() Answer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	byName := func(a, b disk.State) int { return cmp.Compare(a.Volume, b.Volume) }
-	return Answer{Version: s.version, Port: s.saved.Load().Port, Volumes: slices.SortedFunc(maps.Values(s.states), byName)}
+	return Answer{Version: s.version, Port: s.saved.Load().Port, Volumes: slices.SortedFunc(maps.Values(s.states), byName), Pulse: true}
+}
+
+func (s *server) waited() (longest time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, v := range s.volumes {
+		longest = max(longest, v.Waited())
+	}
+	return longest.Truncate(time.Second)
 }
 
 var errRestart = errors.New("restarting for another version")
@@ -178,7 +189,7 @@ func (s *server) serve(conn net.Conn) error {
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	defer close(done)
-	defer conn.Close()
+	defer pulse.Beat(conn)()
 	reading.Go(func() {
 		defer close(requests)
 		for in := json.NewDecoder(conn); ; {
@@ -193,11 +204,19 @@ func (s *server) serve(conn net.Conn) error {
 			}
 		}
 	})
-	var news chan struct{}
-	for out := json.NewEncoder(conn); ; news = s.news {
+	look := time.NewTicker(pulse.Every)
+	defer look.Stop()
+	var news chan struct{} // nil before the first request, like looks
+	var looks <-chan time.Time
+	var waited time.Duration
+	for out := json.NewEncoder(conn); ; news, looks = s.news, look.C {
 		var changed *Outcome
 		select {
 		case <-news:
+		case <-looks:
+			if s.waited() == waited {
+				continue
+			}
 		case r, open := <-requests:
 			var err error
 			if !open {
@@ -207,7 +226,9 @@ func (s *server) serve(conn net.Conn) error {
 			}
 		}
 		a := s.answer()
-		if a.Changed = changed; out.Encode(a) != nil {
+		waited = s.waited()
+		a.Changed, a.Waited = changed, waited
+		if out.Encode(a) != nil {
 			return nil
 		}
 	}

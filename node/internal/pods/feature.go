@@ -51,11 +51,11 @@ func Build(n *feature.Node, needs Needs) *Parts {
 	p := &Parts{Worker: New(Config{
 		Shares: SharesIn(n.DataDir), Leases: needs.Leases, Runtime: n.Runtime, Volumes: needs.Volumes, Log: n.Log, Host: needs.Host, Meter: needs.Meter,
 		Keys: needs.Keys, Images: needs.Images, Traffic: needs.Traffic.Carrier, Ingresses: needs.Traffic.Ingresses, Fill: needs.Fill,
-		Tell: n.Tell, Record: n.Record, Go: n.Go, Mounts: &ownmount.Guard{Node: n.Name, Cache: n.Cache, Mutate: n.Mutate},
+		Health: &n.Health.Runtime, Tell: n.Tell, Record: n.Record, Go: n.Go, Mounts: &ownmount.Guard{Node: n.Name, Cache: n.Cache, Mutate: n.Mutate},
 	})}
 	p.Sessions = session.New(session.Config{
 		Node: n.Name, Log: n.Log, Cache: n.Cache, Access: n.NewAccess(), Runtime: n.Runtime, Peers: n.Peers, SendCopy: needs.SendCopy,
 	})
-	p.Loops = []feature.Loop{p.Worker.Run, p.Sessions.Run}
+	p.Loops = []feature.Loop{p.Worker.Run, p.Worker.keepSuspended, p.Sessions.Run}
 	return p
 }

@@ -41,7 +41,9 @@ func (w *Worker) Observe(ctx context.Context) {
 func (w *Worker) lookAtPods(ctx context.Context) (told bool) {
 	list, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
+	w.cfg.Health.Waiting("list", true)
 	pods, err := w.cfg.Traffic.ListPods(list)
+	w.cfg.Health.Waiting("list", err != nil)
 	if err != nil {
 		w.cfg.Host.Poke() // Info says why, and the node's conditions with it
 		return false

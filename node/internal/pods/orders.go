@@ -40,6 +40,9 @@ func (w *Worker) Execute(ctx context.Context, o core.Order) {
 		}
 		err := w.carryOut(ctx, o)
 		<-permits
+		if err == nil {
+			w.cfg.Health.Progress()
+		}
 		if ctx.Err() != nil {
 			return // the next boot finds out by itself
 		}

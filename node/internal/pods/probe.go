@@ -42,16 +42,32 @@ func (w *Worker) Probe(ctx context.Context, p core.Probe) {
 
 // examine makes an attempt and says how it went, at the latest when its time is up.
 func (w *Worker) examine(ctx context.Context, p core.Probe) core.Probed {
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(max(p.Spec.TimeoutSeconds, 1))*time.Second)
+	timeout := time.Duration(max(p.Spec.TimeoutSeconds, 1)) * time.Second
+	attempt, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	err := w.tryProbe(ctx, p)
+	err := w.tryProbe(attempt, p)
 	if err == nil { // an answer may end because its asker has gone away, just before that is noticed here
-		err = ctx.Err()
+		err = attempt.Err()
 	}
 	if err == nil {
 		return core.Probed{Probe: p, OK: true}
 	}
-	return core.Probed{Probe: p, Void: errors.Is(err, errNoResult), Output: saidBy(err)}
+	void := errors.Is(err, errNoResult) || p.Spec.Exec != nil && attempt.Err() != nil && !w.runtimeAnswers(ctx, timeout)
+	return core.Probed{Probe: p, Void: void, Output: saidBy(err)}
+}
+
+// runtimeAnswers is asked when a command has timed out. If the runtime is silent or that slow, the command may never have begun.
+// A runtime whose containers are locked still answers about itself, and a listing may take longer than any probe.
+func (w *Worker) runtimeAnswers(ctx context.Context, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	soon, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	_, err := w.cfg.Runtime.Info(soon)
+	if err == nil {
+		_, err = w.cfg.Runtime.Pods(ctx)
+	}
+	return err == nil
 }
 
 // errNoResult is of an attempt that says nothing of the container.

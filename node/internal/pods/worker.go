@@ -7,6 +7,7 @@ import (
 	"holon/node/core"
 	"holon/node/internal/images"
 	"holon/node/internal/security/keys"
+	"holon/node/internal/shell/health"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/traffic"
 	"holon/node/internal/traffic/ingresses"
@@ -26,6 +27,7 @@ type Config struct {
 	Log       *slog.Logger
 	Host      *host.Monitor
 	Meter     *host.Meter
+	Health    *health.Part // of the runtime
 	Keys      *keys.Keeper
 	Images    *images.Fetcher
 	Traffic   *traffic.Carrier
@@ -44,9 +46,14 @@ type Worker struct {
 	cfg    Config
 	orders orders
 	looks  *looks
+
+	suspensions chan runtime.Suspension
 }
 
 // New returns a Worker.
 func New(cfg Config) *Worker {
-	return &Worker{cfg: cfg, looks: newLooks(), orders: orders{starts: make(chan struct{}, OrdersMax), stops: make(chan struct{}, OrdersMax)}}
+	return &Worker{
+		cfg: cfg, looks: newLooks(), suspensions: make(chan runtime.Suspension, 1),
+		orders: orders{starts: make(chan struct{}, OrdersMax), stops: make(chan struct{}, OrdersMax)},
+	}
 }

@@ -30,7 +30,7 @@ type Parts struct {
 func Build(n *feature.Node, needs Needs) *Parts {
 	p := &Parts{Carrier: New(Config{
 		Node: n.Name, DataDir: n.DataDir, Network: needs.Network, Problems: needs.Problems, PodNetwork: needs.PodNetwork, Secret: needs.Secret,
-		Runtime: n.Runtime, Log: n.Log, Cache: n.Cache, Peers: n.Peers, Host: needs.Host, MeshAddrs: needs.MeshAddrs, Record: n.Record, Tell: n.Tell,
+		Runtime: n.Runtime, Log: n.Log, Cache: n.Cache, Peers: n.Peers, Host: needs.Host, MeshAddrs: needs.MeshAddrs, Record: n.Record, Health: n.Health, Tell: n.Tell,
 	})}
 	p.Ingresses = ingresses.New(ingresses.Config{
 		Node: n.Name, Log: n.Log, Now: n.Now, View: n.View, Cache: n.Cache, Host: needs.Host, Traffic: p.Carrier,

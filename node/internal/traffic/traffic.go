@@ -9,6 +9,7 @@ import (
 	"holon/crdt/state"
 	"holon/node/api/cache"
 	"holon/node/core"
+	"holon/node/internal/shell/health"
 	"holon/node/internal/shell/host"
 	"holon/node/internal/shell/peers"
 	"holon/node/network"
@@ -28,6 +29,7 @@ type Config struct {
 	Cache      *cache.Cache
 	Peers      *peers.Peers
 	Host       *host.Monitor
+	Health     *health.Watch
 	MeshAddrs  func() (nodes, joins []string) // where the mesh listens for members and for newcomers
 	Record     func(core.Fact)
 	Tell       func(context.Context, core.Event) bool
@@ -73,6 +75,12 @@ func (c *Carrier) Run(ctx context.Context) {
 	all.Go(func() { c.carryServices(ctx) })
 	all.Go(func() { c.reachFar(ctx) })
 	all.Go(func() { c.followPolicies(ctx) })
+	if process, ok := c.cfg.Network.(interface{ OnLost(func(error)) }); ok {
+		process.OnLost(func(cause error) {
+			c.cfg.Health.Replaced("network", cause)
+			c.Tell(&network.Update{}) // which starts the next one
+		})
+	}
 	if holder, ok := c.cfg.Network.(floatHolder); ok {
 		all.Go(func() {
 			holder.WatchFloats(ctx, func(report state.Floating) { c.cfg.Tell(ctx, core.Floated{Report: report}) })

@@ -49,6 +49,7 @@ type Parts struct {
 func Build(n *feature.Node, needs Needs) *Parts {
 	disks := replicated.New(replicated.Config{
 		Engine: needs.Engine, Seed: needs.Seed, Blocked: needs.Blocked, Local: needs.Local, Cache: n.Cache, Host: needs.Host, Log: n.Log, Tell: n.Tell,
+		Health: n.Health,
 	})
 	store, binder := disks.Store(), rebind.New(rebind.Config{Ask: n.Ask, Observe: needs.Observe})
 	p := &Parts{Store: store, Disks: disks, Reserve: &Reserve{Node: n.Name, Store: store, Record: n.Record}}

@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"holon/node/ingress"
+	"holon/node/internal/lib/pulse"
 	"holon/node/names"
 	"holon/node/names/dns"
 	"holon/node/network"
@@ -163,7 +164,7 @@ type path struct {
 }
 
 func (p *path) serve(ctx context.Context, c net.Conn, socket *control) {
-	defer c.Close()
+	defer pulse.Beat(c)()
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	p.relay.daemons.Add(1)
 	defer p.relay.daemons.Add(-1)
@@ -180,6 +181,7 @@ func (p *path) serve(ctx context.Context, c net.Conn, socket *control) {
 			p.floats.stream(ctx, c)
 			return
 		}
+		p.floats.attended.Store(new(time.Now()))
 		problems, err := p.Apply(ctx, r.Update)
 		if errors.Is(err, errEnds) {
 			return // who has something to say finds the next agent, or starts one

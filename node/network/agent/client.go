@@ -36,6 +36,7 @@ type Client struct {
 	policy  *network.Policy  // likewise
 	floats  *network.Floats  // likewise
 	path    string
+	lost    func(error)
 }
 
 // Path tells an operator what has carried connections since the last update, and why; empty: that update failed.

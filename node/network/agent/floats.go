@@ -8,10 +8,13 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/internal/lib/pulse"
 	"holon/node/network"
+	"holon/node/network/float"
 	"holon/node/network/internal/lan"
 	"holon/node/network/nft"
 )
@@ -29,6 +32,8 @@ type floats struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
+	attended atomic.Pointer[time.Time] // when the daemon sent its last update
+
 	mu      sync.Mutex
 	report  state.Floating
 	changed chan struct{} // closed when the report is replaced
@@ -38,7 +43,7 @@ type floats struct {
 func (f *floats) apply(u *network.Update) (problems []network.Problem) {
 	if f.holder == nil {
 		local := u.Place.Local
-		cfg := lan.Config{Pause: func(moving []netip.Addr) error { return nft.Pause(local, moving) }, Changed: f.publish}
+		cfg := lan.Config{Pause: func(moving []netip.Addr) error { return nft.Pause(local, moving) }, Changed: f.publish, Unattended: f.unattended}
 		if local != u.Place.Range && len(u.Place.NodePorts) > 0 {
 			cfg.Shared = u.Place.NodePorts[0]
 		}
@@ -54,6 +59,12 @@ func (f *floats) apply(u *network.Update) (problems []network.Problem) {
 		problems = append(problems, network.Problem{Floating: true, Text: text})
 	}
 	return problems
+}
+
+// unattended is also true while an update is stuck, since the daemon sends the next one only after it.
+func (f *floats) unattended() bool {
+	last := f.attended.Load()
+	return last != nil && time.Since(*last) > float.UnattendedAfter
 }
 
 // told is what the next agent is to go on with.
@@ -167,6 +178,9 @@ func (c *Client) WatchFloats(ctx context.Context, hear func(state.Floating)) {
 	}
 }
 
+// OnLost has WatchFloats tell when the agent has ended, or has hung and was ended. Call it before that.
+func (c *Client) OnLost(tell func(cause error)) { c.lost = tell }
+
 func (c *Client) watchFloats(ctx context.Context, hear func(state.Floating)) (heard bool) {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", c.Socket)
 	if err != nil {
@@ -174,7 +188,7 @@ func (c *Client) watchFloats(ctx context.Context, hear func(state.Floating)) (he
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	in := json.NewDecoder(conn)
+	in := json.NewDecoder(&pulse.Reader{Conn: conn})
 	var first struct{ Version string }
 	// An agent of another version would take the request for an empty update.
 	if in.Decode(&first) != nil || first.Version != c.Version || json.NewEncoder(conn).Encode(request{Floating: true}) != nil {
@@ -182,7 +196,10 @@ func (c *Client) watchFloats(ctx context.Context, hear func(state.Floating)) (he
 	}
 	for {
 		var report state.Floating
-		if in.Decode(&report) != nil {
+		if err := in.Decode(&report); err != nil {
+			if heard && ctx.Err() == nil && c.lost != nil {
+				c.lost(err)
+			}
 			return heard
 		}
 		heard = true

@@ -22,16 +22,35 @@ func Moved(conn any) (bytes uint64) {
 		return c.Moved()
 	case interface{ NetConn() net.Conn }:
 		return Moved(c.NetConn())
-	case *net.TCPConn:
-		if raw, err := c.SyscallConn(); err == nil {
-			_ = raw.Control(func(fd uintptr) { // it fails on a closed one
-				if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
-					bytes = info.Bytes_acked + info.Bytes_received
-				}
-			})
-		}
 	}
-	return bytes
+	info := tcpInfo(conn)
+	return info.Bytes_acked + info.Bytes_received
+}
+
+// BacksOff reports whether TCP has sent the same data again and again in vain. It doubles its pause each time, so it may take as
+// long again to notice that a link is back.
+func BacksOff(conn any) bool {
+	if c, wraps := conn.(interface{ NetConn() net.Conn }); wraps {
+		return BacksOff(c.NetConn())
+	}
+	info := tcpInfo(conn)
+	return info.Retransmits >= 2 || info.Probes >= 2 // the latter while the host has no route to send it by
+}
+
+// tcpInfo is zero for a connection that is closed, or of another protocol.
+func tcpInfo(conn any) (info unix.TCPInfo) {
+	c, isTCP := conn.(*net.TCPConn)
+	if !isTCP {
+		return info
+	}
+	if raw, err := c.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) {
+			if read, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+				info = *read
+			}
+		})
+	}
+	return info
 }
 
 // Watch remembers how far a connection had come.

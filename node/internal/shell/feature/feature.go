@@ -12,6 +12,7 @@ import (
 	"holon/node/api/holonv1"
 	"holon/node/core"
 	"holon/node/internal/kube/route"
+	"holon/node/internal/shell/health"
 	"holon/node/internal/shell/peers"
 	"holon/runtime"
 )
@@ -24,6 +25,7 @@ type Node struct {
 	Runtime       runtime.Runtime
 	Cache         *cache.Cache
 	Peers         *peers.Peers
+	Health        *health.Watch
 
 	Now         func() core.Instant
 	ClusterTime func() (time.Time, bool)

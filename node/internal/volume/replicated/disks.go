@@ -22,6 +22,7 @@ import (
 	"holon/node/core"
 	"holon/node/disk"
 	"holon/node/disk/agent"
+	"holon/node/internal/shell/health"
 	"holon/runtime"
 )
 
@@ -59,6 +60,7 @@ type Config struct {
 	Cache   *cache.Cache
 	Host    func() core.Host
 	Log     *slog.Logger
+	Health  *health.Watch
 	Tell    func(context.Context, core.Event) bool
 }
 
@@ -83,6 +85,7 @@ type Disks struct {
 	measured time.Time
 	unable   string
 	free     int64
+	waited   time.Duration // by the last answer
 }
 
 type change struct {
@@ -152,6 +155,7 @@ func (d *Disks) Run(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		if !d.needed() && !d.cfg.Engine.Dirs.Running() {
+			d.noteAnswer(&agent.Answer{})
 			d.report(ctx, agent.Answer{})
 			select {
 			case <-ctx.Done():
@@ -160,6 +164,7 @@ func (d *Disks) Run(ctx context.Context) {
 			}
 			continue
 		}
+		d.cfg.Health.DiskProcess.Waiting(waiter, true)
 		conn, err := d.cfg.Engine.Dirs.Connect(ctx, d.cfg.Engine.Start)
 		if err == nil {
 			err = d.attend(ctx, conn)
@@ -230,8 +235,10 @@ func (d *Disks) attend(ctx context.Context, conn *agent.Conn) error {
 			if !open && last == nil {
 				return errSilent
 			} else if !open {
+				d.noteEnd(last, conn.Err())
 				return nil
 			}
+			d.noteAnswer(&a)
 			if last = &a; a.Version != d.cfg.Engine.Version && !d.replaced {
 				d.replaced = true // once: the program may have been replaced again since this daemon began
 				conn.Send(agent.Request{Restart: true})

@@ -44,6 +44,8 @@ type Config struct {
 	Pause func([]netip.Addr) error
 	// Changed is called with each new report. It must not wait.
 	Changed func(state.Floating)
+	// Unattended reports whether the daemon has fallen silent; nil: it never does.
+	Unattended func() bool
 }
 
 // Holder holds floating addresses. Call Run once.
@@ -153,6 +155,7 @@ func (h *Holder) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case p := <-h.heard:
+			h.machine.Unattended = h.cfg.Unattended != nil && h.cfg.Unattended()
 			if !h.machine.Hear(now(), p) {
 				continue
 			}

@@ -40,6 +40,7 @@ type Image struct {
 	// The kernel reports a failed write to one caller only, so the next one must not begin before the label says so.
 	syncing       sync.Mutex
 	dirty, cached atomic.Int64
+	waits         waits
 
 	// While there is a twin, it gets every write too. Whoever copies into it, or changes the size, has twinning alone.
 	twin        atomic.Pointer[os.File]
@@ -144,6 +145,7 @@ func (m *Image) fail(err error) error {
 
 // Relabel implements mirror.Image.
 func (m *Image) Relabel(label disk.Label) error {
+	defer m.waits.end(m.waits.begin())
 	m.labeling.Lock()
 	err := m.failure()
 	if err == nil {
@@ -160,6 +162,7 @@ func (m *Image) Relabel(label disk.Label) error {
 
 // Read implements mirror.Image.
 func (m *Image) Read(p []byte, at int64) error {
+	defer m.waits.end(m.waits.begin())
 	if len(p) >= mirror.Real.Piece { // a comparison, and most of a young image has never been written
 		next, err := unix.Seek(m.fd, at, unix.SEEK_DATA)
 		if errors.Is(err, unix.ENXIO) || err == nil && next >= at+int64(len(p)) {
@@ -177,6 +180,7 @@ func (m *Image) Read(p []byte, at int64) error {
 
 // Write implements mirror.Image.
 func (m *Image) Write(p []byte, at int64) error {
+	defer m.waits.end(m.waits.begin())
 	if err := m.failure(); err != nil {
 		return err
 	}
@@ -198,6 +202,7 @@ func (m *Image) Write(p []byte, at int64) error {
 func (m *Image) Sync() error { return m.flush("sync", unix.Fdatasync) }
 
 func (m *Image) flush(op string, call func(fd int) error) error {
+	defer m.waits.end(m.waits.begin())
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
 	err := call(m.fd)

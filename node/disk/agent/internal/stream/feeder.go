@@ -7,17 +7,21 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	"holon/node/disk"
 	"holon/node/disk/mirror"
+	"holon/node/internal/lib/progress"
 )
 
 // A copy whose process restarts has to be found again well within mirror.Silence.
 const (
 	redialFirst = 20 * time.Millisecond
 	redialMax   = 500 * time.Millisecond
+	// knockEvery is how often a new connection is tried beside one that is silent.
+	knockEvery = 200 * time.Millisecond
 )
 
 // feeder keeps a connection to one copy at one address.
@@ -50,7 +54,7 @@ func (f *feeder) run(ctx context.Context) {
 		conn, err := f.s.dial(ctx, address, f.peer.Key)
 		if began := Now(); err != nil {
 			turn = (turn + 1) % len(addresses)
-		} else if err = f.use(ctx, conn); Now() > began+redialMax {
+		} else if err = f.use(ctx, conn, address); Now() > began+redialMax {
 			pause = redialFirst
 		}
 		if turn == 0 || conn != nil { // one sentence for each round, so that it does not keep changing
@@ -84,7 +88,7 @@ func explain(err error) string {
 }
 
 // use returns why a connection has ended.
-func (f *feeder) use(ctx context.Context, conn net.Conn) error {
+func (f *feeder) use(ctx context.Context, conn net.Conn, address string) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	context.AfterFunc(ctx, func() { conn.Close() })
@@ -108,13 +112,13 @@ func (f *feeder) use(ctx context.Context, conn net.Conn) error {
 	f.problem, s.steady = "", false
 	s.mu.Unlock()
 
-	heard := make(chan struct{})
-	go func() {
-		defer close(heard)
-		end(f.hear(conn, link))
-	}()
+	silence := time.NewTimer(mirror.FollowsFor)
+	defer silence.Stop()
+	var listening sync.WaitGroup
+	listening.Go(func() { end(f.hear(conn, link, silence)) })
+	listening.Go(func() { end(f.knock(ctx, conn, address, silence)) })
 	end(f.tell(ctx, conn, link))
-	<-heard
+	listening.Wait()
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,12 +160,41 @@ func (f *feeder) tell(ctx context.Context, conn net.Conn, link *mirror.Link) err
 	return ctx.Err()
 }
 
-func (f *feeder) hear(conn net.Conn, link *mirror.Link) error {
+var errOvertaken = errors.New("the link was away for a moment")
+
+// knock returns once a new connection gets through while TCP still backs off on the present one. Otherwise a cable that is out
+// for 2 s would silence the stream for long enough that a copy takes over.
+func (f *feeder) knock(ctx context.Context, conn net.Conn, address string, silence *time.Timer) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-silence.C:
+		}
+		silence.Reset(knockEvery)
+		if progress.BacksOff(conn) && f.answers(ctx, address) && progress.BacksOff(conn) {
+			return errOvertaken
+		}
+	}
+}
+
+func (f *feeder) answers(ctx context.Context, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, knockEvery)
+	defer cancel()
+	conn, err := f.s.dial(ctx, address, f.peer.Key)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
+
+func (f *feeder) hear(conn net.Conn, link *mirror.Link, silence *time.Timer) error {
 	for s, in := f.s, newRecords(conn, answerMax); ; {
 		text, err := in.next()
 		if err != nil {
 			return err
 		}
+		silence.Reset(mirror.FollowsFor)
 		s.mu.Lock()
 		due := link.Due()
 		err = link.Receive(text, Now())

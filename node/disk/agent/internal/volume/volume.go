@@ -47,6 +47,7 @@ type Volume struct {
 	cfg      Config
 	order    atomic.Pointer[disk.Order]
 	receiver atomic.Pointer[stream.Receiver] // nil while there is no image
+	opened   atomic.Pointer[image.Image]     // the last one
 	changed  chan struct{}
 	closing  chan chan error
 
@@ -103,6 +104,7 @@ func (v *Volume) openImage(o *disk.Order) (err error) {
 	if v.image, err = store.Open(name, v.cfg.path(failedName)); err != nil {
 		return err
 	}
+	v.opened.Store(v.image)
 	v.cells.tieTo(v.image.Label().ID)
 	v.receiver.Store(stream.NewReceiver(v.image, v.cells.place(), v.changed))
 	return nil
@@ -160,6 +162,14 @@ func (v *Volume) Serve(conn net.Conn, key [32]byte) {
 	} else {
 		stream.Refuse(conn)
 	}
+}
+
+// Waited is how long the volume has been waiting for its disk.
+func (v *Volume) Waited() time.Duration {
+	if m := v.opened.Load(); m != nil {
+		return m.Waited()
+	}
+	return 0
 }
 
 // ErrMounted refuses what only an unmounted volume allows.

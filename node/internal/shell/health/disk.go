@@ -1,0 +1,103 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	probeEvery = 3 * time.Second
+	// probeBytes is a multiple of every sector size.
+	probeBytes = 4096
+)
+
+// Disk is the Part that has one directory.
+type Disk struct {
+	Part
+	dir  string // empty: it is not probed
+	file string // in dir, to be read; empty: none is
+
+	counters atomic.Pointer[string] // the file in which the kernel counts the device's requests; nil: there is none
+	failure  atomic.Pointer[string]
+	written  string // belongs to judge
+}
+
+// probe finds a disk that is dead or hangs while nothing else needs it. It writes nothing, so it wears no flash out.
+func (d *Disk) probe(ctx context.Context) {
+	for failed := false; d.dir != ""; {
+		d.Waiting("probe", true)
+		err := d.touch()
+		d.counters.Store(countersOf(d.dir))
+		d.Waiting("probe", false)
+		if d.counters.Load() == nil { // as on ZFS, where nothing else tells a slow disk from one that hangs
+			d.Progress()
+		}
+		again := failed
+		failed = errors.Is(err, unix.EIO) || errors.Is(err, unix.EROFS)
+		if failed && again {
+			d.failure.Store(new(fmt.Sprintf("the disk with %s has failed: %v", d.dir, err)))
+		} else {
+			d.failure.Store(nil)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(probeEvery):
+		}
+	}
+}
+
+// touch asks for leave to write, by removing a name that is not there, and reads a block past the kernel's cache.
+func (d *Disk) touch() error {
+	if err := unix.Rmdir(filepath.Join(d.dir, ".probe")); !errors.Is(err, unix.ENOENT) || d.file == "" {
+		return err
+	}
+	fd, err := unix.Open(filepath.Join(d.dir, d.file), unix.O_RDONLY|unix.O_DIRECT|unix.O_NOATIME|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd)
+	aligned, err := unix.Mmap(-1, 0, probeBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANONYMOUS|unix.MAP_PRIVATE)
+	if err != nil {
+		return err
+	}
+	_, err = unix.Pread(fd, aligned, 0)
+	return cmp.Or(err, unix.Munmap(aligned))
+}
+
+// countersOf is nil for a file system that is not on one block device.
+func countersOf(dir string) *string {
+	var info unix.Stat_t
+	if unix.Stat(dir, &info) != nil || unix.Major(info.Dev) == 0 {
+		return nil
+	}
+	return new(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(info.Dev), unix.Minor(info.Dev)))
+}
+
+// judge takes any write that the device completes for progress. A sync can take minutes on an SD card that works.
+func (d *Disk) judge() (slow bool, why string) {
+	const writesCompleted = 4 // see the kernel's Documentation/block/stat.rst
+	slow, hung := d.Part.judge()
+	if file := d.counters.Load(); slow && file != nil {
+		text, _ := os.ReadFile(*file) // a device that is gone completes nothing
+		if fields := strings.Fields(string(text)); len(fields) > writesCompleted && fields[writesCompleted] != d.written {
+			d.written = fields[writesCompleted]
+			d.Progress()
+		}
+	}
+	if failure := d.failure.Load(); failure != nil {
+		return slow, *failure
+	} else if hung {
+		return slow, fmt.Sprintf("the disk with %s hangs: it has completed no write for %v", cmp.Or(d.dir, "its data"), hungTicks*tick)
+	}
+	return slow, ""
+}
