@@ -22,9 +22,6 @@ import (
 // ContentsAnnotation lists, on the claim of that volume, the Contents that it has.
 const ContentsAnnotation = "compose.holon.dev/contents"
 
-// takeOverAfter is how long the primary may be silent. A client has to wait for that, and for the containers to start again.
-const takeOverAfter = "5s"
-
 // ProjectClaim names the claim of a project's volume.
 func ProjectClaim(project string) string { return Name(project + "-replicated") }
 
@@ -124,7 +121,7 @@ func (c *converter) projectVolumeClaim(moves []Move) *unstructured.Unstructured 
 			size = max(least, room/2>>26<<26)
 		}
 	}
-	meta := c.projectMeta(c.projectClaim(), map[string]string{ContentsAnnotation: "[]", state.GrowAnnotation: "true", valid.StandInDelayAnnotation: takeOverAfter})
+	meta := c.projectMeta(c.projectClaim(), map[string]string{ContentsAnnotation: "[]", state.GrowAnnotation: "true"})
 	for name, text := range c.policy {
 		metav1.SetMetaDataAnnotation(&meta, name, text)
 	}
