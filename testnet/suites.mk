@@ -40,6 +40,7 @@ test-soak: ## SOAK=60m of faults, rollouts and clients on five nodes
 test-differential: ## the same requests to holon and to kube-apiserver; RECORD=1 records its answers; needs micromamba
 test-volumes: ## the long proofs of moves and backups: PostgreSQL, S3, 100 kills, a million files, 20 GB; needs micromamba
 test-cuts: ## CUTS=100 power cuts and splits under PostgreSQL on a replicated volume, and its bad days
+test-sick: ## each part of a machine dies, hangs and slows down under PostgreSQL, and the switch is away twenty times
 test-commands: ## each command is cut after each of its writes, and 30 are struck under PostgreSQL
 test-fencing: ## FAULTS=100 cuts, power cuts and SIGSTOPs against a pod that must run at most once
 test-prometheus: ## Prometheus as a pod scrapes three hosts; needs micromamba

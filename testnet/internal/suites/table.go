@@ -21,6 +21,7 @@ const (
 	aboutWorld    = "crdt node/core node/disk/mirror node/internal/monitor/problems p2p scheduler testnet/*.go testnet/check testnet/story testnet/testdata"
 	aboutCommands = "cmd/holon/compose cmd/holon/internal/operation cmd/holon/internal/apps internal/intent internal/power internal/ship node/internal/apps/resume node/internal/volume/hostdata"
 	aboutReplicas = "node/disk node/core/internal/volume/replicated node/internal/volume/replicated"
+	aboutHealth   = aboutReplicas + " node/internal/shell/health node/internal/lib/pulse node/network/float runtime/internal/freezer"
 
 	machine   = "needs deps "
 	nodes     = machine + "build web "
@@ -79,6 +80,8 @@ var third = Table{
 		{Packages: software, Run: "TestPostgreSQLKeepsEveryCommit", Env: "HOLON_TEST_CUTS=${CUTS:-100} HOLON_TEST_SEED=$SEED", Flags: "-v -timeout=0"},
 	}},
 	{Name: "cuts.bad-days", About: aboutReplicas, Needs: images + "released", Tests: named(software, "TestBadDaysOfAReplicatedVolume")},
+	{Name: "sick.parts", About: aboutHealth, Needs: images, Tests: named(software, "TestSickMachines")},
+	{Name: "sick.switch", About: aboutHealth, Needs: images, Tests: named(software, "TestOutagesOfTheSwitchRestartNothing")},
 	{Name: "commands.cut", About: aboutCommands, Needs: nodes + "bin/kubectl bin/_docker", Tests: []Tests{
 		{Packages: software, Run: "TestNoCommandLosesData", Env: "HOLON_TEST_SEED=$SEED", Flags: "-v -parallel=4 -timeout=0"},
 	}},

@@ -125,15 +125,3 @@ func (h *Host) Mounts() (points []string, err error) {
 	}
 	return points, err
 }
-
-// SignalDisk signals the host's processes of `holon disk`, and returns how many there are.
-func (h *Host) SignalDisk(signal unix.Signal) (found int, err error) {
-	all, err := processes(h)
-	for _, e := range all[h] {
-		line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", e.pid)) // empty: it ends
-		if args := strings.Split(string(line), "\x00"); len(args) > 1 && args[1] == "disk" && unix.Kill(e.pid, signal) == nil {
-			found++
-		}
-	}
-	return found, err
-}

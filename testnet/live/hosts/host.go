@@ -139,6 +139,7 @@ func (h *Host) PowerCut(ctx context.Context) error {
 	if h.first == nil {
 		return nil
 	}
+	h.wakeAll()
 	dropped := h.dropDisk(ctx)
 	if err := h.Resume(); err != nil { // a stopped nsenter would not bury the daemon
 		return err
