@@ -63,6 +63,7 @@ func (s *Store) commit(batch []crdt.KV) error {
 			return fmt.Errorf("key %.100q: %w", kv.Key, err)
 		}
 	}
+	s.names.touch()
 	if err := txn.Commit(); err != nil {
 		s.fail(err)
 	} else if err := s.names.sync(); err != nil {

@@ -90,6 +90,12 @@ func (n logNames) sync() error {
 	return syncPath(n.dir)
 }
 
+// touch waits until the file system takes a change of the write-ahead log. Badger writes that through a map, and a goroutine that
+// waits in a page fault stops the whole process at the next garbage collection. One that waits in a system call stops nothing.
+func (n logNames) touch() {
+	_ = unix.UtimesNano(filepath.Join(n.dir, fmt.Sprintf(memName, n.next[memName]-1)), nil) // the commit finds what is wrong
+}
+
 // syncPath syncs a file, or the names in a directory.
 func syncPath(path string) error {
 	f, err := os.Open(path)

@@ -40,6 +40,8 @@ var freezerCases = []subtest{
 	{"FreezeEndsWithStop", false, testStopThaws},
 	{"ThawLater", false, testThawLater},
 	{"FreezeStopsAllProcesses", true, testFreezeStopsWriters},
+	{"SuspensionLasts", true, testSuspensionLasts},
+	{"SuspendedPodsDieFrozen", true, testSuspendedPodsDieFrozen},
 }
 
 var cases = []subtest{

@@ -111,3 +111,6 @@ func (p *pieces) read(index uint64) ([]byte, error) {
 	}
 	return p.buf, p.image.Read(p.buf, int64(index)*int64(p.opts.Piece))
 }
+
+// Ping is a record that may stand between any two others of a primary, after its first.
+func Ping() []byte { return record{kind: ping}.append(nil) }

@@ -194,9 +194,7 @@ func andCrash(first strike) strike {
 func TestSickMachines(t *testing.T) {
 	w := openWard(t)
 	for _, f := range faults {
-		if !t.Run(f.name, func(t *testing.T) { w.in(t).suffer(f) }) {
-			return
-		}
+		t.Run(f.name, func(t *testing.T) { w.in(t).suffer(f) })
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	probeEvery = 3 * time.Second
+	probeEvery = 2 * time.Second
 	// probeBytes is a multiple of every sector size.
 	probeBytes = 4096
 )
@@ -87,7 +87,7 @@ func countersOf(dir string) *string {
 func (d *Disk) judge() (slow bool, why string) {
 	const writesCompleted = 4 // see the kernel's Documentation/block/stat.rst
 	slow, hung := d.Part.judge()
-	if file := d.counters.Load(); slow && file != nil {
+	if file := d.counters.Load(); file != nil {
 		text, _ := os.ReadFile(*file) // a device that is gone completes nothing
 		if fields := strings.Fields(string(text)); len(fields) > writesCompleted && fields[writesCompleted] != d.written {
 			d.written = fields[writesCompleted]

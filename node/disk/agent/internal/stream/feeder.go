@@ -21,7 +21,8 @@ const (
 	redialFirst = 20 * time.Millisecond
 	redialMax   = 500 * time.Millisecond
 	// knockEvery is how often a new connection is tried beside one that is silent.
-	knockEvery = 200 * time.Millisecond
+	knockEvery     = 200 * time.Millisecond
+	keepAliveAfter = 2 * mirror.PingEvery
 )
 
 // feeder keeps a connection to one copy at one address.
@@ -114,11 +115,14 @@ func (f *feeder) use(ctx context.Context, conn net.Conn, address string) error {
 
 	silence := time.NewTimer(mirror.FollowsFor)
 	defer silence.Stop()
-	var listening sync.WaitGroup
-	listening.Go(func() { end(f.hear(conn, link, silence)) })
-	listening.Go(func() { end(f.knock(ctx, conn, address, silence)) })
-	end(f.tell(ctx, conn, link))
-	listening.Wait()
+	var helpers sync.WaitGroup
+	helpers.Go(func() { end(f.hear(conn, link, silence)) })
+	helpers.Go(func() { end(f.knock(ctx, conn, address, silence)) })
+	idle := time.NewTimer(patience) // tell sets it once it has said hello
+	idle.Stop()
+	helpers.Go(func() { end(keepAlive(ctx, conn, idle)) })
+	end(f.tell(ctx, conn, link, idle))
+	helpers.Wait()
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,9 +132,25 @@ func (f *feeder) use(ctx context.Context, conn net.Conn, address string) error {
 	return context.Cause(ctx)
 }
 
-func (f *feeder) tell(ctx context.Context, conn net.Conn, link *mirror.Link) error {
+// keepAlive pings while tell waits for the disk, or for the lock of a write that does. A slow primary must not seem dead.
+func keepAlive(ctx context.Context, conn net.Conn, idle *time.Timer) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-idle.C:
+		}
+		if _, err := conn.Write(mirror.Ping()); err != nil {
+			return err
+		}
+		idle.Reset(keepAliveAfter)
+	}
+}
+
+func (f *feeder) tell(ctx context.Context, conn net.Conn, link *mirror.Link, idle *time.Timer) error {
 	send := func(text []byte) error {
 		_, err := conn.Write(text)
+		idle.Reset(keepAliveAfter)
 		return err
 	}
 	timer := time.NewTimer(0)
