@@ -107,7 +107,7 @@ func (c *Comparison) fateOf(v *versions) fate {
 		return left
 	case v.ours.Sum == v.last.Sum, unrecorded && !v.ours.Tracked && (c.Writable || v.theirs.Exists()):
 		return diverged
-	case untouched && (c.isCode(v) || v.last.Place == c.Place), slices.Contains(c.inHistory, v.theirs.Sum):
+	case untouched && (c.isCode(v) || v.last.Place == c.Place), (untouched || unrecorded) && slices.Contains(c.inHistory, v.theirs.Sum):
 		return shipped
 	case untouched, unrecorded && !c.Writable, v.name.within(c.Overwrite):
 		return forced

@@ -130,6 +130,7 @@ func TestShipping(t *testing.T) {
 		{"another clone's own file", "echo 22 >upload", Comparison{Writable: true, Place: "laptop"}, "conf:1 db/table:1 src/a:1 upload:22", "", "upload:1"},
 		{"a container's edit", "echo 22 >$V/conf", writable, "conf:22 db/table:1 src/a:1 upload:1", "diverged [conf]", ""},
 		{"both edit", "echo 22 >$V/conf; echo 333 | tee conf src/a", writable, "conf:22 db/table:1 src/a:1 upload:1", "conflicts [conf]", ""},
+		{"an edit that git has too", "echo 22 | tee $V/conf conf; commit; echo 333 >conf", writable, "conf:22 db/table:1 src/a:1 upload:1", "conflicts [conf]", ""},
 		{"an edit is deleted", "echo 22 >$V/conf; git rm -q conf", writable, "conf:22 db/table:1 src/a:1 upload:1", "left [conf]", ""},
 		{
 			"overwrite", "echo 22 | tee $V/conf $V/db/table; echo 333 >conf", Comparison{Writable: true, Overwrite: []string{"."}},

@@ -75,11 +75,15 @@ func sizeText(size onhost.Size, missing bool) string {
 }
 
 func fateOf(p *convert.Path) string {
+	asSource := "source"
+	if p.Why != "" {
+		asSource += ", as " + p.Why
+	}
 	switch {
 	case p.Kind == convert.AsSource && p.InVolume:
-		return "source, as " + p.Why + ": 'up' ships it to pvc/" + p.Claim
+		return asSource + ": 'up' ships it to pvc/" + p.Claim
 	case p.Kind == convert.AsSource:
-		return "source, as " + p.Why + ": backed up where it lies, as pvc/" + p.Claim
+		return asSource + ": backed up where it lies, as pvc/" + p.Claim
 	case p.Gathered:
 		return "data: replicated and backed up in pvc/" + p.Claim
 	case p.Kind == convert.AsData && p.InVolume:
