@@ -49,6 +49,7 @@ func (d *daemon) joinSystemd() {
 	if d.isService = d.systemd.runsProcess(os.Getpid()); !d.isService {
 		return
 	}
+	crashBySignal()
 	_ = os.Unsetenv("NOTIFY_SOCKET") // systemd complains about children that use it
 	if err := d.systemd.orderShutdown(); err != nil {
 		d.log.Warn("a shutdown of this machine will end pods without their hooks and grace periods", "error", err)

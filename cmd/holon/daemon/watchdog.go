@@ -6,12 +6,26 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"runtime/debug"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // watchdogPatience is how long the daemon of holon.service may hang before systemd starts it again. Other nodes have taken its work
 // long before, so this is generous: a restart would only add to the load of a machine that is merely slow.
 const watchdogPatience = time.Minute
+
+// crashBySignal has a panic, or the watchdog's SIGABRT, end this process by that signal. Go would exit with 2, which the unit takes
+// for a wrong command line and never restarts. No core is dumped, since it would have the cluster's keys.
+func crashBySignal() {
+	debug.SetTraceback("crash")
+	var limit unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_CORE, &limit) == nil {
+		limit.Cur = 0
+		_ = unix.Setrlimit(unix.RLIMIT_CORE, &limit) // lowering it is always allowed
+	}
+}
 
 func (d *daemon) keepWatchdog(ctx context.Context) {
 	if !d.isService {
