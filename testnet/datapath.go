@@ -110,6 +110,9 @@ func (sv *services) ownEndpoint(n *Node, to contract.Target) string {
 
 // linked reports whether two nodes can carry connections for each other.
 func (sv *services) linked(n *Node, o *Node) bool {
+	if n.condition.diskStuck || o.condition.diskStuck { // what it shows stands still, and that is what routes are judged by
+		return false
+	}
 	net := &sv.w.net
 	return sv.current(n) && sv.current(o) && (n == o || net.open(n, o) && net.open(o, n) && n.admits(o.peer) && o.admits(n.peer))
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"holon/crdt/state"
 	"holon/crdt/state/valid"
 	"holon/node/api/view"
 	"holon/node/core"
@@ -46,6 +47,11 @@ func TestASickPrimaryGivesItsVolumeUp(t *testing.T) {
 			}
 			v.commits(30*time.Second, spare)
 			v.within(time.Second, "the old pod has ended", func() bool { return primary.paused || !v.engines.on(primary).written(v.volume(spare).Name) })
+			for _, m := range other.core.View().Members {
+				if m.Name == primary.name && m.InReach() && slices.ContainsFunc(m.Status.Runs, func(r state.RunStatus) bool { return r.IP != "" }) {
+					t.Errorf("Services could still lead to the old pod: %+v", m.Status.Runs)
+				}
+			}
 			if said := fmt.Sprint(other.problems()); !strings.Contains(said, primary.name) {
 				t.Errorf("%s does not tell of %s: %s", other.name, primary.name, said)
 			}
@@ -70,6 +76,16 @@ func TestASickCopyDoesNotDisturbThePrimary(t *testing.T) {
 	}
 }
 
+func TestANodeWithoutImagesSaysWhenItsDiskWorksAgain(t *testing.T) {
+	v := newPatient(t, 3)
+	_, _, other := v.cast()
+	able := func() bool { return other.core.View().Members[other.index].Status.Disks.Able }
+	cure := other.stopEngine(0)
+	v.within(time.Second, "it takes no copies", func() bool { return !able() })
+	cure()
+	v.within(time.Second, "it takes copies again", able)
+}
+
 func TestAFaultOfAllNodesMovesNothingInCircles(t *testing.T) {
 	for _, ill := range illnesses {
 		t.Run(ill.name, func(t *testing.T) {
@@ -89,6 +105,18 @@ func TestAFaultOfAllNodesMovesNothingInCircles(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAServiceThatNeverRanMovesNoOtherFromASilentRuntime(t *testing.T) {
+	v := newPatient(t, 3)
+	primary, _, _ := v.cast()
+	_, run := v.sickness.server()
+	primary.host.SetImageMissing("typo", true)
+	v.replicated.tie = func(spec map[string]any) { spec["containers"].([]any)[0].(map[string]any)["image"] = "typo" }
+	v.replicated.putDatabase(primary, deployment("worker"), 1)
+	v.Run(2 * time.Minute)
+	primary.silenceRuntime()
+	v.sickness.judgeUndisturbed(run, "a silent runtime")
 }
 
 func TestTwoMachinesMoveAPodThatCannotStart(t *testing.T) {

@@ -75,7 +75,7 @@ func fullStatus() *NodeStatus {
 		Votes:    Votes{Generation: 1, Origin: 2, Epoch: 3, Resigns: true}, Witness: true,
 		Disks: Disks{Able: true, Reason: "r", Address: "192.0.2.1:6476", Key: [32]byte{9}, Free: 1 << 30, Images: []Image{{
 			Volume: "pvc-1-at-0a", Term: 3, Usable: true, Failed: true, Problem: "p", Position: 25, Written: 1_767_323_045, Refused: true, Primary: true, Mounted: true, Waits: "w",
-			Size: 1 << 24, AsksWaivers: true, Waived: 2, Flaw: Flaw{Kind: "Full", Why: "w"},
+			Size: 1 << 24, AsksWaivers: true, Waived: 2, Flaw: Flaw{Kind: "Full", Why: "w"}, Frozen: true, Yields: "y", Tried: true,
 			Copies: []ImageCopy{{Node: "n2", State: ReplicaBehind, Lag: 4096, Percent: 7, Differs: []int64{1 << 20}, Problem: "p"}},
 		}}},
 		Balancing: Balancing{Able: true, Web: []uint16{8080, 8443}, Withheld: []string{"default/dns"}},

@@ -29,7 +29,6 @@ func (r *Runtime) Pods(ctx context.Context) ([]runtime.Status, error) {
 		return nil, err
 	}
 	r.seen.keep(views)
-	r.running.Store(ptr(runningOf(views)))
 	r.adoptLogs(ctx, views)
 	out := make([]runtime.Status, 0, len(views))
 	for _, v := range views {
@@ -39,6 +38,7 @@ func (r *Runtime) Pods(ctx context.Context) ([]runtime.Status, error) {
 		}
 		out = append(out, s)
 	}
+	r.running.Store(ptr(runningOf(views))) // only now, so that Exited tells of what a failed call could not
 	slices.SortFunc(out, func(a, b runtime.Status) int { return cmp.Compare(a.ID, b.ID) })
 	return out, nil
 }

@@ -26,8 +26,9 @@ import (
 // patientRuntime answers what a probe asks of a runtime.
 type patientRuntime struct {
 	runtime.Runtime
-	exec func(ctx context.Context, o runtime.ExecOptions) (int, error)
-	dial func(ctx context.Context, port int) (net.Conn, error)
+	silent, locked error // of Info and of Pods
+	exec           func(ctx context.Context, o runtime.ExecOptions) (int, error)
+	dial           func(ctx context.Context, port int) (net.Conn, error)
 }
 
 func (r patientRuntime) Exec(ctx context.Context, _ runtime.RunID, _ string, o runtime.ExecOptions) (int, error) {
@@ -225,4 +226,23 @@ func TestSecludedPodsAreProbedThroughTheRuntime(t *testing.T) {
 		p := core.Probe{Target: core.Target{IP: "127.0.0.1"}, Spec: &corev1.Probe{ProbeHandler: h, TimeoutSeconds: 60}}
 		wantProbed(t, name, n.examine(t.Context(), p), false, dialled.Error())
 	}
+}
+
+func (r patientRuntime) Info(context.Context) (runtime.Info, error) { return runtime.Info{}, r.silent }
+
+func (r patientRuntime) Pods(context.Context) ([]runtime.Status, error) { return nil, r.locked }
+
+func TestARuntimeThatHangsFailsNoProbe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, r := range []patientRuntime{{silent: context.DeadlineExceeded}, {locked: context.DeadlineExceeded}} {
+			r.exec = func(ctx context.Context, _ runtime.ExecOptions) (int, error) {
+				<-ctx.Done()
+				return 0, ctx.Err()
+			}
+			probe := &corev1.Probe{ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"check"}}}}
+			if got := probing(r).examine(t.Context(), core.Probe{Spec: probe}); !got.Void {
+				t.Errorf("it counts: %s", got.Output)
+			}
+		}
+	})
 }

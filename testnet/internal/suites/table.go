@@ -82,6 +82,7 @@ var third = Table{
 	{Name: "cuts.bad-days", About: aboutReplicas, Needs: images + "released", Tests: named(software, "TestBadDaysOfAReplicatedVolume")},
 	{Name: "sick.parts", About: aboutHealth, Needs: images, Tests: named(software, "TestSickMachines")},
 	{Name: "sick.switch", About: aboutHealth, Needs: images, Tests: named(software, "TestOutagesOfTheSwitchRestartNothing")},
+	{Name: "sick.daemon", About: "cmd/holon/daemon", Needs: images + "year-needs", Tests: named(software, "TestSystemdRestartsADaemonThatHangs")},
 	{Name: "commands.cut", About: aboutCommands, Needs: nodes + "bin/kubectl bin/_docker", Tests: []Tests{
 		{Packages: software, Run: "TestNoCommandLosesData", Env: "HOLON_TEST_SEED=$SEED", Flags: "-v -parallel=4 -timeout=0"},
 	}},

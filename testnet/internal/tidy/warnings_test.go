@@ -51,6 +51,7 @@ var warnings = map[string]verdict{
 	"VolumeFailedDelete":     listedAs("VolumeNotTidied"),
 	"VolumeFailedUndelete":   listedAs("VolumeNotTidied"),
 	"VolumeMoveFailed":       listedAs("VolumeNotTidied"), // a move that fails leaves the volume where it was, and its command says so
+	"VolumeFrozen":           listedAs("VolumeFrozen"),
 	"VolumeStopped":          listedAs("VolumeWaiting"),
 	"VolumeDiffers":          listedAs("VolumeDiffers"),
 	"VolumeFailedOver":       listedAs("VolumeDegraded"),

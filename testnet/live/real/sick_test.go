@@ -103,7 +103,7 @@ var faults = []fault{
 		return func() { w.check(h.LinkUp(w.t.Context())) }
 	}},
 	{"cable hung", true, "is unreachable", func(w ward, h *hosts.Host) func() { // it has a carrier, and nothing passes
-		w.check(w.fabric.Loss(w.t.Context(), 100, h.Name))
+		w.sever(h, append(w.besides(h), w.visitor)...)
 		return func() {}
 	}},
 	{"cable slow", false, "", func(w ward, h *hosts.Host) func() {
@@ -246,5 +246,21 @@ func TestOutagesOfTheSwitchRestartNothing(t *testing.T) {
 			t.Fatalf("after %d s without the switch, the database has run since %s, not %s", seconds, now, started)
 		}
 		t.Logf("away for %d s: the next commit came %.1f s later; none of %d is lost", seconds, waited.Seconds(), len(w.acknowledged()))
+	}
+}
+
+func TestSystemdRestartsADaemonThatHangs(t *testing.T) {
+	testenv.Need(t, testenv.Hours, testenv.Machine, testenv.FUSE, testenv.LoopDevices, testenv.Built("holon", "_real", "_debian"),
+		testenv.Program("systemd-nspawn", "nsenter", "unshare", "pgrep", "mkfs.btrfs"))
+	const restarts = `[ "$(systemctl show -p NRestarts --value holon)" = %d ]`
+	y := newYear(t, "btrfs")
+	m := y.machines()[0]
+	time.Sleep(75 * time.Second) // longer than the watchdog's patience
+	m.run(fmt.Sprintf(restarts, 0))
+	m.run(`kill -STOP "$(systemctl show -p MainPID --value holon)"`)
+	m.await(fmt.Sprintf(restarts, 1))
+	y.whole("its daemon has hung")
+	if broken := y.broken.Load(); broken > 0 {
+		t.Errorf("%d commits have failed", broken)
 	}
 }

@@ -87,6 +87,8 @@ func promote(ctx context.Context, a *client.App, c *client.Client, claim string,
 			term.Fprintf(a.Out, "%s would become the primary of %s, but only with --force (dry run)\n", p.Node, p.Claim)
 		case o.DryRun:
 			term.Fprintf(a.Out, "%s would become the primary of %s (dry run)\n", p.Node, p.Claim)
+		case o.Force && p.From == p.Node:
+			term.Fprintf(a.Out, "%s is the primary of %s; its former copies are set aside, see 'holon volume ls'\n", p.Node, p.Claim)
 		case o.Force:
 			term.Fprintf(a.Out, "%s is the primary of %s; the image on %s is set aside, see 'holon volume ls'\n", p.Node, p.Claim, p.From)
 		default:

@@ -42,6 +42,7 @@ func (fz *freeze) suspend(next *runtime.Suspension) {
 	if !reflect.DeepEqual(next, fz.suspension) {
 		fz.release()
 		fz.suspension, fz.untold = next, next
+		fz.env.Journal.Note(step.ReportChanged)
 	}
 }
 

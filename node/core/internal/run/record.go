@@ -64,8 +64,9 @@ type record struct {
 	endsAt  step.Instant // its activeDeadlineSeconds; 0: it has none, or they are over
 
 	// reporter
-	ready bool   // as last reported
-	since string // see state.RunStatus
+	ready   bool         // as last reported
+	changed step.Instant // when that was last different
+	since   string       // see state.RunStatus
 
 	// specs
 	given struct{ from, made *corev1.PodTemplateSpec } // see madeFrom

@@ -72,6 +72,7 @@ type reporter struct {
 	catalog *catalog.Catalog
 	fences  *fences.Fences
 	table   *table
+	freeze  *freeze
 
 	warmAt step.Instant // when a run will have been ready for long enough to be available; 0: none waits for that
 }
@@ -88,17 +89,28 @@ func (rp *reporter) gatesOpen(r *record) bool {
 	return len(state.ClosedGates(&r.template.Spec, status)) == 0
 }
 
+// endedUnseen reports whether containers of a run have ended, whatever the runtime's last list says.
+func (rp *reporter) endedUnseen(run runtime.RunID) bool {
+	return slices.Contains(rp.env.Health.Exited, run) || rp.freeze.suspension != nil && slices.Contains(rp.freeze.suspension.Killed, run)
+}
+
 func (rp *reporter) status(r *record, halting bool) state.RunStatus {
 	p := rp.table.pod(r)
 	s, alive := p.Report(rp.env.Now, r.wanted && !r.evicted && !halting, &pod.Trouble{Refused: r.refused, Reason: r.reason, Message: r.message, Failed: r.failed})
 	s.Slot, s.Run, s.Revision, s.Refused, s.Message = r.slot.ID, r.id, r.revision, r.refused, r.message
 	s.IP, s.Stopping, s.Fence = rp.table.addressOf(r), !r.wanted, rp.fences.Of(r.id).Fence
-	s.Ready = s.Ready && rp.gatesOpen(r) && !slices.Contains(rp.env.Health.Exited, runtime.RunID(r.id))
+	s.Ready = s.Ready && rp.gatesOpen(r)
+	if rp.endedUnseen(runtime.RunID(r.id)) { // without an address, not even a Service for pods that are not ready leads to it
+		s.Ready, s.IP = false, ""
+		for i := range s.Containers {
+			s.Containers[i].Ready = false
+		}
+	}
 	if r.failed > 0 && rp.env.Now < r.passesOn {
 		s.Refused = cmp.Or(s.Refused, cannotStart)
 	}
 	if s.Ready != r.ready {
-		r.ready, r.since = s.Ready, rp.env.Timestamp()
+		r.ready, r.changed, r.since = s.Ready, rp.env.Now, rp.env.Timestamp()
 	}
 	if s.Since, s.Resize = r.since, r.size.why; r.generation > 1 {
 		s.Generation = r.generation

@@ -88,7 +88,7 @@ func New(c *workload.Cluster, st *storage.Storage, pl *plan.Planner, fs *fences.
 	rn.gate = &gate{env: env, roster: c.Roster, statuses: c.Statuses, catalog: c.Catalog, storage: st, plan: pl}
 	rn.freeze = &freeze{env: env, agenda: ag, table: tb, writes: rn.writes}
 	rn.specs = &specs{env: env, roster: c.Roster, statuses: c.Statuses, cluster: c, storage: st, fences: fs, services: services, table: tb, rootCA: cfg.RootCA}
-	rn.reporter = &reporter{env: env, catalog: c.Catalog, fences: fs, table: tb}
+	rn.reporter = &reporter{env: env, catalog: c.Catalog, fences: fs, table: tb, freeze: rn.freeze}
 	rn.prober = &prober{env: env, agenda: ag, table: tb, freeze: rn.freeze, watched: map[state.RunID]bool{}}
 	rn.evictor = &evictor{env: env, statuses: c.Statuses, catalog: c.Catalog, cluster: c, agenda: ag, table: tb}
 	rn.admission = &admission{

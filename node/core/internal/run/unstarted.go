@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holon/crdt/state"
+	"holon/node/core/internal/step"
 	"holon/node/core/internal/workload"
 	"holon/runtime"
 )
@@ -39,10 +40,12 @@ func (sr *starter) passOn(r *record) {
 	sr.passedOn[r.slot.ID], r.passesOn = r.revision, sr.env.Now+passOnFor
 }
 
-// Outage says how the pods of a claim fail to serve on this node. It is zero while they serve.
+// Outage says how the pods of a claim fail to serve on this node.
 type Outage struct {
-	// Down says that a pod which is to run is not ready, for whatever reason.
-	Down bool
+	// Since is when the last of the pods that are not ready became so, for whatever reason; 0: all are ready.
+	Since step.Instant
+	// Partial says that other pods of the claim are ready.
+	Partial bool
 	// Unstarted is the error of a pod that this node fails to start, and that another one might.
 	Unstarted string
 }
@@ -54,10 +57,14 @@ func (rn *Runner) OutageOf(claim *state.Claim) (o Outage) {
 			continue
 		}
 		traits := workload.TraitsOf(r.workload)
-		if r.ready || traits.PerNode || traits.Finite { // a Job is no reason to restart the services beside it
+		if traits.PerNode || traits.Finite { // a Job is no reason to restart the services beside it
 			continue
 		}
-		o.Down = true
+		if r.ready {
+			o.Partial = true
+			continue
+		}
+		o.Since = max(o.Since, r.changed, r.began)
 		if r.blamesNode() || r.failed > 0 && elsewhere(runtime.Kind(r.reason), r) {
 			o.Unstarted = max(o.Unstarted, r.message) // the same one in any order
 		}

@@ -80,8 +80,9 @@ var troubleKinds = map[string]troubleKind{
 	"DiskSlow": {
 		"", view.Warning, "Node NODE has a slow disk", "See what else writes to the disk with its data directory, read 'dmesg' on NODE, or replace the disk.", "",
 	},
-	"VolumeGivenUp":   {"", view.Warning, "NODE could not start the pods of OBJECT, which have gone to another node", readJournal, warnings},
-	"ProcessReplaced": {"", view.Notice, "A process of holon on NODE had to be replaced", "If that happens again, read 'dmesg' and the logs in its data directory.", ""},
+	"VolumesNotServed": {"", view.Warning, "Node NODE cannot serve replicated volumes", "Read 'dmesg' on NODE. A reboot of it may help.", "holon volume ls"},
+	"VolumeGivenUp":    {"", view.Warning, "NODE could not start the pods of OBJECT, which have gone to another node", readJournal, warnings},
+	"ProcessReplaced":  {"", view.Notice, "A process of holon on NODE had to be replaced", "If that happens again, read 'dmesg' and the logs in its data directory.", ""},
 
 	// The core reports these once they have failed for a minute.
 	"FailedMount": {

@@ -83,6 +83,9 @@ func voters(in *Input) []view.Problem {
 		p.Reason, p.Summary = "VotersUnreachable", in.Node+" reaches no majority of the voters"
 		p.Cause = "Out of reach: " + cmp.Or(some(away), "none, but they do not answer") + ". " + effect
 		p.Next = "Bring them back. If they are gone for good, run 'holon quorum recover'."
+		if failsOver(in.View) {
+			p.Next += " A volume that waits needs only the command that is listed with it."
+		}
 	}
 	return []view.Problem{p}
 }

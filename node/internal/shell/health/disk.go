@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -18,6 +19,8 @@ const (
 	probeEvery = 2 * time.Second
 	// probeBytes is a multiple of every sector size.
 	probeBytes = 4096
+	// progressSectors is how much a device has to write for that to count: 256 KiB, which is more than an idle journal does.
+	progressSectors = 512
 )
 
 // Disk is the Part that has one directory.
@@ -28,7 +31,7 @@ type Disk struct {
 
 	counters atomic.Pointer[string] // the file in which the kernel counts the device's requests; nil: there is none
 	failure  atomic.Pointer[string]
-	written  string // belongs to judge
+	written  uint64 // sectors, at the last progress; belongs to judge
 }
 
 // probe finds a disk that is dead or hangs while nothing else needs it. It writes nothing, so it wears no flash out.
@@ -83,21 +86,30 @@ func countersOf(dir string) *string {
 	return new(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(info.Dev), unix.Minor(info.Dev)))
 }
 
-// judge takes any write that the device completes for progress. A sync can take minutes on an SD card that works.
+// judge takes the writes of other programs for progress, too. A sync can take minutes on an SD card that works.
 func (d *Disk) judge() (slow bool, why string) {
-	const writesCompleted = 4 // see the kernel's Documentation/block/stat.rst
-	slow, hung := d.Part.judge()
+	waited, hung := d.Part.judge()
+	slow = waited >= slowTicks
 	if file := d.counters.Load(); file != nil {
-		text, _ := os.ReadFile(*file) // a device that is gone completes nothing
-		if fields := strings.Fields(string(text)); len(fields) > writesCompleted && fields[writesCompleted] != d.written {
-			d.written = fields[writesCompleted]
+		if written := sectorsWritten(*file); written-d.written >= progressSectors { // also when the count wraps
+			d.written = written
 			d.Progress()
 		}
 	}
 	if failure := d.failure.Load(); failure != nil {
 		return slow, *failure
 	} else if hung {
-		return slow, fmt.Sprintf("the disk with %s hangs: it has completed no write for %v", cmp.Or(d.dir, "its data"), hungTicks*tick)
+		return slow, fmt.Sprintf("the disk with %s hangs: it has written next to nothing for %v", cmp.Or(d.dir, "its data"), hungTicks*tick)
 	}
 	return slow, ""
+}
+
+// sectorsWritten reads a file as in the kernel's Documentation/block/stat.rst. It is 0 for a device that is gone.
+func sectorsWritten(file string) (sectors uint64) {
+	const at = 6
+	text, _ := os.ReadFile(file)
+	if fields := strings.Fields(string(text)); len(fields) > at {
+		sectors, _ = strconv.ParseUint(fields[at], 10, 64)
+	}
+	return sectors
 }

@@ -12,6 +12,8 @@ const (
 	hungTicks = 20
 	// slowTicks is how long something waits for a part that is slow.
 	slowTicks = 2
+	// blindTicks is how long the runtime lists nothing before the kernel is asked about its containers.
+	blindTicks = 5
 )
 
 // Part is something that a node waits for. The zero value is ready, and safe for concurrent use.
@@ -53,16 +55,16 @@ func (p *Part) Progress() {
 	p.stalled = 0
 }
 
-// judge counts one tick. A part that hangs does so until the long waits have ended, so that a stray sign of life changes nothing.
-func (p *Part) judge() (slow, hung bool) {
+// judge counts one tick, and returns the longest wait. A part that hangs does so until the long waits have ended,
+// so that a stray sign of life changes nothing.
+func (p *Part) judge() (longest int, hung bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	longest := 0
 	for who := range p.waits {
 		p.waits[who]++
 		longest = max(longest, p.waits[who])
 	}
 	p.stalled = min(p.stalled+1, longest)
 	p.hung = p.stalled >= hungTicks || p.hung && longest >= hungTicks
-	return longest >= slowTicks, p.hung
+	return longest, p.hung
 }

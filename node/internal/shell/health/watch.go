@@ -86,11 +86,11 @@ func (w *Watch) judge() (h core.Health) {
 	if _, hung := w.DiskProcess.judge(); hung {
 		h.Volumes = cmp.Or(h.Volumes, "its disk process does not answer; see disk.log in the data directory")
 	}
-	slow, hung := w.Runtime.judge()
+	waited, hung := w.Runtime.judge()
 	if hung {
 		h.Runtime = fmt.Sprintf("the container runtime has not listed its containers for %v", hungTicks*tick)
 	}
-	if slow {
+	if waited >= blindTicks {
 		h.Exited = w.cfg.Exited()
 	}
 	return h

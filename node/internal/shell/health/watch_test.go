@@ -31,7 +31,7 @@ func TestADiskIsSlowWhileItCompletesWrites(t *testing.T) {
 	w.Data.counters.Store(&file)
 	w.Images.counters.Store(&file)
 	count := func(reads, writes int) {
-		if err := os.WriteFile(file, fmt.Appendf(nil, "%d 0 0 0 %d 0", reads, writes), 0o600); err != nil {
+		if err := os.WriteFile(file, fmt.Appendf(nil, "0 0 %d 0 0 0 %d 0", reads*progressSectors, writes*progressSectors), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"holon/crdt/state"
 	"holon/node/core/internal/step"
 	"holon/node/network"
@@ -16,7 +14,8 @@ import (
 // lookAgain is how often the members that are out of reach are judged, while one of them answers for an address.
 const lookAgain = time.Second
 
-// failures says who is to lose floating addresses without being asked. The kernel of a sick machine goes on answering for them.
+// failures says which nodes are to lose floating addresses because they are out of the majority's reach. Their kernels may go on
+// answering for them.
 type failures struct {
 	cards  []network.MAC // of other nodes
 	yields bool          // this node is among them
@@ -31,31 +30,43 @@ func (ad *Adviser) findFailures(all map[netip.Addr]*standing) {
 	if len(all) == 0 {
 		return
 	}
-	if f.yields = broken(ad.statuses.Own()); f.yields {
-		return
-	}
-	majority := ad.roster.Majority()
-	if !majority { // it yields a little before the others may ask for that
+	if !ad.roster.Majority() { // it yields a little before the others may ask for that
 		f.aloneSince, f.dueAt = cmp.Or(ad.failures.aloneSince, now), now+lookAgain
 		f.yields = now >= f.aloneSince+step.SilentDaemonPatience/2
+		return
 	}
 	for _, name := range ad.roster.Nodes() {
 		status := ad.statuses.Of(name)
-		if status == nil {
+		if status == nil || ad.roster.Live(name) {
 			continue
 		}
-		var cards []network.MAC
-		for _, link := range status.Floating.Links {
-			cards = append(cards, network.MAC(link.MAC))
-		}
-		silent := majority && !ad.roster.Live(name)
-		if silent && answers(all, cards) {
+		cards := cardsOf(&status.Floating)
+		if answers(all, cards) {
 			f.dueAt = now + lookAgain
 		}
-		if ad.statuses.Believed(name) && broken(status) || silent && ad.superseded(status) {
+		if ad.superseded(status) {
 			f.cards = append(f.cards, cards...)
 		}
 	}
+}
+
+// addTo puts them into the advice on one address, with the sick nodes in reach that a better one should replace.
+func (f *failures) addTo(advice *network.Float, s *standing, self string) {
+	advice.Failed, advice.Yields = slices.Clone(f.cards), f.yields
+	for _, n := range s.sick {
+		if n.name == self {
+			advice.Yields = true
+		} else if s.displaced(n.name) {
+			advice.Failed = append(advice.Failed, cardsOf(n.says)...)
+		}
+	}
+}
+
+func cardsOf(says *state.Floating) (cards []network.MAC) {
+	for _, link := range says.Links {
+		cards = append(cards, network.MAC(link.MAC))
+	}
+	return cards
 }
 
 // answers reports whether one of some cards has been seen to hold an address.
@@ -66,11 +77,6 @@ func answers(all map[netip.Addr]*standing, cards []network.MAC) bool {
 		}
 	}
 	return false
-}
-
-// broken reports whether a node says that its data path does not work, or that it cannot store the changes which that has to follow.
-func broken(s *state.NodeStatus) bool {
-	return s.DiskFails() || slices.ContainsFunc(s.Conditions, func(c state.Condition) bool { return c.True && c.Type == string(corev1.NodeNetworkUnavailable) })
 }
 
 // superseded reports whether clients are better off without a node that is out of reach. They are not while it has a pod that only

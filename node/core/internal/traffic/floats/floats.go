@@ -109,7 +109,7 @@ func (ad *Adviser) advice(all map[netip.Addr]*standing) *network.Floats {
 	floats := &network.Floats{}
 	for _, s := range all {
 		f := s.adviceFor(ad.env.Node)
-		f.Failed, f.Yields = ad.failures.cards, ad.failures.yields
+		ad.failures.addTo(&f, s, ad.env.Node)
 		floats.Addresses = append(floats.Addresses, f)
 	}
 	slices.SortFunc(floats.Addresses, func(a, b network.Float) int { return a.Address.Compare(b.Address) })

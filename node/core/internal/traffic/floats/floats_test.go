@@ -160,3 +160,19 @@ func TestAuditFindsStaleAdvice(t *testing.T) {
 	c := newCluster(t)
 	parttest.Plant(t, c.ad.Audit, "the advice on floating addresses", func() { c.Unnoted(func() { c.holds("n1") }) })
 }
+
+func TestAHolderWithAFullDiskKeepsTheAddressOfItsOwnPods(t *testing.T) {
+	c := newCluster(t)
+	says := c.Roster.Statuses.Of("n1").Floating
+	says.Held = []netip.Addr{address}
+	c.Say("n1", state.NodeStatus{Floating: says, Conditions: []state.Condition{{Type: "Ready", Reason: state.DiskFailure}}})
+	for podOn, taken := range map[string]bool{"n0": true, "n1": false} {
+		s := standing{address: address, services: []*network.Service{{ExternalLocal: true, Endpoints: []network.Endpoint{{Node: podOn, Ready: true}}}}}
+		s.lineUp(c.ad.nodes())
+		var advice network.Float
+		c.ad.failures.addTo(&advice, &s, "n0")
+		if slices.Contains(advice.Failed, network.MAC(macOf("n1"))) != taken || s.adviceFor("n1").Leave != taken {
+			t.Errorf("with the pod on %s, the advice is %+v", podOn, advice)
+		}
+	}
+}

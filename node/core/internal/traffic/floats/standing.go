@@ -19,8 +19,9 @@ import (
 type node struct {
 	name   string
 	says   *state.Floating
-	broken bool
-	avoid  bool // it is cordoned, drained, shutting down, or labelled to carry no load balancer
+	broken bool // its data path does not work
+	noDisk bool
+	avoid  bool // it is cordoned, drained, shutting down, without a disk, or labelled to carry no load balancer
 }
 
 // candidate is a node that could hold an address.
@@ -42,6 +43,7 @@ type standing struct {
 	services []*network.Service
 	line     []*candidate // the best first
 	holders  []*node      // more than one on different links, or for a moment
+	sick     []*node      // they may be unable to hand it over
 	seen     string       // a card that answers for it, according to a node that has asked
 }
 
@@ -86,9 +88,11 @@ func (ad *Adviser) nodes() (nodes []*node) {
 		}
 		object := ad.catalog.Node(name)
 		_, excluded := object.Labels[corev1.LabelNodeExcludeBalancers]
-		n := &node{name: name, says: &status.Floating, broken: broken(status), avoid: excluded || object.Unschedulable || object.Drain || status.Draining}
+		n := &node{name: name, says: &status.Floating, avoid: excluded || object.Unschedulable || object.Drain || status.Draining}
 		for _, c := range status.Conditions {
-			n.avoid = n.avoid || c.Reason == step.NodeShutdown
+			n.avoid = n.avoid || c.Reason == step.NodeShutdown || c.Reason == state.DiskFailure
+			n.broken = n.broken || c.True && c.Type == string(corev1.NodeNetworkUnavailable)
+			n.noDisk = n.noDisk || c.Reason == state.DiskFailure
 		}
 		nodes = append(nodes, n)
 	}
@@ -98,6 +102,9 @@ func (ad *Adviser) nodes() (nodes []*node) {
 func (s *standing) lineUp(nodes []*node) {
 	byName := map[string]*candidate{}
 	for _, n := range nodes {
+		if n.broken || n.noDisk {
+			s.sick = append(s.sick, n)
+		}
 		if slices.Contains(n.says.Held, s.address) {
 			s.holders = append(s.holders, n)
 		}
@@ -153,9 +160,7 @@ func (s *standing) adviceFor(self string) network.Float {
 		case h.name == self:
 			f.Leave = s.displaced(self)
 		case slices.Contains(h.says.Leaving, s.address):
-			for _, link := range h.says.Links {
-				f.From = append(f.From, network.MAC(link.MAC))
-			}
+			f.From = append(f.From, cardsOf(h.says)...)
 		default:
 			f.Vouched = true
 		}

@@ -115,12 +115,11 @@ func (k *Keeper) Reported(r disk.Report) {
 
 // Follow reads the journal.
 func (k *Keeper) Follow() {
-	const concerns = step.StatusHeard | step.ReachChanged | step.MemberChanged | step.VotersChanged | step.PodsListed | step.ReportChanged | step.ContextGrew | step.PlanMade |
-		step.HostChanged
+	const concerns = step.StatusHeard | step.ReachChanged | step.MemberChanged | step.VotersChanged | step.PodsListed | step.ReportChanged | step.ContextGrew | step.PlanMade
 	for ch := range k.env.Journal.Read(&k.changes) {
 		k.stale = k.stale || ch.Is(step.StorageChanged)
 		k.plans += uint64(step.Count(ch.Is(step.PlanMade | step.StorageChanged)))
-		k.due = k.due || k.stale || len(k.volumes) > 0 && ch.Is(concerns)
+		k.due = k.due || k.stale || ch.Is(step.HostChanged) || len(k.volumes) > 0 && ch.Is(concerns)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"holon/crdt/state"
@@ -24,6 +23,8 @@ import (
 const (
 	// yieldAfter is how long the pods of a sick node are down before it yields. A restart of Podman takes less.
 	yieldAfter = 7 * time.Second
+	// A pod that was down for chronicAfter before its node fell sick is no reason to restart the others.
+	chronicAfter = time.Minute
 	// A node that fails to start the pods tries a move after moveAfter, which ends the other pods in good order, and yields after
 	// startPatience.
 	moveAfter     = 10 * time.Second
@@ -50,7 +51,7 @@ type sickness struct {
 func (k *Keeper) examine(v *volume, claim *state.Claim) {
 	sick, outage := &v.sickness, k.run.OutageOf(claim)
 	ofNode, ofStart := k.env.Host.NetworkError, outage.Unstarted
-	if outage.Down {
+	if outage.Since != 0 && (!outage.Partial || cmp.Or(sick.since, k.env.Now) < outage.Since+chronicAfter) {
 		ofNode = cmp.Or(k.env.DiskError(), k.env.RuntimeError(), ofNode)
 	}
 	if v.order.Mount && v.state.Mount != disk.Mounted && v.state.Flaw.Kind != disk.Damaged {
@@ -66,7 +67,11 @@ func (k *Keeper) examine(v *volume, claim *state.Claim) {
 	}
 	sick.since = cmp.Or(sick.since, k.env.Now)
 	if ofNode != "" {
-		sick.yields = k.reached(sick.since + yieldAfter)
+		since := sick.since
+		if k.env.Health.Runtime != "" && outage.Since != 0 { // that verdict has taken its time already
+			since = outage.Since
+		}
+		sick.yields = k.reached(since + yieldAfter)
 		return
 	}
 	if k.reached(sick.since + moveAfter/2) { // before any move can begin
@@ -105,7 +110,7 @@ func (k *Keeper) startsFail(claim *state.Claim) bool {
 		return k.volumes[claim.Volume].sickness.since != 0
 	}
 	image := k.imageOn(claim.Node, claim)
-	return image == nil || image.Tried
+	return image == nil || image.Tried || !image.Mounted
 }
 
 // revisions changes when the user changes a service of a group. The Jobs of a CronJob come and go by themselves.
@@ -117,7 +122,7 @@ func (g *group) revisions() string {
 		}
 	}
 	slices.Sort(all)
-	return strings.Join(slices.Compact(all), " ")
+	return fmt.Sprint(slices.Compact(all)) // never empty
 }
 
 // hasTried reports whether the pods of a group have failed to start on a node.
@@ -173,6 +178,9 @@ func failAll(d *state.Disks, node, why string) {
 
 // Troubles are this part's share of those in the node's status.
 func (k *Keeper) Troubles() (list []state.Trouble) {
+	if h := &k.env.Health; h.Volumes != "" && h.Disk == "" { // which is a condition
+		list = append(list, state.Trouble{Reason: "VolumesNotServed", Text: h.Volumes}.Abridged())
+	}
 	for _, name := range step.SortedKeys(k.volumes) {
 		v := k.volumes[name]
 		if sick := &v.sickness; sick.gaveUpAt != 0 && !v.primary && k.env.Now < sick.gaveUpAt+gaveUpShown {
