@@ -45,6 +45,11 @@ func (w *Worker) examine(ctx context.Context, p core.Probe) core.Probed {
 	timeout := time.Duration(max(p.Spec.TimeoutSeconds, 1)) * time.Second
 	attempt, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	stalled := func() bool { return false }
+	if p.Spec.Exec != nil {
+		stalled = w.watchRuntime(ctx, timeout/pingsPerProbe)
+		defer stalled()
+	}
 	err := w.tryProbe(attempt, p)
 	if err == nil { // an answer may end because its asker has gone away, just before that is noticed here
 		err = attempt.Err()
@@ -52,22 +57,8 @@ func (w *Worker) examine(ctx context.Context, p core.Probe) core.Probed {
 	if err == nil {
 		return core.Probed{Probe: p, OK: true}
 	}
-	void := errors.Is(err, errNoResult) || p.Spec.Exec != nil && attempt.Err() != nil && !w.runtimeAnswers(ctx, timeout)
+	void := errors.Is(err, errNoResult) || p.Spec.Exec != nil && attempt.Err() != nil && (stalled() || !w.lists(ctx))
 	return core.Probed{Probe: p, Void: void, Output: saidBy(err)}
-}
-
-// runtimeAnswers is asked when a command has timed out. If the runtime is silent or that slow, the command may never have begun.
-// A runtime whose containers are locked still answers about itself, and a listing may take longer than any probe.
-func (w *Worker) runtimeAnswers(ctx context.Context, timeout time.Duration) bool {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	soon, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	_, err := w.cfg.Runtime.Info(soon)
-	if err == nil {
-		_, err = w.cfg.Runtime.Pods(ctx)
-	}
-	return err == nil
 }
 
 // errNoResult is of an attempt that says nothing of the container.

@@ -26,9 +26,10 @@ import (
 // patientRuntime answers what a probe asks of a runtime.
 type patientRuntime struct {
 	runtime.Runtime
-	silent, locked error // of Info and of Pods
-	exec           func(ctx context.Context, o runtime.ExecOptions) (int, error)
-	dial           func(ctx context.Context, port int) (net.Conn, error)
+	silentUntil time.Time
+	locked      error // of Pods
+	exec        func(ctx context.Context, o runtime.ExecOptions) (int, error)
+	dial        func(ctx context.Context, port int) (net.Conn, error)
 }
 
 func (r patientRuntime) Exec(ctx context.Context, _ runtime.RunID, _ string, o runtime.ExecOptions) (int, error) {
@@ -228,13 +229,16 @@ func TestSecludedPodsAreProbedThroughTheRuntime(t *testing.T) {
 	}
 }
 
-func (r patientRuntime) Info(context.Context) (runtime.Info, error) { return runtime.Info{}, r.silent }
+func (r patientRuntime) Info(ctx context.Context) (runtime.Info, error) {
+	host.Sleep(ctx, time.Until(r.silentUntil))
+	return runtime.Info{}, ctx.Err()
+}
 
 func (r patientRuntime) Pods(context.Context) ([]runtime.Status, error) { return nil, r.locked }
 
 func TestARuntimeThatHangsFailsNoProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, r := range []patientRuntime{{silent: context.DeadlineExceeded}, {locked: context.DeadlineExceeded}} {
+		for _, r := range []patientRuntime{{silentUntil: time.Now().Add(900 * time.Millisecond)}, {locked: context.DeadlineExceeded}} {
 			r.exec = func(ctx context.Context, _ runtime.ExecOptions) (int, error) {
 				<-ctx.Done()
 				return 0, ctx.Err()
