@@ -30,8 +30,10 @@ func (s *Setup) Key() [32]byte { return pinned.Key(s.Seed) }
 type Conn struct {
 	// Answers is closed when the connection has ended.
 	Answers <-chan Answer
-	conn    net.Conn
-	err     error
+	// Late tells that the process has been silent for some seconds. Nobody has to listen.
+	Late <-chan struct{}
+	conn net.Conn
+	err  error
 }
 
 // Err says why the connection has ended, once Answers is closed.
@@ -66,8 +68,14 @@ func (d Dirs) Connect(ctx context.Context, start func() error) (*Conn, error) {
 }
 
 func newConn(conn net.Conn) *Conn {
-	answers := make(chan Answer)
-	c, process := &Conn{Answers: answers, conn: conn}, &pulse.Reader{Conn: conn}
+	answers, late := make(chan Answer), make(chan struct{}, 1)
+	c, process := &Conn{Answers: answers, Late: late, conn: conn}, &pulse.Reader{Conn: conn}
+	process.Late = func() {
+		select {
+		case late <- struct{}{}:
+		default:
+		}
+	}
 	go func() { // Close waits for it
 		defer close(answers)
 		for in := json.NewDecoder(process); ; {

@@ -58,6 +58,11 @@ type floatHolder interface {
 	WatchFloats(context.Context, func(state.Floating))
 }
 
+// ownProcess is a data path that runs apart from the daemon.
+type ownProcess interface {
+	WatchPulse(late func(), lost func(cause error))
+}
+
 // New returns a Carrier that connects other nodes with this node's pods.
 func New(cfg Config) *Carrier {
 	c := &Carrier{cfg: cfg, problems: cfg.Problems, news: make(chan struct{}, 1), begun: make(chan struct{})}
@@ -75,9 +80,10 @@ func (c *Carrier) Run(ctx context.Context) {
 	all.Go(func() { c.carryServices(ctx) })
 	all.Go(func() { c.reachFar(ctx) })
 	all.Go(func() { c.followPolicies(ctx) })
-	if process, ok := c.cfg.Network.(interface{ OnLost(func(error)) }); ok {
-		process.OnLost(func(cause error) {
-			c.cfg.Health.Replaced("network", cause)
+	if process, ok := c.cfg.Network.(ownProcess); ok {
+		const name = "network process"
+		process.WatchPulse(func() { c.cfg.Health.Stalled(name) }, func(cause error) {
+			c.cfg.Health.Replaced(name, cause)
 			c.Tell(&network.Update{}) // which starts the next one
 		})
 	}

@@ -36,6 +36,7 @@ type Client struct {
 	policy  *network.Policy  // likewise
 	floats  *network.Floats  // likewise
 	path    string
+	late    func() // see WatchPulse
 	lost    func(error)
 }
 

@@ -178,8 +178,8 @@ func (c *Client) WatchFloats(ctx context.Context, hear func(state.Floating)) {
 	}
 }
 
-// OnLost has WatchFloats tell when the agent has ended, or has hung and was ended. Call it before that.
-func (c *Client) OnLost(tell func(cause error)) { c.lost = tell }
+// WatchPulse has WatchFloats tell when the agent is silent for some seconds, and when it has ended or was ended. Call it before that.
+func (c *Client) WatchPulse(late func(), lost func(cause error)) { c.late, c.lost = late, lost }
 
 func (c *Client) watchFloats(ctx context.Context, hear func(state.Floating)) (heard bool) {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", c.Socket)
@@ -188,7 +188,7 @@ func (c *Client) watchFloats(ctx context.Context, hear func(state.Floating)) (he
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	in := json.NewDecoder(&pulse.Reader{Conn: conn})
+	in := json.NewDecoder(&pulse.Reader{Conn: conn, Late: c.late})
 	var first struct{ Version string }
 	// An agent of another version would take the request for an empty update.
 	if in.Decode(&first) != nil || first.Version != c.Version || json.NewEncoder(conn).Encode(request{Floating: true}) != nil {

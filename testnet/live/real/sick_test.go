@@ -76,12 +76,12 @@ var faults = []fault{
 		return func() { w.cut(h) }
 	}},
 	{"disk hung", true, "hangs", hung((*hosts.Host).HangDisk)},
-	{"disk slow", false, "", slow((*hosts.Host).HangDisk)},
-	{"Podman dead", false, "container runtime", killPodman},
-	{"Podman hung", false, "container runtime", hung((*hosts.Host).HangPodman)},
-	{"Podman slow", false, "", slow((*hosts.Host).HangPodman)},
-	{"Podman dead, and the container ends", true, "container runtime", andCrash(killPodman)},
-	{"Podman hung, and the container ends", true, "container runtime", andCrash(hung((*hosts.Host).HangPodman))},
+	{"disk slow", false, "disk keeps stalling", slow((*hosts.Host).HangDisk)},
+	{"Podman dead", false, "for its container runtime", killPodman},
+	{"Podman hung", false, "for its container runtime", hung((*hosts.Host).HangPodman)},
+	{"Podman slow", false, "container runtime keeps stalling", slow((*hosts.Host).HangPodman)},
+	{"Podman dead, and the container ends", true, "for its container runtime", andCrash(killPodman)},
+	{"Podman hung, and the container ends", true, "for its container runtime", andCrash(hung((*hosts.Host).HangPodman))},
 	{"no container starts", true, "could not start the pods", andCrash(func(w ward, h *hosts.Host) func() {
 		w.script(h, "break runc", `mount --bind /bin/false "$(command -v runc)"`)
 		return func() { w.script(h, "repair runc", `umount --lazy "$(command -v runc)"`) }
@@ -91,13 +91,13 @@ var faults = []fault{
 		return func() {}
 	}},
 	{"daemon hung", true, "holon does not run there", hung(hangDaemon)},
-	{"daemon slow", false, "", slow(hangDaemon)},
+	{"daemon slow", false, "daemon keeps stalling", slow(hangDaemon)},
 	{"disk process dead", false, "disk process ended", killProcess("disk")},
 	{"disk process hung", false, "disk process hung", hung(hangProcess("disk"))},
-	{"disk process slow", false, "", slow(hangProcess("disk"))},
+	{"disk process slow", false, "disk process keeps stalling", slow(hangProcess("disk"))},
 	{"network process dead", false, "network process ended", killProcess("network")},
 	{"network process hung", false, "network process hung", hung(hangProcess("network"))},
-	{"network process slow", false, "", slow(hangProcess("network"))},
+	{"network process slow", false, "network process keeps stalling", slow(hangProcess("network"))},
 	{"cable dead", true, "is unreachable", func(w ward, h *hosts.Host) func() {
 		w.check(h.LinkDown(w.t.Context()))
 		return func() { w.check(h.LinkUp(w.t.Context())) }
@@ -135,12 +135,12 @@ func hung(stop brake) strike {
 	}
 }
 
-// slow lets a part work for half a second in every five.
+// slow lets a part work for half a second in every six, which is out of step with all that a node does every five.
 func slow(stop brake) strike {
 	return func(w ward, h *hosts.Host) func() {
-		for began := time.Now(); time.Since(began) < sickFor; time.Sleep(time.Second / 2) {
+		for began := time.Now(); time.Since(began) < 2*sickFor; time.Sleep(time.Second / 2) {
 			w.check(stop(h, true))
-			time.Sleep(4500 * time.Millisecond)
+			time.Sleep(5500 * time.Millisecond)
 			w.check(stop(h, false))
 		}
 		return func() {}

@@ -54,6 +54,8 @@ type Reader struct {
 	Conn net.Conn
 	// Off is for a process of an earlier version, which has no pulse.
 	Off bool
+	// Late, if it is set, is called when two beats in a row are missing.
+	Late func()
 }
 
 // Read counts the beats that it misses, and not time, so that a pause of this process or of the machine is nobody's fault.
@@ -69,6 +71,9 @@ func (r *Reader) Read(p []byte) (int, error) {
 			work, idle = now, 0
 		}
 		idle++
+		if missed == 1 && r.Late != nil && !r.Off {
+			r.Late()
+		}
 	}
 	kill(r.Conn)
 	return 0, ErrHung

@@ -82,6 +82,7 @@ var troubleKinds = map[string]troubleKind{
 	},
 	"VolumesNotServed": {"", view.Warning, "Node NODE cannot serve replicated volumes", "Read 'dmesg' on NODE. A reboot of it may help.", "holon volume ls"},
 	"VolumeGivenUp":    {"", view.Warning, "NODE could not start the pods of OBJECT, which have gone to another node", readJournal, warnings},
+	"PartSlow":         {"", view.Notice, "A part of node NODE is slow", "Nothing moves for that. If it lasts, look at the load and 'dmesg' on NODE.", "holon top nodes"},
 	"ProcessReplaced":  {"", view.Notice, "A process of holon on NODE had to be replaced", "If that happens again, read 'dmesg' and the logs in its data directory.", ""},
 
 	// The core reports these once they have failed for a minute.

@@ -87,9 +87,8 @@ func countersOf(dir string) *string {
 }
 
 // judge takes the writes of other programs for progress, too. A sync can take minutes on an SD card that works.
-func (d *Disk) judge() (slow bool, why string) {
+func (d *Disk) judge() (waited int, why string) {
 	waited, hung := d.Part.judge()
-	slow = waited >= slowTicks
 	if file := d.counters.Load(); file != nil {
 		if written := sectorsWritten(*file); written-d.written >= progressSectors { // also when the count wraps
 			d.written = written
@@ -97,11 +96,11 @@ func (d *Disk) judge() (slow bool, why string) {
 		}
 	}
 	if failure := d.failure.Load(); failure != nil {
-		return slow, *failure
+		return waited, *failure
 	} else if hung {
-		return slow, fmt.Sprintf("the disk with %s hangs: it has written next to nothing for %v", cmp.Or(d.dir, "its data"), hungTicks*tick)
+		return waited, fmt.Sprintf("the disk with %s hangs: it has written next to nothing for %v", cmp.Or(d.dir, "its data"), hungTicks*tick)
 	}
-	return slow, ""
+	return waited, ""
 }
 
 // sectorsWritten reads a file as in the kernel's Documentation/block/stat.rst. It is 0 for a device that is gone.

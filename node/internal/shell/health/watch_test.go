@@ -75,3 +75,19 @@ func TestSilentProcessesAreNamed(t *testing.T) {
 		t.Errorf("at the end: %+v", h)
 	}
 }
+
+func TestOnlyRepeatedStallsNameAPart(t *testing.T) {
+	w := newWatch()
+	named := func(stallEvery int) (said string) {
+		w.after(2*scoreMax, func(tick int) {
+			w.Data.Waiting("commit", tick%stallEvery < stallTicks)
+			said = fmt.Sprint(w.troubles())
+		})
+		return said
+	}
+	for _, stallEvery := range []int{30, 5, 1000} {
+		if said := named(stallEvery); strings.Contains(said, "Its disk keeps stalling") != (stallEvery == 5) {
+			t.Errorf("with a stall every %d ticks, it says %s", stallEvery, said)
+		}
+	}
+}

@@ -108,7 +108,13 @@ func (m *Monitor) lookAtHost(ctx context.Context) core.Host {
 	defer cancel()
 	info, err := m.cfg.Runtime.Info(ctx)
 	resolver, unread := os.ReadFile(hostResolver)
-	volumes := m.volumeSpace(ctx)
+	// All that may wait for a disk comes before the lock, which the health watch needs.
+	storage := info.Storage
+	if err != nil {
+		storage = m.Current().Runtime.Storage
+	}
+	spare := m.cfg.Spare(m.cfg.DataDir, storage)
+	spare.Volumes = m.volumeSpace(ctx)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h := &m.current
@@ -127,8 +133,7 @@ func (m *Monitor) lookAtHost(ctx context.Context) core.Host {
 		h.Devices = m.cfg.Devices(&h.Runtime)
 	}
 	h.Enforcement = m.enforcement(&h.Runtime)
-	h.Spare = m.cfg.Spare(m.cfg.DataDir, h.Runtime.Storage)
-	h.Spare.Volumes = volumes
+	h.Spare = spare
 	return *h
 }
 

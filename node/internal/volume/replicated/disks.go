@@ -231,6 +231,9 @@ func (d *Disks) attend(ctx context.Context, conn *agent.Conn) error {
 			if d.change == nil && d.overlooked(last) {
 				conn.Send(*d.request(true))
 			}
+		case <-conn.Late:
+			d.cfg.Health.Stalled(processName)
+			continue
 		case a, open := <-conn.Answers:
 			if !open && last == nil {
 				return errSilent

@@ -85,7 +85,7 @@ func start(t *testing.T, e *Engine, host core.Host, request string) *daemon {
 	var once sync.Once
 	d.Disks = New(Config{
 		Engine: e, Cache: claims, Host: func() core.Host { return host }, Log: slog.New(slog.DiscardHandler),
-		Health: health.New(health.Config{Troubles: func([]state.Trouble) {}}),
+		Health: health.New(health.Config{}),
 		Local: runtime.DirStore{
 			Dir: e.Kept, InUse: func(context.Context, string) (bool, error) { return false, nil }, Explain: func(_ string, err error) error { return err },
 		},

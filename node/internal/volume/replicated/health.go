@@ -7,8 +7,11 @@ import (
 	"holon/node/internal/lib/pulse"
 )
 
-// waiter is this package's name at the health watch.
-const waiter = "volumes"
+// What the health watch calls this package and its process.
+const (
+	waiter      = "volumes"
+	processName = "disk process"
+)
 
 // noteAnswer tells the health watch that the process answers, and whether it waits for its disk.
 func (d *Disks) noteAnswer(a *agent.Answer) {
@@ -24,7 +27,7 @@ func (d *Disks) noteAnswer(a *agent.Answer) {
 // noteEnd tells of a process that has ended, unless it was asked to.
 func (d *Disks) noteEnd(last *agent.Answer, cause error) {
 	if last.Version == d.cfg.Engine.Version {
-		d.cfg.Health.Replaced("disk", cause)
+		d.cfg.Health.Replaced(processName, cause)
 	}
 	d.noteAnswer(&agent.Answer{})
 	if errors.Is(cause, pulse.ErrHung) {
