@@ -194,3 +194,30 @@ func TestALaterVolumeOutlivesItsRecord(t *testing.T) {
 		return err == nil && c.Volume == second
 	})
 }
+
+// With no pod left that has the later volume, the next one must not be made with the one that the old record names.
+func TestNoPodIsMadeBeforeALaterVolumeIsBound(t *testing.T) {
+	s := newStage(t, 3)
+	for _, n := range s.nodes {
+		s.copyDisk(n)
+	}
+	claim, pod, at := s.withData()
+	first := s.running(pod)[0].Claims["data"]
+	onLaterVolume := func() bool {
+		pods := s.running(pod)
+		return len(pods) == 1 && pods[0].Claims["data"] != first
+	}
+	s.Run(time.Second)
+	s.net.isolate(at)
+	s.ask(at, core.AbandonVolume{Claim: claim, Force: true})
+	s.within(40*time.Second, "the database begins anew", onLaterVolume)
+	run := s.running(pod)[0].ID
+	s.rollBack(at, true)
+	if err := at.host.Stop(s.now, run, 0); err != nil {
+		t.Fatal(err)
+	}
+	at.start()
+	s.Run(20 * time.Second)
+	s.net.heal()
+	s.within(40*time.Second, "the database runs again", onLaterVolume)
+}

@@ -179,6 +179,8 @@ func (rn *Runner) Step() {
 		rn.agenda.endPauses(rn.table.runs)
 	}
 	if rn.agenda.pending {
+		rn.storage.BringBack() // first, or a pod would be made with the volume that it replaces
+		rn.Follow()
 		rn.agenda.pending = false
 		rn.reconcile()
 	}
@@ -207,6 +209,5 @@ func (rn *Runner) reconcile() {
 	}
 	rn.orphans.sweep(rn.gate.stopping)
 	rn.leases.dropUnused()
-	rn.storage.BringBack()
 	rn.agenda.endPauses(rn.table.runs)
 }
