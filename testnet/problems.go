@@ -12,7 +12,8 @@ import (
 	"holon/runtime"
 )
 
-// noticeMax is how long an outage may last before every node knows of it. An announced restart is waited for first.
+// noticeMax is how long an outage may last before every node knows of it, unless the profile takes longer to miss a node.
+// An announced restart is waited for first.
 const noticeMax = 15 * time.Second
 
 // outage is an application that does not work, and a node that lists no problem about it.
@@ -29,7 +30,7 @@ func (vd *verdict) greenIsTrue() {
 	for _, n := range w.machines() {
 		from = max(from, n.awaitedUntil)
 	}
-	for end := from + noticeMax; len(untold) > 0 && w.now < end; {
+	for end := from + max(noticeMax, w.reach.believedFor()); len(untold) > 0 && w.now < end; {
 		w.Run(time.Second)
 		still := vd.untold()
 		untold = slices.DeleteFunc(untold, func(o outage) bool { return !slices.Contains(still, o) })
