@@ -62,6 +62,17 @@ func TestASickPrimaryGivesItsVolumeUp(t *testing.T) {
 	}
 }
 
+// The old volume stays mounted under its pod, and the order to stop that would wait for the disk.
+func TestAForcedPromotionEndsThePodOnADeadDisk(t *testing.T) {
+	v := newPatient(t, 2)
+	primary, _ := v.sickness.server()
+	spare, volume := v.nodes[1-primary.index], v.volume(primary).Name
+	primary.stopDisk(0)
+	v.Run(5 * time.Second)
+	v.ask(spare, core.PromoteVolume{Claim: simClaim(0), Force: true})
+	v.within(5*time.Second, "the old pod has ended", func() bool { return !v.engines.on(primary).written(volume) })
+}
+
 func TestASickCopyDoesNotDisturbThePrimary(t *testing.T) {
 	for _, ill := range illnesses {
 		t.Run(ill.name, func(t *testing.T) {

@@ -15,7 +15,7 @@ func (rn *Runner) Suspend(cutOff []*state.Claim) {
 	}
 	var next runtime.Suspension
 	for id := range rn.table.seen {
-		if rn.storage.LostMount(rn.table.seen[id].Claims) {
+		if rn.storage.LostMount(rn.table.seen[id].Claims) || rn.stranded(id) {
 			next.Killed = append(next.Killed, runtime.RunID(id))
 		}
 	}
@@ -37,6 +37,12 @@ func (rn *Runner) Suspend(cutOff []*state.Claim) {
 	slices.Sort(next.Frozen)
 	next.Frozen = slices.Compact(next.Frozen)
 	rn.freeze.suspend(&next)
+}
+
+// stranded reports whether the data of a pod has been replaced, and the order to stop it waits for a disk that has failed.
+func (rn *Runner) stranded(id state.RunID) bool {
+	r := rn.table.runs[id]
+	return rn.env.Health.Disk != "" && r != nil && r.template != nil && rn.storage.Misplaced(rn.table.mounts(r))
 }
 
 func (rn *Runner) leased(run runtime.RunID) bool {
