@@ -185,7 +185,7 @@ func (sv *services) auditRoute(r route, taken bool) {
 // auditLostEndpoints judges that clients are not kept waiting for nodes that have been silent for long.
 func (sv *services) auditLostEndpoints(n *Node) {
 	w := sv.w
-	if !sv.current(n) {
+	if !sv.current(n) || n.condition.diskStuck { // only the real shell lets updates pass a disk that has failed
 		return
 	}
 	heard := map[string]time.Duration{} // of any machine with a name
