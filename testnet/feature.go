@@ -69,7 +69,7 @@ var (
 	settingOdds = map[*feature]int{&updatesFeature: 5, &edgeFeature: 12, &thinLinkFeature: 16, &zonesFeature: 30}
 )
 
-var allFeatures = slices.Concat(always, features, weathers, []*feature{large}, settings)
+var allFeatures = slices.Concat(always, features, weathers, []*feature{large, &clearOutFeature}, settings)
 
 // keepers are the features that a replicated volume is to meet often, since they handle its data or lead to it.
 var keepers = []*feature{&backupsFeature, &restoresFeature, &trashFeature, &servicesFeature}

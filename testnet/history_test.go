@@ -129,7 +129,7 @@ func TestHistories(t *testing.T) {
 
 // company is what is played with a feature, where its counts need more than itself.
 var company = map[*feature]string{
-	&basicsFeature:     ",partitions",
+	&basicsFeature:     ",partitions,clear-out",
 	&votesFeature:      ",agreement",
 	&replicatedFeature: ",backups,restores,trash,services",
 	&setsFeature:       ",partitions",
