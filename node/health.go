@@ -48,7 +48,7 @@ func (n *Node) healthChanged(ctx context.Context, h core.Health) {
 // Steps counts the steps of the core. It rises every few seconds, also while the disk hangs, unless the node itself does.
 func (n *Node) Steps() uint64 { return n.steps.Load() }
 
-// heldUpdate is what the data path is to be told once the batch that is being stored is durable. While the disk fails, it is told
+// heldUpdate delays an update of the data path until the current batch is on disk. If the disk has failed, the update goes out
 // at once, so that this node leads its clients to where the pods have gone, and hands its floating addresses over.
 type heldUpdate struct {
 	mu     sync.Mutex

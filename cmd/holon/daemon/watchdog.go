@@ -51,7 +51,7 @@ func (s systemd) feedWatchdog(ctx context.Context, patience time.Duration, count
 		}
 		if now := count(); now != last {
 			last = now
-			_ = s.notify("WATCHDOG=1") // systemd may be executing itself anew
+			_ = s.notify("WATCHDOG=1") // this fails while systemd restarts itself, and the next one will do
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"holon/runtime"
 )
 
-// suspendAgain is how often a suspension is put in force anew. A container that was starting has no process before it is listed.
+// suspendAgain is how often a suspension is applied again, to catch containers that were still starting the last time.
 const suspendAgain = 500 * time.Millisecond
 
 // Suspend takes the pods that must not run. It does not wait.

@@ -38,7 +38,7 @@ func Beat(conn net.Conn) (stop func()) {
 			case <-done:
 				return
 			case <-time.After(Every):
-				_, _ = conn.Write([]byte{'\n'}) // whoever reads from it finds that it has ended
+				_, _ = conn.Write([]byte{'\n'}) // the connection's reader handles a broken connection
 			}
 		}
 	})

@@ -24,7 +24,7 @@ type Part struct {
 	hung    bool
 }
 
-// Waiting says whether somebody waits for the part. Saying so again does not begin the wait anew.
+// Waiting starts or ends a caller's wait for the part. Repeating the call does not reset the time waited.
 func (p *Part) Waiting(who string, waits bool) {
 	if waits {
 		p.WaitingFor(who, 0)

@@ -31,7 +31,7 @@ const (
 	firstChanceMost  = 15 * time.Second
 )
 
-// hold is what a primary remembers while its writes wait.
+// hold tracks how long a primary's writes have been blocked, and whether its pods are frozen.
 type hold struct {
 	since    step.Instant
 	metSince step.Instant // the pinned copies have been in reach without the voters

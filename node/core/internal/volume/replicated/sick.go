@@ -35,7 +35,7 @@ const (
 	gaveUpShown = 10 * time.Minute
 )
 
-// sickness is what a node remembers of its failures to serve a volume, until its daemon ends.
+// sickness tracks this node's failures to serve a volume. It is not stored, so a restart of the daemon clears it.
 type sickness struct {
 	why    string
 	since  step.Instant // 0: it serves, or is not the primary
@@ -165,7 +165,7 @@ func (k *Keeper) yielded(v *volume, claim *state.Claim) bool {
 	return asked && !manual && s.onward == "" && slices.Contains(s.line, k.env.Node) && (primary.Sick() || !k.hasTried(k.env.Node, g))
 }
 
-// failAll is what a node says of its images while its engine makes no progress. Nodes of any version act on that.
+// failAll reports every image as failed while the engine is stuck. Older nodes understand that too, and take over.
 func failAll(d *state.Disks, node, why string) {
 	d.Able, d.Reason = false, short(why)
 	for i, image := range d.Images {
